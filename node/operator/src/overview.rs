@@ -43,20 +43,22 @@ pub struct Status {
     pub known_validators: usize,
     /// Validators of which this operator holds a share, including liquidated ones.
     pub own_validators: usize,
-    /// During the search for a duplicate instance, the number of peers that it uses. `None` once duties are
-    /// performed.
+    /// While this node searches for a duplicate instance of its operator, the number of peers that it is
+    /// connected to for the search. `None` once it performs duties.
     pub searching: Option<usize>,
-    /// The search for a duplicate instance is overdue, and duties are being skipped because of it.
+    /// Whether the search for a duplicate instance of this operator is taking longer than expected, so that
+    /// duties are being missed.
     pub searches_in_vain: bool,
-    /// The first search for a duplicate instance has finished. The search is repeated after an interruption,
-    /// such as a time without peers.
+    /// Whether the first search for a duplicate instance of this operator has finished. The search is
+    /// repeated after an interruption, such as a time without peers.
     pub has_worked: bool,
     /// Shares that can sign.
     pub ready_shares: usize,
     /// The health of our committees.
     pub committees: Arc<Committees>,
-    /// Validators in the doppelganger check that are new or of a lower rank. Counted only if the node serves
-    /// several owners and other validators are signing.
+    /// The number of validators that are still in the doppelganger check and were added while the node was
+    /// running, or whose cluster has a lower queue priority ([`Rank`]). It is 0 unless the node serves
+    /// several owners and some other validator has passed the check.
     pub watched_newcomers: usize,
     /// Shares that stopped signing because a write to the slashing protection database failed.
     pub stopped_shares: usize,
@@ -64,11 +66,11 @@ pub struct Status {
     pub duties_known: bool,
     /// Totals of duties by outcome since the node started.
     pub balance: Balance,
-    /// The number of journal writes that were dropped.
+    /// The number of writes to the duty journal (the on-disk log of duties) that were dropped.
     pub journal_writes_left_out: u64,
-    /// Gossip messages refused, by rule.
+    /// The number of gossip messages that failed validation, for each validation rule.
     pub refusals: Vec<(&'static str, u64)>,
-    /// Messages and work dropped at a capacity limit, by reason.
+    /// The number of messages and jobs that were dropped at a capacity limit, for each reason.
     pub drops: Vec<(&'static str, u64)>,
     /// Progress of the doppelganger check, or `None` if it is disabled.
     pub observation: Option<DoppelgangerStatus>,
@@ -78,29 +80,33 @@ pub struct Status {
     pub clock: ClockState,
     /// Operators whose builder registrations differ from ours.
     pub disagreements: Vec<Disagreement>,
-    /// Blocks from our beacon node whose fee recipient was not the owner's.
+    /// The number of blocks that our beacon node built with a fee recipient other than the owner's.
     pub strange_blocks: u64,
     /// The outcomes of the latest committee duties.
     pub results: Results,
     /// How long work waits for the processor.
     pub lag: Lag,
-    /// Shares that are not armed for signing until our clock has been confirmed.
+    /// The number of key shares that cannot sign until the beacon nodes have confirmed our clock.
     pub waiting_shares: usize,
-    /// Shares whose source watermark stays at the conservative floor until a beacon node reports the
-    /// justified epoch.
+    /// The number of key shares that are waiting for a beacon node to report the justified epoch. Until then,
+    /// slashing protection assumes a conservatively high minimum source epoch for them.
     pub open_sources: usize,
     /// Validators that moved here from other operators and must still wait before they sign.
     pub held_after_moves: usize,
-    /// Shares whose watermarks are ahead of the chain, so that they refuse its attestations.
+    /// The number of key shares that cannot attest because their slashing protection watermarks (the highest
+    /// recorded source and target epochs) are ahead of the chain.
     pub blocked_shares: usize,
-    /// No share attests for the rest of this epoch, because the slashing protection database is new, restored
-    /// or long unused, or the registry was rebuilt.
+    /// Whether all key shares skip the rest of this epoch's attestations as a precaution against slashing.
+    /// This happens if the slashing protection database is new, restored or long unused, or the registry was
+    /// rebuilt.
     pub sits_out: bool,
-    /// Our validators whose beacon chain status, and hence whose duties, are unknown.
+    /// The number of our validators whose beacon chain status is unknown, so that their duties are unknown
+    /// too.
     pub unknown_validators: usize,
     /// The error of the last status request for our validators, if it failed.
     pub validators_failure: Option<String>,
-    /// A kind of duty that the beacon nodes persistently fail to provide.
+    /// The kind of duties (attester, proposer or sync committee) that the beacon nodes repeatedly fail to
+    /// provide, if any.
     pub unknown_duties: Option<&'static str>,
     /// The slot up to which this operator sends nothing, because it already sent messages for it while its
     /// clock was ahead.
@@ -108,8 +114,9 @@ pub struct Status {
     /// The beacon nodes' head slot, if our clock is more than a slot behind it. Comparing clocks does not
     /// reveal this when the beacon nodes run on our host.
     pub chain_ahead: Option<Slot>,
-    /// The slot that one of our committees is working on, if our clock is more than a slot behind it. A
-    /// beacon node that shares our wrong clock rejects such blocks, so its head does not reveal this.
+    /// The slot that the other operators of one of our committees are working on, if our clock is more than a
+    /// slot behind it. This reveals a slow clock that our beacon node shares: that node rejects new blocks as
+    /// too early, so its head looks current to us.
     pub committee_ahead: Option<Slot>,
     /// The error that makes writes to the slashing protection database fail.
     pub history_failure: Option<String>,
@@ -133,7 +140,7 @@ pub struct Overview {
     pub(crate) verdicts: VerdictCounters,
     pub(crate) drops: DropCounters,
     pub(crate) findings: ArcSwap<CheckResults>,
-    /// `None` in an observer, which signs nothing.
+    /// The state needed for signing. `None` if the node runs as an observer, which signs nothing.
     pub(crate) signing: Option<Arc<Context>>,
 }
 
@@ -148,8 +155,9 @@ impl Overview {
             SearchStage::Silent => Some(0),
             SearchStage::Active => None,
         });
-        // Only established clusters count: fetching a new validator's duties takes time, and anyone can
-        // register a validator in every block.
+        // Only validators of clusters whose attestations are succeeding count. Fetching a new validator's
+        // duties takes time, so otherwise anyone could keep this node unready by registering a validator in
+        // every block.
         let order = self.rank_table();
         let asked = self.statuses.own_indices(&directory, |validator| {
             validator.attests_in(epoch)
@@ -159,7 +167,8 @@ impl Overview {
         let (findings, unknown_validators) =
             (**self.findings.load(), self.statuses.unknown_count(&directory, epoch));
         let validators_failure = self.statuses.failure();
-        // Unknown validators alone do not count: anyone can register one, and its first lookup takes time.
+        // A validator of unknown status does not by itself make the duties unknown, because anyone can
+        // register one and its first lookup takes time.
         let is_untold = unknown_validators > 0 && (asked.is_empty() || validators_failure.is_some());
         Status {
             known_validators: directory.known_validators(),
@@ -202,12 +211,14 @@ impl Overview {
         }
     }
 
-    /// Returns [`Status::waiting_shares`] without iterating over all validators.
+    /// Returns the number of key shares that cannot sign until our clock is confirmed. This is cheaper than
+    /// [`Self::status`], which iterates over all validators.
     #[must_use]
     pub fn waiting_shares(&self) -> usize {
         self.signing.as_ref().map_or(0, |context| context.signer.shares_awaiting_clock())
     }
 
+    /// Counts the new or lower-priority validators that are still in the doppelganger check. See
     /// [`Status::watched_newcomers`].
     fn watched_newcomers(&self, directory: &Directory, order: &RankTable) -> usize {
         let watch = &self.guards.watch;
@@ -228,11 +239,13 @@ impl Overview {
         if signs { count } else { 0 }
     }
 
+    /// Returns the current queue priority (rank) of each cluster.
     fn rank_table(&self) -> Arc<RankTable> {
         self.signing.as_ref().map(|context| Arc::clone(&context.ranks.now())).unwrap_or_default()
     }
 
-    /// Computes [`Status::committee_ahead`], trusting established committees only.
+    /// Returns the slot that other operators are working on, if our clock is more than a slot behind it. Only
+    /// committees whose attestations have been succeeding are believed.
     fn committee_ahead(&self, directory: &Directory, now: Slot) -> Option<Slot> {
         let order = self.rank_table();
         self.guards.quorums.slot_of_peers_ahead(directory, now, |committee| {
@@ -240,13 +253,15 @@ impl Overview {
         })
     }
 
-    /// Returns the rank of an owner's cluster in a committee, or `None` in an observer.
+    /// Returns the queue priority (rank) of an owner's cluster in a committee, or `None` if this node runs as
+    /// an observer.
     #[must_use]
     pub fn rank(&self, committee: CommitteeId, owner: Address) -> Option<Rank> {
         Some(self.signing.as_ref()?.ranks.now().of_cluster((committee, owner)))
     }
 
-    /// Returns the work caused by each owner's duties in the last [`Cost::SLOTS`] slots.
+    /// Returns the signatures, messages and CPU time that each owner's duties cost in the last
+    /// [`Cost::SLOTS`] slots.
     #[must_use]
     pub fn costs(&self) -> BTreeMap<Address, Cost> {
         self.signing.as_ref().map(|context| context.costs.by_owner(self.clock.slot())).unwrap_or_default()
@@ -283,6 +298,8 @@ impl Overview {
         duty.filter(|_| self.duty_cache.has_proposers(epoch)).map(|duty| duty.validator_index)
     }
 
+    /// Returns the key shares that stopped signing because a write to the slashing protection database
+    /// failed.
     fn stopped_shares(&self) -> HashSet<PublicKeyBytes> {
         self.signing.as_ref().map(|context| context.signer.stopped_shares()).unwrap_or_default()
     }
@@ -299,7 +316,8 @@ impl Overview {
         all
     }
 
-    /// Returns how many times a validator has entered `condition` since the node started.
+    /// Returns how many times one of our validators has changed to the status `condition` since the node
+    /// started.
     #[must_use]
     pub fn entered(&self, condition: Condition) -> u64 {
         self.guards.conditions.entered(condition)
@@ -323,7 +341,8 @@ impl Overview {
         self.ledger.figures()
     }
 
-    /// Returns the number of faulty blocks since the node started, by leader and flaw.
+    /// Returns the number of faulty blocks that consensus leaders have proposed since the node started, for
+    /// each leader and kind of fault.
     #[must_use]
     pub fn wrong_blocks(&self) -> Vec<((types::OperatorId, journal::Flaw), u64)> {
         self.ledger.block_fault_counts()
@@ -337,7 +356,8 @@ impl Overview {
         self.ledger.records_with_journal(slot, &self.log)
     }
 
-    /// Returns the duties of a recent slot that have no record because their shares could not sign yet.
+    /// Returns the duties of a recent slot that were skipped, without a duty record, because their key shares
+    /// could not sign yet.
     #[must_use]
     pub fn waiting_duties(&self, slot: Slot) -> Vec<(types::ValidatorIndex, journal::DutyRole)> {
         self.ledger.waiting_in(slot)

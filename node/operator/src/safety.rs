@@ -1,5 +1,4 @@
-//! The safety guards: checks that keep this operator from signing wrongly, and monitors of its committees and
-//! its host.
+//! Checks that keep this operator from signing wrongly, and monitors of its committees and its host.
 
 pub(crate) mod arming;
 pub(crate) mod clock_check;

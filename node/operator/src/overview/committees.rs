@@ -10,7 +10,7 @@ use types::{CommitteeId, Slot, SsvFork, SubnetId};
 use super::{Overview, Status};
 
 impl Status {
-    /// Returns the readiness reasons that concern our committees.
+    /// Returns the problems with our committees that the readiness check reports.
     #[must_use]
     pub fn committee_reasons(&self) -> Vec<Reason> {
         self.committees.reasons().to_vec()
@@ -24,13 +24,14 @@ impl Overview {
         self.guards.committees.latest()
     }
 
-    /// Sets the committees that the operator has acknowledged as dead. Takes effect in the next slot.
+    /// Sets the committees that the node's administrator has acknowledged as not working, so that their
+    /// failures raise no alert. Takes effect in the next slot.
     pub fn acknowledge(&self, committees: Arc<BTreeSet<CommitteeId>>) {
         self.guards.committees.acknowledge(committees);
     }
 
-    /// Records the subnets on which this node probably receives no gossip, so that their operators are not
-    /// blamed for being silent. With a wrong clock, that is every subnet. Call once per slot.
+    /// Records the subnets on which this node probably receives no gossip, so that the operators there are
+    /// not reported as offline. If our clock is far off, all subnets count. Call once per slot.
     pub fn note_deafness(&self, fork: SsvFork, is_deaf: impl Fn(SubnetId) -> bool) {
         let (directory, now) = (self.directory.load(), self.clock.slot());
         let is_clock_out_of_sync = self.is_clock_out_of_sync(&directory, now);

@@ -1,5 +1,5 @@
-//! Turns the node's [`Status`] into readiness reasons. [`health`] defines what each reason means, and which
-//! reasons cause others.
+//! Derives from the node's [`Status`] the problems ([`Reason`]s) that the readiness check reports. [`health`]
+//! defines what each one means, and which ones cause others.
 
 use duty::{DutyPhase, FailureReason};
 use health::{Failures, Reason};
@@ -10,7 +10,8 @@ use crate::safety::doppelganger::DoppelgangerStatus;
 use crate::safety::slowness::SlowParty;
 
 impl Status {
-    /// Returns every readiness reason, blocking or informational, given the number of connected peers.
+    /// Returns every problem that the readiness check reports, whether or not it makes the node unready.
+    /// `peers` is the number of connected peers.
     #[must_use]
     pub fn reasons(&self, peers: usize) -> Vec<Reason> {
         let mut reasons = self.key_share_problems();
@@ -26,11 +27,13 @@ impl Status {
         reasons
     }
 
+    /// Returns the problems that keep key shares from signing.
     fn key_share_problems(&self) -> Vec<Reason> {
         let DoppelgangerStatus { watched, alive, is_unanswered } = self.observation.unwrap_or_default();
         let is_checking = watched > self.watched_newcomers;
         let (waiting, blocked) = (self.waiting_shares, self.blocked_shares);
-        // Take the maximum, because a share can be both blocked and in the doppelganger check.
+        // Take the maximum rather than the sum, because one share can be both blocked by slashing protection
+        // and in the doppelganger check.
         let silent = waiting.saturating_add(blocked).max(if is_checking { watched } else { 0 });
         let are_most_silent = silent > self.own_validators / 2;
         let found = [
@@ -60,6 +63,7 @@ impl Status {
         found.into_iter().flatten().collect()
     }
 
+    /// Returns the problems to report if the beacon nodes fail to provide our validators' statuses or duties.
     fn unknown_state_reasons(&self) -> Vec<Reason> {
         let mut reasons = Vec::new();
         match (self.unknown_validators, self.validators_failure.clone()) {
@@ -71,8 +75,8 @@ impl Status {
         reasons
     }
 
-    /// Returns the reasons about our clock. Of the three kinds of evidence that it is wrong (beacon node
-    /// clocks, the chain head, our committees), only the strongest is reported.
+    /// Returns the problems with our clock. Three sources can show that it is wrong: the beacon nodes'
+    /// clocks, the chain head and our committees' messages. Only the strongest evidence is reported.
     fn clock_reasons(&self) -> impl Iterator<Item = Reason> {
         let behind = (self.chain_ahead.map(|slot| Reason::ClockBehindChain { slot }))
             .or_else(|| self.committee_ahead.map(|slot| Reason::ClockBehindCommittee { slot }))
@@ -81,8 +85,11 @@ impl Status {
         [self.clock.reason(self.slot_millis), behind, silent].into_iter().flatten()
     }
 
+    /// Returns the problems to report if the node has no peers, or is still searching for a duplicate
+    /// instance.
     fn network_reasons(&self, peers: usize) -> impl Iterator<Item = Reason> {
-        // During the search for a duplicate instance, the peers are connected to the temporary peer id.
+        // While it searches for a duplicate instance, the node connects under a temporary peer id, so count
+        // those peers too.
         let peers = self.searching.map_or(peers, |heard| peers.max(heard));
         // Peers are discovered by subnet, so a node without validators needs none.
         let needs_peers = self.own_validators > 0;
@@ -97,13 +104,14 @@ impl Status {
         found.into_iter().flatten()
     }
 
-    /// Reports an overload if processor wait is what delays duties, even though it is below the starvation
-    /// limit.
+    /// Returns an overload problem if duties are failing because tasks wait for the CPU, even if the wait is
+    /// too short to count as overload by itself.
     fn overload_reason(&self) -> Option<Reason> {
         let slow = self.results.slow.filter(|slow| slow.party == Party::Cpu)?;
         Some(Reason::Overloaded { millis: slow.millis })
     }
 
+    /// Returns the problem to report if a slow beacon node, remote signer, disk or etcd makes duties fail.
     fn slow_service_reason(&self) -> Option<Reason> {
         let SlowParty { party, millis } = self.results.slow?;
         match party {
@@ -115,11 +123,13 @@ impl Status {
         }
     }
 
+    /// Builds the summary of recent duty failures for a readiness report.
     fn failures(&self, failed: u64, commonest: FailureReason) -> Failures {
         let (judged, last) = (self.results.judged, self.results.last_failed);
         Failures { failed, judged, commonest: commonest.name(), last }
     }
 
+    /// Returns the problem to report if recent committee duties failed because of this node.
     fn failing_duties_reason(&self) -> Option<Reason> {
         let reason = self.results.reason?;
         let failures = self.failures(self.results.failed_here, reason);
@@ -139,6 +149,7 @@ impl Status {
         })
     }
 
+    /// Returns the problem to report if recent committee duties failed because of other operators.
     fn failures_by_others_reason(&self) -> Option<Reason> {
         let failures = self.failures(self.results.failed_elsewhere, self.results.reason_elsewhere?);
         Some(if self.results.missing.is_empty() {

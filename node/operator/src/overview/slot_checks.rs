@@ -13,20 +13,23 @@ use crate::safety::used_slots::UsedSlots;
 /// The results of the latest per-slot status checks.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct CheckResults {
-    /// Shares whose slashing watermarks are ahead of the chain.
+    /// The number of key shares that cannot attest because their slashing protection watermarks are ahead of
+    /// the chain.
     pub blocked_shares: usize,
-    /// The epoch in which no share attests, because all of them got a new watermark floor in it.
+    /// The epoch in which slashing protection lets no key share attest, because the watermarks of all shares
+    /// were raised to it as a precaution.
     pub sits_out: Option<Epoch>,
     /// The latest future slot for which this operator has already sent messages.
     pub silent_until: Option<Slot>,
     /// The lowest head slot among the synced beacon nodes.
     pub reached: Option<Slot>,
-    /// A kind of duty that was unknown in two consecutive checks.
+    /// The kind of duties (attester, proposer or sync committee) that had not been fetched at this check, if
+    /// some were missing at the previous check too.
     pub unknown_duties: Option<&'static str>,
 }
 
 impl Overview {
-    /// Runs for ever.
+    /// Runs the status checks once per slot and stores their results, in an endless loop.
     pub(crate) async fn run_slot_checks(self: Arc<Self>, context: Arc<Context>, used: UsedSlots) {
         let (mut was_unknown, mut was_hanging) = (false, false);
         for checks_run in 1_u64.. {
@@ -53,6 +56,8 @@ impl Overview {
         }
     }
 
+    /// Returns the first kind of duties (attester, proposer or sync committee) that is not known for this
+    /// epoch.
     fn unknown_duties(&self) -> Option<&'static str> {
         let epoch = self.clock.epoch();
         let active = self.statuses.attesters(&self.directory.load(), epoch);
@@ -67,13 +72,16 @@ impl Overview {
         }
     }
 
-    /// Counts the shares whose watermarks are ahead of the chain. The source epoch is unknown until an
-    /// epoch's first attestation, so the previous result is kept until then. It is kept for one epoch only,
-    /// because a standby instance fetches no attestation data and must become eligible again.
+    /// Counts the key shares that cannot attest because their slashing protection watermarks are ahead of the
+    /// chain.
+    ///
+    /// The chain's source epoch is unknown until an epoch's first attestation, so the previous count is kept
+    /// until then. It is kept for one epoch only: a standby node fetches no attestation data, and would
+    /// otherwise never become ready to take over.
     async fn blocked_shares(&self, context: &Context, checks_run: u64) -> usize {
         let (epoch, directory) = (self.clock.epoch(), self.directory.load_full());
-        // Include validators of unknown status, or the node would report ready between their lookup and the
-        // next check.
+        // Include validators whose status is still unknown. Otherwise the node would report itself ready
+        // between the lookup of their status and the next check.
         let attests = |key| {
             self.statuses.get(key).map_or_else(|| !self.statuses.is_absent(key), |one| one.attests_in(epoch))
         };
@@ -82,8 +90,8 @@ impl Overview {
         let (mut source, count) = (context.attestation_data.source_epoch_in(epoch), shares.len());
         let mut holds =
             source.is_none() && context.attestation_data.source_epoch_in(epoch.saturating_sub(1)).is_some();
-        // After a start without duties, or a long gap between them, no attestation has revealed the source
-        // epoch.
+        // We normally learn the source epoch from attestation data. If no duty has fetched any for an epoch,
+        // it must be requested here.
         let is_overdue = checks_run >= self.clock.slots_per_epoch() && source.is_none() && !holds;
         if is_overdue && count > 0 && context.identity.own_slots().is_none() {
             source = self.fetch_source_epoch(context).await;
@@ -93,16 +101,18 @@ impl Overview {
         if holds { blocked.max(self.findings.load().blocked_shares.min(count)) } else { blocked }
     }
 
-    /// Fetches the current source epoch with one short attempt, since the other checks are waiting.
+    /// Fetches the current attestation source epoch from the beacon nodes. It tries once, with a short
+    /// timeout, because the other status checks wait for it.
     async fn fetch_source_epoch(&self, context: &Context) -> Option<Epoch> {
         let max_wait = Duration::from_millis(self.clock.slot_millis() / 12);
         let question = context.beacon.attestation_data(self.clock.slot(), CommitteeIndex(0), None);
         Some(tokio::time::timeout(max_wait, question).await.ok()?.ok()?.data.source.epoch)
     }
 
-    /// Returns the current epoch if slashing protection forbids all of its remaining attestations. New
-    /// validators in their waiting period, which forbids blocks too, do not count: their whole committee
-    /// waits.
+    /// Returns the current epoch if slashing protection forbids all of our remaining attestations in it.
+    ///
+    /// Returns `None` if all those validators are newly registered and still in their initial waiting period,
+    /// since their whole committee waits too. They are recognised by being unable to sign blocks as well.
     async fn unattestable_epoch(&self, context: &Context) -> Option<Epoch> {
         let (now, directory) = (self.clock.slot(), self.directory.load_full());
         let network = &self.clock.rules().network;
@@ -115,7 +125,8 @@ impl Overview {
         let shares: Vec<_> = coming.filter_map(|duty| Some(directory.own(&duty.public_key)?.share)).collect();
         let watermarks = context.signer.share_watermarks(shares.clone()).await;
         let is_not_new = |share: &_| watermarks.block_watermark(*share) < network.last_slot(epoch);
-        // If a new slot began meanwhile, its attestation may already have raised the watermarks.
+        // If a new slot began meanwhile, its attestation may have raised the slashing protection watermarks,
+        // which would look like a forbidden epoch.
         let is_certain = self.clock.slot() == now;
         (is_certain
             && shares.iter().any(is_not_new)

@@ -10,20 +10,22 @@ use crate::intake::last_seen::LastSeenSlots;
 use crate::state::directory::{Committee, Directory};
 use crate::state::ranks::Rank;
 
-/// A silent committee is independent evidence only if it has this many operators that are not in our
-/// committees. Three is the quorum of the smallest committee.
+/// Minimum number of operators outside our committees that another committee needs for its silence to suggest
+/// that we are cut off from the subnet. Three is the quorum of the smallest committee.
 const MIN_INDEPENDENT_OPERATORS: usize = 3;
 
 /// Expected and received gossip on one subnet of our committees.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SubnetActivity {
-    /// The other operators of our committees on this subnet that have attestation duties.
+    /// The other operators in those of our committees on this subnet that recently had duties.
     pub fellows: BTreeSet<OperatorId>,
-    /// The most recently seen committee should have sent a message for this slot or a later one.
+    /// A message for this slot or a later one should have arrived by now. It refers to the committee, among
+    /// ours on this subnet, from which we received a message most recently.
     pub due: Option<Slot>,
-    /// The newest slot for which one of `fellows` sent a message.
+    /// The newest slot for which another operator of our committees on this subnet sent a message.
     pub heard: Option<Slot>,
-    /// Further evidence, present if `heard` is earlier than `due`.
+    /// More evidence about the subnet, collected only if an expected message is missing (`heard` is earlier
+    /// than `due`).
     pub unheard: Option<SubnetSilence>,
 }
 
@@ -31,13 +33,13 @@ pub struct SubnetActivity {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct SubnetSilence {
     /// The newest slot for which another committee sent a message on this subnet. Only committees with an
-    /// active validator count, since anyone can register one without.
+    /// active validator count, since anyone can create a committee without one.
     pub others_heard: Option<Slot>,
-    /// The number of other active committees on the subnet that are not ours and have at least three
-    /// operators outside our committees. Each attests in every epoch, unless it is offline.
+    /// The number of other committees from which messages are expected on this subnet in every epoch. They
+    /// have an active validator and at least three operators outside our committees on the subnet.
     pub witnesses: usize,
-    /// The newest slot for which any previously seen operator of our silent committee sent a message on any
-    /// subnet.
+    /// The newest slot for which the operators of our silent committee sent a message on any subnet. Only
+    /// operators that we have seen in that committee before count.
     pub heard_elsewhere: Option<Slot>,
 }
 
@@ -70,7 +72,8 @@ impl Overview {
         let order = self.rank_table();
         let mut due =
             without_last_ranked(self.guards.quorums.expected_message_slots(now), |id| order.of_committee(id));
-        // A committee that the operator has acknowledged as dead is expected to be silent.
+        // No messages are expected from a committee that the node's administrator has acknowledged as not
+        // working.
         let (_, committees) = self.committees();
         due.retain(|id, _| committees.get(*id).is_none_or(|one| !one.is_excused()));
         subnet_activity(&directory, fork, &due, &spoken, active_among)
@@ -83,8 +86,11 @@ impl Overview {
     }
 }
 
-/// Removes the committees of rank [`Rank::Last`], whose owner could trigger the alert at will by stopping its
-/// operators. Unproven committees stay, because losing a subnet makes an honest committee unproven too.
+/// Removes the committees whose owner is configured to be served last ([`Rank::Last`]). Such an owner could
+/// trigger the silent-subnet alert at will, by stopping its operators.
+///
+/// Committees whose duties are failing ([`Rank::Unproven`]) stay, because an honest committee's duties fail
+/// too when we are cut off from its subnet.
 fn without_last_ranked(
     mut due: HashMap<CommitteeId, Option<Slot>>,
     rank: impl Fn(CommitteeId) -> Rank,
@@ -93,6 +99,8 @@ fn without_last_ranked(
     due
 }
 
+/// Compares, for each subnet of our committees, the slots for which messages are expected (`due`) with those
+/// received (`spoken`). `active_among` selects the committees that have an active validator.
 fn subnet_activity(
     directory: &Directory,
     fork: SsvFork,
@@ -112,8 +120,8 @@ fn subnet_activity(
         let one = all.entry(subnet).or_default();
         let Some(since) = due.get(&committee.id) else { continue };
         one.fellows.extend(committee.members.iter().copied().filter(is_other));
-        // Use the most recently seen committee: a dead committee's duties would make a live one on the same
-        // subnet look silent between its own duties.
+        // Judge the subnet by the committee from which we last received a message. Otherwise the duties of an
+        // offline committee would make the subnet look silent between the duties of a working one.
         if (newest(committee.id), *since) > (one.heard, one.due) {
             (one.heard, one.due) = (newest(committee.id), *since);
             last_heard.insert(subnet, committee.id);

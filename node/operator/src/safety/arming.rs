@@ -1,5 +1,6 @@
-//! Connects the registry to the vault: arms shares for signing with a watermark floor for the current slot,
-//! and stores the voluntary exits that owners request.
+//! Enables ("arms") the key shares that the registry assigns to us for signing in the vault, and stores the
+//! voluntary exits that owners request. Each share gets a watermark floor: minimum slashing protection
+//! watermarks, derived from the current slot.
 //!
 //! The watermark floor is only as good as the clock. With a fast clock a share would refuse every attestation
 //! until that time has come; with a slow one it could attest in an epoch in which it has already attested
@@ -20,7 +21,7 @@ use crate::clock::{SlotClock, unix_millis};
 use crate::safety::clock_check::{ClockDoubt, TimeEvidence, current_slot, is_plausible};
 use crate::state::exits;
 
-/// Sentinel for an unknown justified epoch.
+/// The value stored in [`JustifiedEpoch`] while the justified epoch is unknown.
 const UNKNOWN: u64 = u64::MAX;
 
 /// The justified epoch last reported by one of our synced beacon nodes. Clones share the value.
@@ -50,8 +51,8 @@ impl JustifiedEpoch {
     }
 }
 
-/// Loads and unloads key shares in the vault as the registry directs, choosing their initial watermarks. Also
-/// stores the owners' exit requests.
+/// Loads key shares into the vault for signing ("arms" them) and unloads them, as the registry directs. It
+/// chooses each share's initial slashing protection watermarks, and also stores the owners' exit requests.
 pub struct ShareArmer {
     vault: Arc<Vault>,
     clock: SlotClock,
@@ -63,8 +64,8 @@ pub struct ShareArmer {
 }
 
 impl ShareArmer {
-    /// Creates the armer for a vault. `evidence` returns the beacon nodes' current head slots and clock
-    /// offsets.
+    /// Creates the loader of key shares for `vault`. `evidence` returns the beacon nodes' current head slots
+    /// and clock offsets, against which our clock is checked.
     #[must_use]
     pub fn new(
         vault: Arc<Vault>,
@@ -75,16 +76,16 @@ impl ShareArmer {
         Self { vault, clock, justified, evidence: Box::new(evidence), gap: 0 }
     }
 
-    /// Applies `safety.registry_max_age_s`. If it allows attesting for longer than an epoch without a new
-    /// block, shares can be armed for signing for just as long.
+    /// Sets how long the chain may go without a block before we distrust our clock and stop enabling key
+    /// shares. `age` is the setting `safety.registry_max_age_s`; it has an effect only above one epoch.
     #[must_use]
     pub fn with_registry_max_age(self, age: Option<Duration>) -> Self {
         let millis = age.map_or(0, |age| u64::try_from(age.as_millis()).unwrap_or(u64::MAX));
         Self { gap: millis.checked_div(self.clock.rules().network.slot_millis()).unwrap_or(0), ..self }
     }
 
-    /// Once per slot, refreshes the justified epoch and calls [`Self::retry_pending`]. Returns only when the
-    /// slashing protection database has failed permanently.
+    /// Keeps the justified epoch up to date and retries pending database work ([`Self::retry_pending`]), once
+    /// per slot. Returns only when the slashing protection database has failed permanently.
     pub async fn follow(self: Arc<Self>, beacon: BeaconNodes) -> HistoryError {
         let slot = Duration::from_millis(self.clock.rules().network.slot_millis());
         let asking = async {
@@ -120,8 +121,8 @@ impl ShareArmer {
         }
     }
 
-    /// Recovers the slashing protection database after a failed write, and completes the watermark floors
-    /// that were waiting for the current slot or the justified epoch. Blocks.
+    /// Recovers the slashing protection database after a failed write. Then sets the initial watermarks of
+    /// the key shares that were waiting for a confirmed clock or for the justified epoch. Blocks the thread.
     ///
     /// # Errors
     /// The database failed.
@@ -133,8 +134,8 @@ impl ShareArmer {
         self.vault.complete_floors(floor.map(|floor| (floor.target, floor.slot)), self.justified.get())
     }
 
-    /// Raises the watermarks of all loaded shares to the current epoch and slot, for a node that takes over
-    /// from another instance of the operator.
+    /// Raises the slashing protection watermarks of all loaded key shares to the present. Used when this node
+    /// takes over from another instance of the operator, whose signatures it does not know.
     ///
     /// # Errors
     /// The clock is in doubt, or the database failed.
@@ -155,8 +156,9 @@ impl ShareArmer {
         &self.vault
     }
 
-    /// Returns the watermark floor for a share whose latest signatures are unknown: lost, or recorded on
-    /// another host. It covers the next slot too, whose block may have been signed with a fast clock.
+    /// Returns the minimum slashing protection watermarks for a key share whose latest signatures are
+    /// unknown, because they were lost or recorded on another host. The next slot's block is forbidden too,
+    /// as a node with a fast clock may have signed it already.
     fn floor_without_history(&self, now: Slot, justified: Option<Epoch>) -> Floor {
         let is_before_genesis = now == Slot(0) && self.clock.now().is_none();
         let slot = if is_before_genesis { now } else { now.next() };
@@ -169,9 +171,11 @@ impl ShareArmer {
         current_slot(self.clock.rules(), unix_millis(), last_block, &(self.evidence)(), self.gap)
     }
 
-    /// Returns the provisional watermark floor of a share that must wait until the clock is confirmed.
-    /// Returns `None` for a newly assigned share whose block timestamp is missing or implausible, as its
-    /// waiting period cannot be computed.
+    /// Returns temporary slashing protection watermarks for a key share that cannot sign until our clock is
+    /// confirmed.
+    ///
+    /// A newly assigned share has a waiting period that starts at the block timestamp `since`. Returns `None`
+    /// for such a share if the timestamp is missing or implausible.
     fn floor_before_clock_check(&self, since: Option<u64>, arming: Arming) -> Option<Floor> {
         let rules = self.clock.rules();
         let since = match arming {
@@ -185,16 +189,16 @@ impl ShareArmer {
         Some(Floor::waiting(&rules.network, since))
     }
 
-    /// Returns the watermark floor for a share that is armed for signing at slot `now`. `since` is the
-    /// timestamp of the execution block that assigned it to us.
+    /// Returns the minimum slashing protection watermarks for a key share that is enabled for signing at slot
+    /// `now`. `since` is the timestamp of the execution block that assigned the share to us.
     fn initial_floor(&self, now: Slot, since: Option<u64>, arming: Arming) -> Floor {
         let (rules, justified) = (self.clock.rules(), self.justified.get());
         let epoch = rules.network.epoch_of(now);
         let since = match (arming, since) {
             (Arming::Resume, _) => return self.floor_without_history(now, justified),
             (Arming::Anew, None) => Some(epoch),
-            // A block from before genesis needs no waiting period, as nothing was signed then. An old block
-            // whose timestamp was not fetched counts as one of those.
+            // A share assigned before genesis needs no waiting period, as nothing was signed then. A share
+            // from an old block whose timestamp was not fetched is treated the same way.
             (Arming::Anew, Some(time)) => rules.epoch_at(time.saturating_mul(1_000)),
         };
         since.map_or_else(
@@ -219,19 +223,20 @@ const fn to_signer(place: &SharePlace) -> Signer {
 }
 
 impl Armer for ShareArmer {
-    /// Binds each share to its validator, and returns those that already belong to another validator.
+    /// Records which validator each key share belongs to, and returns the shares that already belong to
+    /// another validator.
     fn claim(&self, given: &[SharePlace]) -> Result<Vec<SharePlace>, ArmFailed> {
         let signers: Vec<Signer> = given.iter().map(to_signer).collect();
         let foreign = self.recovered_vault().bind_shares(&signers)?;
         Ok(foreign.into_iter().map(|Signer { validator, share }| SharePlace { validator, share }).collect())
     }
 
-    /// Corrects the validators to which these shares are bound.
+    /// Corrects the stored record of which validator each of these key shares belongs to.
     fn rebind(&self, firsts: &[SharePlace]) -> Result<(), ArmFailed> {
         Ok(self.recovered_vault().rebind(&firsts.iter().map(to_signer).collect::<Vec<_>>())?)
     }
 
-    /// Loads shares into the vault, each with its watermark floor.
+    /// Loads key shares into the vault for signing, each with its initial slashing protection watermarks.
     fn arm(&self, shares: Vec<ShareToArm>, arming: Arming) -> Result<(), ArmFailed> {
         let now = self.checked_slot(shares.iter().filter_map(|share| share.since).max());
         let (mut plain, mut encrypted) = (Vec::new(), Vec::new());
@@ -264,12 +269,14 @@ impl Armer for ShareArmer {
         Ok(())
     }
 
-    /// Unloads shares from the vault. Their watermarks are kept.
+    /// Unloads key shares from the vault, so that they no longer sign. Their slashing protection watermarks
+    /// are kept.
     fn disarm(&self, places: &[SharePlace]) -> Result<(), ArmFailed> {
         self.recovered_vault().disarm(&places.iter().map(to_signer).collect::<Vec<_>>())?;
         Ok(())
     }
 
+    /// Deletes the stored voluntary exit requests of these validators.
     fn remove_exits(&self, validators: &[PublicKeyBytes]) -> Result<(), ArmFailed> {
         Ok(self.recovered_vault().remove_exits(validators)?)
     }
@@ -286,7 +293,8 @@ impl Armer for ShareArmer {
                     tracing::info!(validator = %exit.validator, slot = %exit.slot, "the owner requested a voluntary exit");
                 }
                 Ok(_) => {}
-                // Not an error for the caller: the registry must keep processing blocks.
+                // Too many stored exits is only logged, because an error would stop the registry from
+                // processing blocks.
                 Err(error @ ExitError::TooMany) => {
                     tracing::error!(validator = %exit.validator, %error, "exit request lost: the owner must request the exit again");
                 }
@@ -296,6 +304,7 @@ impl Armer for ShareArmer {
         Ok(())
     }
 
+    /// Returns the id and generation of the slashing protection database, for comparison at the next start.
     fn history_version(&self) -> HistoryVersion {
         let history_version = self.vault.history_version();
         HistoryVersion { id: history_version.id, generation: history_version.generation }

@@ -19,12 +19,12 @@ use types::{ChainRules, Slot};
 
 use crate::safety::clock_offset::ClockState;
 
-/// Maximum number of epochs by which the chain may be reported ahead of our clock. Also the upper limit of
-/// the time without a block before our clock is in doubt.
+/// Maximum number of epochs by which the chain may be reported ahead of our clock before the clock check
+/// fails. It also caps how long the chain may go without a block before we suspect that our clock is ahead.
 const TOLERATED_EPOCHS: u64 = 8;
 
-/// Recorded slots more than this many epochs in the future are ignored. This limits how long a wrong clock or
-/// beacon node can keep this node from its duties.
+/// A stored "last used" slot is ignored if it is more than this many epochs in the future. This limits how
+/// long a slot stored under a wrong clock, or from a faulty beacon node, can pause this node's duties.
 pub(crate) const REACH_EPOCHS: u64 = 2;
 
 /// Why our clock cannot be trusted. Each message tells the operator what to check.
@@ -77,9 +77,9 @@ impl TimeEvidence {
         Self { clocks: nodes.filter_map(|node| node.clock).collect(), ..Self::from_heads(&heads) }
     }
 
-    /// Takes each beacon node's head slot and whether it is syncing (`None` if it does not respond). An
-    /// unresponsive node cannot correct a wrong head, so it does not count for the newest block if any node
-    /// is synced.
+    /// Builds the evidence from each beacon node's head slot and whether it is syncing (`None` if it does not
+    /// respond). If any node is synced, unresponsive nodes do not count for the newest block, because their
+    /// last reported head may be wrong and is never updated.
     fn from_heads(heads: &(impl Iterator<Item = (Slot, Option<bool>)> + Clone)) -> Self {
         let is_any_synced = heads.clone().any(|(_, syncing)| syncing == Some(false));
         let heard = heads.clone().filter(|(_, syncing)| syncing.is_some() || !is_any_synced);
@@ -90,15 +90,16 @@ impl TimeEvidence {
         }
     }
 
-    /// Returns the highest head slot, unless it is more than one slot after both `dated` (the current slot by
-    /// the clocks) and the lowest head slot.
+    /// Returns the highest head slot among the beacon nodes, or `None` if nothing else supports it. It is
+    /// supported if it is at most one slot after the lowest head slot, or after `dated`, the current slot
+    /// according to the clocks.
     pub(crate) fn undisputed_block(&self, dated: Slot) -> Option<Slot> {
         self.newest_block
             .filter(|head| self.common_block.is_none_or(|common| *head <= common.max(dated).next()))
     }
 
-    /// Drops the clock offsets unless at least half of the `nodes` beacon nodes have one. A fast clock is
-    /// measured sooner than a correct one, so early measurements are biased.
+    /// Discards the measured clock offsets unless at least half of the `nodes` beacon nodes have been
+    /// measured. A fast clock is measured sooner than a correct one, so the first measurements are biased.
     pub(crate) fn without_minority_clocks(mut self, nodes: usize) -> Self {
         if self.clocks.len() < nodes.div_ceil(2) {
             self.clocks.clear();
@@ -116,15 +117,15 @@ pub(crate) fn slot_by_clocks(rules: &ChainRules, now: u64, evidence: &TimeEviden
     rules.slot_at(now.saturating_add(behind)).unwrap_or(Slot(0))
 }
 
-/// Returns the highest recorded slot that is not treated as the result of a wrong clock: [`REACH_EPOCHS`]
-/// after the latest slot that our clock or a beacon node reports.
+/// Returns the highest slot that a stored record can plausibly contain; a later one was written under a wrong
+/// clock. The limit is [`REACH_EPOCHS`] after the latest slot that our clock or a beacon node reports.
 pub(crate) fn max_plausible_slot(rules: &ChainRules, now: u64, evidence: &TimeEvidence) -> Slot {
     let told = slot_by_clocks(rules, now, evidence).max(evidence.newest_block.unwrap_or_default());
     told.saturating_add(REACH_EPOCHS.saturating_mul(rules.network.slots_per_epoch()))
 }
 
-/// Returns `true` if `block_time` (Unix seconds) is at most one slot after our clock or the beacon nodes'
-/// newest block, whichever is later.
+/// Returns `true` if the block timestamp `block_time` (Unix seconds) is not in the future. It may be one slot
+/// after our clock or the beacon nodes' newest block, whichever is later.
 pub(crate) fn is_plausible(rules: &ChainRules, now: u64, block_time: u64, evidence: &TimeEvidence) -> bool {
     let known = rules.slot_at(now).max(evidence.newest_block).unwrap_or_default();
     rules.slot_at(block_time.saturating_mul(1_000)) <= Some(known.next())
@@ -138,9 +139,12 @@ pub(crate) struct SigningHorizon {
 }
 
 impl SigningHorizon {
-    /// Both limits are normally the slot of our clock (`now`, in Unix milliseconds). If our clock is
-    /// certainly ahead of the beacon nodes', attestations are limited to the chain's current epoch and blocks
-    /// to its next slot. The watermark floor after a restore from backup covers no more than that.
+    /// Returns the latest slots that may be signed at the time `now` (Unix milliseconds): normally the
+    /// current slot.
+    ///
+    /// If our clock is certainly ahead of the beacon nodes' clocks, attestations are limited to the chain's
+    /// current epoch and blocks to its next slot. After a restore from backup, slashing protection assumes
+    /// that nothing later was signed.
     pub(crate) fn at(rules: &ChainRules, now: u64, evidence: &TimeEvidence) -> Self {
         let slot_at = |millis| rules.slot_at(millis).unwrap_or(Slot(0));
         let dates = ClockState::default().next_state(&evidence.clocks);
@@ -181,15 +185,16 @@ pub(crate) fn current_slot(
     let dates = ClockState::default().next_state(&evidence.clocks);
     let is_off = dates.is_beyond(Duration::from_millis(rules.network.slot_millis()));
     let ahead_millis = dates.ahead_millis.filter(|_| is_off).unwrap_or(0);
-    // A block in this or the previous slot confirms our clock, whatever `Date` header a proxy sends.
+    // A head block in this or the previous slot confirms our clock. It outweighs the measured offset, which
+    // comes from HTTP `Date` headers that a proxy may have set.
     if ahead_millis > 0 && head.next() < slot_at(now) {
         return Err(ClockDoubt::AheadOfBeaconClocks { millis: ahead_millis.unsigned_abs() });
     }
     let given = last_block.map_or(Slot(0), |time| slot_at(time.saturating_mul(1_000)));
     let dated = slot_by_clocks(rules, now, evidence);
     let (ours, latest) = (slot_at(now), dated.max(head).max(given));
-    // We cannot tell a slow clock, shared by one beacon node, from a false head at the other. Trusting the
-    // wrong one would store a wrong watermark.
+    // Only some beacon nodes report a future block. Either they are faulty, or our clock and those of the
+    // other nodes are slow. A wrong guess would store a wrong slashing protection watermark, so fail.
     if evidence.undisputed_block(dated).is_none() {
         return Err(ClockDoubt::Disputed { now: ours, reported: head });
     }

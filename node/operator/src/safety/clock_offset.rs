@@ -19,7 +19,7 @@ use health::Reason;
 
 use crate::safety::slowness::micros;
 
-/// Clock offset above which the alarm is raised.
+/// Offset of our clock from the beacon nodes' clocks above which the clock alarm is raised.
 const ALARM_OFFSET: Duration = Duration::from_millis(100);
 /// Clock difference that beacon nodes tolerate in gossip (`MAXIMUM_GOSSIP_CLOCK_DISPARITY`, consensus-specs).
 const MAX_GOSSIP_DISPARITY: Duration = Duration::from_millis(500);
@@ -32,7 +32,7 @@ pub struct ClockState {
     pub ahead_millis: Option<i64>,
     /// The measurement error of `ahead_millis`, in milliseconds.
     pub error_millis: u64,
-    /// Whether the offset is large enough to raise the alarm.
+    /// Whether our clock is far enough from the beacon nodes' clocks to raise the clock alarm.
     pub is_off: bool,
 }
 
@@ -46,7 +46,7 @@ pub(crate) enum AlarmChange {
 }
 
 impl ClockState {
-    /// Returns the next state, given each beacon node's latest clock offset.
+    /// Returns the updated clock offset and alarm, given the latest measured offset from each beacon node.
     #[must_use]
     pub fn next_state(self, nodes: &[ClockOffset]) -> Self {
         let Some(offset) = median(nodes) else { return Self { ahead_millis: None, error_millis: 0, ..self } };

@@ -16,8 +16,8 @@ use crate::safety::quorum_watch::QuorumWatch;
 use crate::state::directory::Directory;
 use crate::state::validator_statuses::ValidatorStatuses;
 
-/// Number of epochs after this node's first duty within which every committee with an active validator has
-/// had a duty. Shares in a new slashing protection database skip one epoch.
+/// Every committee with an active validator should have had a duty within this many epochs of this node's
+/// first duty. This allows for the epoch that key shares skip when the slashing protection database is new.
 const FIRST_EPOCHS: u64 = 3;
 
 /// The inputs for evaluating the health of our committees.
@@ -51,14 +51,14 @@ impl CommitteeWatch {
         (**self.latest.load()).clone()
     }
 
-    /// Sets the committees whose failure the operator has acknowledged. It takes effect at the next
-    /// evaluation.
+    /// Sets the committees that the node's administrator has acknowledged as not working. Takes effect at the
+    /// next health evaluation.
     pub(crate) fn acknowledge(&self, committees: Arc<BTreeSet<CommitteeId>>) {
         self.acknowledged.store(committees);
     }
 
-    /// Evaluates the health of each of our committees, logs the changes, and passes the committees that are
-    /// considered dead to the duty ledger.
+    /// Evaluates the health of each of our committees and logs the changes. It also tells the record of duty
+    /// outcomes (the ledger) which committees are expected to fail, so that their failures raise no alert.
     pub(crate) fn evaluate(&self, sources: HealthInputs<'_>, now: Slot) {
         let HealthInputs { rules, directory, quorums, ledger, .. } = sources;
         let mut counts = count_validators(sources, now);

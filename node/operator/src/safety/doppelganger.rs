@@ -78,8 +78,8 @@ impl ValidatorCheck {
     }
 }
 
-/// Returns the object's duty role if doppelganger protection withholds its signature for an uncleared
-/// validator, and otherwise `None`.
+/// Returns the duty role of `object` if it must not be signed until its validator has passed the doppelganger
+/// check. Returns `None` if it may always be signed.
 pub(crate) const fn withheld_role(object: &ShareObject) -> Option<BeaconRole> {
     match object {
         ShareObject::Randao(_) | ShareObject::Block(_) | ShareObject::Envelope(_) => {
@@ -102,10 +102,11 @@ pub(crate) const fn withheld_role(object: &ShareObject) -> Option<BeaconRole> {
 pub struct DoppelgangerStatus {
     /// Number of validators that have not passed the check, and so sign nothing slashable.
     pub watched: usize,
-    /// Number of `watched` validators that were live although this node did not sign for them.
+    /// Number of validators still in the doppelganger check that were live although this node did not sign
+    /// for them.
     pub alive: usize,
-    /// Whether the last liveness query failed on all beacon nodes. Until one succeeds, only a quorum of its
-    /// committee clears a validator.
+    /// Whether the last liveness query failed on all beacon nodes. Until a query succeeds, a validator can
+    /// pass the doppelganger check only if we see a quorum of its committee sign for it.
     pub is_unanswered: bool,
 }
 
@@ -122,8 +123,8 @@ pub(crate) struct Doppelganger {
 }
 
 impl Doppelganger {
-    /// Advances by one slot, and returns a liveness query if one is due. `own` are our validators that are
-    /// active in this epoch.
+    /// Advances the doppelganger check by one slot, and returns a liveness query if one is due. `own` are our
+    /// validators that are active in this epoch.
     pub(crate) fn tick(&mut self, tick: EpochTick, own: &BTreeSet<ValidatorIndex>) -> Option<LivenessQuery> {
         self.validators.retain(|index, _| own.contains(index));
         for index in own {
@@ -145,8 +146,8 @@ impl Doppelganger {
         self.build_query(tick.epoch)
     }
 
-    /// Returns the liveness query for the epoch before `now`, unless all validators are cleared or `now` is
-    /// the genesis epoch.
+    /// Builds and records the liveness query for the epoch before `now`. Returns `None` if all validators
+    /// have passed the doppelganger check, or at genesis, where the missing epoch counts as not live.
     fn build_query(&mut self, now: Epoch) -> Option<LivenessQuery> {
         let open: Vec<_> = self.validators.iter().filter(|(_, watched)| !watched.is_safe()).collect();
         let validators: Vec<_> = open.into_iter().map(|(index, _)| *index).collect();
@@ -161,8 +162,8 @@ impl Doppelganger {
         Some(LivenessQuery { epoch, validators })
     }
 
-    /// Applies the liveness response for `epoch`, and returns the uncleared validators that were live. A
-    /// response that arrives after the next query is ignored.
+    /// Applies the beacon nodes' liveness response for `epoch`. Returns the validators that were live and
+    /// have not passed the doppelganger check. A response that arrives after the next query is ignored.
     pub(crate) fn on_reply(&mut self, epoch: Epoch, alive: &[(ValidatorIndex, bool)]) -> Vec<ValidatorIndex> {
         if self.asked.take_if(|asked| *asked == epoch).is_none() {
             return Vec::new();
@@ -182,8 +183,8 @@ impl Doppelganger {
         live
     }
 
-    /// Clears a validator because a quorum of its committee signed an attestation or block for it. Returns
-    /// `true` if it was not cleared before.
+    /// Lets a validator pass the doppelganger check, because a quorum of its committee signed an attestation
+    /// or block for it. Returns `true` if it had not passed before.
     pub(crate) fn clear_by_quorum(&mut self, index: ValidatorIndex) -> bool {
         let Some(watched) = self.validators.get_mut(&index) else { return false };
         let was_safe = watched.is_safe();
@@ -242,22 +243,24 @@ impl DoppelgangerWatch {
         self.lock()?.validators.get(&index).filter(|watched| !watched.is_safe()).map(|watched| watched.alive)
     }
 
-    /// Clears a validator because a quorum of its committee signed an attestation or block for it.
+    /// Lets a validator pass the doppelganger check, because a quorum of its committee signed an attestation
+    /// or block for it.
     pub(crate) fn clear_by_quorum(&self, index: ValidatorIndex) {
         if self.lock().is_some_and(|mut rules| rules.clear_by_quorum(index)) {
             tracing::info!(validator = %index, "doppelganger check passed: a quorum of the committee is signing for the validator");
         }
     }
 
-    /// Clears the validators whose attestation signatures were recombined. Sync committee messages do not
-    /// count.
+    /// Lets the attesters in `submission` pass the doppelganger check, since a quorum of their committee
+    /// signed for them. Sync committee messages do not count.
     pub(crate) fn clear_attesters(&self, submission: &duty::CommitteeSubmission) {
         for object in submission.objects.iter().filter(|object| object.duty.role == BeaconRole::Attester) {
             self.clear_by_quorum(object.duty.validator_index);
         }
     }
 
-    /// Clears the proposer of a block whose signature was recombined.
+    /// If `submission` is a block, lets its proposer pass the doppelganger check, since a quorum of its
+    /// committee signed it.
     pub(crate) fn clear_proposer(&self, submission: &duty::runner::Submission) {
         if let duty::runner::Submission::Block { id: slot, .. } = submission {
             self.clear_by_quorum(slot.validator);
@@ -269,7 +272,8 @@ impl DoppelgangerWatch {
         self.lock()?.tick(tick, own)
     }
 
-    /// Applies the liveness response for `epoch`, and returns the uncleared validators that were live.
+    /// Applies the beacon nodes' liveness response for `epoch`. Returns the validators that were live and
+    /// have not passed the doppelganger check.
     pub(crate) fn on_reply(&self, epoch: Epoch, alive: &[(ValidatorIndex, bool)]) -> Vec<ValidatorIndex> {
         self.lock().map(|mut rules| rules.on_reply(epoch, alive)).unwrap_or_default()
     }
@@ -281,14 +285,14 @@ impl DoppelgangerWatch {
         }
     }
 
-    /// Returns a hash of our validators' indices, if doppelganger protection is enabled and has cleared them
-    /// all.
+    /// Returns a hash of our validators' indices if they have all passed the doppelganger check, so that a
+    /// standby node can skip it. Returns `None` otherwise, or if the protection is disabled.
     pub(crate) fn cleared_digest(&self) -> Option<Root> {
         self.lock().filter(|rules| rules.status().watched == 0).map(|rules| rules.digest())
     }
 
-    /// Clears all validators if the standby group's active node has [cleared](Self::cleared_digest) exactly the same
-    /// set.
+    /// Lets all validators pass the doppelganger check if exactly the same ones passed it on the standby
+    /// group's active node. `cleared` is that node's [`Self::cleared_digest`].
     pub(crate) fn inherit_clearance(&self, cleared: Root) {
         if let Some(mut rules) = self.lock().filter(|rules| rules.digest() == cleared) {
             rules.validators.values_mut().for_each(|watched| watched.saw_quorum = true);

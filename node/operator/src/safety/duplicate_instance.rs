@@ -12,8 +12,8 @@
 //!   to an epoch ahead ([`earliest_send_slot`]).
 //!
 //! After a start, a node searches for a duplicate instance before it begins its duties
-//! ([`crate::intake::newcomer`]). So it is the new instance that stops, before it has signed with any share.
-//! The running instance answers its probe and continues.
+//! ([`crate::intake::duplicate_search`]). So it is the new instance that stops, before it has signed with any
+//! share. The running instance answers its probe and continues.
 //!
 //! Our own messages are recognised when peers relay them back, however late or often. A much later replay
 //! cannot trigger the rule either: when the record of sent messages is full its oldest slot is dropped, and
@@ -72,8 +72,8 @@ impl fmt::Display for DuplicateInstance {
     }
 }
 
-/// Digests of the messages that this process has sent, and the slot after which an unknown message proves a
-/// duplicate instance.
+/// Digests of the messages that this process has sent. A message signed with our operator key that is not
+/// among them, and was sent after the slot `start`, proves that a duplicate instance is running.
 #[derive(Debug)]
 struct SentMessages {
     by_slot: BTreeMap<Slot, HashSet<Digest>>,
@@ -81,14 +81,16 @@ struct SentMessages {
     bound: usize,
     /// Messages sent up to this slot may come from an earlier process of this operator.
     start: Slot,
-    /// When `start` was set, by the monotonic clock and in Unix milliseconds.
+    /// The time at which duplicate detection was enabled, by the monotonic clock and in Unix milliseconds.
+    /// Used to notice jumps of the wall clock.
     begun: Option<(Instant, u64)>,
-    /// The latest slot whose digests were dropped to stay within `bound`.
+    /// The latest slot whose message digests were dropped because the record was full.
     forgotten: Slot,
 }
 
 impl SentMessages {
-    /// Creates an empty record for at most `bound` messages. It detects nothing until `start` is set.
+    /// Creates an empty record of sent messages that holds at most `bound` digests. No duplicate instance is
+    /// detected until `start` is set.
     const fn with_bound(bound: usize) -> Self {
         Self {
             by_slot: BTreeMap::new(),
@@ -100,7 +102,8 @@ impl SentMessages {
         }
     }
 
-    /// Adds a message's digest, and drops the oldest slots while there are more than `bound`.
+    /// Records a sent message's digest. If the record then exceeds its capacity, the oldest slots are
+    /// dropped.
     fn record_sent(&mut self, slot: Slot, digest: Digest) {
         if self.by_slot.entry(slot).or_default().insert(digest) {
             self.count = self.count.saturating_add(1);
@@ -135,9 +138,9 @@ pub(crate) fn earliest_send_slot(rules: &ChainRules, role: RunnerRole, slot: Slo
 /// This node's stage in the search for a duplicate instance, which precedes its duties.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SearchStage {
-    /// Searching under a temporary peer id, with this many peers.
+    /// Searching for a duplicate instance under a temporary peer id, while connected to `peers` peers.
     Hidden { peers: usize },
-    /// Connected under its permanent peer id, but not performing duties yet.
+    /// The node is connected under its permanent peer id, but does not perform duties yet.
     Silent,
     /// Performing duties.
     Active,
@@ -167,17 +170,20 @@ impl Default for DuplicateDetector {
 }
 
 impl DuplicateDetector {
-    /// Enables detection for messages sent after the slot `start`; before the first call nothing is detected.
-    /// Call it again with each search, or a start with a fast clock would disable detection until that future
-    /// slot.
+    /// Enables the detection of a duplicate instance, for messages sent after the slot `start`.
+    ///
+    /// Call it again for each search. Otherwise a node that started with a fast clock would detect nothing
+    /// until that future slot.
     pub(crate) fn detect_after(&self, start: Slot) {
         let mut sent = self.sent.lock();
         (sent.start, sent.begun) = (start, Some((Instant::now(), unix_millis())));
     }
 
-    /// Returns the number of slots by which the wall clock has jumped forward since [`Self::detect_after`],
-    /// or 0 if that is at most an epoch. After such a jump the start slot was too early, so messages of an
-    /// earlier process may be for that many more slots.
+    /// Returns the number of slots by which the wall clock has jumped forward since duplicate detection was
+    /// enabled, or 0 if the jump is at most an epoch.
+    ///
+    /// Such a jump means that the clock was behind at the start. Messages for that many slots after the
+    /// recorded start slot may then come from our own earlier process.
     pub(crate) fn slots_jumped(&self, rules: &ChainRules) -> u64 {
         let Some((steady, wall)) = self.sent.lock().begun else { return 0 };
         let gain = Duration::from_millis(unix_millis().saturating_sub(wall)).saturating_sub(steady.elapsed());
@@ -214,9 +220,11 @@ impl DuplicateDetector {
         self.sent.lock().is_foreign(slot, from, &message.signed_digest())
     }
 
-    /// Checks a received message for `slot` that is validly signed by this operator alone. `from` is the
-    /// [earliest slot](earliest_send_slot) in which it can have been sent. Returns `true` if a duplicate
-    /// instance sent it, and reports the first such message to the [subscribers](Self::subscribe).
+    /// Returns `true` if a duplicate instance sent this message, and reports the first such message to the
+    /// [subscribers](Self::subscribe).
+    ///
+    /// The message must be for `slot`, and validly signed by this operator alone. `from` is the [earliest
+    /// slot](earliest_send_slot) in which it can have been sent.
     pub(crate) fn check_received(
         &self,
         message: &SsvMessage,

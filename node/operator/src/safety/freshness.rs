@@ -28,8 +28,8 @@ use types::{Address, PublicKeyBytes, Slot};
 use crate::clock::SlotClock;
 use crate::safety::handover::Handovers;
 
-/// Minimum number of slots by which the registry's age limit must exceed the follow distance: the slot of a
-/// proposal, and two empty slots before it.
+/// The registry's age limit must exceed the follow distance by at least this many slots. That lets us sign a
+/// block even if the two slots before it were empty.
 const MIN_MARGIN_SLOTS: u64 = 3;
 
 /// Returns the slot of the newest block that a beacon node knows.
@@ -45,7 +45,8 @@ pub struct Freshness {
 }
 
 impl Freshness {
-    /// Creates the check. `limit` is the registry's maximum age, and defaults to one epoch.
+    /// Creates the check of the registry's age. `limit` is the maximum age that allows signing, by default
+    /// one epoch.
     #[must_use]
     pub fn new(
         clock: Arc<SlotClock>,
@@ -57,8 +58,8 @@ impl Freshness {
         Self { registry, limit: limit.unwrap_or(epoch), clock, newest_block: Arc::new(|| None) }
     }
 
-    /// Sets the source of the beacon nodes' newest block, which distinguishes a stalled execution client from
-    /// a chain without blocks. It affects only diagnostics.
+    /// Sets the function that returns the beacon nodes' newest block. It is used only in diagnostics, to
+    /// distinguish a stalled execution client from a chain without new blocks.
     #[must_use]
     pub fn with_newest_block(self, newest_block: impl Fn() -> Option<Slot> + Send + Sync + 'static) -> Self {
         Self { newest_block: Arc::new(newest_block), ..self }
@@ -78,23 +79,24 @@ impl Freshness {
         self.coverage(&self.registry.borrow(), |tip| !tip.leaving.contains(validator)).covers(slot)
     }
 
-    /// Creates the guard for validators that move to this operator. It is disabled if the registry's age
-    /// limit exceeds an epoch, since the operator then accepts that old and new committees may sign at the
-    /// same time.
+    /// Creates the check that delays signing for validators that moved here from other operators. It is
+    /// disabled if the registry's age limit exceeds an epoch: with that setting, the node's administrator
+    /// accepts that the old and new committees may sign at the same time.
     pub(crate) fn handovers(&self) -> Handovers {
         let epoch = self.seconds_of(self.clock.rules().network.slots_per_epoch());
         let registry = (self.limit.as_secs() <= epoch).then(|| self.registry.clone());
         Handovers::new(Arc::clone(&self.clock), registry)
     }
 
-    /// Returns `true` if this node has read every execution block that another operator can have applied by
-    /// `slot`, that is, up to the follow distance before it.
+    /// Returns `true` if our registry has read every execution block that another operator can have applied
+    /// by `slot`. Operators apply a block only once it is older than the follow distance.
     pub(crate) fn has_caught_up(&self, slot: Slot) -> bool {
         let distance = self.clock.rules().network.follow_distance.max(MIN_MARGIN_SLOTS);
         self.age_at_slot(slot).seconds.is_some_and(|seconds| seconds <= self.seconds_of(distance))
     }
 
-    /// Returns the (owner, fee recipient) updates in execution blocks that are read but not applied yet.
+    /// Returns the fee recipient changes, as (owner, fee recipient), in execution blocks that the registry
+    /// has read but not applied yet.
     pub(crate) fn pending_recipients(&self) -> Vec<(Address, Address)> {
         self.registry.borrow().tip.iter().flat_map(|tip| &tip.recipients).copied().collect()
     }
@@ -105,15 +107,16 @@ impl Freshness {
         self.age_at_slot(self.clock.slot())
     }
 
-    /// Returns the registry's age at the start of `slot`, and what it is waiting for.
+    /// Returns the registry's age at the start of `slot`, together with what keeps it from being more recent.
     fn age_at_slot(&self, slot: Slot) -> RegistryAge {
         let status = self.registry.borrow().clone();
         let coverage = self.coverage(&status, |_| true);
         RegistryAge { awaited: self.sync_blocker(&status, coverage.read), ..coverage.age_at(slot) }
     }
 
-    /// Returns the time span for which the registry allows signing: by the last applied block, extended by
-    /// later unapplied blocks if `counts` accepts them.
+    /// Returns the time span in which the registry is recent enough to sign. It follows from the last applied
+    /// execution block. Later blocks that are read but not applied extend it, if `counts` returns `true` for
+    /// them.
     fn coverage(&self, status: &RegistryStatus, counts: impl FnOnce(&Tip) -> bool) -> Coverage<'_> {
         let limit = self.limit.as_secs();
         let by_cursor = Coverage { clock: &self.clock, read: status.block_time, limit };
@@ -125,25 +128,26 @@ impl Freshness {
         let until = cursor.saturating_add(limit).max(self.signable_until(tip.block_time));
         match until.checked_sub(read) {
             Some(limit) => Coverage { read: Some(read), limit, ..by_cursor },
-            // With a follow distance of more than an epoch, the unapplied blocks do not even cover their own
-            // slots.
+            // With a follow distance of more than an epoch, signing may end before the newest unapplied
+            // block's own slot. Use the last applied block alone then.
             None => by_cursor,
         }
     }
 
-    /// Returns the latest slot start, in Unix seconds, for which signing is allowed by an unapplied execution
-    /// block with the timestamp `time`.
+    /// Returns the start of the last slot (Unix seconds) that may be signed on the strength of an execution
+    /// block that is read but not applied yet. `time` is that block's timestamp.
     fn signable_until(&self, time: u64) -> u64 {
         let (network, limit) = (&self.clock.rules().network, self.limit.as_secs());
         let settled = self.slot_of(time).saturating_sub(network.follow_distance);
         let last = network.last_slot(network.epoch_of(settled).next());
-        // An age limit above one epoch means that the operator accepts the excess as overlap with a moved
-        // validator's new committee.
+        // If the configured age limit exceeds one epoch, the node's administrator accepts that we may sign
+        // alongside a moved validator's new committee for the extra time.
         let accepted = limit.saturating_sub(self.seconds_of(network.slots_per_epoch()));
         time.saturating_add(limit).min(start_of(&self.clock, last).saturating_add(accepted))
     }
 
-    /// Returns what the registry is waiting for, to explain to the operator why it is out of date.
+    /// Returns what keeps the registry from being up to date, such as the execution client or storage, for
+    /// diagnostics.
     fn sync_blocker(&self, status: &RegistryStatus, read: Option<u64>) -> Awaited {
         let distance = self.clock.rules().network.follow_distance;
         match (&status.problem, read) {
@@ -198,7 +202,7 @@ struct Coverage<'a> {
     clock: &'a SlotClock,
     /// Timestamp of the last execution block that was read, in Unix seconds.
     read: Option<u64>,
-    /// Number of seconds after `read` within which a duty's slot must start.
+    /// A duty may be signed if its slot starts at most this many seconds after the last block that was read.
     limit: u64,
 }
 
@@ -224,7 +228,8 @@ pub(crate) mod tests {
 
     use types::ChainRules;
 
-    /// A registry that was read up to this time, and the way to change it.
+    /// Returns a [`Freshness`] whose registry was read up to the given time, and a sender to change the
+    /// registry's status.
     pub(crate) fn read_until(
         rules: &Arc<ChainRules>,
         block_time: Option<u64>,
@@ -233,14 +238,15 @@ pub(crate) mod tests {
         (sender, Freshness::new(Arc::new(SlotClock::new(Arc::clone(rules))), registry, None))
     }
 
-    /// Whenever a missed removal happens, the last signature is made before the new operators' first epoch.
+    /// If we miss a validator's removal, in whichever slot, our last signature precedes its new operators'
+    /// first epoch.
     #[test]
     fn nothing_is_signed_for_the_epochs_of_a_validators_next_operators() {
         let rules = crate::committee::tests::chain();
         let per_epoch = rules.network.slots_per_epoch();
         let clock = SlotClock::new(Arc::clone(&rules));
         for removed in 10 * per_epoch..11 * per_epoch {
-            // The last block that was read is the one before.
+            // The last block that we read is the one just before the removal.
             let read = clock.start_of(Slot(removed - 1)) / 1_000;
             let (_registry, freshness) = read_until(&rules, Some(read));
             let signed = (removed..removed + 3 * per_epoch).filter(|slot| freshness.covers(Slot(*slot)));

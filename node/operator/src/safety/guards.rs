@@ -40,7 +40,8 @@ use crate::state::validator_statuses::ValidatorStatuses;
 /// (`ssv doppelganger/doppelganger.go`).
 const LIVENESS_GRACE_MS: u64 = 100;
 
-/// The shared state of the safety checks and health monitors.
+/// The state that the safety checks and health monitors share: doppelganger protection, clock offset, CPU
+/// lag, committee health and recent duty outcomes.
 #[derive(Default)]
 pub(crate) struct Guards {
     pub watch: DoppelgangerWatch,
@@ -61,10 +62,12 @@ impl Guards {
         Self { watch, ..Self::default() }
     }
 
+    /// Returns the last measured offset of our clock from the beacon nodes' clocks.
     pub(crate) fn clock(&self) -> ClockState {
         **self.clock.load()
     }
 
+    /// Returns the last measurement of how long tasks wait for the CPU.
     pub(crate) fn lag(&self) -> Lag {
         **self.lag.load()
     }
@@ -117,7 +120,7 @@ impl Guards {
         );
     }
 
-    /// Returns the candidate values for finding out how another operator's builder registration or proposer
+    /// Prepares a search for the fields in which another operator's builder registration or proposer
     /// preferences differ from ours.
     pub(crate) fn diff_search(
         &self,
@@ -254,8 +257,8 @@ impl Monitors {
         }
     }
 
-    /// Sends a liveness query, with a timeout shortly after the end of the slot. A failed query clears no
-    /// validator.
+    /// Sends a liveness query and applies the response. It times out shortly after the end of the slot. If it
+    /// fails, no validator advances in the doppelganger check.
     async fn query_liveness(&self, slot: Slot, LivenessQuery { epoch, validators }: LivenessQuery) {
         let end = self.clock.start_of(slot.next()).saturating_add(LIVENESS_GRACE_MS);
         let left = Duration::from_millis(end.saturating_sub(crate::clock::unix_millis()));

@@ -27,17 +27,20 @@ use vault::Signer;
 
 use crate::clock::SlotClock;
 
-/// A chain without a split has at most one empty slot in this many. Mainnet has about one in a hundred.
+/// If more than one in this many slots is empty, we suspect a chain split. On mainnet about one slot in a
+/// hundred is empty.
 const SLOTS_PER_EMPTY: u64 = 16;
-/// Number of empty slots that never extends a moved validator's wait, however few slots were counted.
+/// The wait of a validator that moved here from other operators is never restarted for this many empty slots
+/// or fewer, however few slots were counted.
 const FREE_EMPTY_SLOTS: u64 = 4;
-/// Number of slots over which blocks are counted. In a shorter window, a branch with four fifths of the stake
-/// would sometimes look like the whole chain.
+/// Length, in slots, of the window in which empty slots are counted to detect a chain split. In a shorter
+/// window, a branch with four fifths of the stake would sometimes look like the whole chain.
 const COUNTED_SLOTS: u64 = 128;
-/// Minimum distance, in slots, between the blocks that are kept as starts of the counting window.
+/// The window in which empty slots are counted slides forward in steps of at least this many slots.
 const STEP_SLOTS: u64 = 32;
-/// Number of epochs after a validator's removal during which empty slots are counted. Later it is enough that
-/// an epoch after the removal is justified, since some testnets always have too many empty slots.
+/// A validator that moved here waits for a chain with few empty slots only during this many epochs after its
+/// removal from its old operators. After that, a justified epoch later than the removal is enough, because
+/// some testnets always have too many empty slots.
 const WATCHED_EPOCHS: u64 = 256;
 
 /// The number and slot of an execution block.
@@ -49,14 +52,15 @@ pub struct BlockAt {
     pub slot: Slot,
 }
 
-/// Decides when one validator that moved here from other operators may sign. It is consulted at each duty,
-/// and observes the chain only then.
+/// The waiting period of one validator that moved here from other operators: decides when it may start
+/// signing. It is consulted at each duty, and observes the chain only then.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Handover {
     removed: Epoch,
     /// The first epoch in which the validator may sign.
     from: Epoch,
-    /// Execution blocks of our branch, oldest first. Empty slots are counted from the first one.
+    /// The execution blocks at which the window for counting empty slots starts now (the first one) and will
+    /// start later.
     starts: VecDeque<BlockAt>,
 }
 
@@ -82,22 +86,24 @@ impl Handover {
         let (is_only_branch, is_in_doubt) = if epoch < self.removed.saturating_add(WATCHED_EPOCHS) {
             let (slots, empty) = self.count_empty_slots(network, slot, newest);
             let is_recent = source.is_none_or(|source| source.saturating_add(2) >= epoch);
-            // Skipped on testnets with short epochs, where the first count would not tolerate a single empty
-            // slot.
+            // Any excess of empty slots postpones signing, even one too small to restart the wait. This does
+            // not apply on testnets with short epochs, where a single empty slot would be an excess at first.
             let is_in_doubt = empty > slots / SLOTS_PER_EMPTY && network.slots_per_epoch() > SLOTS_PER_EMPTY;
             (empty <= FREE_EMPTY_SLOTS.max(slots / SLOTS_PER_EMPTY) && is_recent, is_in_doubt)
         } else {
             (source.is_none_or(|source| source > self.removed), false)
         };
         if !is_only_branch {
-            // Limit the epoch by the newest block, so that a fast clock does not prolong the wait.
+            // Restart the wait. Count it from no later than the epoch after the newest block, so that a fast
+            // clock does not prolong it.
             let now = epoch.min(network.epoch_of(newest.slot).next());
             self.from = self.from.max(now.saturating_add(2));
         }
         is_only_branch && !is_in_doubt && epoch >= self.from
     }
 
-    /// Advances the counting window, and returns its number of slots and how many of them are empty.
+    /// Slides the window of recent slots forward, and returns its length in slots and how many of them have
+    /// no block.
     fn count_empty_slots(&mut self, network: &NetworkRules, slot: Slot, newest: BlockAt) -> (u64, u64) {
         let lies_back = |block: &BlockAt, slots| block.slot.saturating_add(slots) <= newest.slot;
         if self.starts.back().is_none_or(|last| lies_back(last, STEP_SLOTS)) {
@@ -126,7 +132,7 @@ enum WaitState {
 /// **Bound**: one entry for each move that the registry lists.
 #[derive(Default)]
 struct MovedValidators {
-    /// The registry's validator moves for which `stages` was last updated.
+    /// The registry's list of moved validators as of the last update of `stages`.
     moves: Arc<BTreeMap<PublicKeyBytes, Move>>,
     stages: BTreeMap<PublicKeyBytes, WaitState>,
     /// Whether the warning about waiting validators has been logged.
@@ -142,7 +148,7 @@ impl MovedValidators {
         }
     }
 
-    /// Returns the entries of moved validators whose last duty was withheld.
+    /// Returns the states of the moved validators that were not allowed to sign their last duty.
     fn waiting(&self) -> impl Iterator<Item = &WaitState> {
         self.stages.values().filter(|stage| matches!(stage, WaitState::Waiting { is_held: true, .. }))
     }
@@ -164,8 +170,9 @@ impl MovedValidators {
 #[derive(Clone)]
 pub(crate) struct Handovers {
     clock: Arc<SlotClock>,
-    /// `None` if `safety.registry_max_age_s` exceeds an epoch: the operator then accepts that a moved
-    /// validator's old and new committees may sign at the same time.
+    /// The registry's status, or `None` if moved validators need not wait. That is so if
+    /// `safety.registry_max_age_s` exceeds an epoch, which accepts that old and new committees may sign at
+    /// the same time.
     registry: Option<watch::Receiver<RegistryStatus>>,
     table: Arc<Mutex<MovedValidators>>,
 }
@@ -176,8 +183,10 @@ impl Handovers {
     }
 
     /// Returns `true` if the validator may sign in `slot`: it did not move here from other operators, or its
-    /// wait is over. `last_target` returns the target epoch of the share's latest recorded attestation, which
-    /// ends the wait.
+    /// wait is over.
+    ///
+    /// `last_target` returns the target epoch of the share's latest recorded attestation. Once the share has
+    /// attested after the move, it never waits again.
     pub(crate) fn may_sign(
         &self,
         signer: &Signer,
@@ -201,21 +210,22 @@ impl Handovers {
         });
         let WaitState::Waiting { handover, is_held } = stage else { return true };
         let is_allowed = handover.allows(network, slot, source, newest);
-        // Only the slashing protection database shows whether the validator has attested: another guard or
-        // the vault may have refused what was allowed here.
+        // The wait ends for good once the validator has attested. Only the slashing protection database shows
+        // that, because a later check may have refused an attestation that was allowed here.
         if !is_allowed && last_target(&signer.share) >= Some(begins) {
             *stage = WaitState::Over;
             table.log_change(signer.validator, false);
             return true;
         }
-        // Before the epoch `begins` every newly registered validator waits, so that is not reported.
+        // Every newly registered validator waits until the epoch `begins`, so only a longer wait is reported.
         let is_waiting = !is_allowed && network.epoch_of(slot) >= begins;
         *is_held = is_waiting;
         table.log_change(signer.validator, is_waiting);
         is_allowed
     }
 
-    /// Returns the number of moved validators whose last duty was withheld.
+    /// Returns the number of validators that moved here and were not allowed to sign their last duty, because
+    /// they are still waiting.
     pub(crate) fn waiting_count(&self) -> usize {
         let Some(registry) = &self.registry else { return 0 };
         let moves = Arc::clone(&registry.borrow().moves);

@@ -83,8 +83,8 @@ impl Identity {
         Self { id, key: key.into(), detector: DuplicateDetector::default(), own_slots: None }
     }
 
-    /// With a lease, this node is a member of a standby group, and performs duties only in the slots that it
-    /// claims.
+    /// Sets the lease of the standby group (several nodes that run one operator). With a lease, this node
+    /// performs duties only in the slots that it claims.
     #[must_use]
     pub fn with_lease(self, lease: Option<Arc<dyn Lease>>) -> Self {
         Self { own_slots: lease.map(|lease| Arc::new(ClaimedSlots::new(lease))), ..self }
@@ -119,8 +119,8 @@ impl Identity {
         }
     }
 
-    /// Signs an outgoing message, and first records it so that its echo is not mistaken for a duplicate
-    /// instance. Blocks.
+    /// Signs an outgoing message with the operator key, blocking the thread. The message is recorded first,
+    /// so that it is not attributed to a duplicate instance when peers relay it back.
     ///
     /// # Errors
     /// [`SignError`].

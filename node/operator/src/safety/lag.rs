@@ -19,11 +19,11 @@ use crate::safety::guards::Guards;
 const SAMPLES_PER_SLOT: u64 = 4;
 /// Number of lag measurements that are averaged: four slots' worth.
 const SAMPLES: usize = 16;
-/// One lag measurement is capped at the slot length divided by this, so that a single pause does not count as
-/// overload.
+/// A single measurement of CPU lag counts as at most the slot length divided by this, so that one stall of
+/// the process is not reported as overload.
 const SAMPLE_CAP_DIVISOR: u64 = 3;
 /// The node is overloaded if CPU lag exceeds the slot length divided by this: 500 ms for 12 s slots. An
-/// attestation takes about eight steps, and has a third of a slot for them.
+/// attestation waits for the CPU about eight times, and must finish in a third of a slot.
 const STARVED_SLOT_DIVISOR: u64 = 24;
 /// Late duties are attributed to this host if CPU lag exceeds the slot length divided by this: 125 ms for 12
 /// s slots.
@@ -41,7 +41,8 @@ pub struct Lag {
 }
 
 impl Lag {
-    /// Averages the measurements, which are in milliseconds. Missing ones count as zero.
+    /// Computes the CPU lag as the mean of `samples`, in milliseconds. Until there are [`SAMPLES`] of them,
+    /// the missing ones count as zero.
     fn of(samples: &VecDeque<u64>, slot_millis: u64) -> Self {
         let sum = samples
             .iter()

@@ -1,5 +1,6 @@
 //! Tracks which slots this node has claimed in a standby group, where several nodes run one operator.
-//! Slashing protection does not depend on these claims: the vault has its own fencing.
+//! Slashing protection does not depend on these claims: the vault separately keeps a node that has lost the
+//! lease from signing.
 //!
 //! **Bound**: the last [`KEPT_CLAIMS`] claimed slots, and one slot for each operator of each committee.
 
@@ -10,10 +11,12 @@ use std::sync::Arc;
 use common::sync::Mutex;
 use types::{CommitteeId, OperatorId, Root, RunnerRole, Slot, Thresholds};
 
-/// Number of claimed slots to remember. Gossip accepts no messages that are this many slots late.
+/// Number of slots to remember in which this node was the active member of its standby group. Older ones are
+/// not needed, because gossip validation accepts no messages that late.
 const KEPT_CLAIMS: usize = 128;
 
-/// A standby group member's claim to perform the duties of a slot, with the state that its successor needs.
+/// A node's claim to perform one slot's duties for its standby group (several nodes that run one operator).
+/// It carries the state that the next active node needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SlotClaim {
     /// The slot.
@@ -21,11 +24,11 @@ pub struct SlotClaim {
     /// Whether a search found no duplicate instance outside the standby group, and the group has been active
     /// ever since.
     pub is_alone: bool,
-    /// A hash of our validators' indices, if doppelganger protection has cleared them all.
+    /// A hash of our validators' indices, if all of them have passed the doppelganger check.
     pub cleared: Option<Root>,
 }
 
-/// The lease that makes one node of a standby group the active one.
+/// The lease that makes one node of a standby group (several nodes that run one operator) the active one.
 pub trait Lease: Send + Sync {
     /// Returns `true` if this node holds the lease, as far as it knows.
     fn is_held(&self) -> bool;
@@ -33,11 +36,12 @@ pub trait Lease: Send + Sync {
     /// Returns the latest slot claim of any member of the standby group.
     fn last_claim(&self) -> Option<SlotClaim>;
 
-    /// Claims a slot. Resolves to `true` if this node is to perform its duties.
+    /// Claims a slot for this node within its standby group. Resolves to `true` if this node is to perform
+    /// that slot's duties.
     fn claim(&self, claim: SlotClaim) -> Pin<Box<dyn Future<Output = bool> + Send + '_>>;
 
-    /// Reports that the duty scheduler has reached a new slot. A node whose scheduler is stuck must not keep
-    /// the lease.
+    /// Tells the lease that the duty scheduler is alive and has reached a new slot. A node whose scheduler is
+    /// stuck must not keep the lease.
     fn tick(&self);
 
     /// Reports that an honest operator's message was received for this slot's committee duty. The members of
@@ -55,20 +59,22 @@ pub(crate) struct ClaimedSlots {
     claimed: Mutex<ClaimState>,
 }
 
-/// The slots that this standby group member has claimed, and the latest slots of relevant gossip messages.
+/// The slots that this node has claimed in its standby group, and the latest slots in which it saw activity
+/// from other nodes.
 #[derive(Default)]
 struct ClaimState {
     slots: VecDeque<Slot>,
     /// The latest slot in which an earlier lease holder took part in a committee duty. It may be in the
     /// future if that node's clock was wrong.
     last_consensus: Option<Slot>,
-    /// The latest slot in which a starting instance of this operator probed for duplicates while this node
-    /// was not the one to answer.
+    /// The latest slot in which a newly started instance of this operator sent a probe message to find
+    /// duplicates, and this node left the answer to another member of the standby group.
     last_probe: Option<Slot>,
-    /// The last slot that was passed to [`Lease::heard_committee`].
+    /// The latest slot for which we told the lease that other operators' messages are arriving
+    /// ([`Lease::heard_committee`]).
     last_reported: Option<Slot>,
-    /// For each committee and operator, the latest committee duty slot for which a message was received.
-    /// Committees with nothing after `last_reported` are dropped.
+    /// For each committee and operator, the slot of the latest committee duty for which a message was
+    /// received. A committee is dropped once none of its slots is later than `last_reported`.
     senders: BTreeMap<CommitteeId, BTreeMap<OperatorId, Slot>>,
 }
 
@@ -99,16 +105,18 @@ impl ClaimedSlots {
         self.claimed.lock().last_consensus = slot;
     }
 
-    /// Records that a starting instance of this operator probed for duplicates in `slot`, and this node did
-    /// not answer.
+    /// Records that a newly started instance of this operator sent a probe message in `slot` to find
+    /// duplicates, and this node did not answer it.
     pub(crate) fn record_probe(&self, slot: Slot) {
         let mut claimed = self.claimed.lock();
         claimed.last_probe = claimed.last_probe.max(Some(slot));
     }
 
-    /// Records other operators' messages for a committee duty, and reports the slot to the lease once f + 1
-    /// operators have reached it. With fewer, a Byzantine operator could send to one member of the standby
-    /// group only, and make the others look cut off.
+    /// Records other operators' messages for a committee duty. Once f + 1 operators have sent one for `slot`
+    /// or later, tells the lease that this node is receiving gossip.
+    ///
+    /// With fewer, a Byzantine operator could send messages to only one member of the standby group, and make
+    /// the other members look cut off.
     pub(crate) fn record_committee_message(
         &self,
         committee: CommitteeId,
@@ -132,8 +140,9 @@ impl ClaimedSlots {
         }
     }
 
-    /// Returns `true` if `claim` rules out a duplicate instance outside the standby group, and no instance
-    /// has probed for duplicates since. A failed lease holder may have left such a probe unanswered.
+    /// Returns `true` if no duplicate instance can be running outside the standby group: `claim` says so, and
+    /// no instance has sent a probe message to find duplicates since. If the lease holder failed, such a
+    /// probe may have gone unanswered, and its sender may have started.
     pub(crate) fn rules_out_duplicate(&self, claim: SlotClaim) -> bool {
         claim.is_alone && self.claimed.lock().last_probe < Some(claim.slot)
     }
@@ -147,8 +156,9 @@ impl ClaimedSlots {
     }
 
     /// Returns `true` if no other member of the standby group can have sent a message for this role and slot.
-    /// That holds only for committee duties: a successor restarts exits, registrations and proposer
-    /// preferences under their original slots.
+    ///
+    /// That holds only for committee duties. A node that takes over restarts exits, registrations and
+    /// proposer preferences with their original slots.
     pub(crate) fn is_sole_sender(&self, role: RunnerRole, slot: Slot) -> bool {
         let claimed = self.claimed.lock();
         role == RunnerRole::Committee && Some(slot) > claimed.last_consensus && claimed.slots.contains(&slot)

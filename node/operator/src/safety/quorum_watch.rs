@@ -29,7 +29,8 @@ const DUTY_OVER_SLOTS: u64 = 2;
 /// A committee's health is evaluated for this many slots after its last duty. A committee with an active
 /// validator attests in every epoch.
 const MAX_IDLE_SLOTS: u64 = 96;
-/// Number of duty slots to remember: up to two unfinished ones, and [`SILENT_DUTIES`] before them.
+/// Number of a committee's latest duty slots to remember: the [`SILENT_DUTIES`] finished duties that show
+/// whether an operator is offline, plus up to two that are still running.
 const KEPT_SLOTS: usize = SILENT_DUTIES + 2;
 
 /// The last few slots in which a committee had or decided a duty, in ascending order.
@@ -39,15 +40,15 @@ struct LastSlots(VecDeque<Slot>);
 impl LastSlots {
     /// Appends a slot, and drops the oldest ones beyond the capacity.
     fn add(&mut self, slot: Slot) {
-        // Later slots exist only if the clock was set back, and are dropped.
+        // Drop any entries for this or a later slot. Later ones exist only if the clock was set back.
         self.0.retain(|known| *known < slot);
         self.0.push_back(slot);
         let surplus = self.0.len().saturating_sub(KEPT_SLOTS);
         self.0.drain(..surplus);
     }
 
-    /// Returns the slot since which every online operator must have sent a message, or `None` if too few
-    /// duties have finished.
+    /// Returns the slot of the oldest of the last [`SILENT_DUTIES`] finished duties, or `None` if there are
+    /// fewer. An operator that has sent nothing since that slot counts as offline.
     fn silence_threshold(&self, now: Slot) -> Option<Slot> {
         self.finished(now).nth(SILENT_DUTIES.saturating_sub(1))
     }
@@ -62,17 +63,18 @@ impl LastSlots {
 #[derive(Debug, Default)]
 struct Activity {
     evidence: Evidence,
-    /// Whether the committee was found to never reach consensus, and has been failing ever since.
+    /// Whether the committee was found to be online but unable to reach consensus, and has been failing ever
+    /// since.
     was_stuck: bool,
     /// The latest slot for which each operator sent a message, in any role.
     last_sent: BTreeMap<OperatorId, Slot>,
     duties: LastSlots,
     /// The slots of the committee duties that this node saw decided.
     decisions: LastSlots,
-    /// The slot in which this node last skipped an offline leader's round, if enough other operators skipped
-    /// it too.
+    /// The last slot in which this node left a consensus round early because its leader was offline. `None`
+    /// unless enough other operators left the round too.
     skipped_together: Option<Slot>,
-    /// The last slot in which an operator probed for duplicate instances of itself.
+    /// The last slot in which a starting operator sent a probe message to find duplicate instances of itself.
     probed: Option<Slot>,
     /// The latest committee duty slot for which each operator sent post-consensus partial signatures.
     signed: BTreeMap<OperatorId, Slot>,
@@ -90,8 +92,8 @@ impl Activity {
         self.duties.0.back().is_some_and(|last| last.saturating_add(MAX_IDLE_SLOTS) >= now)
     }
 
-    /// Updates the evidence from the messages received so far: the last decided slot, and each operator's
-    /// first missed duty.
+    /// Updates the committee's last decided slot, and each operator's first missed duty, from the messages
+    /// received so far.
     fn update_evidence(&mut self, members: &[OperatorId], now: Slot) {
         let evidence = &mut self.evidence;
         // Discard evidence for future slots, in case the clock was set back.
@@ -156,20 +158,22 @@ impl QuorumWatch {
         }
     }
 
-    /// Records that this node skipped an offline leader's round in `slot`. `together` is `true` if enough
-    /// other operators did so too.
+    /// Records that this node left a consensus round in `slot` early because its leader was offline.
+    /// `together` is `true` if enough other operators did so too.
     pub(crate) fn record_leader_skip(&self, committee: CommitteeId, slot: Slot, together: bool) {
         self.update(committee, |activity| activity.skipped_together = together.then_some(slot));
     }
 
-    /// Records an operator's probe for duplicate instances of itself. A probe is no work on a duty, but other
-    /// SSV clients count it as a round change.
+    /// Records the probe message with which a starting operator looks for duplicate instances of itself. It
+    /// does not show that the operator performs duties, but other SSV clients count it as a QBFT round
+    /// change.
     pub(crate) fn record_probe(&self, committee: CommitteeId, slot: Slot) {
         self.update(committee, |activity| activity.probed = activity.probed.max(Some(slot)));
     }
 
-    /// Returns `true` if the last leader skip succeeded without a message from the operator `silent`, which
-    /// shows that enough other operators skip offline leaders too.
+    /// Returns `true` if enough other operators also leave a consensus round early when its leader is
+    /// offline. The proof is that the last such skip succeeded without any message from the offline operator
+    /// `silent`.
     pub(crate) fn do_others_skip_leaders(&self, committee: CommitteeId, silent: OperatorId) -> bool {
         let last_sent = |activity: &Activity| activity.last_sent.get(&silent).copied().max(activity.probed);
         self.0.lock().get(&committee).is_some_and(|activity| activity.skipped_together > last_sent(activity))
@@ -231,8 +235,8 @@ impl QuorumWatch {
         }
     }
 
-    /// Returns `true` if this operator's message for a future slot is new evidence that our clock is behind.
-    /// It is not if the operator's messages also arrive on time.
+    /// Returns `true` if `operator`'s message for the future `slot` is new evidence that our clock is behind.
+    /// It is no evidence if that operator's messages also arrive on time.
     pub(crate) fn is_new_early_msg(
         &self,
         committee: CommitteeId,
@@ -285,8 +289,8 @@ impl QuorumWatch {
             .filter(|_| !all.values().any(has_decided))
     }
 
-    /// Returns the committees with recent duties. Each comes with the slot since which every online operator
-    /// must have sent a message, once enough duties have finished.
+    /// Returns, for each committee with recent duties, the slot since which every online operator must have
+    /// sent a message. The slot is `None` until enough of the committee's duties have finished.
     pub(crate) fn expected_message_slots(&self, now: Slot) -> HashMap<CommitteeId, Option<Slot>> {
         let all = self.0.lock();
         all.iter()
@@ -300,9 +304,10 @@ impl QuorumWatch {
         self.0.lock().values().map(|activity| activity.evidence.first).min()
     }
 
-    /// Returns the health of each of our committees that is active and has had recent duties, and drops the
-    /// state of the others. Call it once per slot. `is_in_chain` returns whether a block includes the
-    /// committee's attestations of a slot.
+    /// Evaluates and returns the health of each of our committees that is active and has had recent duties.
+    /// The state of all other committees is dropped. Call it once per slot.
+    ///
+    /// `is_in_chain` returns whether a block includes the committee's attestations of a slot.
     pub(crate) fn check_health(
         &self,
         directory: &Directory,
@@ -322,11 +327,12 @@ impl QuorumWatch {
             let (evidence, due) = (&mut activity.evidence, activity.duties.silence_threshold(now));
             let mut health = evidence.judge(members, directory.operator, due, now);
             if matches!(health.state, State::NoQuorum | State::NotHeard) {
-                // These duties failed for lack of operators. They must not count as disagreement once the
-                // operators are back, but they do not clear an earlier disagreement either.
+                // These duties failed because too few operators were online. Forget them, so that the
+                // committee is not reported as unable to reach consensus once the operators are back. Keep
+                // them only if it was already unable to before.
                 evidence.undecided = evidence.undecided.filter(|_| activity.was_stuck);
-                // An included attestation proves that a quorum signed, so it is this node that missed the
-                // messages.
+                // If an attestation was included in a block, a quorum did sign. The operators were online
+                // then, and this node missed their messages.
                 if let Some(slot) =
                     activity.duties.finished(now).take(SILENT_DUTIES).find(|slot| is_in_chain(*id, *slot))
                 {

@@ -13,8 +13,8 @@ use crate::state::directory::Directory;
 /// Number of fee recipients that are remembered per owner.
 const KEPT: usize = 4;
 
-/// Each owner's fee recipients, the current one last, with the last slot in which each was current or
-/// pending.
+/// Maps each owner to its recent fee recipients, with the current one last. Each recipient has the last slot
+/// in which it was in effect, or was set in a block that the registry had not applied yet.
 type Seen = BTreeMap<Address, Vec<(Address, Slot)>>;
 
 /// The current and recent fee recipients of our validators' owners.
@@ -22,8 +22,8 @@ type Seen = BTreeMap<Address, Vec<(Address, Slot)>>;
 pub(crate) struct Recipients(Mutex<Seen>);
 
 impl Recipients {
-    /// Records the registry's current fee recipients, and the (owner, fee recipient) updates in `coming`,
-    /// from blocks that are not applied yet.
+    /// Records each owner's current fee recipient. `coming` adds the (owner, fee recipient) changes from
+    /// execution blocks that the registry has not applied yet.
     pub(crate) fn update(&self, directory: &Directory, coming: &[(Address, Address)], now: Slot) {
         let present: BTreeMap<_, _> =
             directory.own_validators().map(|own| (own.owner, own.fee_recipient)).collect();
@@ -41,7 +41,8 @@ impl Recipients {
         seen.retain(|owner, _| present.contains_key(owner));
     }
 
-    /// Returns the owner's fee recipients that were current or pending in the slot `first` or later.
+    /// Returns the owner's fee recipients that were in effect, or about to take effect, in the slot `first`
+    /// or later.
     pub(crate) fn used_since(&self, owner: Address, first: Slot) -> Vec<Address> {
         let seen = self.0.lock();
         let recent = seen.get(&owner).into_iter().flatten().filter(|(_, last)| *last >= first);

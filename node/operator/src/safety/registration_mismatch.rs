@@ -23,10 +23,11 @@ use types::{Address, BeaconDomain, OperatorId, PublicKeyBytes, Root, Slot, TreeH
 /// Gas limits that are or were common in builder registrations.
 pub(crate) const GAS_LIMITS: [u64; 7] =
     [30_000_000, 36_000_000, 45_000_000, 60_000_000, 100_000_000, 150_000_000, 200_000_000];
-/// The step and the number of steps of the round gas limits that are tried last, with all other fields equal:
-/// the multiples of 500,000 up to 200 million.
+/// The gas limits to try when no common one explains another operator's signing root, as (step, count): the
+/// multiples of 500,000 up to 200 million.
 const ROUND_GAS_LIMITS: (u64, u64) = (500_000, 400);
-/// Number of epochs before and after ours whose registration timestamps are tried.
+/// When searching for the timestamp of another operator's builder registration, this many epochs before and
+/// after our own timestamp are tried.
 const TIMESTAMP_EPOCHS: u64 = 3;
 /// Maximum number of registration mismatches that are kept.
 const MAX_DISAGREEMENTS: usize = 256;
@@ -43,7 +44,7 @@ pub struct Difference {
 }
 
 impl Difference {
-    /// A difference that the search could not identify.
+    /// The result when none of the tried values reproduces the other operator's signing root.
     const UNKNOWN: Self = Self { gas_limit: None, fee_recipient: None, timestamp: None };
 
     /// Returns the number of fields that differ.
@@ -111,8 +112,8 @@ impl MismatchSearch {
         })
     }
 
-    /// Returns the first combination of gas limit, fee recipient and timestamp that `is_match` accepts,
-    /// trying those with the fewest changes first.
+    /// Returns the first combination of gas limit, fee recipient and timestamp for which `is_match` returns
+    /// `true`. Combinations that differ least from `ours` are tried first.
     fn search(
         &self,
         ours: (u64, Address),
@@ -131,6 +132,7 @@ impl MismatchSearch {
         all.into_iter().chain(round).find(is_match).unwrap_or(Difference::UNKNOWN)
     }
 
+    /// Returns the signing root of a builder registration.
     fn root(&self, registration: &ValidatorRegistration) -> Root {
         signing_root(registration.tree_hash_root(), self.domain)
     }
@@ -145,7 +147,8 @@ impl MismatchSearch {
     }
 }
 
-/// Yields `None` for "unchanged", and then each value that differs from `ours`.
+/// Returns the candidates for one field of a registration: first `None`, which means the same as ours, then
+/// each of `values` that differs from `ours`.
 fn alternatives<T: PartialEq + Copy>(
     values: impl IntoIterator<Item = T>,
     ours: T,
@@ -184,7 +187,8 @@ pub struct Disagreement {
 pub(crate) struct Disagreements(Mutex<BTreeMap<(OperatorId, &'static str), Disagreement>>);
 
 impl Disagreements {
-    /// Counts a mismatch with `operator`, and keeps its details as the latest of its kind.
+    /// Records that `operator` signed a different builder registration or proposer preferences than we did.
+    /// For each kind of difference, a count and the latest details are kept.
     pub(crate) fn record(
         &self,
         operator: OperatorId,

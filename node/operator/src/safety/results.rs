@@ -23,7 +23,8 @@ const KEPT_SLOTS: usize = 8;
 const MIN_FAILED_SLOTS: usize = 2;
 /// Failures are reported only if at least one in this many recent duties failed.
 const FAILURE_RATE_DIVISOR: u64 = 4;
-/// Number of slots after a failed duty during which it is still reported, even if later duties succeed.
+/// Number of slots for which a failed duty still counts as recent in the readiness check, even if later
+/// duties succeed.
 const RECENT_SLOTS: u64 = 4;
 
 /// Why a committee duty failed, and who is responsible.
@@ -34,9 +35,9 @@ pub(crate) struct Failure {
     pub is_own: bool,
     /// The operators whose messages were missing.
     pub missing: Vec<OperatorId>,
-    /// Set if our beacon nodes rejected the head block that another operator proposed as leader: the number
-    /// of faulty leaders that the committee tolerates. If more leaders fail in this way, our beacon nodes are
-    /// at fault.
+    /// Set only if the duty failed because our beacon nodes rejected the head block that another operator
+    /// proposed as leader. The value is the number of faulty operators that the committee tolerates. If more
+    /// leaders than that are rejected, our beacon nodes are at fault.
     pub tolerated_leaders: Option<usize>,
     /// The slow dependency (beacon node, remote signer, disk, etcd or CPU) that explains a failure of this
     /// node.
@@ -50,20 +51,20 @@ impl Failure {
     }
 }
 
-/// A summary of the outcomes of this node's latest committee duties.
+/// A summary of how many of this node's latest committee duties failed, and why.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Results {
-    /// Number of committee duties in the last eight slots that had any.
+    /// Number of committee duties evaluated: those of the last eight slots that had such a duty.
     pub judged: u64,
-    /// Number of the `judged` duties that failed or were late because of this node.
+    /// Number of recent committee duties that failed or were late because of this node.
     pub failed_here: u64,
-    /// Number of the `judged` duties that failed or were late because of other operators.
+    /// Number of recent committee duties that failed or were late because of other operators.
     pub failed_elsewhere: u64,
     /// The most common reason of this node's failures, if they are frequent and recent enough to make it not
     /// ready.
     pub reason: Option<FailureReason>,
-    /// If `reason` is set: the dependency that was slow in at least half of this node's failures, with its
-    /// latest measured time.
+    /// The dependency (such as the disk) that was slow in at least half of the failures that this node
+    /// caused, with its latest measured time. Set only if `reason` is.
     pub slow: Option<SlowParty>,
     /// The most common reason of the failures that other operators caused, if they are frequent and recent.
     pub reason_elsewhere: Option<FailureReason>,
@@ -88,8 +89,8 @@ type Outcomes = BTreeMap<Slot, BTreeMap<CommitteeId, Option<Failure>>>;
 pub(crate) struct OutcomeTracker(Mutex<Outcomes>);
 
 impl OutcomeTracker {
-    /// Records the outcome of a committee duty; `None` is success. A failure is kept even if the duty is
-    /// submitted later, and a failure of this node replaces one of other operators.
+    /// Records the outcome of a committee duty; `None` is success. A failure stays recorded even if the duty
+    /// is submitted later. A failure caused by this node replaces one caused by other operators.
     pub(crate) fn record(&self, slot: Slot, committee: CommitteeId, failure: Option<Failure>) {
         let mut all = self.0.lock();
         let outcome = all.entry(slot).or_default().entry(committee).or_default();
@@ -102,14 +103,14 @@ impl OutcomeTracker {
         }
     }
 
-    /// Drops older duty outcomes while this node is on standby. It performs no duties that could outweigh old
-    /// failures, and it must become eligible again in case the active node is worse off.
+    /// Drops all but the most recent duty outcomes; called while this node is on standby. A standby node
+    /// performs no duties, so old failures would otherwise keep it unready and unable to take over.
     pub(crate) fn expire_on_standby(&self, now: Slot) {
         self.0.lock().retain(|slot, _| slot.saturating_add(RECENT_SLOTS) >= now);
     }
 
-    /// Summarises the duty outcomes at slot `now`. Outcomes older than two epochs are dropped, as an active
-    /// validator would have attested since.
+    /// Summarises the recent duty outcomes as of slot `now`. Outcomes older than two epochs are dropped,
+    /// because any active validator would have produced a newer one.
     pub(crate) fn summarise(&self, now: Slot, slots_per_epoch: u64) -> Results {
         let mut all = self.0.lock();
         // Outcomes for future slots were recorded before the clock was set back, and are dropped too.
@@ -154,17 +155,20 @@ fn is_our_fault(all: &Outcomes, committee: &CommitteeId, failure: &Failure) -> b
     let others = all.values().filter_map(|duties| duties.get(committee)?.as_ref());
     let leaders: BTreeSet<_> =
         others.filter(|other| other.tolerated_leaders.is_some()).flat_map(|other| &other.missing).collect();
-    // With few validators or many committees, no committee has enough different leaders in the window. Our
-    // beacon nodes are then blamed unless some duty succeeded.
+    // Blame our beacon nodes if they rejected the head blocks of more leaders than can be faulty. With few
+    // validators or many committees, too few different leaders are on record for that, so also blame them if
+    // every recent duty failed.
     leaders.len() > tolerated
         || (all.len() >= MIN_FAILED_SLOTS && all.values().flat_map(BTreeMap::values).all(Option::is_some))
 }
 
+/// Counts the items, as a `u64`.
 fn count<T>(all: impl Iterator<Item = T>) -> u64 {
     u64::try_from(all.count()).unwrap_or(u64::MAX)
 }
 
-/// Returns the latest measurement of the dependency that was slow in at least half of these failed duties.
+/// Returns the dependency (such as the disk) that was slow in at least half of these failed duties, with its
+/// latest measured time.
 fn usual_slow_dependency(failures: &[(Slot, &Failure)]) -> Option<SlowParty> {
     let of = |party| {
         failures.iter().filter_map(|(_, failure)| failure.slow).filter(move |slow| slow.party == party)

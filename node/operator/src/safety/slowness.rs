@@ -79,15 +79,15 @@ pub(crate) struct SigningTimes {
 }
 
 impl SigningTimes {
-    /// Returns each dependency's longest call that is running or ended within the last `time`, and the CPU
-    /// lag.
+    /// Returns the longest wait for the disk, etcd and the remote signer, among the calls that are running or
+    /// ended within the last `time`. The CPU wait is taken from `lag`.
     pub(crate) fn longest_waits(&self, time: Duration, lag: Lag) -> Waited {
         let longest = |waits: &CallTimer| waits.longest(time).map(micros);
         Waited {
             beacon_node: None,
             remote_signer: longest(&self.remote_signer),
-            // Time spent in etcd is subtracted: a database transaction stays open during the etcd write, and
-            // later ones queue behind it.
+            // Subtract the time spent in etcd, so that the disk is not blamed for it. A database transaction
+            // stays open during its etcd write, and later transactions queue behind it.
             disk: self.history.longest_excluding(&self.etcd, time).map(micros),
             etcd: longest(&self.etcd),
             cpu: Some(lag.millis.saturating_mul(1_000)),
@@ -96,6 +96,7 @@ impl SigningTimes {
 }
 
 impl Stopwatch for SigningTimes {
+    /// Starts to time a call to the database, etcd or the remote signer, until the returned value is dropped.
     fn start(&self, awaited: Awaited) -> Box<dyn Send> {
         Box::new(match awaited {
             Awaited::History => self.history.begin(),

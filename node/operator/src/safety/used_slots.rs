@@ -13,7 +13,10 @@ use types::{ChainRules, Slot};
 use crate::safety::clock_check::{REACH_EPOCHS, TimeEvidence, slot_by_clocks};
 
 /// The slots in which this operator may already have sent messages, and must not send again. Clones share the
-/// state. The default is empty, for a standby group, whose slot claims serve the same purpose.
+/// state.
+///
+/// The default value is empty. Members of a standby group use it, because their slot claims serve the same
+/// purpose.
 #[derive(Clone, Default)]
 pub(crate) struct UsedSlots {
     last: Arc<Mutex<Option<Slot>>>,
@@ -22,7 +25,9 @@ pub(crate) struct UsedSlots {
 }
 
 impl UsedSlots {
-    /// Treats all slots as used up to the current one or the one `recorded` on disk, whichever is later.
+    /// Creates the record at start-up, marking as used all slots up to the current one or the one `recorded`
+    /// on disk, whichever is later.
+    ///
     /// `now` is our clock in Unix milliseconds; a later slot from the beacon nodes takes precedence. Slots
     /// more than [`REACH_EPOCHS`] ahead of our clock are ignored.
     pub(crate) fn at_start(
@@ -63,8 +68,9 @@ impl UsedSlots {
         *last = (*last).max(Some(now));
     }
 
-    /// Locks the last used slot. If it is more than [`REACH_EPOCHS`] after `now` it is dropped permanently,
-    /// or the node would pause its duties when that slot comes within range.
+    /// Locks and returns the last slot in which messages may have been sent. A slot more than
+    /// [`REACH_EPOCHS`] after `now` is erased. If it were only ignored, the node would pause its duties once
+    /// that slot came closer.
     fn lock_last_used(&self, now: Slot) -> MutexGuard<'_, Option<Slot>> {
         let mut last = self.last.lock();
         last.take_if(|last| *last > now.saturating_add(self.reach));

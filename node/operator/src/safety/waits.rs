@@ -9,7 +9,8 @@ use std::time::Duration;
 use common::sync::Mutex;
 use tokio::time::Instant;
 
-/// Number of finished calls to keep: more than occur in a slot with one batch of attestations.
+/// Number of finished calls whose times are kept. A slot with one batch of attestations makes fewer calls
+/// than this.
 const KEPT: usize = 64;
 
 /// Measures the durations of running and recently finished calls. Clones share the data.
@@ -26,7 +27,7 @@ struct Calls {
     ended: VecDeque<(Instant, Instant)>,
 }
 
-/// A guard that counts as a running call until it is dropped.
+/// A handle for a call that is being timed. Dropping it records the end of the call.
 pub(crate) struct RunningCall {
     timer: CallTimer,
     number: u64,
@@ -54,8 +55,11 @@ impl CallTimer {
         since.map(|since| duration_excluding((since, now), &inner.spans(now))).unwrap_or_default()
     }
 
-    /// Like [`Self::longest`], but subtracts from each call the time during which a call of `inner` was
-    /// running, whether nested in it or ahead of it in a queue. Calls of `inner` must not overlap.
+    /// Returns the longest duration among the calls that are running or ended within the last `within`, not
+    /// counting the time during which a call of `inner` was running.
+    ///
+    /// The `inner` call may be nested in the measured call, or ahead of it in a queue. Calls of `inner` must
+    /// not overlap.
     pub(crate) fn longest_excluding(&self, inner: &Self, within: Duration) -> Option<Duration> {
         let now = Instant::now();
         let inner = inner.spans(now);
