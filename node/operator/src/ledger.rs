@@ -204,11 +204,7 @@ impl Ledger {
     }
 
     /// Fails all running duties of a committee, and returns their slots.
-    pub(crate) fn fail_running_duties(
-        &self,
-        committee: CommitteeId,
-        reason: FailureReason,
-    ) -> BTreeSet<Slot> {
+    pub(crate) fn fail_running(&self, committee: CommitteeId, reason: FailureReason) -> BTreeSet<Slot> {
         let mut inner = self.inner.lock();
         let running = |entry: &&LedgerEntry| {
             entry.record.committee_id == committee && entry.record.outcome == Outcome::Running

@@ -123,7 +123,7 @@ impl Context {
     /// Ends all of a committee's duties in the ledger as failed, and writes them to the journal. Called when
     /// its task ends.
     pub(crate) fn end_all(&self, committee: CommitteeId, reason: FailureReason) {
-        for slot in self.ledger.fail_running_duties(committee, reason) {
+        for slot in self.ledger.fail_running(committee, reason) {
             self.journal.write(slot, committee);
         }
     }

@@ -72,7 +72,7 @@ impl BlockAttestation {
         let Some(place) = self.committees.iter().position(|index| *index == duty.committee_index) else {
             return BitLookup::No;
         };
-        let Some(offset) = self.committee_offset(place, duty, committees) else { return BitLookup::Unknown };
+        let Some(offset) = self.first_bit(place, duty, committees) else { return BitLookup::Unknown };
         match offset.checked_add(duty.validator_committee_index) {
             Some(bit) if self.is_bit_set(bit) => BitLookup::Yes,
             Some(_) | None => BitLookup::No,
@@ -81,12 +81,7 @@ impl BlockAttestation {
 
     /// Returns where the aggregation bits of the attestation's `place`-th beacon committee begin, or `None`
     /// if the committee sizes are unknown or do not add up.
-    fn committee_offset(
-        &self,
-        place: usize,
-        duty: &ValidatorDuty,
-        committees: Option<&Committees>,
-    ) -> Option<u64> {
+    fn first_bit(&self, place: usize, duty: &ValidatorDuty, committees: Option<&Committees>) -> Option<u64> {
         let size_of = |index: &CommitteeIndex| {
             if self.committees.len() == 1 {
                 return Some(duty.committee_length);

@@ -159,7 +159,7 @@ fn the_journal_tells_what_memory_does_not_have() {
     let before = Ledger::default();
     let exit = duty(9, 1, BeaconRole::VoluntaryExit);
     before.schedule(Epoch(1), COMMITTEE, &[duty(9, 1, BeaconRole::Attester), exit.clone()]);
-    before.fail_running_duties(COMMITTEE, FailureReason::NodeStopped);
+    before.fail_running(COMMITTEE, FailureReason::NodeStopped);
     log.write(&before.of_slot(Slot(9)).unwrap()).unwrap();
     let ledger = Ledger::default();
     let told = |ledger: &Ledger, slot| {

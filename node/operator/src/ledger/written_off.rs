@@ -38,11 +38,7 @@ impl AlertExemptions {
 impl Ledger {
     /// Sets the inactive committees, whose failed duties raise no alert. Each comes with whether the node
     /// operator has acknowledged that it is inactive.
-    pub(crate) fn exempt_from_alerts(
-        &self,
-        committees: impl Iterator<Item = (CommitteeId, bool)>,
-        now: Slot,
-    ) {
+    pub(crate) fn mute_alerts_for(&self, committees: impl Iterator<Item = (CommitteeId, bool)>, now: Slot) {
         let AlertExemptions(all) = &mut self.inner.lock().written_off;
         all.retain(|_, one| one.until.get_or_insert(now).saturating_add(Self::SLOTS) >= now);
         all.extend(
@@ -63,8 +59,8 @@ mod tests {
         for (is_acknowledged, failed_proposals) in [(false, 2), (true, 1)] {
             let (ledger, id) =
                 (Ledger { own: Some(OperatorId(1)), ..Ledger::default() }, CommitteeId([1; 32]));
-            ledger.exempt_from_alerts([(id, is_acknowledged)].into_iter(), Slot(9));
-            ledger.exempt_from_alerts(std::iter::empty(), Slot(20));
+            ledger.mute_alerts_for([(id, is_acknowledged)].into_iter(), Slot(9));
+            ledger.mute_alerts_for(std::iter::empty(), Slot(20));
             let (role, validator) = (BeaconRole::Proposer, ValidatorIndex(7));
             for slot in [19, 20].map(Slot) {
                 let duty = ValidatorDuty::without_committee(role, PublicKeyBytes([1; 48]), validator, slot);
@@ -74,7 +70,7 @@ mod tests {
             let ended = ledger.figures().ended.into_iter().map(|(end, count)| (end.in_dead_committee, count));
             assert_eq!(ended.collect::<Vec<_>>(), [(false, 1), (true, 1)]);
             assert_eq!((ledger.failed_proposals(), ledger.balance().failed), (failed_proposals, 2));
-            ledger.exempt_from_alerts(std::iter::empty(), Slot(21 + Ledger::SLOTS));
+            ledger.mute_alerts_for(std::iter::empty(), Slot(21 + Ledger::SLOTS));
             assert!(ledger.inner.lock().written_off.0.is_empty());
         }
     }

@@ -240,7 +240,7 @@ impl DryRunTask {
                         "no decision was received, and the duty is not in the blocks of the next two slots";
                     Failure::new(Outcome::Excused, FailureReason::NotDecided.name(), detail)
                 };
-                self.record_outcome(state.slot, Some(duty.validator_index), role, Err(why));
+                self.end_duty(state.slot, Some(duty.validator_index), role, Err(why));
             }
         }
     }
@@ -251,12 +251,7 @@ impl DryRunTask {
         let planned = state.plans.values().flat_map(|plan| &plan.committee_duties);
         let planned: BTreeSet<_> = planned.map(|duty| duty.validator_index).collect();
         for validator in attesters.difference(&planned) {
-            self.record_outcome(
-                state.slot,
-                Some(*validator),
-                DutyRole::Attester,
-                Err(Failure::not_scheduled()),
-            );
+            self.end_duty(state.slot, Some(*validator), DutyRole::Attester, Err(Failure::not_scheduled()));
         }
         let mut tally = self.run.tally.lock();
         tally.voters = tally.voters.saturating_add(planned.len());
@@ -264,14 +259,8 @@ impl DryRunTask {
     }
 
     /// Records the simulated outcome of one duty.
-    fn record_outcome(
-        &self,
-        slot: Slot,
-        validator: Option<ValidatorIndex>,
-        role: DutyRole,
-        ending: DutyResult,
-    ) {
-        self.run.tally.lock().record_outcome(slot, validator, role, ending);
+    fn end_duty(&self, slot: Slot, validator: Option<ValidatorIndex>, role: DutyRole, ending: DutyResult) {
+        self.run.tally.lock().end_duty(slot, validator, role, ending);
     }
 }
 

@@ -84,7 +84,7 @@ impl CommitteeWatch {
         let is_early = quorums.first_duty_slot().is_none_or(|began| now < began.saturating_add(early));
         let all = Arc::new(Committees::new(all, is_early));
         let written_off = all.iter().filter(|one| one.is_written_off());
-        ledger.exempt_from_alerts(written_off.map(|one| (one.id, one.is_acknowledged)), now);
+        ledger.mute_alerts_for(written_off.map(|one| (one.id, one.is_acknowledged)), now);
         let before = self.latest.swap(Arc::new((now, Arc::clone(&all))));
         log_changes(&before.1, &all);
     }

@@ -50,15 +50,15 @@ impl DryRunTask {
         let Some(duty_role) = beacon_role_of(role).and_then(DutyRole::of) else { return };
         let planned = plan.and_then(|plan| Some((plan, runner_plan(plan, state.slot, &decision)?)));
         let Some((plan, runner_plan)) = planned else {
-            return self.record_outcome(state.slot, None, duty_role, Err(Failure::not_scheduled()));
+            return self.end_duty(state.slot, None, duty_role, Err(Failure::not_scheduled()));
         };
         let tasks = match self.checked_tasks(state, (plan, &runner_plan), &decision) {
             Ok(tasks) => tasks,
             Err(why) => {
                 let validator = runner_plan.entries().first().filter(|_| !role.is_committee_role());
-                return self.record_outcome(
+                return self.end_duty(
                     state.slot,
-                    validator.map(|duty| duty.validator_index),
+                    validator.map(|it| it.validator_index),
                     duty_role,
                     Err(why),
                 );
@@ -70,7 +70,7 @@ impl DryRunTask {
                 let ending = self
                     .simulate_signing(state, task, role)
                     .and_then(|()| self.check_in_time(state.slot, &decision));
-                self.record_outcome(state.slot, Some(task.validator), role, ending);
+                self.end_duty(state.slot, Some(task.validator), role, ending);
             }
         }
         self.request_aggregates(state, plan, &tasks).await;
@@ -106,7 +106,7 @@ impl DryRunTask {
                 own.in_time.clone()?;
                 self.check_in_time(slot, decision)
             };
-            self.record_outcome(slot, Some(duty.validator_index), role, sign());
+            self.end_duty(slot, Some(duty.validator_index), role, sign());
         }
     }
 
@@ -234,7 +234,7 @@ impl DryRunTask {
                     if let Some(theirs) = signing_roots.get(&(duty.validator_index, role)) {
                         let difference = (*theirs != ours).then(|| difference(*theirs));
                         let ending = check_difference(difference, plan.follows_gas_limit);
-                        self.record_outcome(state.slot, Some(duty.validator_index), role, ending);
+                        self.end_duty(state.slot, Some(duty.validator_index), role, ending);
                     }
                 };
             for (duty, ours) in &plan.registrations {

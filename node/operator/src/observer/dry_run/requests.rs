@@ -149,7 +149,7 @@ impl DryRunTask {
             Err(failure) => Err(Failure::new(Outcome::Missed, FailureReason::NoOwnValue.name(), failure)),
         };
         for duty in state.plans.values().flat_map(|plan| &plan.payload_attestations) {
-            self.record_outcome(slot, Some(duty.validator_index), DutyRole::PayloadAttester, ending.clone());
+            self.end_duty(slot, Some(duty.validator_index), DutyRole::PayloadAttester, ending.clone());
         }
     }
 

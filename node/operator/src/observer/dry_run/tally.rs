@@ -147,7 +147,7 @@ impl Tally {
     }
 
     /// Counts the outcome of one duty, and keeps the first failure of each kind as an example.
-    pub(super) fn record_outcome(
+    pub(super) fn end_duty(
         &mut self,
         slot: Slot,
         validator: Option<ValidatorIndex>,
