@@ -9,7 +9,7 @@
 //! Source: ssv-spec `ssv/partial_sig_container.go`, `ssv/runner.go` (`basePartialSigMsgProcessing`).
 //!
 //! **Bound**: at most `per_signer` signatures ([`Collector::with_limits`]) are stored per operator; more are
-//! refused with [`InsertResult::Full`]. An honest operator sends one bundle per stage, which fits this limit.
+//! refused with [`Insert::Full`]. An honest operator sends one bundle per stage, which fits this limit.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,7 +29,7 @@ pub struct SignatureId {
 
 /// The result of adding a partial signature with [`Collector::insert`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum InsertResult {
+pub enum Insert {
     /// The partial signature was stored. Its quorum is still incomplete, or was already complete.
     Held,
     /// The partial signature was stored and recombination is due: it completes the quorum, or is the first to
@@ -70,23 +70,19 @@ impl Collector {
     }
 
     /// Adds one operator's partial signature. One that is already stored is never overwritten.
-    pub fn insert(&mut self, signer: OperatorId, id: SignatureId, signature: SignatureBytes) -> InsertResult {
+    pub fn insert(&mut self, signer: OperatorId, id: SignatureId, signature: SignatureBytes) -> Insert {
         if let Some(known) = self.signature(id, signer) {
-            return if known == signature { InsertResult::Same } else { InsertResult::Conflict };
+            return if known == signature { Insert::Same } else { Insert::Conflict };
         }
         let count = self.counts.entry(signer).or_default();
         if *count >= self.per_signer {
-            return InsertResult::Full;
+            return Insert::Full;
         }
         *count = count.saturating_add(1);
         let signatures = self.held.entry(id).or_default();
         signatures.insert(signer, signature);
         let is_more = signatures.len() > self.quorum && self.awaiting_more.remove(&id);
-        if signatures.len() == self.quorum || is_more {
-            InsertResult::NewlyQuorate
-        } else {
-            InsertResult::Held
-        }
+        if signatures.len() == self.quorum || is_more { Insert::NewlyQuorate } else { Insert::Held }
     }
 
     /// Records that recombination failed without identifying an invalid partial signature, so that the next
@@ -157,12 +153,12 @@ mod tests {
     #[test]
     fn the_quorum_is_reported_once() {
         let mut collector = Collector::with_limits(3, 8);
-        assert_eq!(collector.insert(OperatorId(1), id(5), signature(1)), InsertResult::Held);
-        assert_eq!(collector.insert(OperatorId(2), id(5), signature(2)), InsertResult::Held);
-        assert_eq!(collector.insert(OperatorId(2), id(5), signature(2)), InsertResult::Same);
+        assert_eq!(collector.insert(OperatorId(1), id(5), signature(1)), Insert::Held);
+        assert_eq!(collector.insert(OperatorId(2), id(5), signature(2)), Insert::Held);
+        assert_eq!(collector.insert(OperatorId(2), id(5), signature(2)), Insert::Same);
         assert!(!collector.has_quorum(id(5)));
-        assert_eq!(collector.insert(OperatorId(3), id(5), signature(3)), InsertResult::NewlyQuorate);
-        assert_eq!(collector.insert(OperatorId(4), id(5), signature(4)), InsertResult::Held);
+        assert_eq!(collector.insert(OperatorId(3), id(5), signature(3)), Insert::NewlyQuorate);
+        assert_eq!(collector.insert(OperatorId(4), id(5), signature(4)), Insert::Held);
         assert!(collector.has_quorum(id(5)));
         assert_eq!(collector.count(id(6)), 0);
     }
@@ -175,37 +171,37 @@ mod tests {
         }
         collector.remove(id(5), OperatorId(2));
         assert!(!collector.has_quorum(id(5)));
-        assert_eq!(collector.insert(OperatorId(2), id(5), signature(9)), InsertResult::NewlyQuorate);
+        assert_eq!(collector.insert(OperatorId(2), id(5), signature(9)), Insert::NewlyQuorate);
     }
 
     #[test]
     fn a_quorum_that_failed_without_a_culprit_is_tried_again_with_the_next_part() {
         let mut collector = Collector::with_limits(3, 8);
         let answers = [1, 2, 3].map(|operator| collector.insert(OperatorId(operator), id(5), signature(1)));
-        assert_eq!(answers[2], InsertResult::NewlyQuorate);
+        assert_eq!(answers[2], Insert::NewlyQuorate);
         collector.wait_for_more(id(5));
         collector.wait_for_more(id(6));
-        assert_eq!(collector.insert(OperatorId(4), id(5), signature(4)), InsertResult::NewlyQuorate);
-        assert_eq!(collector.insert(OperatorId(5), id(5), signature(5)), InsertResult::Held);
-        assert_eq!(collector.insert(OperatorId(5), id(6), signature(5)), InsertResult::Held);
+        assert_eq!(collector.insert(OperatorId(4), id(5), signature(4)), Insert::NewlyQuorate);
+        assert_eq!(collector.insert(OperatorId(5), id(5), signature(5)), Insert::Held);
+        assert_eq!(collector.insert(OperatorId(5), id(6), signature(5)), Insert::Held);
     }
 
     #[test]
     fn a_second_signature_of_the_same_operator_is_a_conflict() {
         let mut collector = Collector::with_limits(3, 8);
         collector.insert(OperatorId(1), id(5), signature(1));
-        assert_eq!(collector.insert(OperatorId(1), id(5), signature(2)), InsertResult::Conflict);
+        assert_eq!(collector.insert(OperatorId(1), id(5), signature(2)), Insert::Conflict);
         assert_eq!(collector.signature(id(5), OperatorId(1)), Some(signature(1)));
     }
 
     #[test]
     fn one_operator_cannot_fill_it() {
         let mut collector = Collector::with_limits(3, 2);
-        assert_eq!(collector.insert(OperatorId(1), id(1), signature(1)), InsertResult::Held);
-        assert_eq!(collector.insert(OperatorId(1), id(2), signature(1)), InsertResult::Held);
-        assert_eq!(collector.insert(OperatorId(1), id(3), signature(1)), InsertResult::Full);
-        assert_eq!(collector.insert(OperatorId(2), id(3), signature(1)), InsertResult::Held);
+        assert_eq!(collector.insert(OperatorId(1), id(1), signature(1)), Insert::Held);
+        assert_eq!(collector.insert(OperatorId(1), id(2), signature(1)), Insert::Held);
+        assert_eq!(collector.insert(OperatorId(1), id(3), signature(1)), Insert::Full);
+        assert_eq!(collector.insert(OperatorId(2), id(3), signature(1)), Insert::Held);
         collector.remove(id(1), OperatorId(1));
-        assert_eq!(collector.insert(OperatorId(1), id(3), signature(1)), InsertResult::Held);
+        assert_eq!(collector.insert(OperatorId(1), id(3), signature(1)), Insert::Held);
     }
 }

@@ -9,7 +9,7 @@ use types::{OperatorId, PartialSignatureMessage, PartialSignatureMessages, Signa
 
 use crate::answer::Withheld;
 use crate::bundle::signature_id;
-use crate::collector::{Collector, InsertResult, SignatureId};
+use crate::collector::{Collector, Insert, SignatureId};
 use crate::recombine::{CommitteeKeys, RecombineTask, Recombined};
 use crate::step::{Effect, Milestone, Stage};
 
@@ -91,12 +91,12 @@ impl SignatureExchange {
         for entry in bundle.messages.iter() {
             let id = signature_id(entry);
             let mut answer = self.collector.insert(signer, id, entry.partial_signature);
-            if answer == InsertResult::Conflict && self.should_replace(signer, entry) {
+            if answer == Insert::Conflict && self.should_replace(signer, entry) {
                 out.push(Effect::BadPartialSignature { operator: signer, validator: id.validator });
                 self.collector.remove(id, signer);
                 answer = self.collector.insert(signer, id, entry.partial_signature);
             }
-            if answer == InsertResult::NewlyQuorate {
+            if answer == Insert::NewlyQuorate {
                 quorate.push(id);
             }
         }

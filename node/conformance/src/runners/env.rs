@@ -7,8 +7,8 @@ use std::sync::Arc;
 use anyhow::Result;
 use crypto::bls::sign;
 use duty::runner::{
-    Domains, Plan, ProposalForm, RunnerSetup, Selection, SelectionInput, SelectionScope, ShareRequest,
-    ShareTask, ValueCheckContext,
+    Candidate, Domains, Plan, ProposalForm, RunnerSetup, Selection, SelectionScope, ShareRequest, ShareTask,
+    ValueCheckContext,
 };
 use duty::{CommonSetup, Setup, SignRequest, Signed, SigningObject, SigningTask, Withheld};
 use qbft::Committee;
@@ -34,7 +34,7 @@ pub(super) struct Aggregators {
 }
 
 impl Selection for Aggregators {
-    fn selects(&self, claim: &SelectionInput) -> bool {
+    fn selects(&self, claim: &Candidate) -> bool {
         match claim.subject {
             SelectionScope::Committee(index) => self.committees.get(&index.get()).copied().unwrap_or(true),
             SelectionScope::Subcommittee(_) => {

@@ -92,7 +92,7 @@ pub use object::{AggregateObject, Domains, ShareObject};
 pub use request::{Aggregate, Fetch, Fetched, ShareRequest, ShareTask, SignedShareObject, Submission};
 #[cfg(feature = "restore")]
 pub use restore::{Progress, StoredSignature};
-pub use selection::{Selection, SelectionInput, SelectionScope, SpecSelection};
+pub use selection::{Candidate, Selection, SelectionScope, SpecSelection};
 pub use setup::{Plan, PreviousDuty, ProposalForm, RunnerSetup, ValueCheckContext};
 
 use decided::Decision;

@@ -8,7 +8,7 @@ use types::{Mainnet, Minimal, OperatorId, PartialSignatureMessages, PresetName, 
 use super::object::ShareObject;
 use super::own_block::OwnBlock;
 use super::request::{Fetch, Fetched, SignedShareObject, Submission};
-use super::selection::{SelectionInput, SelectionScope, attestation_modulo, subcommittee_of, sync_modulo};
+use super::selection::{Candidate, SelectionScope, attestation_modulo, subcommittee_of, sync_modulo};
 use super::setup::Plan;
 use super::value::{self, SelectedAggregator};
 use super::{Runner, duty_key};
@@ -174,8 +174,7 @@ impl Runner {
             return Vec::new();
         };
         let validator = id.validator;
-        let selects =
-            |subject, modulo| self.setup.selection.selects(&SelectionInput { subject, proof, modulo });
+        let selects = |subject, modulo| self.setup.selection.selects(&Candidate { subject, proof, modulo });
         let mut selected = Vec::new();
         let is_meant = |duty: &&ValidatorDuty| {
             duty.validator_index == validator && task.object.selection_role() == Some(duty.role)

@@ -17,7 +17,7 @@ pub enum SelectionScope {
 
 /// The inputs for deciding whether a validator is an aggregator: its selection proof and the modulo.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct SelectionInput {
+pub struct Candidate {
     /// The beacon committee or sync subcommittee to aggregate for.
     pub subject: SelectionScope,
     /// The selection proof: the validator's signature over the slot, or over the slot and subcommittee.
@@ -29,7 +29,7 @@ pub struct SelectionInput {
 /// Decides whether a selection proof makes its validator an aggregator. Tests substitute their own rule.
 pub trait Selection: Send + Sync {
     /// Returns `true` if the validator is an aggregator.
-    fn selects(&self, claim: &SelectionInput) -> bool;
+    fn selects(&self, claim: &Candidate) -> bool;
 }
 
 impl fmt::Debug for dyn Selection {
@@ -44,7 +44,7 @@ impl fmt::Debug for dyn Selection {
 pub struct SpecSelection;
 
 impl Selection for SpecSelection {
-    fn selects(&self, claim: &SelectionInput) -> bool {
+    fn selects(&self, claim: &Candidate) -> bool {
         let digest: [u8; 32] = Sha256::digest(claim.proof).into();
         let [a, b, c, d, e, f, g, h, ..] = digest;
         u64::from_le_bytes([a, b, c, d, e, f, g, h]).checked_rem(claim.modulo) == Some(0)
@@ -78,7 +78,7 @@ mod tests {
     fn one_in_so_many() {
         assert_eq!(sync_modulo(PresetName::Mainnet), 8);
         assert_eq!(sync_modulo(PresetName::Minimal), 1);
-        let claim = |n, modulo| SelectionInput {
+        let claim = |n, modulo| Candidate {
             subject: SelectionScope::Subcommittee(0),
             proof: SignatureBytes([n; 96]),
             modulo,

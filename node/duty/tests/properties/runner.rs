@@ -4,7 +4,7 @@ use std::sync::{Arc, LazyLock};
 
 use duty::collector::Collector;
 use duty::runner::{
-    Claim as Selected, Domains, Fetch, Fetched, Plan, PreviousDuty, Progress, ProposalForm, Runner,
+    Candidate as Selected, Domains, Fetch, Fetched, Plan, PreviousDuty, Progress, ProposalForm, Runner,
     RunnerSetup, Selection, ShareObject, ShareRequest, Submission, ValueCheckContext,
 };
 use duty::{CommonSetup, Effect, Input, Milestone, Stage};

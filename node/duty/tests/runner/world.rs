@@ -7,8 +7,8 @@ use std::sync::Arc;
 use crypto::bls::{SecretKey, Signature, sign, verify};
 use crypto::threshold::CoefficientCache;
 use duty::runner::{
-    Domains, Fetch, Fetched, Plan, PreviousDuty, Progress, ProposalForm, Runner, RunnerSetup, Selection,
-    SelectionInput, ShareObject, ShareRequest, Submission, ValueCheckContext,
+    Candidate, Domains, Fetch, Fetched, Plan, PreviousDuty, Progress, ProposalForm, Runner, RunnerSetup,
+    Selection, ShareObject, ShareRequest, Submission, ValueCheckContext,
 };
 use duty::{CommitteeKeys, CommonSetup, Effect, Input, Outcome, Stage, SubmitError, Withheld, recombine};
 use qbft::{CUT_OFF_ROUND, Committee, RoundRobin};
@@ -41,7 +41,7 @@ const GLOAS_ENVELOPE: &[u8] = include_bytes!("../../../types/src/beacon/gloas/fi
 pub struct Chosen(pub bool);
 
 impl Selection for Chosen {
-    fn selects(&self, _: &SelectionInput) -> bool {
+    fn selects(&self, _: &Candidate) -> bool {
         self.0
     }
 }

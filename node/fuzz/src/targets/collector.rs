@@ -1,6 +1,6 @@
 //! The collector of partial signatures, against a plain list of what it should hold.
 
-use duty::collector::{Collector, InsertResult, SignatureId};
+use duty::collector::{Collector, Insert, SignatureId};
 use types::{OperatorId, Root, SignatureBytes, ValidatorIndex};
 
 use crate::tape::Tape;
@@ -31,16 +31,16 @@ pub fn run(bytes: &[u8]) {
             choice => {
                 let signature = SignatureBytes([choice % 2; 96]);
                 let expected = match held.iter().find(|entry| (entry.0, entry.1) == (slot, signer)) {
-                    Some(entry) if entry.2 == signature => InsertResult::Same,
-                    Some(_) => InsertResult::Conflict,
+                    Some(entry) if entry.2 == signature => Insert::Same,
+                    Some(_) => Insert::Conflict,
                     None if held.iter().filter(|entry| entry.1 == signer).count() == per_signer => {
-                        InsertResult::Full
+                        Insert::Full
                     }
                     None => {
                         held.push((slot, signer, signature));
                         let is_worth_a_try =
                             count + 1 == quorum || (count >= quorum && unsolved.remove(&slot));
-                        if is_worth_a_try { InsertResult::NewlyQuorate } else { InsertResult::Held }
+                        if is_worth_a_try { Insert::NewlyQuorate } else { Insert::Held }
                     }
                 };
                 assert_eq!(collector.insert(signer, slot, signature), expected);

@@ -13,7 +13,7 @@ use std::sync::{Arc, LazyLock};
 
 use crypto::threshold::CoefficientCache;
 use duty::runner::{
-    Domains, Fetched, Plan, PreviousDuty, ProposalForm, RunnerSetup, Selection, SelectionInput, Submission,
+    Candidate, Domains, Fetched, Plan, PreviousDuty, ProposalForm, RunnerSetup, Selection, Submission,
     ValueCheckContext,
 };
 use duty::{CommitteeKeys, CommonSetup, Effect, Runner, recombine};
@@ -194,7 +194,7 @@ impl Operators {
 struct NoSelection;
 
 impl Selection for NoSelection {
-    fn selects(&self, _: &SelectionInput) -> bool {
+    fn selects(&self, _: &Candidate) -> bool {
         false
     }
 }
