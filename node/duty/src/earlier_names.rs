@@ -17,13 +17,13 @@ pub(crate) mod committee {
 }
 
 pub(crate) mod runner {
-    /// Earlier name of [`PreviousDuty`](crate::runner::PreviousDuty).
-    pub use crate::runner::PreviousDuty as Past;
     /// Earlier name of [`StoredSignature`](crate::runner::StoredSignature).
     #[cfg(feature = "restore")]
     pub use crate::runner::StoredSignature as Held;
-    /// Earlier name of [`ValueCheckContext`](crate::runner::ValueCheckContext).
-    pub use crate::runner::ValueCheckContext as Facts;
+    /// Earlier names of the types of aggregator selection.
+    pub use crate::runner::{Candidate as Claim, SelectionScope as Subject, SpecSelection as ByProof};
+    /// Earlier names of the types with which a runner is set up.
+    pub use crate::runner::{PreviousDuty as Past, ValueCheckContext as Facts};
 }
 
 pub(crate) mod sign_only {
