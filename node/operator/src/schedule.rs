@@ -2,7 +2,8 @@
 //! registrations and exits start with the slot. Committee duties (attestations and sync committee messages)
 //! start on the slot's head event, or a third into the slot.
 //!
-//! A duty counts as scheduled once it has a ledger record. [`crate::schedule::plan`] determines the duties.
+//! [`crate::schedule::plan`] determines the duties. A duty counts as scheduled once it has a record in the
+//! duty ledger, which tracks the outcome of every duty.
 
 pub(crate) mod assign;
 pub(crate) mod begun_preferences;
@@ -45,7 +46,7 @@ use crate::state::ranks::Rank;
 use crate::state::registrations::is_current;
 use crate::state::validator_statuses::Statuses;
 
-/// The task that hands each committee its duties in every slot.
+/// The scheduler task: in every slot, it plans the duties and sends them to the task of each SSV committee.
 pub(crate) struct Schedule {
     pub context: Arc<Context>,
     pub duty_cache: Arc<DutyCache>,
@@ -66,17 +67,19 @@ struct Snapshot {
     statuses: Statuses,
 }
 
-/// A committee duty that has been prepared and waits for the signal to start.
+/// A committee duty (attestations and sync committee messages) that its committee's task has received. It
+/// starts on the slot's head event, or when attestations are due.
 pub(crate) struct PreparedCommitteeDuty {
     mailbox: Mailbox,
     id: RunId,
     rank: Rank,
 }
 
-/// After being suspended or without peers for this many slots, the node searches for a duplicate instance
-/// again, since one may have been started in its place.
+/// After being suspended or without peers for this many slots, the node repeats its check for a duplicate
+/// instance (a second node with our operator key). The operator may have started one as a replacement.
 const MAX_ABSENCE_SLOTS: u64 = 3;
-/// When to poll for new proposals during an epoch's last slot, in twelfths of the slot.
+/// The times in an epoch's last slot at which to check the duty cache for new proposer duties, in twelfths of
+/// the slot.
 const LAST_SLOT_POLLS_TWELFTHS: [u64; 2] = [6, 10];
 /// The reason recorded for duties that are skipped during the search for a duplicate instance.
 const SEARCHING: &str = "the duplicate instance check had not passed yet";
@@ -87,10 +90,12 @@ const OVERLOADED: &str = "the machine was overloaded, and attestations and block
 /// The outcome of every duty that the schedule skips.
 const NEVER_STARTED: duty::End = duty::End::Failed(FailureReason::NeverStarted);
 
-/// Signs that a duplicate instance may have started since the last search.
+/// Tracks the signs that a duplicate instance (a second node with our operator key) may have started since
+/// this node last searched for one.
 #[derive(Debug, Default)]
 struct DuplicateRisk {
-    /// The last search sent no probe, because this operator had no committee.
+    /// `true` if the last search for a duplicate instance sent no probe message, because this operator had no
+    /// committee to send it to.
     has_not_asked: bool,
     /// The number of consecutive slots without any peer.
     slots_without_peers: u64,
@@ -110,14 +115,16 @@ impl DuplicateRisk {
 /// What the schedule does next, given the current slot.
 #[derive(Debug, PartialEq, Eq)]
 enum NextStep {
-    /// Wait for this slot. It is earlier than the awaited one if the clock was set back.
+    /// Wait for this slot to begin. If the clock was set back, it is earlier than the slot that the schedule
+    /// had been waiting for.
     Wait(Slot),
     /// Run `slot`. The slots `missed..slot` passed while the node was suspended.
     Run { missed: Slot, slot: Slot },
 }
 
-/// Compares the awaited slot `next` with the clock. At most `kept` slots count as missed, because the duty
-/// cache holds no older duties to record.
+/// Decides whether to run a slot or to wait, by comparing `next`, the next slot to run, with the current slot
+/// `now`. At most `kept` slots count as missed, because the duty cache holds no older duties to record as
+/// failed.
 fn next_step(next: Slot, now: Option<Slot>, kept: u64) -> NextStep {
     match now {
         Some(slot) if slot >= next => NextStep::Run { missed: next.max(slot.saturating_sub(kept)), slot },
@@ -126,8 +133,8 @@ fn next_step(next: Slot, now: Option<Slot>, kept: u64) -> NextStep {
     }
 }
 
-/// Waits for a head event of `slot` or later. Never returns if the sender is gone, so that the caller's timer
-/// starts the duties.
+/// Waits for a head event of `slot` or later. If the channel is closed, this never returns, and the caller
+/// starts the duties on its timer instead.
 pub(crate) async fn wait_for_head(heads: &mut watch::Receiver<Option<SeenHead>>, slot: Slot) -> SeenHead {
     if let Ok(head) = heads.wait_for(|head| head.is_some_and(|head| head.slot >= slot)).await
         && let Some(head) = *head
@@ -151,14 +158,15 @@ impl Schedule {
             let (mut missed, slot) = match next_step(next, clock.now(), kept) {
                 NextStep::Run { missed, slot } => (missed, slot),
                 NextStep::Wait(slot) => {
-                    // Our clock was ahead, so peers ignored our probe as being for a future slot. Search
-                    // again.
+                    // The clock was set back by several slots. Peers will have ignored our probe for a
+                    // duplicate instance, because it named a future slot, so repeat the search.
                     if next.saturating_sub(slot.get()).get() >= MAX_ABSENCE_SLOTS && self.searcher.is_some() {
                         (first, risk) = self.first_slot().await;
                         next = first;
                         continue;
                     }
-                    // After a smaller step back of the clock, still skip the slot in which we sent the probe.
+                    // If the clock was set back only a little, do not run the slot in which we already sent
+                    // the probe for a duplicate instance.
                     next = if self.searcher.is_some() { slot.max(first) } else { slot };
                     clock.try_sleep_until(clock.start_of(next)).await;
                     continue;
@@ -196,8 +204,9 @@ impl Schedule {
         self.send_late_preferences(slot).await;
     }
 
-    /// In an epoch's last slot, sends proposer preferences for newly assigned proposals. That slot's block
-    /// can cause a reorg that gives us the very next proposal, whose preferences cannot wait.
+    /// Sends proposer preferences for proposals that are assigned to us during an epoch's last slot. A reorg
+    /// in that slot can assign us the very next proposal, and by the next slot its preferences would be too
+    /// late.
     async fn send_late_preferences(&mut self, slot: Slot) {
         let (clock, next) = (Arc::clone(&self.context.clock), slot.next());
         if self.epoch_of(next) == self.epoch_of(slot) || !clock.rules().forks_at(next).beacon.is_gloas() {
@@ -220,9 +229,9 @@ impl Schedule {
     /// Returns the first slot whose duties the node performs. That is at least the next slot, since the
     /// current slot's consensus is already under way.
     ///
-    /// If enabled, the search for a duplicate instance runs first, for a whole slot. Without peers it
-    /// continues, as no duty could succeed anyway; after a few slots the skipped duties are recorded as
-    /// failed.
+    /// If enabled, the search for a duplicate instance runs first, for a whole slot. While the node has no
+    /// peers, the search is repeated, since no duty could succeed anyway. If that lasts more than a few
+    /// slots, the skipped duties are recorded as failed.
     async fn first_slot(&self) -> (Slot, DuplicateRisk) {
         let Some(start) = self.context.clock.now() else { return (Slot(0), DuplicateRisk::default()) };
         let Some(searcher) = &self.searcher else { return (start.next(), DuplicateRisk::default()) };
@@ -246,8 +255,8 @@ impl Schedule {
     /// Records the duties of `slot` as scheduled and failed. `why` gives the reason, or is `None` if the node
     /// was suspended during the slot.
     async fn fail_slot(&self, slot: Slot, why: Option<&str>) {
-        // Skip a slot that only our clock has reached, or it would already be recorded as failed when it
-        // really arrives.
+        // Record nothing unless the beacon chain confirms that `slot` has begun or is near, because our clock
+        // may be ahead. Otherwise the slot's duties would already count as failed when it really arrives.
         if !self.context.signer.is_slot_confirmed(slot) {
             return;
         }
@@ -255,8 +264,8 @@ impl Schedule {
         let watermarks = self.share_watermarks(slot, &snapshot).await;
         for (committee, plan) in self.plan(slot, &snapshot, &watermarks) {
             self.fail_duties(slot, committee, &plan.duties().cloned().collect::<Vec<_>>(), why);
-            // A named reason already shows in the node's status, so only unexplained misses count as failures
-            // there.
+            // Count the miss as a committee duty failure in the node's status only if `why` is `None`. The
+            // status already reports the other reasons separately.
             if why.is_none() && !plan.committee_duties.is_empty() {
                 self.context.record_committee_duty_result(slot, committee, NEVER_STARTED);
             }
@@ -292,9 +301,10 @@ impl Schedule {
     /// Sends every committee its duties, and starts those that begin with the slot. Returns the committee
     /// duties, which wait for the head event.
     ///
-    /// No duties are sent in a fork that this node does not support, where its signatures would be invalid or
-    /// harmful. Nor in a slot far ahead of the beacon nodes: peers would ignore our messages, and recording
-    /// the slot would keep this node silent until it arrives.
+    /// No duties are sent in a fork that this node does not support, because its signatures would be invalid
+    /// or harmful. No duties are sent either if `slot` is far ahead of the beacon nodes. Peers would ignore
+    /// our messages, and once the slot was stored as used, this node would send nothing until that slot
+    /// really arrived.
     pub(crate) async fn prepare(&mut self, slot: Slot) -> Vec<PreparedCommitteeDuty> {
         if self.is_ahead_of_chain(slot) {
             return Vec::new();
@@ -320,8 +330,9 @@ impl Schedule {
     /// Returns `true` if our clock has reached `slot`, but the beacon chain has not.
     fn is_ahead_of_chain(&self, slot: Slot) -> bool {
         let signer = &self.context.signer;
-        // Beacon nodes on our host share our clock. A wrong clock then shows only as a lack of new blocks, in
-        // which case the registry is too old to sign anything slashable anyway.
+        // A beacon node on our host shares our clock, so it cannot reveal that the clock is ahead. The only
+        // sign is then that no new blocks arrive. Skipping the slot costs no attestation or block, because a
+        // node whose registry is that old refuses to sign them anyway.
         let is_invented = !signer.is_slot_confirmed(slot) && self.context.freshness.age().is_too_old();
         is_invented || !signer.horizon().includes(slot)
     }
@@ -362,7 +373,8 @@ impl Schedule {
         prepared
     }
 
-    /// Assigns each duty its cluster's rank, and sorts the committees by rank.
+    /// Gives each duty the scheduling priority ([`Rank`]) of its cluster, and sorts the committees so that
+    /// the highest priority comes first.
     fn apply_ranks(&self, assigned: &mut [(CommitteeId, SlotAssignments)], directory: &Directory) {
         let order = self.context.ranks.now();
         for (_, SlotAssignments { at_once, committee_duty, .. }) in assigned.iter_mut() {
@@ -377,8 +389,9 @@ impl Schedule {
         self.context.clock.sleep_until_slot_offset(slot, self.context.guards.clock().send_delay_ms()).await;
     }
 
-    /// Persists in one write, before the slot's first message, that the slot is used and which consensus
-    /// instances start in it. A standby group tracks used slots by its slot claims instead.
+    /// Stores on disk that this node sends messages in `slot`, and which QBFT instances it starts in it. This
+    /// is one write, before the slot's first message. In a standby group the slot's use is not stored here,
+    /// because the group's slot claim already records it.
     async fn persist_slot_start(&self, slot: Slot, assigned: &mut [(CommitteeId, SlotAssignments)]) {
         let is_used = !assigned.is_empty() && self.context.identity.own_slots().is_none();
         let mut duties = Vec::new();
@@ -388,15 +401,16 @@ impl Schedule {
         record_consensus_starts(&self.context.signer, slot, is_used.then_some(self.used.reach), duties).await;
     }
 
-    /// Creates the ledger records of `duties`. Duties triggered by a contract event may belong to an earlier
-    /// slot.
+    /// Records `duties` as scheduled in the duty ledger, each under its own slot. That can be a past slot for
+    /// a duty triggered by a contract event.
     fn open_records(&self, committee: CommitteeId, duties: &[ValidatorDuty]) {
         let slots: BTreeSet<_> = duties.iter().map(|duty| duty.slot).collect();
         for slot in slots {
             let of_slot: Vec<_> = duties.iter().filter(|duty| duty.slot == slot).cloned().collect();
             self.context.ledger.schedule(self.epoch_of(slot), committee, &of_slot);
             self.context.journal.write(slot, committee);
-            // Only committee duties are expected to draw a message from every operator.
+            // Track the operators' participation only for attestations and sync committee messages, because
+            // only in these duties is every operator expected to send a message.
             if of_slot
                 .iter()
                 .any(|duty| matches!(duty.role, BeaconRole::Attester | BeaconRole::SyncCommittee))
@@ -450,6 +464,8 @@ impl Schedule {
         }
     }
 
+    /// Builds the duty runners for the plan of committee `id`. Returns none if the committee is not in the
+    /// snapshot.
     fn assign(
         &self,
         slot: Slot,
@@ -506,7 +522,8 @@ impl Schedule {
             head = wait_for_head(&mut self.heads, slot) => Some(head),
             _ = &mut clock_says => None,
         };
-        // A head of a later slot means that our clock is behind, so start at once.
+        // A head event for a later slot means that our clock is behind. The duties still start at once, but
+        // as if by the timer, without using that head.
         let head = first.filter(|head| head.slot == slot);
         let start = head.map_or(Start::CLOCK, |head| Start {
             cause: StartCause::HeadEvent,
@@ -520,8 +537,9 @@ impl Schedule {
         }
     }
 
-    /// Starts the committee duties of established clusters at once, and those of lower ranks after they have
-    /// finished.
+    /// Starts the committee duties in order of priority. Clusters with the highest priority
+    /// ([`Rank::Established`]) start at once, and the others wait for them to finish, for at most a twelfth
+    /// of a slot.
     pub(crate) async fn begin_by_rank(
         &self,
         slot: Slot,
@@ -545,18 +563,20 @@ impl Schedule {
         self.context.clock.epoch_of(slot)
     }
 
+    /// Returns the current registry snapshot and validator statuses.
     fn snapshot(&self) -> Snapshot {
         Snapshot { directory: self.context.directory.load_full(), statuses: self.context.statuses.all() }
     }
 
-    /// Reads the watermarks of the shares that attest or propose in `slot`.
+    /// Reads the slashing protection watermarks of the key shares that attest or propose in `slot`.
     async fn share_watermarks(&self, slot: Slot, snapshot: &Snapshot) -> ShareWatermarks {
         let epoch = self.epoch_of(slot);
         let shares = plan::signing_shares(&snapshot.directory, &self.duty_cache, epoch, slot);
         self.context.signer.share_watermarks(shares).await
     }
 
-    /// Plans the duties of `slot` by committee, and records in the ledger which shares may not sign yet.
+    /// Plans the duties of `slot` by committee. Also records in the duty ledger which duties are skipped
+    /// because slashing protection does not let their key shares sign yet.
     fn plan(
         &self,
         slot: Slot,
@@ -572,7 +592,8 @@ impl Schedule {
         plan::plan(&known, slot)
     }
 
-    /// Returns the inputs for planning, without watermarks: no share may attest or propose under them.
+    /// Returns the inputs for planning duties that are not slashable. Their `may_attest` and `may_propose`
+    /// always return `false`, so a caller that plans attestations or blocks must replace these two.
     fn plan_inputs<'a>(&'a self, Snapshot { directory, statuses }: &'a Snapshot) -> PlanInputs<'a> {
         let rules = self.context.clock.rules();
         PlanInputs {

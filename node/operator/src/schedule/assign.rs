@@ -47,8 +47,8 @@ pub(crate) struct SlotAssignments {
 }
 
 impl RunnerFactory<'_> {
-    /// Builds the runners for a plan. Aggregation runs per committee from the Boole fork on, and per
-    /// validator before.
+    /// Builds the runners for all duties of `plan`. From the Boole fork on, one runner does the aggregation
+    /// for the whole committee. Before that fork, each validator has its own.
     pub(crate) fn assign(&self, plan: &Plan) -> SlotAssignments {
         let mut assigned = SlotAssignments::default();
         if !plan.committee_duties.is_empty() {
@@ -99,8 +99,8 @@ impl RunnerFactory<'_> {
         assigned
     }
 
-    /// Returns a poll of the committee's gas limits for a registration or proposer preferences duty, and
-    /// `None` for other duties.
+    /// Returns a tracker that finds out which gas limit the other operators sign in a registration or
+    /// proposer preferences duty. Returns `None` for other duties.
     fn gas_votes(&self, machine: &DutyRunner) -> Option<GasLimitVotes> {
         let domain = |kind| self.rules.beacon.domain(kind, self.rules.network.epoch_of(machine.slot()));
         let draft = if let DutyRunner::SignOnly(machine) = machine {
@@ -111,6 +111,7 @@ impl RunnerFactory<'_> {
         Some(GasLimitVotes::new(draft, self.own, &self.committee.members))
     }
 
+    /// Builds the runner for the plan's attestations and sync committee messages.
     fn committee_duty_runner(&self, plan: &Plan) -> Result<Assignment, Refusal> {
         let (keys, signers) = keys_and_signers(plan.committee_duties.iter(), plan);
         let duty = CommitteeDuty { slot: self.slot, validator_duties: plan.committee_duties.clone() };
@@ -118,6 +119,8 @@ impl RunnerFactory<'_> {
         Ok(Assignment::new(DutyRunner::Committee(Box::new(machine)), keys, signers))
     }
 
+    /// Builds the runner for `runner_plan` and adds it to `assigned`. If it cannot be built, records its
+    /// duties as refused.
     fn add_runner(&self, plan: &Plan, runner_plan: RunnerPlan, assigned: &mut SlotAssignments) {
         let entries = runner_plan.entries().to_vec();
         let (keys, signers) = keys_and_signers(entries.iter(), plan);
@@ -165,12 +168,14 @@ impl RunnerFactory<'_> {
         }
     }
 
+    /// Returns the round-robin rule that selects the committee's QBFT leader.
     fn leader_rotation(&self) -> Arc<RoundRobin> {
         let network = &self.rules.network;
         let boole = network.forks.row(SsvFork::Boole).map(|row| network.first_slot(row.epoch));
         Arc::new(RoundRobin::new(self.committee.members.clone(), boole))
     }
 
+    /// Returns the committee's operators and quorum thresholds, as QBFT needs them.
     fn qbft_committee(&self) -> qbft::Committee {
         let members = self.committee.members.clone();
         let thresholds = Thresholds::of_size(members.len());
@@ -191,6 +196,7 @@ impl RunnerFactory<'_> {
         }
     }
 
+    /// Returns the configuration of the runner for this slot's attestations and sync committee messages.
     fn committee_duty_setup(&self, keys: Arc<CommitteeKeys>) -> Setup {
         let epoch = self.rules.network.epoch_of(self.slot);
         let fork = self.rules.beacon.fork_at(epoch);
@@ -229,11 +235,14 @@ impl RunnerFactory<'_> {
 }
 
 impl SlotAssignments {
+    /// Records that no runner could be built for `duties`, for the reason `refusal`.
     fn refuse(&mut self, duties: &[ValidatorDuty], refusal: &Refusal) {
         self.refused.extend(duties.iter().map(|duty| (duty.clone(), refusal.clone())));
     }
 }
 
+/// Returns the fork versions and the genesis validators root from which signing domains in `epoch` are
+/// computed.
 fn domains(rules: &ChainRules, epoch: Epoch) -> Domains {
     let beacon = &rules.beacon;
     let current = beacon.version_at(epoch);

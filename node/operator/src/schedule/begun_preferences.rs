@@ -1,8 +1,8 @@
 //! Tracks the proposer preferences duties that have been started. Each is started once, and again only if its
 //! dependent root changes, because peers penalise repeated messages.
 //!
-//! This also holds across a restart. The journal has the duties that the previous run started but not their
-//! dependent roots, so the current root is assumed.
+//! Duties are not repeated after a restart either. The duty journal on disk lists those that the previous run
+//! started. It lacks their dependent roots, so they are assumed to have used the current root.
 //!
 //! **Bound**: the proposals of two epochs.
 
@@ -12,13 +12,13 @@ use beacon::ProposerDuty;
 use journal::{DutyLog, DutyRecord, DutyRole};
 use types::{NetworkRules, Root, Slot, ValidatorIndex};
 
-/// The dependent root of each started proposer preferences duty, by proposal. `None` if an earlier run
-/// started it.
+/// The proposer preferences duties that have been started, by proposal slot and validator. The value is the
+/// dependent root that the duty used, or `None` if it was started before the node restarted.
 #[derive(Debug, Default)]
 pub(crate) struct BegunPreferences(BTreeMap<(Slot, ValidatorIndex), Option<Root>>);
 
-/// Reads from the journal the proposer preferences duties that an earlier run started for proposals after
-/// `now`.
+/// Reads from the duty journal the records of proposer preferences duties for proposals after `now`. Called
+/// at startup, to learn which ones were started before the restart.
 pub(crate) fn read_preference_records(log: &DutyLog, network: &NetworkRules, now: Slot) -> Vec<DutyRecord> {
     let mut all = Vec::new();
     let end = network.first_slot(network.epoch_of(now).saturating_add(2));

@@ -13,8 +13,9 @@ use crate::committee::duties::run::RunId;
 use crate::committee::routes::Routes;
 use crate::state::exits::ExitDuty;
 
-/// Ends the duties of cancelled exit requests and of exits that are on chain. The returned task removes the
-/// latter's requests from the slashing protection database; the schedule does not wait for it.
+/// Ends the duties of voluntary exits that were cancelled or are already on chain. Returns the background
+/// task, if any, that deletes the requests of the on-chain exits from the slashing protection database. The
+/// schedule does not wait for that task.
 pub(crate) async fn end_finished_exits(context: &Arc<Context>, routes: &Routes) -> Option<JoinHandle<()>> {
     for (exit, duty) in context.exits.drop_cancelled().await {
         let is_on_chain = context.statuses.has_exit_epoch(duty.validator);
@@ -36,6 +37,7 @@ pub(crate) async fn end_finished_exits(context: &Arc<Context>, routes: &Routes) 
     (!done.is_empty()).then(|| tokio::spawn(async move { exits.delete_stored(done).await }))
 }
 
+/// Records `end` as the outcome of an exit's duty, and tells the committee's task to stop that duty.
 async fn end_duty(context: &Context, routes: &Routes, (exit, duty): (PendingExit, ExitDuty), end: End) {
     context.ledger.end(exit.slot, duty.validator, BeaconRole::VoluntaryExit, end);
     let domain = context.clock.rules().network.domain_at(exit.slot);

@@ -31,7 +31,7 @@ const MAX_PENDING_CHANGES: usize = 1024;
 struct PendingChange {
     /// The slot of the registration duty.
     slot: Slot,
-    /// The number of the execution block with the event.
+    /// The number of the execution block in which the owner changed the fee recipient.
     block: u64,
     owner: Address,
 }
@@ -88,6 +88,7 @@ impl FeeRecipientChanges {
         }
     }
 
+    /// Queues a fee recipient change. If the queue is full, drops the change with the earliest duty slot.
     fn enqueue(&mut self, rules: &ChainRules, change: &RecipientChange) {
         let slot = duty_slot_of_event(rules, change.timestamp);
         self.waiting.insert(PendingChange { slot, block: change.block.number, owner: change.owner });

@@ -13,8 +13,8 @@ use crate::state::duty_cache::DutyCache;
 use crate::state::heads::SeenHead;
 use crate::state::recent_heads::RecentHead;
 
-/// A block is timely if it arrives `slot length / divisor` (1 s of 12 s) before attestations are due. The
-/// margin allows for nodes that receive it later.
+/// A block counts as timely if it arrives at least the slot length divided by this number (1 s of 12 s)
+/// before attestations are due. The margin allows for other nodes that receive the block later than we do.
 const TIMELY_MARGIN_SLOT_DIVISOR: u64 = 12;
 
 /// The task that handles the head, reorg and finality events of the beacon nodes.
@@ -27,7 +27,7 @@ pub(crate) struct HeadEvents {
 }
 
 impl HeadEvents {
-    /// Runs until the event streams end.
+    /// Handles the beacon nodes' events until the channel closes.
     pub(crate) async fn run(self, mut events: mpsc::Receiver<BeaconEvent>) {
         while let Some(event) = events.recv().await {
             match event.kind {
@@ -75,6 +75,7 @@ impl HeadEvents {
         }
     }
 
+    /// Returns `true` if the head event arrived well before its slot's attestations were due.
     fn is_timely(&self, head: &SeenHead) -> bool {
         let rules = self.clock.rules();
         let due = rules.network.votes_due_millis(rules.forks_at(head.slot).beacon);

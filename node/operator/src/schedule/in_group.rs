@@ -1,5 +1,6 @@
-//! The schedule of an instance in a standby group. It performs duties in the slots that it can claim, and
-//! stays ready to take over in the others.
+//! The scheduler of a node in a standby group: several instances of one operator, of which only one is active
+//! at a time. An instance performs duties only in slots that it has claimed for itself. In the other slots it
+//! stays ready to take over.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,17 +13,19 @@ use crate::intake::duplicate_search::{DuplicateSearcher, MAX_MESH_WAIT_SLOTS, Se
 use crate::safety::duplicate_instance::SearchStage;
 use crate::safety::lease::{ClaimedSlots, SlotClaim};
 
-/// How many times per slot a standby instance checks whether it has obtained the lease.
+/// How many times per slot a standby instance checks whether it has obtained the group's lease, which makes
+/// it the active instance.
 const LOOKS: u64 = 96;
 
-/// Returns `true` if the group's last slot claim is close enough to `slot` for its contents to still be
-/// valid.
+/// Returns `true` if the standby group's last claim of a slot is within [`MAX_ABSENCE_SLOTS`] of `slot`. Only
+/// then are the results of the safety checks that the claim carries still trusted.
 fn is_recent(claim: &SlotClaim, slot: Slot) -> bool {
     slot.get().abs_diff(claim.slot.get()) <= MAX_ABSENCE_SLOTS
 }
 
 impl Schedule {
-    /// Runs the task forever, one iteration per slot.
+    /// Runs the scheduler forever as a member of a standby group. In each slot it either performs the duties
+    /// or stands by.
     pub(super) async fn run_in_group(mut self, own: &ClaimedSlots) {
         let clock = Arc::clone(&self.context.clock);
         let (mut last, mut risk) = (clock.now(), DuplicateRisk::default());
@@ -67,8 +70,8 @@ impl Schedule {
         }
     }
 
-    /// Waits for the lease until attestations are due, a third into the slot. Returns `true` if this instance
-    /// holds it in time.
+    /// Waits until this instance holds the standby group's lease, which makes it the active one. Returns
+    /// `false` if it does not by a third into the slot, when attestations are due.
     async fn wait_for_lease(&self, own: &ClaimedSlots, slot: Slot) -> bool {
         let clock = &self.context.clock;
         let (start, slot_millis) = (clock.start_of(slot), clock.slot_millis());
@@ -78,7 +81,7 @@ impl Schedule {
             }
             tokio::time::sleep(Duration::from_millis(slot_millis / LOOKS)).await;
         }
-        // The process may have been suspended meanwhile.
+        // The process may have been suspended while it waited, so check that the slot has not passed.
         clock.slot() == slot
     }
 
@@ -88,16 +91,17 @@ impl Schedule {
         self.context.signer.last_committee_duty_slots(committees).await.into_iter().flatten().max()
     }
 
-    /// Searches for a duplicate instance outside the standby group, for as long as this instance can claim
-    /// slots to probe in. Returns the slot in which the search found none.
+    /// Searches for a duplicate instance of this operator outside the standby group. Each probe message needs
+    /// a claimed slot, so the search stops if a claim fails. Returns the slot in which the search found no
+    /// duplicate, or `None` if it did not get that result.
     async fn run_search(&self, searcher: &DuplicateSearcher, own: &ClaimedSlots) -> Option<Slot> {
         let claim_next = || async move {
             let slot = self.context.clock.slot().next();
             own.lease.tick();
             own.claim(SlotClaim { slot, is_alone: false, cleared: None }).await.then_some(slot)
         };
-        // Claim the slot first, so that an instance that lost the lease while suspended does not leave the
-        // network for nothing.
+        // Claim the slot before the search begins, because the search takes this node off the network for a
+        // while. The claim fails if this instance lost the standby group's lease while it was suspended.
         let mut claimed = claim_next().await?;
         tracing::info!(
             "checking for a duplicate instance of this operator outside the standby group before starting duties"
@@ -123,8 +127,9 @@ impl Schedule {
         silent
     }
 
-    /// Spends a slot as standby. Discards the registrations and preferences that the active instance has
-    /// started, so that a takeover does not send them again.
+    /// Handles a slot in which this instance is not the active one. Marks the registrations and proposer
+    /// preferences that the active instance starts as started here too, so that they are not sent again after
+    /// a takeover.
     async fn stand_by(&mut self, slot: Slot, recent: Option<SlotClaim>) {
         self.context.guards.results.expire_on_standby(slot);
         if recent.is_some_and(|claim| claim.slot == slot && (claim.is_alone || self.searcher.is_none())) {

@@ -47,7 +47,8 @@ pub(crate) struct PlanInputs<'a> {
 pub(crate) struct Plan {
     /// Attestations and sync committee messages.
     pub committee_duties: Vec<ValidatorDuty>,
-    /// Potential aggregators of attestations or sync committee messages; the selection proof decides.
+    /// The aggregation and sync contribution duties of validators that may be aggregators. Their selection
+    /// proofs decide later whether they are.
     pub candidates: Vec<ValidatorDuty>,
     /// Block proposals: at most one, unless the beacon node's responses contradict each other.
     pub proposals: Vec<ValidatorDuty>,
@@ -57,10 +58,11 @@ pub(crate) struct Plan {
     pub payload_attestations: Vec<ValidatorDuty>,
     /// Proposer preferences for later slots, from Gloas on.
     pub preferences: Vec<(ValidatorDuty, ProposerPreferences)>,
-    /// Authorisations for requests to direct builders, which each proposer signs along with its preferences.
+    /// The data that authenticates a proposer to the builders that it contacts directly. Each proposer signs
+    /// it along with its proposer preferences.
     pub auth_data: Vec<AuthData>,
-    /// Whether registrations and preferences adopt the committee's gas limit, because none is configured
-    /// here.
+    /// `true` if this node has no gas limit configured, so its registrations and proposer preferences adopt
+    /// the one that the other operators sign.
     pub follows_gas_limit: bool,
     /// The validators of all duties in this plan.
     pub own: HashMap<ValidatorIndex, Arc<OwnValidator>>,
@@ -97,6 +99,8 @@ impl Plan {
 struct Plans(BTreeMap<CommitteeId, Plan>);
 
 impl Plans {
+    /// Returns the plan of the validator's committee, after adding the validator to it. Creates the plan if
+    /// there is none.
     fn for_validator(&mut self, own: &Arc<OwnValidator>, index: ValidatorIndex) -> &mut Plan {
         let plan = self.0.entry(own.committee).or_default();
         plan.own.entry(index).or_insert_with(|| Arc::clone(own));
@@ -115,8 +119,9 @@ pub(crate) fn plan(known: &PlanInputs<'_>, slot: Slot) -> BTreeMap<CommitteeId, 
     plans.0
 }
 
-/// Plans the proposer preferences for our upcoming `proposals`, each given with its dependent root. The gas
-/// limit is that of the proposal's epoch. Like the fee recipient, it must be the same for all operators.
+/// Plans the proposer preferences for our upcoming `proposals`, each given with its dependent root. Uses the
+/// gas limit that applies in the proposal's epoch, because all operators must sign the same gas limit and fee
+/// recipient.
 pub(crate) fn plan_preferences(
     known: &PlanInputs<'_>,
     proposals: &[(Root, ProposerDuty)],
@@ -148,7 +153,8 @@ pub(crate) fn plan_preferences(
     plans.0
 }
 
-/// Returns the shares that attest or propose in `slot`, whose watermarks the plan depends on.
+/// Returns the key shares that attest or propose in `slot`. Planning needs their slashing protection
+/// watermarks.
 pub(crate) fn signing_shares(
     directory: &Directory,
     duty_cache: &DutyCache,
@@ -160,7 +166,8 @@ pub(crate) fn signing_shares(
     attesters.chain(proposers).filter_map(|key| Some(directory.own(&key)?.share)).collect()
 }
 
-/// Returns the attestations and proposals of `slot` that are skipped because their shares may not sign yet.
+/// Returns the attestations and proposals of `slot` that are skipped because slashing protection does not let
+/// their key shares sign yet.
 pub(crate) fn withheld_duties(known: &PlanInputs<'_>, slot: Slot) -> Vec<(ValidatorIndex, DutyRole)> {
     let epoch = known.epoch_of(slot);
     let share = |key: &PublicKeyBytes| Some(known.own_attester(key, epoch)?.share);
@@ -174,7 +181,8 @@ pub(crate) fn withheld_duties(known: &PlanInputs<'_>, slot: Slot) -> Vec<(Valida
     attestations.chain(blocks.map(|duty| (duty.validator_index, DutyRole::Proposer))).collect()
 }
 
-/// Plans each exit. The plan is `None` if the validator is not ours, or not yet known to the beacon chain.
+/// Returns each voluntary exit with its committee and a plan for it. These are `None` if the validator is not
+/// ours, or not yet known to the beacon chain.
 pub(crate) fn plan_exits(
     known: &PlanInputs<'_>,
     exits: &[PendingExit],
@@ -196,9 +204,9 @@ pub(crate) fn plan_exits(
     exits.iter().map(|exit| (*exit, plan(exit))).collect()
 }
 
-/// Plans the registrations caused by fee recipient changes. `changes` gives each owner's duty slot, which may
-/// be before the current slot `now`. Skips a validator whose periodic registration has come since, because
-/// peers would refuse an earlier registration after it.
+/// Plans the validator registrations caused by fee recipient changes. `changes` gives each owner's duty slot,
+/// which may be before the current slot `now`. Skips a validator whose periodic registration was due in or
+/// after that duty slot, because peers accept a validator's registrations only in slot order.
 pub(crate) fn plan_recipient_changes(
     known: &PlanInputs<'_>,
     changes: &BTreeMap<Address, Slot>,
@@ -241,9 +249,10 @@ impl PlanInputs<'_> {
         self.active_own_validator(key, |validator| validator.attests_in(epoch))
     }
 
-    /// Plans the slot's attestations, and makes every attester an aggregation candidate. Aggregates are not
-    /// slashable, so a share takes part even if it alone must skip the epoch. Otherwise, as QBFT leader, it
-    /// would omit the validator from its committee's aggregates.
+    /// Plans the slot's attestations, and an aggregation duty for every attester in case it is selected. If
+    /// only our key share may not attest in this epoch, the aggregation is still planned, since aggregates
+    /// are not slashable. Without it, this node as QBFT leader would leave the validator out of the
+    /// committee's aggregates.
     fn add_attestations(&self, slot: Slot, plans: &mut Plans) {
         let epoch = self.epoch_of(slot);
         for duty in self.duty_cache.attesters(epoch, slot) {
@@ -260,19 +269,20 @@ impl PlanInputs<'_> {
         }
     }
 
-    /// Returns `true` if no operator attests for the validator: in epoch 0, or in its waiting period. The
-    /// watermarks reveal that period even after a restart, because it also forbids blocks
-    /// ([`vault::Floor::assigned`]), which a restore or takeover does for one slot only.
+    /// Returns `true` if none of the operators attests for the validator: in epoch 0, or in the waiting
+    /// period after its registration. That period is recognised by the share not being allowed to propose
+    /// either ([`vault::Floor::assigned`]), which works even after a restart. A restore or a takeover, which
+    /// affects only this node, forbids blocks for just one slot.
     fn no_operator_attests(&self, own: &OwnValidator, slot: Slot) -> bool {
         self.epoch_of(slot) == Epoch(0) || !(self.may_propose)(own.share, slot)
     }
 
     /// Plans the slot's sync committee messages and contribution candidates.
     ///
-    /// The last slot before a period uses that period's members, because its messages go into the period's
-    /// first block. A newly registered validator starts in the next epoch, as on the other operators' nodes.
-    /// Epoch 0 has no messages: they are decided with a beacon vote, which is refused unless its source
-    /// precedes its target.
+    /// In the last slot of a sync committee period, the next period's members sign, because the messages go
+    /// into that period's first block. A newly registered validator starts in the next epoch, as on the other
+    /// operators' nodes. Nothing is planned in epoch 0: the operators agree on the block root as part of a
+    /// beacon vote, and no vote is valid there, since its source must precede its target.
     fn add_sync_messages(&self, slot: Slot, plans: &mut Plans) {
         let (network, epoch) = (&self.rules.network, self.epoch_of(slot));
         if epoch == Epoch(0) {
@@ -295,6 +305,7 @@ impl PlanInputs<'_> {
         }
     }
 
+    /// Plans the payload attestations (PTC duties) of our validators in `slot`.
     fn add_payload_attestations(&self, slot: Slot, plans: &mut Plans) {
         let epoch = self.epoch_of(slot);
         for duty in self.duty_cache.ptc_duties(epoch, slot) {
@@ -304,13 +315,16 @@ impl PlanInputs<'_> {
         }
     }
 
+    /// Plans the block proposals of our validators in `slot`. Skips a new or restored key share that may not
+    /// sign blocks yet.
     fn add_proposals(&self, slot: Slot, plans: &mut Plans) {
         let epoch = self.epoch_of(slot);
         for duty in self.duty_cache.proposers(epoch, slot) {
             let Some(own) = self.own_attester(&duty.public_key, epoch) else {
                 continue;
             };
-            // A watermark beyond any waiting period is a fault, so plan the proposal and let it fail visibly.
+            // A new or restored share may propose within two epochs. If slashing protection forbids blocks
+            // for longer, something is wrong: plan the proposal anyway, so that its failure is reported.
             let after_waiting = self.rules.network.first_slot(epoch.saturating_add(2));
             if (self.may_propose)(own.share, slot) || !(self.may_propose)(own.share, after_waiting) {
                 plans.for_validator(own, duty.validator_index).proposals.push((&duty).into());
@@ -320,9 +334,9 @@ impl PlanInputs<'_> {
         }
     }
 
-    /// Plans the periodic builder registrations: each validator registers once per ten epochs, in a slot
-    /// given by its index, if it will be active ten epochs later (`operator/duties/validator_registration.go`
-    /// of the Go node).
+    /// Plans the periodic builder registrations: each validator registers once every ten epochs, in a slot
+    /// derived from its validator index. As in the Go node, only validators that will be active in ten epochs
+    /// do so (`operator/duties/validator_registration.go`).
     fn add_registrations(&self, slot: Slot, plans: &mut Plans) {
         for (own, index) in self.registrants(slot) {
             if self.registration_age(index, slot) == Some(0) {

@@ -1,4 +1,5 @@
-//! Updates the cluster ranks from the ledger's duty outcomes, and tells the network which subnets to prefer.
+//! Updates each cluster's scheduling priority (its [`Rank`]) from the outcomes of its duties, and tells the
+//! network layer which subnets to prefer.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -11,16 +12,18 @@ use crate::state::costs::Cost;
 use crate::state::directory::Directory;
 use crate::state::ranks::{Cluster, Rank, TrackRecords};
 
-/// A committee duty is scored once the slot after its own has ended.
+/// A committee duty's outcome counts towards its cluster's priority this many slots after the duty's slot,
+/// when the following slot has ended too.
 const SCORE_AFTER_SLOTS: u64 = 2;
 
-/// Keeps the cluster ranks and the preferred subnets up to date.
+/// Keeps each cluster's scheduling priority ([`Rank`]) up to date, and with it the subnets that the network
+/// layer prefers.
 pub(crate) struct Ranking {
     serve_last: watch::Receiver<BTreeSet<Address>>,
     records: TrackRecords,
     /// The slot of the last update.
     looked: Option<Slot>,
-    /// The subnets that the network was told to prefer.
+    /// The subnets that the network layer was last told to prioritise.
     preferred: BTreeSet<SubnetId>,
 }
 
@@ -29,7 +32,8 @@ impl Ranking {
         Self { serve_last, records: TrackRecords::default(), looked: None, preferred: BTreeSet::new() }
     }
 
-    /// Recomputes the ranks. Call in every slot and on every change of the registry.
+    /// Recomputes the clusters' scheduling priorities and the preferred subnets. Call this in every slot and
+    /// on every change of the registry.
     pub(crate) async fn update(&mut self, context: &Context, now: Slot) {
         let (directory, network) = (context.directory.load_full(), &context.clock.rules().network);
         let before = self.looked.replace(now);
@@ -52,6 +56,8 @@ impl Ranking {
         }
     }
 
+    /// Adds the duty outcomes of the slot [`SCORE_AFTER_SLOTS`] before `now` to each cluster's track record
+    /// and costs.
     fn score_slot(&mut self, context: &Context, directory: &Directory, now: Slot) {
         let (slot, mut duties) = (now.saturating_sub(SCORE_AFTER_SLOTS), Vec::new());
         context.ledger.visit_slot(slot, |entry, _| {
@@ -77,8 +83,8 @@ impl Ranking {
     }
 }
 
-/// Returns the subnets on which established clusters attest. Empty if that is all of our subnets, since there
-/// is then nothing to prioritise.
+/// Returns the subnets on which the clusters with the highest priority ([`Rank::Established`]) attest. Empty
+/// if that is all of our subnets, since there is then nothing to prioritise.
 pub(crate) fn preferred_subnets(context: &Context, directory: &Directory, now: Slot) -> BTreeSet<SubnetId> {
     if !directory.has_several_owners {
         return BTreeSet::new();

@@ -14,8 +14,9 @@ use crate::clock::unix_millis;
 use crate::committee::context::Context;
 use crate::state::duty_cache::DutyCache;
 
-/// When to check in each slot, in twelfths of the slot. Beacon nodes prepare the next payload from 8/12 on;
-/// the second check covers a node that was offline during the first.
+/// The times in each slot at which to check whether fee recipients or proposer preferences must be resent, in
+/// twelfths of the slot. The first is before 8/12, when beacon nodes start to prepare the next payload. The
+/// second covers a beacon node that was offline at the first.
 const LOOKS: [u64; 2] = [6, 11];
 
 /// The task that resends fee recipients and proposer preferences to the beacon nodes.
@@ -25,7 +26,7 @@ pub(crate) struct Reminders {
 }
 
 impl Reminders {
-    /// Runs for ever.
+    /// Runs forever, checking twice per slot whether anything must be resent.
     pub(crate) async fn run(self) {
         let (clock, uninformed) = (&self.context.clock, self.context.beacon.uninformed());
         let (mut known, mut reminded) = (*uninformed.borrow(), None);
@@ -48,8 +49,9 @@ impl Reminders {
         }
     }
 
-    /// Resends the data for the next slot's proposal, or the preferences of all upcoming proposals if
-    /// `of_all`. Runs in the background, so that a hanging beacon node does not delay the next check.
+    /// Resends the fee recipient and proposer preferences for our proposal in the next slot, if there is one.
+    /// If `of_all` is set, also resends the preferences of all later proposals. Sends in the background, so
+    /// that a hanging beacon node does not delay the next check.
     fn spawn_reminders(&self, now: Slot, of_all: bool) {
         let (context, slot) = (Arc::clone(&self.context), now.next());
         let (directory, epoch) = (context.directory.load(), context.clock.epoch_of(slot));
@@ -87,7 +89,8 @@ impl Context {
                 && let Err(error) = self.beacon.submit_proposer_preferences(preferences).await
             {
                 tracing::debug!(%error, count = preferences.len(), "proposer preferences not taken again");
-                // Do not retry a refusal: a beacon node may refuse preferences that it already has.
+                // Do not resend preferences that were rejected, because a beacon node may reject those that
+                // it already has.
                 if !error.is_refused() {
                     self.preferences.mark_for_resubmission();
                 }

@@ -1,8 +1,8 @@
 //! The condition of each of our validators: whether this node can sign for it, and if not, why.
 //!
-//! It is derived from the contract (share, liquidation, removal), the vault (a stopped share) and the beacon
-//! chain (activation, exit). Problems that only the owner can fix take precedence: an unusable share is
-//! reported even before the deposit arrives.
+//! It is derived from the contract (share, liquidation, removal), the vault (a share that stopped signing
+//! after a database error) and the beacon chain (activation, exit). Problems that only the owner can fix take
+//! precedence: an unusable share is reported even before the deposit arrives.
 
 use std::collections::{BTreeMap, HashSet, VecDeque};
 use std::fmt;
@@ -39,21 +39,21 @@ types::named_enum! {
     }
 }
 
-/// The reason why one of our key shares cannot sign.
+/// The reason why one of our key shares is unusable for signing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Unusable {
-    /// The share in the validator's registration failed a check.
+    /// Our key share, as the owner registered it on the SSV contract, failed one of the registry's checks.
     Share(ShareFault),
-    /// The validator's registration contains an invalid public key.
+    /// The validator's registration on the SSV contract contains an invalid public key.
     Keys,
-    /// A write to the slashing protection database failed.
+    /// The share stopped signing because a write to the slashing protection database failed.
     Stopped,
 }
 
 impl fmt::Display for Unusable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            // The messages of these faults already name their remedy.
+            // For these faults the error text already says what to do, so append no advice.
             Self::Share(fault) if fault.waits() => fault.fmt(f),
             Self::Share(fault) => write!(
                 f,
@@ -82,11 +82,11 @@ pub enum Cause {
     NotAsked,
     /// No deposit was seen.
     UnknownToTheChain,
-    /// The validator awaits activation, in this epoch if that is known.
+    /// The validator awaits activation. Holds the activation epoch if that is known.
     Pending(Option<Epoch>),
     /// The beacon nodes report a validator status that this version does not recognise.
     UnknownStatus,
-    /// The validator exits in this epoch, and has duties until then.
+    /// The validator is exiting. Holds its exit epoch, until which it still has duties.
     LeavesIn(Epoch),
     /// The validator has exited or was slashed.
     Left {
@@ -115,6 +115,7 @@ impl Cause {
         }
     }
 
+    /// Returns the cause that corresponds to the validator's status on the beacon chain.
     const fn from_status(known: Validator) -> Self {
         match known.status {
             ValidatorStatus::ActiveOngoing => Self::Active,
@@ -169,17 +170,17 @@ pub struct Assigned {
     pub committee: CommitteeId,
     /// The reason for the validator's current condition.
     pub cause: Cause,
-    /// Whether the validator was slashed and its stake is not yet withdrawable. Kept apart from `cause`,
-    /// which may show a liquidation or an unusable share instead.
+    /// Whether the validator was slashed and its stake is not yet withdrawable. This is a separate field
+    /// because `cause` holds only one reason, which may be a liquidation or an unusable share instead.
     pub slashed: bool,
-    /// `Some` while doppelganger protection withholds the validator's attestations and blocks; `Some(true)`
-    /// if it was seen to be live meanwhile.
+    /// `Some` while doppelganger protection withholds the validator's attestations and blocks. The value is
+    /// `true` if the validator was seen to be live during that time.
     pub observed: Option<bool>,
 }
 
 impl Assigned {
-    /// Describes the cause for the user, adding a slashing or a doppelganger check that the cause does not
-    /// show.
+    /// Returns a sentence for the user that explains the validator's condition. It also mentions a slashing
+    /// or an ongoing doppelganger check.
     #[must_use]
     pub fn because(&self) -> String {
         if self.slashed && self.cause != (Cause::Left { slashed: true }) {
@@ -241,6 +242,8 @@ pub(crate) fn own_conditions(
     all
 }
 
+/// Each validator's last known [`Condition`], the removed validators, and how often each condition was
+/// entered.
 #[derive(Debug, Default)]
 struct ConditionHistory {
     last: BTreeMap<PublicKeyBytes, Assigned>,
@@ -258,7 +261,8 @@ impl ConditionHistory {
     }
 }
 
-/// The last known condition of our validators, and those removed since the node started.
+/// Tracks the [`Condition`] (ready, liquidated, exiting and so on) of each of our validators, including those
+/// removed since the node started.
 ///
 /// **Bound**: one entry for each of our validators, plus [`REMOVED_KEPT`] removed ones.
 #[derive(Debug, Default)]
@@ -312,6 +316,7 @@ impl Conditions {
     }
 }
 
+/// Logs an error for each newly slashed validator, up to [`MAX_LOGGED_VALIDATORS`], and a count of the rest.
 fn log_slashings(slashed: &[&Assigned]) {
     for one in slashed.iter().take(MAX_LOGGED_VALIDATORS) {
         tracing::error!(
@@ -328,7 +333,8 @@ fn log_slashings(slashed: &[&Assigned]) {
     }
 }
 
-/// Logs one line for each validator that has no duties now, and one line for all that became ready.
+/// Logs the validators whose condition changed: one line for each that is not ready, and one line in total
+/// for all that became ready.
 fn log_changes(news: &[Assigned]) {
     let (ready, others): (Vec<&Assigned>, Vec<&Assigned>) =
         news.iter().partition(|one| one.cause.condition() == Condition::Ready);

@@ -12,22 +12,23 @@ use types::{Address, CommitteeId, MessageId, Slot};
 
 use crate::state::directory::Directory;
 
-/// The number of slots whose costs are summed, and expire, together.
+/// The number of consecutive slots covered by one bucket of costs. A bucket expires as a whole.
 const BUCKET_SLOTS: u64 = 8;
 const BUCKETS: u64 = 8;
 
 /// The work caused by a set of duties: signatures, messages and processor time.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Cost {
-    /// Scheduled duties, including unselected aggregators. Each takes one or two partial signatures.
+    /// The number of scheduled duties, including aggregation duties for which the validator was not selected.
+    /// Each takes one or two partial signatures.
     pub duties: u64,
     /// Attestations and sync committee messages that were not submitted by the end of the next slot.
     pub failed_votes: u64,
-    /// Messages that we signed with the operator key.
+    /// The number of SSV messages that we signed with the operator key.
     pub sent: u64,
-    /// Accepted messages from the other operators.
+    /// The number of SSV messages that we accepted from the other operators.
     pub received: u64,
-    /// The time spent signing and validating those messages, in microseconds.
+    /// The time spent signing the sent messages and validating the received ones, in microseconds.
     pub micros: u64,
 }
 
@@ -45,6 +46,7 @@ impl Cost {
         Self { received: 1, micros: micros(took), ..Self::default() }
     }
 
+    /// Returns the cost that results from applying `join` to each pair of corresponding fields.
     fn combine(self, other: Self, join: impl Fn(u64, u64) -> u64) -> Self {
         Self {
             duties: join(self.duties, other.duties),
@@ -60,11 +62,13 @@ impl Cost {
     }
 }
 
+/// Returns `time` in microseconds, saturating at `u64::MAX`.
 fn micros(time: Duration) -> u64 {
     u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
 }
 
-/// Who a cost is charged to: a cluster, or with no owner, all clusters of the committee.
+/// Who a cost is charged to: a committee and an owner, which identify a cluster. If the owner is `None`, all
+/// clusters of the committee share the cost.
 type Payer = (CommitteeId, Option<Address>);
 type Buckets = BTreeMap<u64, HashMap<Payer, Cost>>;
 
@@ -115,7 +119,8 @@ impl Costs {
         owners
     }
 
-    /// Locks the buckets, and drops those that have expired or lie in the future because our clock was ahead.
+    /// Locks and returns the cost buckets. First drops the expired ones, and any for future slots, which
+    /// remain after our clock was set back.
     fn recent_buckets(&self, now: Slot) -> MutexGuard<'_, Buckets> {
         let mut buckets = self.0.lock();
         buckets

@@ -12,7 +12,7 @@ use types::{Address, CommitteeId, MessageId, OperatorId, PublicKeyBytes, SsvFork
 
 use crate::state::condition::Unusable;
 
-/// A committee on the network, ours or not.
+/// An SSV committee (a set of operators), whether or not this operator is a member.
 #[derive(Debug, Clone)]
 pub struct Committee {
     /// The committee's id.
@@ -38,7 +38,8 @@ pub struct OwnValidator {
     pub fee_recipient: Address,
     /// The committee that operates the validator.
     pub committee: CommitteeId,
-    /// The public key of our share. In an observer, the validator's public key.
+    /// The public key of our key share. An observer node has no shares, and stores the validator's public key
+    /// here.
     pub share: PublicKeyBytes,
     /// The parsed public keys of the validator and of all its shares.
     pub keys: Arc<ValidatorKeys>,
@@ -49,7 +50,7 @@ pub struct OwnValidator {
     pub joined: Option<u64>,
 }
 
-/// A validator on the network, ours or not.
+/// The committee and liquidation state of a validator registered on the SSV contract, ours or not.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Registered {
     /// The committee that operates the validator.
@@ -67,7 +68,7 @@ pub struct Directory {
     pub(crate) operator: Option<OperatorId>,
     /// Whether this node is an observer. Its "own" validators and committees are then those that it observes.
     pub(crate) is_observer: bool,
-    /// Whether our validators, usable or not, belong to more than one owner.
+    /// Whether our validators belong to more than one owner. Validators with an unusable key share count too.
     pub(crate) has_several_owners: bool,
     pub(crate) committees: HashMap<CommitteeId, Arc<Committee>>,
     pub(crate) own: HashMap<PublicKeyBytes, Arc<OwnValidator>>,
@@ -119,8 +120,8 @@ impl Directory {
 
     /// Returns the subnets of our committees in `fork`. A node without committees joins the subnet derived
     /// from its operator id alone, so that it has peers and relays messages from the start. The Go node picks
-    /// one at random (`operator/node.go`); ours stays the same across restarts, which spares its peers a
-    /// change.
+    /// that subnet at random (`operator/node.go`). Deriving it keeps our subscription the same across
+    /// restarts.
     pub(crate) fn subnets(&self, fork: SsvFork) -> BTreeSet<SubnetId> {
         let own: BTreeSet<_> =
             self.own_committees().map(|committee| SubnetId::of(fork, &committee.members)).collect();
@@ -131,8 +132,8 @@ impl Directory {
         }
     }
 
-    /// Returns all committees that use one of our subnets in these forks. Gossip validation needs their
-    /// validators.
+    /// Returns all committees that use one of our subnets in these forks. Gossip validation needs the
+    /// statuses of their validators to check their messages.
     pub(crate) fn committees_on_our_subnets(&self, forks: &[SsvFork]) -> HashSet<CommitteeId> {
         let mut on_our_subnets = HashSet::new();
         for fork in forks {
@@ -163,7 +164,8 @@ impl Directory {
 
 #[cfg(test)]
 impl Directory {
-    /// A directory with one validator of ours, owned by [`Self::PAYING_OWNER`], with this fee recipient.
+    /// Returns a registry snapshot for tests, with one validator of ours that has this fee recipient and is
+    /// owned by [`Self::PAYING_OWNER`].
     pub(crate) fn with_recipient(fee_recipient: Address) -> Self {
         let key = crypto::bls::SecretKey::from_be_bytes(&[1; 32]).unwrap().public_key().to_bytes();
         let own = OwnValidator {

@@ -1,4 +1,5 @@
-//! Builds a [`Directory`] from the registry's rows, parsing new entries and reusing unchanged ones.
+//! Builds a [`Directory`] (a registry snapshot with parsed keys) from the registry's stored records. Only new
+//! or changed records are parsed.
 //!
 //! The first build for mainnet takes some seconds, so run it off the I/O threads. Later builds look at other
 //! operators' validators only if they have changed.
@@ -24,7 +25,7 @@ pub struct DirectoryBuilder {
     /// The operators whose invalid keys have already been logged.
     warned: HashSet<OperatorId>,
     last: Arc<Directory>,
-    /// The validator rows from which `last` was built.
+    /// The registry's validator records from which the previous snapshot, `last`, was built.
     rows: SharedMap<PublicKeyBytes, Arc<ValidatorRow>>,
     /// The operators of each committee, and how many validators it has.
     sizes: HashMap<CommitteeId, (Vec<OperatorId>, u32)>,
@@ -33,13 +34,13 @@ pub struct DirectoryBuilder {
 }
 
 impl DirectoryBuilder {
-    /// Creates a builder whose directories treat the validators in `selection` as our own.
+    /// Creates a builder whose registry snapshots treat the validators in `selection` as our own.
     #[must_use]
     pub fn of(selection: Selection) -> Self {
         Self { selection, ..Self::default() }
     }
 
-    /// Builds the directory for this validator set.
+    /// Builds the registry snapshot for this validator set.
     pub fn build(&mut self, set: &ValidatorSet) -> Arc<Directory> {
         let has_other_keys = self.parse_operators(set);
         let mut directory = Directory {
@@ -77,7 +78,8 @@ impl DirectoryBuilder {
         Arc::clone(&self.last)
     }
 
-    /// Updates the committee sizes for the changed validators, and returns all registered validators.
+    /// Applies the validator records that changed since the last build, updating each committee's validator
+    /// count. Returns all registered validators.
     fn apply_row_changes(&mut self, set: &ValidatorSet) -> SharedMap<PublicKeyBytes, Registered> {
         let mut validators = self.last.validators.clone();
         for (key, _, row) in self.rows.changes_to(set.validators()) {
@@ -119,8 +121,8 @@ impl DirectoryBuilder {
         is_changed
     }
 
-    /// Warns once about each member of our committees whose key is invalid, so that its messages cannot be
-    /// verified.
+    /// Logs one warning for each operator in our committees whose registered public key is invalid. We cannot
+    /// verify that operator's messages.
     fn warn_of_invalid_keys(&mut self, ours: &HashSet<CommitteeId>) {
         self.warned.retain(|id| self.operator_keys.contains_key(id));
         for id in
@@ -137,10 +139,12 @@ impl DirectoryBuilder {
         }
     }
 
+    /// Iterates over the operators whose registered public keys are valid.
     fn usable_operators(&self) -> impl Iterator<Item = OperatorId> {
         self.operator_keys.iter().filter(|(_, (_, key))| key.is_ok()).map(|(id, _)| *id)
     }
 
+    /// Builds a [`Committee`] with the parsed keys of its operators. Invalid keys are left out.
     fn committee(
         &self,
         id: CommitteeId,

@@ -24,21 +24,24 @@ const KEPT_PERIODS: usize = 2;
 /// A set of validator indices.
 pub(crate) type IndexSet = BTreeSet<ValidatorIndex>;
 
-/// Whether cached duties must have been fetched for exactly the wanted validators, or a superset will do.
+/// The rule for when cached duties cover a set of validators: they were fetched for exactly that set, or for
+/// a superset of it.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Coverage {
     Exactly,
-    /// A superset will do. Used with several owners, so that one who removes a validator in every block
-    /// cannot force a refetch of everyone's duties each time.
+    /// Duties fetched for a superset of the validators are enough. Used when the node serves several owners.
+    /// Otherwise one owner could force a refetch of everyone's duties in every block, by removing a validator
+    /// each time.
     AtLeast,
 }
 
 impl Coverage {
-    /// Returns the coverage that this directory needs: a superset will do only with several owners.
+    /// Returns [`Self::AtLeast`] if our validators belong to several owners, and [`Self::Exactly`] otherwise.
     pub(crate) const fn of(directory: &Directory) -> Self {
         if directory.has_several_owners { Self::AtLeast } else { Self::Exactly }
     }
 
+    /// Returns `true` if duties that were fetched for the validators `has` cover the validators `wanted`.
     fn is_satisfied(self, has: &IndexSet, wanted: &IndexSet) -> bool {
         match self {
             Self::Exactly => has == wanted,
@@ -52,17 +55,21 @@ impl Coverage {
 struct EpochEntry<T> {
     dependent_root: Root,
     is_stale: bool,
-    /// The validators for which the duties were fetched. Empty for proposers, which cover the whole chain.
+    /// The validators for which the duties were fetched. Empty for proposer duties, which are always fetched
+    /// for all validators.
     asked: IndexSet,
     duties: T,
 }
 
-/// Cached duties for the [`KEPT_EPOCHS`] epochs nearest to the one written last. Keeping the newest would not
-/// do, because a fast clock may have left entries for the far future.
+/// A cache of one kind of duties, by epoch. It keeps the [`KEPT_EPOCHS`] epochs nearest to the one written
+/// last. Keeping the highest epochs instead would fail after our clock was far ahead, because those entries
+/// would never be evicted.
 #[derive(Debug, Default)]
 struct EpochCache<T>(BTreeMap<Epoch, EpochEntry<T>>);
 
 impl<T> EpochCache<T> {
+    /// Stores the duties of `epoch`, fetched for the validators `asked`. Evicts the farthest epoch if the
+    /// cache is full.
     fn put(&mut self, epoch: Epoch, dependent_root: Root, asked: IndexSet, duties: T) {
         self.0.insert(epoch, EpochEntry { dependent_root, is_stale: false, asked, duties });
         while u64::try_from(self.0.len()).unwrap_or(u64::MAX) > KEPT_EPOCHS {
@@ -75,6 +82,7 @@ impl<T> EpochCache<T> {
         self.0.get(&epoch).map(|page| &page.duties)
     }
 
+    /// Returns the entry of `epoch`, unless it is missing or a reorg has made it stale.
     fn fresh(&self, epoch: Epoch) -> Option<&EpochEntry<T>> {
         self.0.get(&epoch).filter(|page| !page.is_stale)
     }
@@ -87,7 +95,7 @@ impl<T> EpochCache<T> {
     }
 }
 
-/// Removes the first or the last entry, whichever has the greater `distance`.
+/// Evicts the cache entry with the lowest or the highest key, whichever has the greater `distance`.
 fn drop_farthest<K: Ord, T>(cached: &mut BTreeMap<K, T>, distance: impl Fn(&K) -> u64) {
     if cached.keys().next_back().map(&distance) > cached.keys().next().map(&distance) {
         cached.pop_last();
@@ -96,12 +104,14 @@ fn drop_farthest<K: Ord, T>(cached: &mut BTreeMap<K, T>, distance: impl Fn(&K) -
     }
 }
 
+/// The cached sync committee duties of one period, with the validators for which they were fetched.
 #[derive(Debug, Default)]
 struct SyncPeriodEntry {
     asked: IndexSet,
     duties: Vec<SyncDuty>,
 }
 
+/// The contents of the [`DutyCache`]: all fetched duties, by kind.
 #[derive(Debug, Default)]
 struct CachedDuties {
     attesters: EpochCache<HashMap<Slot, Vec<AttesterDuty>>>,
@@ -137,9 +147,10 @@ impl DutyCache {
         self.read().periods.get(&period).is_some_and(|page| coverage.is_satisfied(&page.asked, asked))
     }
 
-    /// Makes stale the entries whose dependent root differs from that of `head`, which is in `epoch`. Returns
-    /// the epochs that became stale. An entry refetched after this head is left alone, so that beacon nodes
-    /// on different branches cannot cause endless refetching.
+    /// Marks cached duties as stale if their dependent root differs from the one in the head event `head`,
+    /// which is in `epoch`. Returns the epochs that became stale. Duties that are refetched afterwards are
+    /// not checked against this head again, so beacon nodes on different branches cannot cause endless
+    /// refetching.
     pub(crate) fn invalidate(&self, epoch: Epoch, head: &Head) -> BTreeSet<Epoch> {
         let (previous, current) = (head.previous_duty_dependent_root, head.current_duty_dependent_root);
         let next = epoch.saturating_add(1);
@@ -155,15 +166,16 @@ impl DutyCache {
                 stale.insert(epoch);
             }
         }
-        // The next epoch's proposers may name as dependent root whichever block was the head at the request.
-        // They really depend on `current`, so watch that for changes.
+        // For the next epoch's proposer duties, a beacon node may report its head at the time of the request
+        // as the dependent root, so comparing that root proves nothing. These duties really depend on
+        // `current`, so treat them as stale only when it changes.
         let before = cached.decisive.replace((epoch, current));
         let is_reorg = before.is_some_and(|(of, root)| of == epoch && root != current);
         if (is_reorg || stale.contains(&next)) && cached.proposers.invalidate(next, &[current]) {
             stale.insert(next);
         }
-        // From Fulu on, proposers are known an epoch ahead, so a beacon node may name the attesters'
-        // dependent root.
+        // Accept either root. From Fulu on, proposers are known an epoch ahead, so a beacon node may report
+        // the same dependent root for them as for attester duties.
         if cached.proposers.invalidate(epoch, &[previous, current]) {
             stale.insert(epoch);
         }
@@ -184,7 +196,8 @@ impl DutyCache {
         self.write().proposers.put(epoch, duties.dependent_root, BTreeSet::new(), duties.duties);
     }
 
-    /// Returns `true` if fresh proposer duties for the proposer preferences of `epoch` are cached.
+    /// Returns `true` if the proposer duties of `epoch` from which proposer preferences are built are cached
+    /// and not stale.
     pub(crate) fn has_preferences(&self, epoch: Epoch) -> bool {
         self.read().preferences.fresh(epoch).is_some()
     }
@@ -207,7 +220,8 @@ impl DutyCache {
         self.write().preferences.put(epoch, duties.dependent_root, BTreeSet::new(), duties.duties);
     }
 
-    /// Returns the proposals after `slot`, each with the dependent root that its preferences must name.
+    /// Returns the cached proposer duties after `slot`, each with the dependent root to put in its proposer
+    /// preferences.
     pub(crate) fn proposals_after(&self, slot: Slot) -> Vec<(Root, ProposerDuty)> {
         let cached = self.read();
         let of = |page: &EpochEntry<Vec<ProposerDuty>>| {

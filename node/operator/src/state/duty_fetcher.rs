@@ -29,14 +29,16 @@ pub(crate) struct DutyFetcher {
     pub directory: Arc<ArcSwap<Directory>>,
     pub statuses: ValidatorStatuses,
     pub duty_cache: Arc<DutyCache>,
-    /// The registry as gossip validation sees it. Updated when the directory or a validator's status changes.
+    /// The snapshot of the registry that gossip validation reads. Updated when the registry or a validator's
+    /// status changes.
     pub registry_view: Arc<ArcSwap<DirectoryView>>,
     /// Notified when the registry changes or a reorg makes cached duties stale.
     pub wake_fetcher: Arc<Notify>,
 }
 
-/// The last request sent to the beacon nodes: its epoch, the value of [`BeaconNodes::uninformed`] at the
-/// time, and its content. It is sent again when any of the three changes.
+/// The last request of one kind that was sent to the beacon nodes: its epoch, the counter
+/// [`BeaconNodes::uninformed`] at the time, and its content. The counter rises whenever a beacon node may
+/// have lost such data, as on a restart. The request is sent again when any of the three changes.
 type Sent<T> = Option<(Epoch, u64, T)>;
 
 /// The fee recipients and subnet subscriptions that were last sent to the beacon nodes.
@@ -57,7 +59,8 @@ struct Wakeups {
     requests: [Notify; RequestKind::Subscriptions as usize + 1],
 }
 
-/// The kinds of beacon node request that prepare for duties.
+/// The kinds of request that the duty fetcher sends to the beacon nodes: for duties, fee recipients and
+/// subnet subscriptions.
 #[derive(Debug, Clone, Copy)]
 enum RequestKind {
     Attesters,
@@ -78,13 +81,15 @@ impl Wakeups {
         &self.requests[page as usize]
     }
 
+    /// Wakes the request loop of every [`RequestKind`].
     fn wake_requests(&self) {
         self.requests.iter().for_each(Notify::notify_one);
     }
 }
 
 impl DutyFetcher {
-    /// Runs forever, updating in every slot and whenever `wake_fetcher` is notified.
+    /// Runs forever, updating duties and validator statuses in every slot and whenever `wake_fetcher` is
+    /// notified.
     pub(crate) async fn run(self) {
         let due = Wakeups::default();
         tokio::join!(
@@ -103,8 +108,8 @@ impl DutyFetcher {
         );
     }
 
-    /// Wakes all requests in every slot and on `wake_fetcher`. A new registry snapshot is published to gossip
-    /// validation before any request about it is sent.
+    /// Wakes the request loops at the start of every slot and whenever `wake_fetcher` is notified. If the
+    /// registry has changed, first publishes the new snapshot to gossip validation.
     async fn trigger_updates(&self, due: &Wakeups) {
         let mut shown = None;
         loop {
@@ -117,7 +122,7 @@ impl DutyFetcher {
             due.wake_requests();
             let next = self.clock.start_of(self.clock.next_slot());
             tokio::select! {
-                // Also returns when the clock is set back, which could put `next` hours away.
+                // This sleep also ends when the clock is set back, since `next` could then be hours away.
                 _ = self.clock.try_sleep_until(next) => {}
                 () = self.wake_fetcher.notified() => {}
             }
@@ -129,8 +134,9 @@ impl DutyFetcher {
         DirectoryView::update(&self.registry_view, &self.directory, &self.statuses);
     }
 
-    /// Waits for a wake-up, and returns `true` if one came. After a failure it waits at most half a slot,
-    /// because a retry in the next slot would be too late for a proposal in that slot.
+    /// Waits for the wake-up signal `round`, and returns `true` if it came. If the last request failed,
+    /// returns `false` after half a slot without a signal, so that the caller retries. A retry in the next
+    /// slot would be too late for a proposal in that slot.
     async fn next_wakeup(&self, round: &Notify, has_failed: bool) -> bool {
         if has_failed {
             let half = Duration::from_millis(self.clock.slot_millis() / 2);
@@ -179,7 +185,8 @@ impl DutyFetcher {
         let uninformed = *self.beacon.uninformed().borrow();
         let (directory, known) = (self.directory.load_full(), self.statuses.all());
         let now = (epoch, uninformed, recipients(&directory, &known, epoch));
-        // As with `Coverage::AtLeast`, the removal of a validator is no reason to resend all the others.
+        // With several owners, do not resend the list if its only change is that validators were removed.
+        // Otherwise one owner could force a resend in every block.
         let has_all = |told: &[_]| now.2.iter().all(|one| told.binary_search(one).is_ok());
         let is_told = sent.recipients.as_ref().is_some_and(|told| {
             *told == now
@@ -192,14 +199,16 @@ impl DutyFetcher {
         Ok(())
     }
 
-    /// Subscribes the beacon nodes to the subnets of our duties. Repeated on the same occasions as the fee
-    /// recipients.
+    /// Subscribes the beacon nodes to the attestation and sync committee subnets of our duties. Repeated in
+    /// every epoch, on a change, and when a beacon node may have lost the subscriptions.
     async fn subscribe(&self, epoch: Epoch, sent: &mut LastSent) -> Result<(), BeaconError> {
-        // Send the second subscription even if the first one fails.
+        // Send the sync committee subscriptions even if the attestation subscriptions fail.
         let committees = self.subscribe_committees(epoch, &mut sent.committees).await;
         self.subscribe_sync_committees(epoch, &mut sent.seats).await.and(committees)
     }
 
+    /// Subscribes the beacon nodes to the attestation subnets of our upcoming duties, unless `sent` shows
+    /// that this is already done.
     async fn subscribe_committees(
         &self,
         epoch: Epoch,
@@ -219,6 +228,8 @@ impl DutyFetcher {
         Ok(())
     }
 
+    /// Subscribes the beacon nodes to our sync committee subnets, unless `sent` shows that this is already
+    /// done.
     async fn subscribe_sync_committees(
         &self,
         epoch: Epoch,
@@ -226,8 +237,8 @@ impl DutyFetcher {
     ) -> Result<(), BeaconError> {
         let now = (epoch, *self.beacon.uninformed().borrow(), self.sync_subscriptions(epoch));
         if sent.as_ref() != Some(&now) {
-            // An exited validator stays in the sync committee, but Prysm refuses any list that contains one,
-            // so send those separately.
+            // An exited validator stays in the sync committee, but Prysm rejects a whole subscription request
+            // that contains one. So subscribe exiting and exited validators in a separate request.
             let (leaving, active): (Vec<_>, Vec<_>) =
                 now.2.iter().cloned().partition(|seat| self.statuses.has_exit_epoch(seat.validator_index));
             ignore_final_error(self.beacon.subscribe_sync_committees(&active).await)?;
@@ -286,7 +297,8 @@ impl DutyFetcher {
         Ok(())
     }
 
-    /// Returns `epoch` and, in its second half, the next epoch, but only those in Gloas or later.
+    /// Returns the epochs for which to fetch Gloas duties: `epoch`, and the next one once half of `epoch` has
+    /// passed. Epochs before the Gloas fork are left out.
     fn gloas_epochs(&self, epoch: Epoch) -> impl Iterator<Item = Epoch> + use<> {
         let next = self.is_in_second_half(epoch).then(|| epoch.saturating_add(1));
         let rules = Arc::clone(self.clock.rules());
@@ -307,6 +319,7 @@ impl DutyFetcher {
         Ok(())
     }
 
+    /// Fetches our payload attestation (PTC) duties of `epoch`, unless they are already cached.
     async fn fetch_ptc_duties(&self, epoch: Epoch) -> Result<(), BeaconError> {
         let asked = self.statuses.own_indices(&self.directory.load(), |status| status.attests_in(epoch));
         if asked.is_empty() || self.duty_cache.has_ptc_duties(epoch, &asked, self.coverage()) {
@@ -329,6 +342,7 @@ impl DutyFetcher {
         Ok(())
     }
 
+    /// Returns the rule for whether cached duties cover our validators: exactly, or as a superset.
     fn coverage(&self) -> Coverage {
         Coverage::of(&self.directory.load())
     }
@@ -340,6 +354,7 @@ impl DutyFetcher {
         into_epoch.saturating_mul(2) >= network.slots_per_epoch()
     }
 
+    /// Fetches the proposer duties of `epoch`, unless they are already cached.
     async fn fetch_proposers(&self, epoch: Epoch) -> Result<(), BeaconError> {
         if !self.duty_cache.has_proposers(epoch) {
             let duties = self.beacon.proposer_duties(epoch).await?;
@@ -348,14 +363,16 @@ impl DutyFetcher {
         Ok(())
     }
 
-    /// Prefetches the next epoch's proposers, so that its first slot needs no request. Not every beacon node
-    /// serves them in advance, and a premature response becomes stale with the epoch's first head event.
+    /// Prefetches the next epoch's proposers, so that its first slot needs no request. Errors are ignored,
+    /// because not every beacon node serves them in advance. If the early response was wrong, the epoch's
+    /// first head event marks it as stale.
     async fn prefetch_proposers(&self, epoch: Epoch) {
         if let Err(error) = self.fetch_proposers(epoch).await {
             tracing::debug!(%epoch, %error, "the proposers of the next epoch are not known yet");
         }
     }
 
+    /// Fetches our attester duties of `epoch`, unless one is already cached for every active validator.
     async fn fetch_attesters(&self, epoch: Epoch) -> Result<(), BeaconError> {
         let asked = self.statuses.own_indices(&self.directory.load(), |status| status.attests_in(epoch));
         let attesters = self.statuses.attesters(&self.directory.load(), epoch);
@@ -377,6 +394,7 @@ impl DutyFetcher {
         self.statuses.own_indices(&self.directory.load(), |status| status.syncs_in(epoch, per_period))
     }
 
+    /// Fetches our sync committee duties for the period of `epoch`, unless they are already cached.
     async fn ensure_sync_duties(&self, epoch: Epoch) -> Result<(), BeaconError> {
         let (period, asked) = (self.clock.sync_period_of(epoch), self.sync_committee_candidates(epoch));
         if asked.is_empty() || self.duty_cache.has_sync_duties(period, &asked, self.coverage()) {
@@ -385,6 +403,7 @@ impl DutyFetcher {
         self.fetch_sync_duties(epoch, asked).await
     }
 
+    /// Fetches and caches the sync committee duties of the validators `asked`, for the period of `epoch`.
     async fn fetch_sync_duties(&self, epoch: Epoch, asked: IndexSet) -> Result<(), BeaconError> {
         let duties = self.beacon.sync_duties(epoch, &Vec::from_iter(asked.clone())).await?;
         self.duty_cache.put_sync_duties(self.clock.sync_period_of(epoch), asked, duties.duties);
@@ -392,8 +411,8 @@ impl DutyFetcher {
     }
 }
 
-/// Treats a request that every beacon node rejected for good as sent, so that it is repeated only when its
-/// content changes or in the next epoch.
+/// Turns an error into `Ok`, with a warning, if every beacon node rejected the request as invalid. The
+/// request then counts as sent, and is repeated only when its content changes or in the next epoch.
 fn ignore_final_error(told: Result<(), BeaconError>) -> Result<(), BeaconError> {
     match told {
         Err(error) if error.is_final() => {
@@ -404,6 +423,7 @@ fn ignore_final_error(told: Result<(), BeaconError>) -> Result<(), BeaconError> 
     }
 }
 
+/// Returns the beacon committee subscription for an attester duty.
 const fn committee_subscription(duty: &AttesterDuty) -> CommitteeSubscription {
     CommitteeSubscription {
         validator_index: duty.validator_index,
@@ -426,9 +446,10 @@ fn recipients(directory: &Directory, known: &Statuses, epoch: Epoch) -> Vec<(Val
     recipients
 }
 
-/// Returns the epochs for which to request sync committee duties: the current one, and one in the next period
-/// when that is near. One epoch per period, so that a period is not fetched alternately for two different
-/// validator sets. The next period's members already sign in the last slot before it.
+/// Returns the epochs for which to request sync committee duties: `epoch`, and one in the next period when
+/// that is near. The next period is needed early because its members already sign in the last slot before it.
+/// No period gets two epochs: they could have different eligible validators, and each request would then
+/// replace the other's cache entry.
 fn sync_request_epochs(network: &NetworkRules, epoch: Epoch) -> Vec<Epoch> {
     let ahead = epoch.saturating_add(PERIOD_AHEAD_EPOCHS);
     let next = (network.sync_period_of(ahead) != network.sync_period_of(epoch)).then_some(ahead);

@@ -10,33 +10,39 @@ use crate::state::exits::Exits;
 /// The cached duties and the exits announced on the contract, as gossip validation sees them.
 pub(crate) struct DutyCacheView<'a> {
     pub duty_cache: &'a DutyCache,
-    /// `None` in an observer, which tracks no exits and ignores their messages.
+    /// The requested voluntary exits. `None` in an observer node, which tracks no exits and ignores their
+    /// messages.
     pub exits: Option<&'a Exits>,
     pub rules: &'a NetworkRules,
 }
 
 impl DutyView for DutyCacheView<'_> {
+    /// Returns whether the validator proposes in `slot`, according to the cached duties.
     fn proposes(&self, slot: Slot, validator: ValidatorIndex) -> DutyKnowledge {
         to_knowledge(self.duty_cache.proposes(self.rules.epoch_of(slot), slot, validator))
     }
 
+    /// Returns whether the validator may send proposer preferences for `slot`, because it proposes in that
+    /// slot.
     fn tells_builders(&self, slot: Slot, validator: ValidatorIndex) -> DutyKnowledge {
         to_knowledge(self.duty_cache.may_send_preferences(self.rules.epoch_of(slot), slot, validator))
     }
 
-    /// Also checks the next epoch, because the next period's members sign from the last slot of this period
-    /// on.
+    /// Returns `true` if the validator is in the sync committee of `epoch` or of the epoch after. The latter
+    /// counts because a new period's members already sign in the last slot before it.
     fn in_sync_committee(&self, epoch: Epoch, validator: ValidatorIndex) -> bool {
         let of = |epoch| self.duty_cache.is_in_sync_committee(self.rules.sync_period_of(epoch), validator);
         of(epoch) || of(epoch.saturating_add(1))
     }
 
+    /// Returns how many times the validator's exit was requested on the contract for this duty slot.
     fn exits(&self, slot: Slot, validator: &PublicKeyBytes) -> u64 {
         self.exits.map_or(0, |exits| exits.request_count(slot, validator))
     }
 }
 
-/// Converts a cache lookup, where `None` means "not fetched", for gossip validation.
+/// Converts the result of a duty cache lookup to a [`DutyKnowledge`]. `None` means that the duties have not
+/// been fetched.
 const fn to_knowledge(has_duty: Option<bool>) -> DutyKnowledge {
     match has_duty {
         Some(true) => DutyKnowledge::Yes,

@@ -1,10 +1,10 @@
-//! The position of the current time within its epoch, for scheduling deferrable beacon node requests. These
-//! are spread over the epoch's slots and sent when a slot's duties are done.
+//! The position of the current time within its epoch, for scheduling beacon node requests that are not
+//! urgent. These are spread over the epoch's slots and sent when a slot's duties are done.
 
 use types::{ChainRules, Epoch, Slot};
 
-/// The number of epochs over which one refresh of all other operators' validators is spread. An activation is
-/// scheduled five epochs ahead, so it is noticed in time.
+/// The number of epochs over which one refresh of all other operators' validators is spread. The beacon chain
+/// schedules an activation five epochs ahead, so this is short enough to notice it in time.
 const PASS_EPOCHS: usize = 4;
 /// Minimum batch size: fewer validators are not worth a separate request.
 const MIN_BATCH_VALIDATORS: usize = 64;
@@ -36,8 +36,9 @@ impl EpochPosition {
         }
     }
 
-    /// Returns when the quiet last sixth of `slot` begins, in Unix milliseconds. Aggregates are due at two
-    /// thirds of the slot, and payload attestations at three quarters.
+    /// Returns the start of the last sixth of `slot`, in Unix milliseconds. All duties of the slot are past
+    /// their due time by then: aggregates at two thirds of the slot, and payload attestations at three
+    /// quarters.
     pub(crate) fn quiet_from(rules: &ChainRules, slot: Slot) -> u64 {
         rules.slot_start_millis(slot).saturating_add(rules.network.slot_millis().saturating_mul(5) / 6)
     }
@@ -47,8 +48,9 @@ impl EpochPosition {
         self.is_quiet && self.is_calm_slot(self.slot_index)
     }
 
-    /// Returns `false` for the slots around an epoch's start, when beacon nodes are busiest, and for its
-    /// middle slot, when the next epoch's duties are fetched.
+    /// Returns `true` if this slot of the epoch is suitable for background requests. The slots around an
+    /// epoch's start are not, because beacon nodes are busiest then. Nor is the middle slot, when the next
+    /// epoch's duties are fetched.
     fn is_calm_slot(self, slot_index: u64) -> bool {
         (self.slots.div_ceil(16)..self.slots.saturating_sub(1)).contains(&slot_index)
             && slot_index != self.slots / 2

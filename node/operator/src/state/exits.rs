@@ -35,14 +35,15 @@ use crate::clock::{SlotClock, duty_slot_of_event};
 
 /// The number of slots for which exit requests of other operators' validators are remembered.
 const KEPT_SLOTS: u64 = 32;
-/// Maximum number of exit announcements to remember.
+/// Maximum number of exit requests seen on the contract, for any validator, that are remembered for gossip
+/// validation.
 const MAX_ANNOUNCEMENTS: usize = 1 << 16;
 
 /// Maximum number of exits submitted concurrently. Hundreds of rejected exits would otherwise occupy every
 /// beacon node connection in every slot.
 const MAX_CONCURRENT_SUBMISSIONS: usize = 8;
-/// Minimum interval between resent partial signatures, across all exits, so that a peer that penalises
-/// repeats sees few of them.
+/// Minimum interval between two resends of a voluntary exit's partial signature, counted across all exits.
+/// Some peers penalise repeated messages, so resends must be rare.
 const BETWEEN_REPETITIONS: Duration = Duration::from_mins(5);
 
 /// The voluntary exits that have been requested on the contract and are not yet done.
@@ -52,27 +53,28 @@ pub(crate) struct Exits {
     requests: Mutex<Requests>,
     /// Limits exit submissions to the beacon nodes to [`MAX_CONCURRENT_SUBMISSIONS`] at a time.
     pub offers: Semaphore,
-    /// Allows one batch of deletions at a time. Thousands of separate commits would delay every signature
-    /// that needs the slashing protection database.
+    /// Allows only one deletion of finished exit requests at a time, so that the others are batched.
+    /// Thousands of separate commits would delay every signature that needs the slashing protection database.
     erasing: Semaphore,
 }
 
-/// Identifies the duty started for an exit request. Stored because the registry no longer has this data once
-/// the validator is removed.
+/// The committee and validator index of the duty started for an exit request. They are kept here because the
+/// registry drops them when the validator is removed.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ExitDuty {
     pub committee: CommitteeId,
     pub validator: ValidatorIndex,
 }
 
-/// The exit requests held in memory.
+/// The voluntary exit requests held in memory, with the progress of those for our validators.
 #[derive(Default)]
 struct Requests {
     /// The number of exit requests on the contract, by duty slot and validator.
     announced: BTreeMap<(Slot, PublicKeyBytes), u64>,
     /// The requests for our validators, mirroring the slashing protection database.
     pending: BTreeSet<PendingExit>,
-    /// Our requests that have become due in this run, with their duties once those are planned.
+    /// The exit requests of our validators that have become due since the node started. The value is `None`
+    /// until the request's duty has been planned.
     begun: BTreeMap<PendingExit, Option<ExitDuty>>,
     /// Completed requests that are waiting to be deleted from the database.
     to_erase: Vec<PendingExit>,
@@ -117,6 +119,8 @@ impl Exits {
         }
     }
 
+    /// Handles an exit request from the contract: remembers it for gossip validation and, if the validator is
+    /// ours, loads it from the database as pending.
     pub(crate) async fn on_request(self: &Arc<Self>, request: ExitRequest) {
         let exit = pending_exit(&self.clock, &request);
         self.requests.lock().announce(exit);
@@ -125,8 +129,9 @@ impl Exits {
         }
     }
 
-    /// Adds the requests that `read` finds in the slashing protection database. The database is
-    /// authoritative: it may have refused a request, or hold a newer one for the same validator.
+    /// Adds the exit requests that `read` finds in the slashing protection database to the pending ones. They
+    /// are read from there and not from the contract event, because the database may have refused a request,
+    /// or hold a newer one for the same validator.
     async fn load_pending(
         self: &Arc<Self>,
         read: impl FnOnce(&Vault) -> Result<Vec<PendingExit>, HistoryError> + Send + 'static,
@@ -142,7 +147,8 @@ impl Exits {
         }
     }
 
-    /// Returns our requests that are due and have not been started in this run, and records them as started.
+    /// Returns our exit requests that are due and have not been started since the node started. Records them
+    /// as started.
     pub(crate) fn take_due(&self, now: Slot) -> Vec<PendingExit> {
         let mut requests = self.requests.lock();
         let due = requests.pending.iter().take_while(|exit| exit.slot <= now);
@@ -152,15 +158,15 @@ impl Exits {
         fresh
     }
 
-    /// Records the duty that was planned for a due request.
+    /// Records the duty that was planned for an exit request returned by [`Self::take_due`].
     pub(crate) fn set_duty(&self, exit: PendingExit, duty: ExitDuty) {
         if let Some(noted) = self.requests.lock().begun.get_mut(&exit) {
             *noted = Some(duty);
         }
     }
 
-    /// Makes a request due again, after its duty could not be planned because the chain does not know the
-    /// validator yet.
+    /// Marks an exit request as not started, so that [`Self::take_due`] returns it again. Used when its duty
+    /// could not be planned, because the beacon chain does not know the validator yet.
     pub(crate) fn mark_unstarted(&self, exit: PendingExit) {
         self.requests.lock().begun.remove(&exit);
     }
@@ -183,7 +189,8 @@ impl Exits {
         self.requests.lock().pending.contains(&exit)
     }
 
-    /// Returns `true` if a partial signature may be resent now, and if so, restarts the interval.
+    /// Returns `true` if an exit's partial signature may be resent now. If so, no other resend is allowed for
+    /// [`BETWEEN_REPETITIONS`].
     pub(crate) fn try_claim_resend(&self) -> bool {
         let (mut requests, now) = (self.requests.lock(), Instant::now());
         let is_time = requests.last_repetition.is_none_or(|last| last + BETWEEN_REPETITIONS <= now);
@@ -193,8 +200,9 @@ impl Exits {
         is_time
     }
 
-    /// Forgets the requests that the slashing protection database no longer holds, because their validators
-    /// were removed or newer requests replaced them. Returns those whose duties had been started.
+    /// Drops the exit requests that the slashing protection database no longer holds, because their
+    /// validators were removed or newer requests replaced them. Returns the dropped requests whose duties had
+    /// been started.
     pub(crate) async fn drop_cancelled(self: &Arc<Self>) -> Vec<(PendingExit, ExitDuty)> {
         let known = self.pending();
         if known.is_empty() {
@@ -205,7 +213,8 @@ impl Exits {
             return Vec::new();
         };
         let mut begun = Vec::new();
-        // Consider only the requests known before the read, since a newer one may be missing from `held`.
+        // Consider only the requests that were pending before the database was read. A request that arrived
+        // since is missing from `held` without being cancelled.
         for exit in known.into_iter().filter(|exit| held.binary_search(exit).is_err()) {
             tracing::info!(validator = %exit.validator, slot = %exit.slot, "exit request cancelled");
             begun.extend(self.forget(exit).map(|duty| (exit, duty)));
@@ -213,21 +222,22 @@ impl Exits {
         begun
     }
 
-    /// Removes a request after its duty has submitted the exit. The caller ends the duty itself.
+    /// Removes an exit request from memory and from the database, after its duty has submitted the exit. The
+    /// caller ends the duty itself.
     pub(crate) async fn complete(self: &Arc<Self>, exit: PendingExit) {
         let _duty = self.forget(exit);
         self.delete_stored(vec![exit]).await;
     }
 
-    /// Removes a request from memory, and returns its duty if one was started.
+    /// Removes an exit request from memory, and returns its duty if one was started.
     pub(crate) fn forget(&self, exit: PendingExit) -> Option<ExitDuty> {
         let mut requests = self.requests.lock();
         requests.pending.remove(&exit);
         requests.begun.remove(&exit).flatten()
     }
 
-    /// Deletes requests from the slashing protection database, in one batch with all that arrive while an
-    /// earlier deletion is running.
+    /// Deletes finished exit requests from the slashing protection database. Requests that arrive while a
+    /// deletion is running are deleted together in the next one.
     pub(crate) async fn delete_stored(self: &Arc<Self>, done: Vec<PendingExit>) {
         self.requests.lock().to_erase.extend(done);
         let _turn = self.erasing.acquire().await;
@@ -244,14 +254,15 @@ impl Exits {
     /// Returns how many times the validator's exit was requested for this duty slot.
     pub(crate) fn request_count(&self, slot: Slot, validator: &PublicKeyBytes) -> u64 {
         let requests = self.requests.lock();
-        // The announcement of our own exit may have been lost in a burst, or evicted by other validators'
-        // exits.
+        // A pending exit of ours always counts as requested once. Its entry in `announced` may be missing,
+        // because the event queue overflowed or other validators' exits evicted it.
         let is_pending = requests.pending.contains(&PendingExit { slot, validator: *validator });
         requests.announced.get(&(slot, *validator)).copied().unwrap_or(u64::from(is_pending))
     }
 }
 
 impl Requests {
+    /// Counts an exit request seen on the contract. Evicts the oldest beyond [`MAX_ANNOUNCEMENTS`].
     fn announce(&mut self, exit: PendingExit) {
         let count = self.announced.entry((exit.slot, exit.validator)).or_default();
         *count = count.saturating_add(1);
@@ -260,7 +271,8 @@ impl Requests {
         }
     }
 
-    /// Drops old announcements, except those of our pending exits.
+    /// Forgets the exit requests seen on the contract that are older than [`KEPT_SLOTS`], except those still
+    /// pending for our validators.
     fn prune(&mut self, now: Slot) {
         let before = now.saturating_sub(KEPT_SLOTS);
         let pending = &self.pending;

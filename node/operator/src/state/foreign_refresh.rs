@@ -1,6 +1,6 @@
-//! Decides when to refresh the beacon chain status of other operators' validators on our subnets. Unknown
-//! validators are requested at once, since their messages cannot be validated. The rest are refreshed in
-//! passes, one batch per slot.
+//! Decides when to refresh the beacon chain status of other operators' validators on our subnets. A validator
+//! without a known status is requested at once, since its messages cannot be validated without one. The rest
+//! are refreshed in repeated passes over all of them, one batch per slot.
 //!
 //! **Bound**: the keys that have never been requested. A status is dropped when its validator is removed, or
 //! by the next pass when its committee is no longer on our subnets.
@@ -19,8 +19,8 @@ use crate::state::validator_statuses::{MAX_BATCH_VALIDATORS, ValidatorStatuses};
 #[derive(Debug)]
 pub(crate) struct StatusBatch {
     pub keys: Vec<PublicKeyBytes>,
-    /// For a batch of the periodic pass: its time, and the key after which the pass continues (`None` at the
-    /// end).
+    /// `Some` if this batch is part of the periodic pass over all validators. Holds the time of the batch,
+    /// and the public key after which the next batch starts (`None` if this batch is the last).
     turn: Option<(EpochPosition, Option<PublicKeyBytes>)>,
 }
 
@@ -31,15 +31,16 @@ pub(crate) struct ForeignStatusRefresh {
     subnets: Vec<(SsvFork, BTreeSet<SubnetId>)>,
     on_our_subnets: HashSet<CommitteeId>,
     never_asked: BTreeSet<PublicKeyBytes>,
-    /// The last key of the previous batch, while a pass is under way.
+    /// The last public key refreshed so far in the current pass over all validators. `None` between passes.
     passed: Option<PublicKeyBytes>,
-    /// The epoch in which the last pass began. At most one pass begins per epoch.
+    /// The epoch in which the last pass over all validators began. At most one pass begins per epoch.
     begun: Option<Epoch>,
     last_turn: Option<Slot>,
 }
 
 impl ForeignStatusRefresh {
-    /// Applies changes of the registry. Scans all validators only if our subnets have changed.
+    /// Updates the tracked validators to a new registry snapshot: queues new ones for a status request, and
+    /// drops the statuses of removed ones. Scans all validators only if our subnets have changed.
     pub(crate) fn sync_registry(
         &mut self,
         directory: &Arc<Directory>,
@@ -72,7 +73,8 @@ impl ForeignStatusRefresh {
         self.directory.validators.get(key).is_some_and(|of| self.on_our_subnets.contains(&of.committee))
     }
 
-    /// Returns the batch to request now, if any. It is returned again until [`Self::mark_fetched`] confirms it.
+    /// Returns the validators whose statuses should be requested now, if any. The same batch is returned
+    /// until it is passed to [`Self::mark_fetched`].
     pub(crate) fn next_batch(&self, now: EpochPosition, statuses: &ValidatorStatuses) -> Option<StatusBatch> {
         if !self.never_asked.is_empty() {
             return Some(StatusBatch {
@@ -97,7 +99,8 @@ impl ForeignStatusRefresh {
         Some(StatusBatch { keys, turn: Some((now, last)) })
     }
 
-    /// Returns the keys in the current batch's range whose validators are no longer on our subnets.
+    /// Returns the validators in `known` that are no longer on our subnets. Looks only at the range of public
+    /// keys that the current batch covers, which ends at `last`.
     fn off_our_subnets<V: Clone>(
         &self,
         known: &SharedMap<PublicKeyBytes, V>,
@@ -109,7 +112,7 @@ impl ForeignStatusRefresh {
             .collect()
     }
 
-    /// Records that the request for this batch succeeded.
+    /// Records that the statuses of this batch of validators were fetched.
     pub(crate) fn mark_fetched(&mut self, batch: &StatusBatch) {
         for key in &batch.keys {
             self.never_asked.remove(key);

@@ -27,11 +27,11 @@ impl OwnStatusRefresh {
     /// * new validators, at once;
     /// * validators unknown to the chain, in every slot, since a deposit may be processed at any time;
     /// * validators whose duties may begin or end, at the start of each epoch;
-    /// * all others once per epoch, in the quiet end of their group's slot.
+    /// * all others once per epoch, at the end of the slot assigned to their group, when its duties are done.
     ///
-    /// With several owners, new validators also wait for the quiet end of the slot. They cause a refetch of
-    /// everyone's duties, and their registration arrives just when others attest; their own duties begin more
-    /// than an epoch later.
+    /// If the node serves several owners, new validators also wait until the end of the slot. A new validator
+    /// causes a refetch of everyone's duties, and its registration arrives just when the others attest. The
+    /// delay is harmless, because its own duties begin more than an epoch later.
     pub(crate) fn keys_to_fetch(
         &mut self,
         directory: &Directory,
@@ -62,8 +62,8 @@ impl OwnStatusRefresh {
     }
 }
 
-/// Returns `true` if the validator's duties cannot begin or end with the next epoch. An exit is scheduled
-/// five epochs ahead, so an active validator qualifies.
+/// Returns `true` if the validator's status is stable: its duties cannot begin or end in the next epoch. This
+/// holds for an active validator too, because an exit is scheduled five epochs ahead.
 const fn is_stable(validator: &Validator) -> bool {
     match validator.status {
         ValidatorStatus::ActiveOngoing

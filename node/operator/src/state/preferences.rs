@@ -1,6 +1,7 @@
-//! Keeps signed proposer preferences until their slot. From Gloas on they are a beacon node's only source of
-//! the fee recipient, and it holds them in memory only. The committee signs them once, so they are kept here
-//! for [`crate::schedule::reminders`], and in their duty records across a restart.
+//! Keeps signed proposer preferences until their proposal's slot. From Gloas on they are a beacon node's only
+//! source of the fee recipient, and it loses them on restart. The committee signs them only once, so they are
+//! kept here for [`crate::schedule::reminders`] to resend. The duty records preserve them across a restart of
+//! this node.
 //!
 //! **Bound**: the proposals of two epochs, each with the few versions that peers accept.
 
@@ -20,16 +21,16 @@ pub(crate) struct Preferences {
 }
 
 impl Preferences {
-    /// Restores the preferences in an earlier run's duty records. They are flagged for resending, since the
-    /// beacon nodes may have restarted too.
+    /// Restores the signed proposer preferences from the duty records written before a restart. They are
+    /// flagged for resending, since the beacon nodes may have restarted too.
     pub(crate) fn of_records(records: &[DutyRecord]) -> Self {
         let held: Vec<_> =
             records.iter().flat_map(|record| record.signed_preferences.iter().copied()).collect();
         Self { needs_resubmit: AtomicBool::new(!held.is_empty()), held: Mutex::new(held) }
     }
 
-    /// Stores preferences, and returns `true` if they are new. Other versions for the same proposal are kept,
-    /// because after a reorg only the beacon nodes know which one is valid.
+    /// Stores signed proposer preferences, and returns `true` if they are new. Other versions for the same
+    /// proposal are kept, because after a reorg only the beacon nodes know which one is valid.
     pub(crate) fn insert(&self, preferences: SignedProposerPreferences) -> bool {
         let mut held = self.held.lock();
         let is_new = held.iter().all(|known| known.message != preferences.message);

@@ -1,9 +1,9 @@
-//! Ranks decide whose work goes first on a node that serves several owners
+//! A rank is a scheduling priority. On a node that serves several owners, it decides whose work goes first
 //! (`decisions/0151-owners-are-served-by-rank.md`).
 //!
-//! A rank belongs to a cluster, not to a committee or an owner: anyone can register with a working committee,
-//! and an owner with one good cluster can add hundreds of dead ones. Ranks only reorder work; none is
-//! dropped.
+//! Each cluster has its own rank. A rank per committee could be abused, because anyone can register
+//! validators with a working committee. So could a rank per owner, because an owner with one working cluster
+//! can add hundreds that never reach a quorum. Ranks only reorder work; none is dropped.
 //!
 //! **Bound**: one entry for each of our clusters and committees.
 
@@ -17,21 +17,22 @@ use types::{Address, CommitteeId, MessageId, PublicKeyBytes, RunnerRole, Slot};
 use crate::pool::Priority;
 use crate::state::directory::Directory;
 
-/// Maximum number of warnings logged about lower-ranked committees before the budget is renewed.
+/// Maximum number of warnings per epoch about committees with a lower priority than [`Rank::Established`].
 const MAX_WARNINGS: u64 = 32;
 
 /// One owner's validators in one committee.
 pub(crate) type Cluster = (CommitteeId, Address);
 
-/// The priority of a cluster's work in the queues. A better rank compares as less.
+/// The scheduling priority of a cluster's work, on a node that serves several owners. A higher priority
+/// compares as less.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Rank {
-    /// The cluster's attestation duties are succeeding.
+    /// The highest priority: the cluster's attestation duties are succeeding.
     #[default]
     Established,
-    /// The cluster is new, or its attestation duties have been failing.
+    /// A lower priority: the cluster is new, or its attestation duties have been failing.
     Unproven,
-    /// The operator has configured the cluster's owner to be served last.
+    /// The lowest priority: the operator has configured the cluster's owner to be served last.
     Last,
 }
 
@@ -46,7 +47,8 @@ impl Rank {
         }
     }
 
-    /// Returns the crypto pool priority of this rank, for work that an established cluster runs at `usual`.
+    /// Returns the priority in the cryptography thread pool for work of a cluster with this rank. `usual` is
+    /// the priority that the work has at the highest rank, [`Self::Established`].
     pub(crate) const fn priority(self, usual: Priority) -> Priority {
         match self {
             Self::Established => usual,
@@ -55,48 +57,49 @@ impl Rank {
         }
     }
 
-    /// Returns the rank for a duty of `role`. Proposals are never demoted: there is at most one per slot, and
-    /// an owner cannot cause one at will.
+    /// Returns the scheduling priority for this cluster's duty of `role`. Block proposals always get the
+    /// highest, because there is at most one per slot, and an owner cannot cause one at will.
     pub(crate) fn for_role(self, role: RunnerRole) -> Self {
         if role == RunnerRole::Proposer { Self::Established } else { self }
     }
 }
 
-/// A snapshot of the ranks of all our clusters and committees.
+/// A snapshot of the scheduling priority ([`Rank`]) of each of our clusters and committees.
 #[derive(Debug, Default)]
 pub(crate) struct RankTable {
-    /// `false` if the node serves a single owner, in which case every cluster counts as established.
+    /// `false` if the node serves a single owner, in which case every cluster has the highest priority.
     is_ranked: bool,
     clusters: HashMap<Cluster, Rank>,
-    /// For each committee, the best rank among its clusters.
+    /// For each committee, the highest priority among its clusters.
     committees: HashMap<CommitteeId, Rank>,
     /// The latest slot in which any committee duty succeeded.
     last_completed: Option<Slot>,
 }
 
 impl RankTable {
-    /// Returns the stored rank. An unknown cluster is unproven, and with one owner all are established.
+    /// Returns the scheduling priority to use, given the stored `rank`. It is [`Rank::Unproven`] if none is
+    /// stored, and always [`Rank::Established`] if the node serves a single owner.
     fn effective_rank(&self, rank: Option<&Rank>) -> Rank {
         if self.is_ranked { rank.copied().unwrap_or(Rank::Unproven) } else { Rank::Established }
     }
 
-    /// Returns the cluster's rank.
+    /// Returns the cluster's scheduling priority.
     pub(crate) fn of_cluster(&self, cluster: Cluster) -> Rank {
         self.effective_rank(self.clusters.get(&cluster))
     }
 
-    /// Returns the rank of the work that a committee's owners share: its task and its committee duty
-    /// messages.
+    /// Returns the committee's scheduling priority, which is the highest among its clusters. It applies to
+    /// the work that they share: the committee's task and the messages of its committee duties.
     pub(crate) fn of_committee(&self, committee: CommitteeId) -> Rank {
         self.effective_rank(self.committees.get(&committee))
     }
 
-    /// Returns the rank of the validator's cluster.
+    /// Returns the scheduling priority of the validator's cluster.
     pub(crate) fn of_validator(&self, directory: &Directory, key: &PublicKeyBytes) -> Rank {
         self.effective_rank(directory.own(key).and_then(|own| self.clusters.get(&(own.committee, own.owner))))
     }
 
-    /// Returns the rank of a message for one of our duties.
+    /// Returns the scheduling priority of a message for one of our duties.
     pub(crate) fn of_message(&self, directory: &Directory, id: &MessageId) -> Rank {
         if id.role().is_committee_role() {
             self.of_committee(id.committee_id())
@@ -105,31 +108,33 @@ impl RankTable {
         }
     }
 
-    /// Returns `true` if this node serves several owners and a committee duty succeeded after `slot`. A
-    /// cluster that has been failing since `slot` is then no sign of a fault in this node.
+    /// Returns `true` if this node serves several owners and a committee duty succeeded after `slot`. That
+    /// shows that this node works, so it is not to blame for another cluster's failures since `slot`.
     pub(crate) fn any_succeeded_after(&self, slot: Slot) -> bool {
         self.is_ranked && self.last_completed > Some(slot)
     }
 }
 
-/// The recent committee duty results of one cluster. It takes two results in a row to change the rank, since
-/// one may be chance.
+/// The recent committee duty results of one cluster, which determine its scheduling priority. It takes two
+/// results in a row to change the priority, since one may be chance.
 #[derive(Debug, Clone, Copy)]
 struct TrackRecord {
     is_established: bool,
-    /// The last result contradicted the current rank.
+    /// `true` if the last duty failed although the cluster has the highest priority, or succeeded although it
+    /// has not. A second such result changes the priority.
     is_in_doubt: bool,
     judged: Option<Slot>,
 }
 
 impl TrackRecord {
-    /// A cluster that existed when the node started begins as established, but loses that rank on its first
-    /// failure.
+    /// Creates a cluster's track record. If the cluster existed when the node started (`was_there`), it
+    /// begins with the highest priority, but loses it on its first failure.
     const fn new(was_there: bool) -> Self {
         Self { is_established: was_there, is_in_doubt: was_there, judged: None }
     }
 
-    /// Records the result of one committee duty, and changes the rank after two contrary results.
+    /// Records whether one committee duty succeeded. Two successes in a row give the cluster the highest
+    /// priority, and two failures in a row take it away.
     const fn add_result(&mut self, is_completed: bool) {
         let is_contrary = is_completed != self.is_established;
         if is_contrary && self.is_in_doubt {
@@ -148,8 +153,8 @@ pub(crate) struct TrackRecords {
 
 impl TrackRecords {
     /// Records, for each cluster with a committee duty in `slot`, whether any of its validators succeeded. A
-    /// failure counts only if some duty has succeeded since the cluster's previous one, so that an outage of
-    /// this node demotes no cluster.
+    /// failure counts only if another cluster's duty has succeeded since this cluster's previous duty. That
+    /// way, an outage of this node lowers no cluster's priority.
     pub(crate) fn score_slot(&mut self, slot: Slot, completed: &HashMap<Cluster, bool>) {
         if completed.values().any(|is_completed| *is_completed) {
             self.last_completed = Some(slot);
@@ -165,8 +170,8 @@ impl TrackRecords {
         }
     }
 
-    /// Computes the ranks of the directory's clusters. Removed clusters are forgotten, so one that registers
-    /// again starts as new.
+    /// Computes the scheduling priority of each of our clusters. The records of removed clusters are dropped,
+    /// so a cluster that is registered again starts as new.
     pub(crate) fn build_ranks(&mut self, directory: &Directory, serve_last: &BTreeSet<Address>) -> RankTable {
         let mut present = HashMap::<Cluster, bool>::new();
         for own in directory.own_validators() {
@@ -186,31 +191,33 @@ impl TrackRecords {
     }
 }
 
-/// The current cluster ranks, shared between tasks.
+/// The current scheduling priorities of our clusters, shared between tasks.
 #[derive(Debug, Default)]
 pub(crate) struct Ranks {
     order: ArcSwap<RankTable>,
-    /// The number of warnings attempted since the budget was renewed.
+    /// The number of warnings about lower-priority committees in this epoch, including the suppressed ones.
     warnings: AtomicU64,
 }
 
 impl Ranks {
-    /// Returns the current ranks.
+    /// Returns the current table of the clusters' scheduling priorities.
     pub(crate) fn now(&self) -> Guard<Arc<RankTable>> {
         self.order.load()
     }
 
+    /// Replaces the table of the clusters' scheduling priorities.
     pub(crate) fn set(&self, order: RankTable) {
         self.order.store(Arc::new(order));
     }
 
-    /// Returns `true` if a warning about work of this rank may be logged. Lower ranks are rate limited, or
-    /// hundreds of dead committees would bury the other warnings.
+    /// Returns `true` if a warning about a committee of this priority may be logged. Warnings about lower
+    /// priorities are counted and limited to [`MAX_WARNINGS`] per epoch, so that hundreds of failing
+    /// committees cannot flood the log.
     pub(crate) fn try_claim_warning(&self, rank: Rank) -> bool {
         rank == Rank::Established || self.warnings.fetch_add(1, Ordering::Relaxed) < MAX_WARNINGS
     }
 
-    /// Renews the budget of warnings, and returns how many were suppressed.
+    /// Resets the count of warnings about lower-priority committees, and returns how many were suppressed.
     pub(crate) fn reset_warning_budget(&self) -> u64 {
         self.warnings.swap(0, Ordering::Relaxed).saturating_sub(MAX_WARNINGS)
     }

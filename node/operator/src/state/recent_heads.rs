@@ -1,8 +1,8 @@
 //! The recent verified heads of our beacon nodes, used to check the parent of a block that a QBFT leader
 //! proposes.
 //!
-//! A proposer may reorg out one block that arrived late. Any other block has more attestations than proposer
-//! boost can outweigh, so a proposal that skips it would be lost.
+//! A proposer may reorg out a single block that arrived late. A timely block, or a chain of two, has more
+//! attestations than proposer boost can outweigh, so a proposal that skips it would be orphaned.
 //!
 //! **Bound**: [`MAX_HEADS`] heads; the oldest is dropped first.
 
@@ -13,8 +13,8 @@ use types::{Root, Slot};
 
 /// The number of heads kept: two epochs on the public networks.
 const MAX_HEADS: usize = 64;
-/// Maximum number of slots by which a reorg is assumed to move the head back. An older head comes from a
-/// beacon node that is catching up.
+/// Maximum number of slots by which a reorg is assumed to move the head back. A head event for an even older
+/// slot is taken to come from a beacon node that is catching up.
 const MAX_REORG_SLOTS: u64 = 8;
 
 /// A block that one of our beacon nodes reported as its head.
@@ -33,8 +33,8 @@ pub(crate) enum ParentCheck {
     Plausible,
     /// The parent is outdated: one timely block, or any two blocks, have been built after it.
     Old,
-    /// The parent is not among our heads, and cannot be newer than them, because we have a block for the
-    /// previous slot.
+    /// The parent is none of our recent head blocks. Nor can it be a newer block that we have yet to see,
+    /// because we already have a block for the slot before the proposal.
     Unknown,
 }
 
@@ -43,8 +43,8 @@ pub(crate) enum ParentCheck {
 pub(crate) struct RecentHeads(Mutex<VecDeque<RecentHead>>);
 
 impl RecentHeads {
-    /// Adds a head, replacing those of the same and later slots. A known or much older head is ignored, since
-    /// it comes from a beacon node that is catching up.
+    /// Adds a head block, replacing the stored ones of the same and later slots. A block that is already
+    /// stored or is much older is ignored, since it comes from a beacon node that is catching up.
     pub(crate) fn insert(&self, head: RecentHead) {
         let mut heads = self.0.lock();
         if heads
@@ -60,8 +60,8 @@ impl RecentHeads {
         heads.push_back(head);
     }
 
-    /// Handles a reorg to `root` by dropping the heads after it. No new head event is sent for a block that
-    /// was the head before.
+    /// Handles a reorg back to the block `root`, by dropping the stored heads after it. This is needed
+    /// because beacon nodes send no new head event for a block that was the head before.
     pub(crate) fn rewind_to(&self, root: Root) {
         let mut heads = self.0.lock();
         if let Some(place) = heads.iter().position(|head| head.root == root) {
@@ -78,7 +78,8 @@ impl RecentHeads {
     pub(crate) fn check_parent(&self, parent: Root, slot: Slot) -> ParentCheck {
         let heads = self.0.lock();
         let newest_first = || heads.iter().rev().filter(|head| head.slot < slot);
-        // Besides the head, a proposer may only build on the parent of a late head.
+        // A proposer must build on the head, or on the head's parent if the head arrived late. In the latter
+        // case, an unknown parent can be ruled out only if we know the two newest blocks.
         let has_two = newest_first().nth(1).is_some();
         match newest_first().position(|head| head.root == parent) {
             Some(age) if age > 1 || newest_first().take(age).any(|head| head.is_timely) => ParentCheck::Old,

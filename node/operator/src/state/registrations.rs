@@ -46,14 +46,14 @@ impl Registrations {
     }
 }
 
-/// Returns `true` if the registration is for a non-liquidated validator of ours and names its current fee
-/// recipient.
+/// Returns `true` if the builder registration is up to date: its validator is ours, is not liquidated, and
+/// still has the same fee recipient.
 pub(crate) fn is_current(directory: &Directory, registration: &ValidatorRegistration) -> bool {
     directory.running(&registration.pubkey).is_some_and(|own| own.fee_recipient == registration.fee_recipient)
 }
 
-/// Maps a key to a slot offset within the epoch. Keys are effectively random, so this spreads the load
-/// evenly.
+/// Maps a validator's public key to a slot offset within the epoch. Keys are effectively random, so this
+/// spreads work for many validators evenly over the slots.
 pub(super) fn slot_offset_of(key: &PublicKeyBytes, slots_per_epoch: u64) -> Option<u64> {
     let [.., a, b] = key.0;
     u64::from(u16::from_be_bytes([a, b])).checked_rem(slots_per_epoch)

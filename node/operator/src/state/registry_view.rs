@@ -1,9 +1,9 @@
-//! The registry as gossip validation sees it: a snapshot of the directory and the validator statuses, with
-//! two indexes that are updated incrementally.
+//! The data that gossip validation reads about the registry: a snapshot of its committees and validators, the
+//! validator statuses, and two indexes that are updated incrementally.
 //!
-//! A committee is visible as soon as it is registered, before the beacon nodes have reported any of its
-//! validators. Its message limits depend on the number of registered validators, so no peer is penalised for
-//! data that we lack.
+//! A committee is visible as soon as it is registered, even before the beacon nodes have reported any of its
+//! validators' statuses. Its message limits depend only on the number of registered validators, so no peer is
+//! penalised because we lack a status.
 
 use std::sync::Arc;
 
@@ -25,17 +25,20 @@ pub(crate) struct DirectoryView {
     lookup: ValidatorLookup,
 }
 
-/// An index of each validator's registration and status, keyed by an 8-byte hash of its public key. Most
-/// messages concern a validator that has not been looked up for minutes, and this index causes far fewer CPU
-/// cache misses than two map lookups. If two keys collide, at most one of them is stored.
+/// An index of each validator's registration and status, keyed by an 8-byte hash of its public key. It exists
+/// for speed: one lookup here causes far fewer CPU cache misses than one each in the registry and the
+/// statuses. If two keys have the same hash, at most one is stored, and the other is looked up in those two
+/// maps.
 #[derive(Debug, Default, Clone)]
 struct ValidatorLookup(SharedMap<u64, (PublicKeyBytes, Registered, ValidatorStanding)>);
 
 impl ValidatorLookup {
+    /// Folds a public key into 8 bytes with XOR.
     fn key_hash(key: &PublicKeyBytes) -> u64 {
         key.0.as_chunks().0.iter().fold(0, |short, word| short ^ u64::from_le_bytes(*word))
     }
 
+    /// Stores the validator's registration and status. Removes its entry if either is `None`.
     fn set(&mut self, key: PublicKeyBytes, registered: Option<&Registered>, known: Option<&Validator>) {
         match registered.zip(known) {
             Some((registered, known)) => {
@@ -58,11 +61,14 @@ struct CommitteeIndices(SharedMap<CommitteeId, Arc<Vec<ValidatorIndex>>>);
 /// A validator's committee and index in [`CommitteeIndices`], if both are known.
 type IndexEntry = Option<(CommitteeId, ValidatorIndex)>;
 
+/// Returns a validator's committee and validator index, if both its registration and its status are known.
 fn index_entry(registered: Option<&Registered>, known: Option<&Validator>) -> IndexEntry {
     Some((registered?.committee, known?.index))
 }
 
 impl CommitteeIndices {
+    /// Removes a validator index from the committee in `from`, and adds one to the committee in `to`. Either
+    /// may be `None`.
     fn move_validator(&mut self, from: IndexEntry, to: IndexEntry) {
         if from == to {
             return;
@@ -81,6 +87,7 @@ impl CommitteeIndices {
         }
     }
 
+    /// Applies `edit` to the committee's list of validator indices, and removes the list if it ends up empty.
     fn edit(&mut self, committee: CommitteeId, edit: impl FnOnce(&mut Vec<ValidatorIndex>)) {
         let mut indices = self.0.remove(&committee).unwrap_or_default();
         edit(Arc::make_mut(&mut indices));
@@ -96,16 +103,18 @@ impl DirectoryView {
         Self::default().updated_to(Arc::new(directory.clone()), statuses.all())
     }
 
-    /// Publishes the current directory and statuses to `view`. Concurrent updates never restore older data.
+    /// Updates `view` to the current registry snapshot and validator statuses. A concurrent update cannot
+    /// overwrite it with older data.
     pub(crate) fn update(view: &ArcSwap<Self>, directory: &ArcSwap<Directory>, statuses: &ValidatorStatuses) {
         view.rcu(|view| view.updated_to(directory.load_full(), statuses.all()));
     }
 
-    /// Returns the view for a newer directory and statuses, in time proportional to the changes.
+    /// Returns a copy of this view, updated to a newer registry snapshot and statuses. Takes time
+    /// proportional to the number of changes.
     fn updated_to(&self, directory: Arc<Directory>, statuses: Statuses) -> Self {
         let (mut indices, mut lookup) = (self.indices.clone(), self.lookup.clone());
-        // Skip the diff while no status is known, as with the first directory, in which every validator is
-        // new.
+        // The indexes hold only validators with a known status, so skip the registry's changes while there is
+        // none. This saves time on the first registry snapshot, in which every validator is new.
         if !self.statuses.is_empty() {
             for (key, before, after) in self.directory.validators.changes_to(&directory.validators) {
                 let known = self.statuses.get(&key);
@@ -122,7 +131,8 @@ impl DirectoryView {
     }
 }
 
-/// Maps a beacon chain status to whether, or from when, the validator attests.
+/// Converts a validator's beacon chain status to what gossip validation needs: whether it attests, or from
+/// which epoch it will.
 const fn standing(validator: Validator) -> ValidatorStanding {
     let index = validator.index;
     match validator.status {

@@ -9,16 +9,16 @@ use types::{Address, OperatorId, PublicKeyBytes};
 /// The rule that selects the validators which a node operates or observes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum Selection {
-    /// An operator's node: the validators of which it holds a share.
+    /// For an operator's node: selects the validators of which it holds a key share.
     #[default]
     OwnShares,
-    /// An observer: the validators that match any of these lists.
+    /// For an observer node: selects the validators that match any of these lists.
     Observed {
         /// All validators of these owners.
         owners: BTreeSet<Address>,
         /// All validators of these operators.
         operators: BTreeSet<OperatorId>,
-        /// The validators of an owner with exactly these operators.
+        /// All validators of these clusters, each given by its owner and its exact set of operators.
         clusters: Vec<(Address, BTreeSet<OperatorId>)>,
     },
 }
@@ -30,8 +30,8 @@ impl Selection {
         matches!(self, Self::Observed { .. })
     }
 
-    /// Returns this node's operator id. Always `None` for an observer, even if its registry names an
-    /// operator.
+    /// Returns this node's operator id. Always `None` for an observer node, even if `set` has an operator id
+    /// of its own.
     #[must_use]
     pub fn operator(&self, set: &ValidatorSet) -> Option<OperatorId> {
         set.own_operator.filter(|_| !self.is_observer())

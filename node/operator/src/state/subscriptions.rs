@@ -9,8 +9,9 @@ use types::{Epoch, OperatorId, SsvFork, SubnetId};
 
 use crate::state::directory::Directory;
 
-/// The SSV fork state that determines our gossip subscriptions. When it changes, topics and the announced
-/// fork are sent to the network again. It includes the epoch, so that peer scoring is refreshed every epoch.
+/// The SSV forks whose gossip topics we subscribe to. Whenever this value changes, the subscriptions are sent
+/// to the network layer again. It includes the epoch so that this happens every epoch, which refreshes the
+/// topics' peer scoring parameters.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Subscriptions {
     epoch: Epoch,
@@ -29,7 +30,8 @@ impl Subscriptions {
         Self { epoch, announced, forks: std::iter::once(announced).chain(others).collect() }
     }
 
-    /// Subscribes to the topics, and announces the fork if it differs from `before`.
+    /// Subscribes to the gossip topics of our subnets. Also announces the current SSV fork to peers, if it
+    /// differs from the one in `before`.
     pub(crate) async fn join(
         &self,
         network: &NetworkHandle,
@@ -64,6 +66,7 @@ impl Subscriptions {
     }
 }
 
+/// Returns the gossip topic that the committee of these operators uses in `fork`.
 fn topic(fork: SsvFork, members: &[OperatorId]) -> Topic {
     Topic { fork, subnet: SubnetId::of(fork, members) }
 }

@@ -1,8 +1,9 @@
 //! Finds the sync committee members among the validators on our subnets, which gossip validation needs.
 //!
-//! A period's committee never changes, so each validator is requested once per period: in batches ahead of
-//! the period, or at once if the period is near or the validator is new. The duty fetcher catches omissions
-//! by reading the full member list once per epoch.
+//! A sync committee never changes within its period, so each validator's sync duties are requested once per
+//! period. Ahead of the period this is done in one batch per slot. If the period is near or has begun, it is
+//! done at once. In case a response omits a member, the duty fetcher also reads the full member list once per
+//! epoch.
 //!
 //! **Bound**: the indices not yet requested, for this period and the next.
 
@@ -16,7 +17,8 @@ use crate::state::validator_statuses::{MAX_BATCH_VALIDATORS, Statuses};
 
 /// All members of a sync committee must be known this many epochs before its period.
 pub(crate) const PERIOD_AHEAD_EPOCHS: u64 = 2;
-/// Batched requests begin this many epochs before a period: enough for one pass, with time to spare.
+/// The requests for the next period's sync committee duties begin this many epochs before it, at one batch
+/// per slot. That is enough to cover all validators, with time to spare.
 const BATCHES_AHEAD_EPOCHS: u64 = 8;
 
 /// A request for the sync committee duties of some validators.
@@ -28,10 +30,11 @@ pub(crate) struct SyncDutiesRequest {
     pub indices: Vec<ValidatorIndex>,
 }
 
-/// The progress of requests for one sync committee period.
+/// The validators whose sync committee duties are still to be requested for one period.
 #[derive(Default)]
 struct PeriodQueue {
-    /// The validators that have been requested or are queued in `open`.
+    /// The validator statuses at the last update of `open`. Every eligible validator in here has been
+    /// requested or is queued in `open`.
     listed: Statuses,
     open: Vec<ValidatorIndex>,
 }
@@ -44,7 +47,8 @@ pub(crate) struct SyncMembership {
 }
 
 impl SyncMembership {
-    /// Returns the request to send now, if any. It is returned again until [`Self::mark_fetched`] confirms it.
+    /// Returns the next batch of validators whose sync committee duties should be requested now, if any. The
+    /// same batch is returned until it is passed to [`Self::mark_fetched`].
     pub(crate) fn next_batch(
         &mut self,
         network: &NetworkRules,

@@ -11,13 +11,15 @@ use types::{Epoch, PublicKeyBytes, ValidatorIndex};
 
 use crate::state::directory::Directory;
 
-/// Maximum number of validators to fetch before the results are published. The beacon client splits this into
-/// smaller requests.
+/// Maximum number of validators in one batch of status requests. The statuses are stored after each batch.
+/// The beacon API client splits a batch into smaller HTTP requests.
 pub(crate) const MAX_BATCH_VALIDATORS: usize = 4_096;
 
 /// The beacon chain's index and status of validators, by public key.
 pub type Statuses = SharedMap<PublicKeyBytes, Validator>;
 
+/// The beacon nodes' answers about validators: the statuses found, and the validators that the chain does not
+/// know.
 #[derive(Clone, Default)]
 struct KnownStatuses {
     found: Statuses,
@@ -28,6 +30,7 @@ struct KnownStatuses {
 }
 
 impl KnownStatuses {
+    /// Stores the validator's status, replacing any earlier one.
     fn add(&mut self, validator: &Validator) {
         if self.found.get(&validator.public_key) == Some(validator) {
             return;
@@ -39,6 +42,7 @@ impl KnownStatuses {
         }
     }
 
+    /// Removes everything that is stored about this validator.
     fn forget(&mut self, key: &PublicKeyBytes) {
         self.absent.remove(key);
         if let Some(validator) = self.found.remove(key) {
@@ -56,7 +60,8 @@ pub(crate) struct ValidatorStatuses {
 }
 
 impl ValidatorStatuses {
-    /// Records the result of a status request for our validators; `None` means success.
+    /// Records the result of a status request for our validators: `failure` is its error, or `None` if it
+    /// succeeded.
     pub(crate) fn record_result(&self, epoch: Epoch, failure: Option<String>) {
         let since = self.failure.load().as_deref().map_or(epoch, |(since, _)| epoch.min(*since));
         self.failure.store(failure.map(|failure| Arc::new((since, failure))));
@@ -67,8 +72,9 @@ impl ValidatorStatuses {
         self.failure.load().as_deref().map(|(_, failure)| failure.clone())
     }
 
-    /// Counts our validators that may have duties which we do not fetch: their status was never reported, or
-    /// they were not yet active and status requests have since failed for more than an epoch.
+    /// Counts our validators whose status is unknown, so that we may be missing their duties. These are the
+    /// ones that no beacon node has answered about. If status requests have been failing for over an epoch,
+    /// the ones last seen without an activation epoch count too.
     pub(crate) fn unknown_count(&self, directory: &Directory, epoch: Epoch) -> usize {
         let KnownStatuses { found, absent, .. } = &**self.answers.load();
         let is_outdated = self.failure.load().as_deref().is_some_and(|(since, _)| since.next() < epoch);
@@ -135,8 +141,8 @@ impl ValidatorStatuses {
         }
     }
 
-    /// Applies `change` without locking, and repeats it if a concurrent update came first. Returns `true` if
-    /// any status changed.
+    /// Applies `change` to a copy of the statuses and swaps that in, retrying if another update came first.
+    /// Returns `true` if any status changed.
     fn change(&self, change: impl Fn(&mut KnownStatuses)) -> bool {
         let mut is_news = false;
         self.answers.rcu(|before| {
@@ -159,9 +165,9 @@ impl ValidatorStatuses {
         own.filter(|validator| takes_part(validator)).map(|validator| validator.index).collect()
     }
 
-    /// Returns our validators that must have an attester duty in `epoch`. The exit epoch is checked
-    /// explicitly: a validator may still be reported as exiting in it, because it is looked up when the head
-    /// is still in the epoch before.
+    /// Returns our validators that must have an attester duty in `epoch`. Those whose exit epoch has come are
+    /// excluded whatever their status. The status can still be "exiting" then, because it was fetched while
+    /// the head was in the previous epoch.
     pub(crate) fn attesters(&self, directory: &Directory, epoch: Epoch) -> BTreeSet<ValidatorIndex> {
         self.own_indices(directory, |validator| validator.attests_in(epoch) && epoch < validator.exit_epoch)
     }

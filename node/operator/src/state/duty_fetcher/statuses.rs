@@ -1,6 +1,6 @@
 //! Refreshes the status of our validators, the status of other operators' validators, and sync committee
-//! membership. The three run independently, except that other validators wait for ours. Work that grows with
-//! the registry runs on blocking threads.
+//! membership. The three loops run independently, except that other operators' validators are refreshed after
+//! ours. Work that grows with the registry runs on blocking threads.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -31,11 +31,13 @@ async fn run_blocking<S: Default + Send + 'static, T: Send + 'static>(
 }
 
 impl DutyFetcher {
+    /// Returns the current time's position within its slot and epoch.
     fn position(&self) -> EpochPosition {
         EpochPosition::at(self.clock.rules(), unix_millis())
     }
 
-    /// Wakes the deferrable requests near the end of each slot, when its duties are done.
+    /// Wakes the loops that fetch validator statuses and sync committee members near the end of each slot,
+    /// when the slot's duties are done.
     pub(super) async fn wake_at_slot_end(&self, due: &Wakeups) {
         loop {
             let now = self.position();
@@ -47,6 +49,8 @@ impl DutyFetcher {
         }
     }
 
+    /// Refreshes the statuses of our validators on every wake-up, forever. Wakes the loop for other
+    /// operators' validators after each refresh.
     pub(super) async fn own_status_loop(&self, due: &Wakeups) {
         let (mut refresh, mut has_failed) = (OwnStatusRefresh::default(), false);
         loop {
@@ -63,8 +67,8 @@ impl DutyFetcher {
         }
     }
 
-    /// Fetches the status of our validators that are due. Each batch that changes a status is published at
-    /// once and triggers a refetch of duties.
+    /// Fetches the statuses of those of our validators that are due for a refresh, in batches. If a batch
+    /// changes any status, it is published to gossip validation at once, and duties are refetched.
     async fn refresh_own_statuses(
         &self,
         refresh: &mut OwnStatusRefresh,
@@ -86,6 +90,7 @@ impl DutyFetcher {
         Ok(())
     }
 
+    /// Refreshes the statuses of other operators' validators on every wake-up, forever.
     pub(super) async fn foreign_status_loop(&self, due: &Wakeups) {
         let mut foreign = ForeignStatusRefresh::default();
         loop {
@@ -99,7 +104,8 @@ impl DutyFetcher {
         }
     }
 
-    /// Fetches the status of other operators' validators that are due, and publishes each batch at once.
+    /// Fetches the statuses of other operators' validators that are due for a refresh. Each batch is
+    /// published to gossip validation at once.
     async fn refresh_foreign_statuses(
         &self,
         foreign: &mut ForeignStatusRefresh,
@@ -130,6 +136,8 @@ impl DutyFetcher {
         }
     }
 
+    /// Keeps the cached sync committee members on our subnets up to date, forever. Checks them against the
+    /// full committee once per epoch.
     pub(super) async fn sync_member_loop(&self, due: &Wakeups) {
         let (mut seats, mut checked) = (SyncMembership::default(), None);
         loop {
@@ -150,7 +158,8 @@ impl DutyFetcher {
     }
 
     /// Fetches the full sync committee, and adds any members that earlier responses omitted, including ours.
-    /// This is needed because each validator is requested only once per period.
+    /// Otherwise an omission would last for the whole period, since each validator's sync duties are
+    /// requested only once in it.
     async fn verify_sync_members(&self, epoch: Epoch) -> Result<(), BeaconError> {
         let period = self.clock.sync_period_of(epoch);
         let members = self.beacon.sync_committee(epoch).await?;
@@ -169,6 +178,7 @@ impl DutyFetcher {
         Ok(())
     }
 
+    /// Sends the sync committee duty requests that `seats` has due, and caches the members that they reveal.
     async fn fetch_sync_members(&self, seats: &mut SyncMembership) -> Result<(), BeaconError> {
         loop {
             let (rules, now, known) = (Arc::clone(self.clock.rules()), self.position(), self.statuses.all());
