@@ -15,8 +15,8 @@ const QUEUE_CAPACITY: usize = 1024;
 /// Number of requests at which a batch stops waiting for more.
 const MAX_BATCH_SIZE: usize = 256;
 
-/// Waits for a request, then returns it with those that arrive within `window`. Returns `None` when all
-/// senders are dropped.
+/// Collects the next batch: waits for a first request, then adds the requests that arrive within `window`.
+/// Returns `None` when all senders are dropped.
 async fn next_batch<T>(requests: &mut mpsc::Receiver<T>, window: Duration) -> Option<Vec<T>> {
     let mut batch = vec![requests.recv().await?];
     tokio::time::sleep(window).await;

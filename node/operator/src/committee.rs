@@ -64,11 +64,11 @@ pub(crate) use duties::run::{Assignment, Run, RunId};
 pub(crate) use effects::{Interpreter, Origin};
 pub(crate) use mailbox::{CommitteeEvent, Mailbox, Start, WeakMailbox};
 
-/// Maximum number of events taken from the mailbox at once. The outbox is not served between them, so the
-/// deferrable messages that they cause are sent in one burst.
+/// Maximum number of events taken from the mailbox at once. Queued outgoing messages are sent only after all
+/// these events are handled, so that the messages which they cause are published together.
 const EVENT_BATCH_SIZE: usize = 64;
 
-/// The state of one committee's task.
+/// The state of the task that runs all duties of one SSV committee.
 struct Committee {
     id: CommitteeId,
     context: Arc<Context>,
@@ -109,7 +109,8 @@ impl Committee {
         }
     }
 
-    /// Sends the outbox's messages and handles events, until the last [`Mailbox`] is dropped.
+    /// The main loop of a committee's task. It sends queued outgoing messages and handles events, until the
+    /// last [`Mailbox`] is dropped.
     async fn run(mut self, mut events: mpsc::Receiver<CommitteeEvent>) {
         let mut reason = FailureReason::NodeStopped;
         let mut batch = Vec::new();
@@ -124,7 +125,7 @@ impl Committee {
             }
             self.handle_all(batch.drain(..)).await;
         }
-        // A duty may have been prepared after `Leave`, and still needs its outcome.
+        // A duty may have been created after the `Leave` event. It must be recorded as failed too.
         self.end_all(reason);
     }
 
@@ -136,14 +137,15 @@ impl Committee {
         self.interpreter.failed.log(self.id, || self.context.may_warn_about(self.id));
     }
 
-    /// Feeds our own messages to their runners, which count them like those of any other operator.
+    /// Feeds the messages that this node has just sent to its own duty runners, which count them towards a
+    /// quorum like any other operator's.
     async fn receive_sent(&mut self, sent: Sent) {
         for (id, message) in sent {
             self.feed(id, Input::Message(message)).await;
         }
     }
 
-    /// Dispatches one event of the mailbox.
+    /// Handles one event from the committee's mailbox.
     async fn handle(&mut self, event: CommitteeEvent) {
         match event {
             CommitteeEvent::Prepare { slot, duties } => self.prepare(slot, duties).await,

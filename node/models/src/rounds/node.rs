@@ -1,7 +1,7 @@
 //! One operator around its machine: clock, intake, round timer, and for a Capstan the watch over the first round and the skip of a silent leader.
 //!
 //! The verdict on the first round, its deadlines, the length and number of rounds and the margin for early messages are the product's. What
-//! connects them restates `BlockWatch`, `Leaders::skip` and `Committee::time_out`.
+//! connects them restates `BlockWatch`, `SlotLeaders::skip` and `Committee::handle_timeout`.
 
 use std::sync::LazyLock;
 

@@ -1,7 +1,8 @@
 //! Collects requests for a fixed time, and handles them in one batch.
 //!
 //! Before the Boole fork each validator has its own aggregation duty, so an operator must make as many
-//! selection proofs at once as it has attesters in the slot. A batch costs a fraction of that.
+//! selection proofs at once as it has attesters in the slot. Making them in one batch costs far less than
+//! making each alone.
 //!
 //! **Bound**: at most [`QUEUE_CAPACITY`] requests are queued; further callers wait for room. A batch has at
 //! most [`super::MAX_BATCH_SIZE`] requests.
@@ -17,9 +18,9 @@ use super::{QUEUE_CAPACITY, next_batch};
 pub(crate) struct Batcher<Q, A>(mpsc::Sender<(Q, oneshot::Sender<A>)>);
 
 impl<Q: Send + 'static, A: Send + 'static> Batcher<Q, A> {
-    /// Starts the task, which passes the requests that arrive within `window` to one call of `work`. `work`
-    /// must answer in the order of the requests; the next batch does not wait for it. The task ends when the
-    /// handle is dropped.
+    /// Starts the batching task. It collects requests for the duration of `window`, and passes them to one
+    /// call of `work`. `work` must answer in the order of the requests; the next batch does not wait for it.
+    /// The task ends when the handle is dropped.
     pub(crate) fn start<F>(window: Duration, work: impl Fn(Vec<Q>) -> F + Clone + Send + 'static) -> Self
     where
         F: Future<Output = Vec<A>> + Send + 'static,
@@ -33,8 +34,8 @@ impl<Q: Send + 'static, A: Send + 'static> Batcher<Q, A> {
         Self(sender)
     }
 
-    /// Adds a request to the next batch and awaits its answer. Returns `None` during shutdown, or if `work`
-    /// gave none.
+    /// Adds a request to the next batch and awaits its answer. Returns `None` during shutdown, or if the
+    /// batch produced no answer for it.
     pub(crate) async fn ask(&self, request: Q) -> Option<A> {
         let (responder, answered) = oneshot::channel();
         self.0.send((request, responder)).await.ok()?;

@@ -10,7 +10,8 @@ use common::sync::Mutex;
 use tokio::sync::OnceCell;
 use tokio::time::Instant;
 
-/// Number of requests kept: enough for the beacon committees and sync subcommittees of two slots.
+/// Number of responses cached. That is enough for the aggregates of all beacon committees and sync
+/// subcommittees of two slots.
 const CAPACITY: usize = 136;
 
 /// The result of one request, set by its first caller and awaited by the others.
@@ -56,8 +57,8 @@ impl<K: PartialEq, V: Clone, E: Clone> SingleFlight<K, V, E> {
         answer
     }
 
-    /// Returns the shared result for a key, and creates it if there is none or it was requested before
-    /// `since`.
+    /// Returns the cell in which all callers of this request receive its result. Creates a new cell if there
+    /// is none, or if the cached request was made before `since`.
     fn shared_result(&self, request: K, since: Option<Instant>) -> SharedResult<V, E> {
         let mut kept = self.0.lock();
         let newest = kept.iter().rfind(|(known, ..)| *known == request);

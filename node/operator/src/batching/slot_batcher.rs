@@ -18,13 +18,14 @@ use types::Slot;
 
 use super::{MAX_BATCH_SIZE, QUEUE_CAPACITY};
 
-/// Maximum time for which a batch waits for requests that are reserved but have not arrived.
+/// Maximum time for which a batch waits for requests that callers have announced but not sent yet.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct MaxWait {
-    /// Wait after the newest request, per outstanding reservation. So a few callers that never arrive cost
-    /// little.
+    /// How long the batch waits after its newest request, for each announced request that is still missing.
+    /// So a few callers that never arrive cause only a short delay.
     pub per_missing: Duration,
-    /// Limit on the wait after the oldest request, however many reservations are outstanding.
+    /// Maximum time that the batch waits after its first request, however many announced requests are
+    /// missing.
     pub total: Duration,
 }
 
@@ -41,7 +42,8 @@ pub(crate) struct SlotBatcher<Q, A> {
 #[derive(Clone, Default)]
 pub(crate) struct Reservations(Arc<ReservationCounts>);
 
-/// The reservation counts, shared between the callers and the batching task.
+/// For each slot, the number of announced requests that have not arrived. Shared between the callers and the
+/// batching task.
 #[derive(Default)]
 struct ReservationCounts {
     by_slot: Mutex<BTreeMap<Slot, Outstanding>>,
@@ -49,7 +51,7 @@ struct ReservationCounts {
     released: Notify,
 }
 
-/// The number of reservations of one slot whose requests have not arrived.
+/// The announced requests of one slot that have not arrived yet: their number, and how long to wait for them.
 #[derive(Clone, Copy)]
 struct Outstanding {
     count: u32,
@@ -57,7 +59,8 @@ struct Outstanding {
     until: Instant,
 }
 
-/// Makes the batch of a slot wait for one more request, until this value is dropped or its deadline passes.
+/// The announcement of a coming request. The slot's batch waits for that request until this value is dropped
+/// or its deadline passes.
 pub(crate) struct Reservation {
     list: Reservations,
     slot: Slot,
@@ -114,7 +117,7 @@ impl<Q: Send + 'static, A: Send + 'static> SlotBatcher<Q, A> {
     }
 
     /// Adds a request to its slot's batch, releases its `reservation`, and awaits the answer. Returns `None`
-    /// during shutdown, or if `work` gave no answer.
+    /// during shutdown, or if the batch produced no answer for it.
     pub(crate) async fn ask(&self, slot: Slot, request: Q, reservation: Option<Reservation>) -> Option<A> {
         let (responder, answered) = oneshot::channel();
         self.requests.send((slot, (request, responder))).await.ok()?;
@@ -144,7 +147,7 @@ struct OpenBatch<T> {
 }
 
 impl<T> OpenBatch<T> {
-    /// Returns when the batch should start, given the reservations that are still outstanding.
+    /// Returns when this batch should be processed, given the announced requests that have not arrived yet.
     fn due_at(&self, outstanding: Option<&Outstanding>, max_wait: MaxWait) -> Instant {
         let Some(outstanding) = outstanding.filter(|_| self.requests.len() < MAX_BATCH_SIZE) else {
             return self.oldest;

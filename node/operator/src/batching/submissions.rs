@@ -21,7 +21,7 @@ const RETRIES: usize = 2;
 /// The objects that no beacon node accepted, each with its index in the submission.
 pub(crate) type Refused = Vec<ItemFailure>;
 
-/// One duty's objects with their fork, and the channel for the result.
+/// The signed objects that one duty submits, their fork, and the channel for the beacon node's response.
 type Request<T> = PendingRequest<(BeaconFork, Vec<T>), Result<Refused, BeaconError>>;
 
 /// A handle to a task that submits objects of type `T` to the beacon nodes in batches.
@@ -31,8 +31,8 @@ pub(crate) struct BatchSubmitter<T> {
 }
 
 impl<T: Send + 'static> BatchSubmitter<T> {
-    /// Starts the task, which passes the objects that arrive within `window` to one call of `send` per fork.
-    /// The task ends when the handle is dropped.
+    /// Starts the submitting task. It collects objects for the duration of `window`, and then calls `send`
+    /// once for each fork. The task ends when the handle is dropped.
     pub(crate) fn start<F>(
         call: Call,
         window: Duration,
@@ -93,8 +93,8 @@ pub(crate) async fn with_retries<T, E, F: Future<Output = Result<T, E>>>(
 /// The number of objects that one caller added to a batch, and the channel for that caller's result.
 pub(crate) type Responder = (usize, oneshot::Sender<Result<Refused, BeaconError>>);
 
-/// Splits the result of a batch among its callers, with the indices of refused objects relative to each
-/// caller's part.
+/// Sends each caller its part of a batch's result. The indices of refused objects are converted from
+/// positions in the batch to positions in that caller's own list.
 pub(crate) fn distribute_result(responders: Vec<Responder>, result: &Result<Refused, BeaconError>) {
     let mut start = 0_usize;
     for (count, responder) in responders {

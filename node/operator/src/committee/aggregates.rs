@@ -23,7 +23,8 @@ use crate::committee::{Context, Interpreter, Run};
 
 /// Aggregates wait at most 1/4 of a slot (3 s of 12 s) for the committee's own attestations to be submitted.
 const MAX_WAIT_SLOT_DIVISOR: u64 = 4;
-/// The wait is only 1/12 of a slot if the duty has contributions too, which must reach the next slot's block.
+/// If the duty also has sync committee contributions, it waits only 1/12 of a slot for the committee's
+/// attestations. Contributions must reach the next slot's block.
 const MAX_SYNC_WAIT_SLOT_DIVISOR: u64 = 12;
 
 /// The beacon committees and sync subcommittees for which a duty's validators aggregate in a slot.
@@ -49,7 +50,8 @@ impl Interpreter {
                 let divisor = if has_sync { MAX_SYNC_WAIT_SLOT_DIVISOR } else { MAX_WAIT_SLOT_DIVISOR };
                 let deadline = due.saturating_add(clock.rules().network.slot_millis() / divisor);
                 let max_wait = Duration::from_millis(deadline.saturating_sub(unix_millis()));
-                // After the timeout, the aggregates contain only other validators' attestations.
+                // If our attestations are not submitted in time, go on without them: the aggregates then
+                // contain only other validators' attestations.
                 let _ = timeout(max_wait, decided.wait_until_ended(slot)).await;
             }
             let note = |error: &str| context.note_beacon_error(scope, error);
@@ -75,14 +77,14 @@ impl WantedAggregates {
         {
             return Some(found);
         }
-        // The committee may have decided on a head that no other attester has: then aggregate the others'
-        // data.
+        // Fall back to our beacon node's attestation data. The committee may not have decided, or may have
+        // decided on a head for which no aggregate exists.
         let data = context.attestation_data.get(self.slot, None, note).await?;
         self.fetch_for_data(context, (&data, data.beacon_block_root), None, note).await
     }
 
-    /// Fetches the aggregates of `data` and the contributions for `head`, or `None` if there are none.
-    /// Responses are shared with other committees, except those that were requested before `since`.
+    /// Fetches the aggregates of `data` and the contributions for `head`, or `None` if there are none. Reuses
+    /// a response that another committee has fetched, unless it was requested before `since`.
     async fn fetch_for_data(
         &self,
         context: &Context,

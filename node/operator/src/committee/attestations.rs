@@ -1,4 +1,5 @@
-//! The committee duty: attestations and sync committee messages.
+//! Fetching, batching and submitting for the committee duty, which produces attestations and sync committee
+//! messages.
 
 pub(crate) mod batches;
 pub(crate) mod data;

@@ -1,4 +1,5 @@
-//! What surrounds a duty's QBFT instance: the record of its start, and the timing of its rounds.
+//! Support for a duty's QBFT instance: recording its start on disk, running its round timers, and skipping
+//! offline leaders.
 
 pub(crate) mod silent_leaders;
 pub(crate) mod starts;

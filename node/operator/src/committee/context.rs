@@ -39,8 +39,8 @@ use crate::state::ranks::{Rank, Ranks};
 use crate::state::registrations::Registrations;
 use crate::state::validator_statuses::ValidatorStatuses;
 
-/// The services and state that all committee tasks share: clock, keys, network, beacon nodes, ledger and
-/// batchers.
+/// The services and state that all committee tasks share: clock, keys, network, beacon nodes, duty records
+/// and batchers.
 pub(crate) struct Context {
     pub clock: Arc<SlotClock>,
     pub identity: Identity,
@@ -48,9 +48,10 @@ pub(crate) struct Context {
     pub network: NetworkHandle,
     pub beacon: BeaconNodes,
     pub signer: Signer,
-    /// Signs the requests of deferrable duties in batches.
+    /// Signs selection proofs and validator registrations in batches.
     pub signing: Batcher<SignJob, Vec<SignResult>>,
-    /// The batched steps that the committee duties of all committees share.
+    /// The batchers in which all committees sign, recombine and submit their attestations and sync committee
+    /// messages together.
     pub batches: AttestationBatches,
     pub attestation_data: AttestationDataCache,
     pub ledger: Arc<Ledger>,
@@ -79,8 +80,8 @@ pub(crate) struct Context {
     pub skips_silent_leaders: bool,
     pub guards: Arc<Guards>,
     pub freshness: Freshness,
-    /// The runtime for spawning committee tasks. Messages arrive on crypto pool threads, which are outside
-    /// it.
+    /// The Tokio runtime on which committee tasks are spawned. A message may start a task from a crypto pool
+    /// thread, which is outside any runtime.
     pub runtime: tokio::runtime::Handle,
 }
 
@@ -100,8 +101,9 @@ impl Context {
         unix_millis().saturating_add_signed(ahead.saturating_neg()).saturating_sub(self.clock.start_of(slot))
     }
 
-    /// Makes the partial signatures of one duty, in the order of its tasks. Lower ranks stay out of the
-    /// shared batch, because an attestation cannot interrupt that batch.
+    /// Makes the partial signatures of one duty, in the order of its tasks. Low-priority validators (of new
+    /// or failing clusters, for example) are kept out of the shared batch: once a batch runs, an attestation
+    /// cannot interrupt it.
     pub(crate) async fn sign(&self, job: SignJob, can_wait: bool, rank: Rank) -> Vec<SignResult> {
         if rank != Rank::Established {
             let _turn = self.precedence.acquire(rank).await;
@@ -113,15 +115,15 @@ impl Context {
         }
     }
 
-    /// Records `slot` as used before the first message in it, so that this node stays out of that slot after
-    /// a restart, whatever its settings. A standby group relies on its slot claims instead. Returns `false`
-    /// if the write failed.
+    /// Records on disk that this node is about to send messages in `slot`, so that after a restart it sends
+    /// none in that slot, whatever its settings. A node in a standby group skips the write, because it claims
+    /// its slots in the group instead. Returns `false` if the write failed.
     pub(crate) async fn record_slot(&self, slot: Slot, used: &UsedSlots) -> bool {
         self.identity.own_slots().is_some() || self.signer.record_slot(slot, used.reach).await
     }
 
-    /// Ends all of a committee's duties in the ledger as failed, and writes them to the journal. Called when
-    /// its task ends.
+    /// Records all unfinished duties of a committee as failed, and writes their records to disk. Called when
+    /// the committee's task ends.
     pub(crate) fn end_all(&self, committee: CommitteeId, reason: FailureReason) {
         for slot in self.ledger.fail_running(committee, reason) {
             self.journal.write(slot, committee);

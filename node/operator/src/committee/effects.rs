@@ -1,7 +1,7 @@
 //! Carries out the effects of the duty runners, in the order in which a runner emitted them.
 //!
 //! [`Interpreter::carry_out`] is the only place that matches on an [`Effect`]. The methods that it calls are
-//! in the files of their subjects.
+//! in the modules for blocks, attestations, signing and so on.
 //!
 //! Messages of attestations, payload attestations and blocks are signed with the operator key and published
 //! inline; those of other duties go through the [`Outbox`]. Slow work runs in a background task and returns
@@ -37,18 +37,21 @@ pub(crate) struct Interpreter {
     pub outbox: Outbox,
     pub exits: UnfinishedExits,
     pub failed: FailedDuties,
-    /// Before this slot, the committee's attestations are not verified in a batch with other committees'.
+    /// Until this slot, the committee's signatures are verified separately from other committees', because
+    /// one of them was recently invalid.
     pub isolated_until: Slot,
 }
 
-/// What the effects of a runner's step need to know about the event and the input that caused the step.
+/// Details of the event that triggered a runner's step, such as the beacon node that sent the head. They are
+/// needed to carry out the step's effects.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Origin<'a> {
     /// The beacon node whose head event started the duty. It has that head, so it is asked for data first.
     pub head_source: Option<NodeId>,
-    /// The reservation in the submission batch that came with recombined signatures.
+    /// Makes the shared submission batch wait for this duty. Present if the input carries a committee duty's
+    /// recombined signatures.
     pub submit_reservation: Option<&'a Reservation>,
-    /// Whether the input holds partial signatures whose broadcast is not urgent.
+    /// Whether the input contains partial signatures whose broadcast is not urgent.
     pub is_deferrable: bool,
     /// Whether the duty had its attestation data in time, as of this step.
     pub data: DataStatus,
@@ -59,7 +62,7 @@ pub(crate) enum Followup {
     Nothing,
     /// The effect has an immediate result, to be fed to the runner.
     Input(Input),
-    /// A validator's duty has ended, and its record can be written to the journal.
+    /// A validator's duty has ended, and its record can be written to disk.
     Outcome,
 }
 

@@ -21,17 +21,17 @@ use crate::committee::{Assignment, RunId};
 /// Capacity in events: enough for four operators to send a message for each validator of the largest
 /// committee.
 pub(crate) const MAILBOX_CAPACITY: usize = RESERVED + 4 * MAX_VALIDATORS;
-/// Entries that SSV messages cannot use. Duties, results and timers must always find room: otherwise a flood
-/// of messages in one committee would block the schedule of all committees.
+/// Number of mailbox entries that SSV messages cannot use. New duties, results and timers must always find
+/// room. Otherwise a flood of messages in one committee would block the scheduler, and so all committees.
 pub(super) const RESERVED: usize = 128;
-/// Limit on one operator's queued messages: one for each validator, and in total the size of the largest
-/// message.
+/// Limit on one operator's messages in the mailbox: as many as the largest committee has validators, and in
+/// total no more bytes than the largest SSV message.
 pub(super) const QUOTA: Quota =
     Quota { messages: (MAILBOX_CAPACITY - RESERVED) / 4, bytes: SignedSsvMessage::MAX_SSZ_LEN };
 
 /// An event for a committee's task.
 pub(crate) enum CommitteeEvent {
-    /// Creates the runs for the duties of a slot, without starting them.
+    /// Creates the state of a slot's duties, without starting them.
     Prepare { slot: Slot, duties: Vec<Assignment> },
     /// Starts these prepared duties.
     Begin(Vec<RunId>, Start),
@@ -47,13 +47,15 @@ pub(crate) enum CommitteeEvent {
     BlockRequestedAgain(RunId),
     /// The result of an effect that ran in the background, as an input for the duty's runner.
     Answer { id: RunId, input: Input },
-    /// Recombined signatures of a committee duty, with a reservation in the next submission batch.
+    /// The recombined signatures of a committee duty. The reservation makes the shared submission batch wait
+    /// for them.
     BatchRecombined { id: RunId, input: Input, reservation: Reservation },
-    /// Progress of a duty that follows the gas limit of the other operators.
+    /// The other operators' gas limit was found, or the wait for it has expired.
     GasLimit { id: RunId, event: GasLimitEvent },
     /// A new slot has begun: expired duties are given up.
     Tick { slot: Slot },
-    /// Removes a duty whose result is already on chain, or that was cancelled. The ledger has its outcome.
+    /// Removes a duty whose result is already on chain, or that was cancelled. Its outcome is already
+    /// recorded.
     Done(RunId),
     /// The committee is no longer in the registry: all its duties end.
     Leave,

@@ -10,7 +10,8 @@ use types::{CommitteeId, Slot};
 use crate::committee::{CommitteeEvent, Context, Mailbox, spawn};
 use crate::state::directory::Directory;
 
-/// The mailboxes of all committees that have a task. Bounded by this operator's committees in the registry.
+/// Routes events to committees: maps each committee that has a running task to that task's mailbox. Bounded
+/// by this operator's committees in the registry.
 #[derive(Default)]
 pub(crate) struct Routes(Mutex<HashMap<CommitteeId, Mailbox>>);
 
@@ -31,6 +32,7 @@ impl Routes {
         self.0.lock().get(&id).cloned()
     }
 
+    /// Registers a test's mailbox for a committee, without starting a task.
     #[cfg(test)]
     pub(crate) fn put(&self, id: CommitteeId, mailbox: Mailbox) {
         self.0.lock().insert(id, mailbox);
@@ -44,7 +46,8 @@ impl Routes {
         }
     }
 
-    /// Ends the tasks and duties of the committees that are no longer in `directory`.
+    /// Ends the tasks and duties of the committees that are no longer in `directory`, the node's current view
+    /// of the SSV registry.
     pub(crate) async fn stop_removed_committees(&self, directory: &Directory) {
         let gone: Vec<_> = self.0.lock().extract_if(|id, _| !directory.committees.contains_key(id)).collect();
         for (_, mailbox) in gone {

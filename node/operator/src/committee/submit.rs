@@ -19,7 +19,7 @@ use crate::ledger::scope::Scope;
 /// The note in a registration's record when no beacon node can forward the registration.
 const NO_RELAY: &str = "none of this operator's beacon nodes has an MEV relay";
 
-/// The keys of some submitted objects, and the result that they share.
+/// The IDs of a group of submitted objects that all had the same result, and that result.
 pub(crate) type SubmitResult<K> = (Vec<K>, Result<(), SubmitError>);
 
 impl Interpreter {
@@ -67,8 +67,8 @@ pub(crate) async fn submit(
         Submission::Objects(objects) => {
             let ids: Vec<_> = objects.iter().map(|object| object.id).collect();
             let result = submit_objects(context, scope.slot, objects).await;
-            // This operator has done its part: other operators' beacon nodes may have a relay, and the
-            // registration is kept in case ours gets one.
+            // None of our beacon nodes has an MEV relay, but count the registration as submitted. Other
+            // operators' beacon nodes may have one, and the registration is kept in case ours gets one later.
             if result.as_ref().is_err_and(BeaconError::is_without_relay) {
                 ids.iter().for_each(|id| note(*id, NO_RELAY));
                 return vec![(ids, Ok(()))];
@@ -160,13 +160,15 @@ async fn submit_objects(
 }
 
 /// Submits a voluntary exit in every slot until a beacon node accepts it or it is on chain, then removes the
-/// exit request. An exit is requested only once, and may be too early for a young validator. The exit of a
-/// cancelled request is not submitted, because it could not be undone.
+/// exit request. Retries are needed because the owner requests an exit only once, and the validator may not
+/// have been active long enough yet. If the request is cancelled, the exit is not submitted, because an exit
+/// cannot be undone.
 async fn submit_exit(context: &Context, slot: Slot, exit: &SignedVoluntaryExit) -> Result<(), BeaconError> {
     let validator = exit.message.validator_index;
     let request = context.exits.request_for_duty(slot, validator);
     loop {
-        // This wait can take minutes if a beacon node hangs, so the request is checked after it.
+        // Waiting for our turn to submit can take minutes if a beacon node hangs. So check only afterwards
+        // whether the exit is still requested.
         let turn = context.exits.offers.acquire().await;
         let Some(request) = request.filter(|request| context.exits.is_pending(*request)) else {
             let cancelled =
@@ -182,7 +184,8 @@ async fn submit_exit(context: &Context, slot: Slot, exit: &SignedVoluntaryExit) 
             }
             Err(error) => {
                 tracing::warn!(%validator, %error, "voluntary exit not accepted; retrying in the next slot");
-                // Leave the start of the slot to blocks and attestations.
+                // Retry some time into the next slot, so as not to compete with blocks and attestations at
+                // its start.
                 context.clock.sleep_into_next_slot().await;
                 continue;
             }

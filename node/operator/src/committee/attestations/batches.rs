@@ -1,6 +1,6 @@
-//! Batches the steps of all committees' duties in a slot: those that are ready together share one commit of
-//! the slashing protection database, one signature verification and one request to the beacon nodes
-//! (`decisions/0121-committees-share-their-steps.md`).
+//! Batches the attestation work of all committees in a slot. Committees that are ready at the same time share
+//! one write to the slashing protection database, one signature verification and one request to the beacon
+//! nodes (`decisions/0121-committees-share-their-steps.md`).
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,19 +22,22 @@ use crate::committee::{Interpreter, Run};
 use crate::pool::Priority;
 use crate::state::ranks::Rank;
 
-/// Maximum time for which committee duties wait for each other at each batched step.
+/// Maximum time for which a batch of attestations waits for further committees before it is signed,
+/// recombined or submitted.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct BatchWaits {
     pub signing: MaxWait,
     pub recombining: MaxWait,
-    /// The shortest wait: the missing committees only have to read one event from their mailbox.
+    /// The wait before attestations are submitted. It is the shortest, because the missing committees already
+    /// have their signatures and only need to handle one event.
     pub submitting: MaxWait,
 }
 
 impl BatchWaits {
-    /// Returns the waits for this slot length. With 12 s slots they are 40 ms per missing committee, and in
-    /// total at most 150 ms for signing, 250 ms for recombining and 50 ms for submitting. Signing waits less
-    /// than recombining because the other operators wait for our partial signatures.
+    /// Returns the batches' maximum waits for slots of `slot_millis`. With 12 s slots they are 40 ms per
+    /// missing committee, and in total at most 150 ms for signing, 250 ms for recombining and 50 ms for
+    /// submitting. Signing waits less than recombining because the other operators wait for our partial
+    /// signatures.
     pub(crate) fn of(slot_millis: u64) -> Self {
         let part = |part: u32| Duration::from_millis(slot_millis) / part;
         let at_most = |longest| MaxWait { per_missing: part(300), total: part(longest) };
@@ -42,8 +45,8 @@ impl BatchWaits {
     }
 }
 
-/// A committee duty's reservations in the signing and recombination batches, which wait for it while it holds
-/// them.
+/// A committee duty's reserved places in the signing and recombination batches that all committees share.
+/// Each batch waits for the duty until it uses or drops its reservation.
 #[derive(Default)]
 pub(crate) struct BatchReservations {
     pub signing: Option<Reservation>,
@@ -53,20 +56,23 @@ pub(crate) struct BatchReservations {
 /// A committee's recombination job with its slot, and the channel for the result.
 type RecombineRequest = PendingRequest<(Slot, RecombineJob), (Vec<Recombined>, Reservation)>;
 
-/// The batched steps of committee duties, shared by all committees.
+/// The batchers that all committees share for attestations and sync committee messages: reading watermarks,
+/// signing, recombining and submitting.
 pub(crate) struct AttestationBatches {
-    /// Reads the attestation watermarks of shares. This step has no reservations, so it waits for no
-    /// committee.
+    /// Reads the highest source and target epochs that shares have signed (their watermarks). This batcher
+    /// never waits for further committees.
     pub watermarks: SlotBatcher<Vec<PublicKeyBytes>, Vec<Watermark>>,
     pub signing: SlotBatcher<AttestationJob, Vec<Signed>>,
-    /// Recombines and verifies signatures. Each result comes with a reservation in the submission batch.
+    /// Recombines and verifies signatures. Each result comes with a reservation, which makes the submission
+    /// batch wait for that committee.
     pub recombining: SlotBatcher<(Slot, RecombineJob), (Vec<Recombined>, Reservation)>,
     pub submitting: SubmissionBatcher,
     clock: Arc<SlotClock>,
 }
 
 impl AttestationBatches {
-    /// Starts one batching task for each step. The tasks end when the returned value is dropped.
+    /// Starts the four batching tasks: for watermarks, signing, recombining and submitting. The tasks end
+    /// when the returned value is dropped.
     pub(crate) fn start(
         batch_waits: BatchWaits,
         clock: Arc<SlotClock>,
@@ -107,8 +113,8 @@ impl AttestationBatches {
         Self { watermarks, signing, recombining, submitting, clock }
     }
 
-    /// Makes the reservations for a committee duty that begins. They lapse halfway between the time when
-    /// attestations are due and the time when aggregates are due.
+    /// Makes the signing and recombination batches of `slot` wait for a committee duty that begins. They stop
+    /// waiting halfway between the attestation deadline and the aggregation deadline.
     pub(crate) fn reserve(&self, slot: Slot) -> BatchReservations {
         let due = deadlines::due_millis(self.clock.rules(), RunnerRole::Committee, slot);
         let last = self.clock.start_of(slot).saturating_add(due).saturating_add(due / 2);
@@ -128,8 +134,8 @@ fn split_by_root(batch: Vec<RecombineRequest>) -> Vec<Vec<RecombineRequest>> {
 }
 
 impl Interpreter {
-    /// Announces a committee duty that begins, so that aggregators, the outbox and the shared batches wait
-    /// for it.
+    /// Marks a committee's attestations as in progress. The committee's aggregation duties and queued
+    /// outgoing messages then wait for them, and the shared signing and recombination batches may wait too.
     pub(crate) fn announce_committee_duty(&self, run: &mut Run) {
         self.decided.begin(run.id.slot);
         if run.duty.rank == Rank::Established {

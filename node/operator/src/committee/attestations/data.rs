@@ -16,14 +16,14 @@ use crate::clock::{SlotClock, unix_millis};
 
 /// Delay before the first retry of a failed request for attestation data. It grows with each failure.
 const MIN_RETRY_DELAY: Duration = Duration::from_millis(100);
-/// Maximum delay between two retries while a request is urgent.
+/// Maximum delay between two retries of a request for recent attestation data.
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// Number of slots for which a request is urgent. Requests for a whole epoch of slots may be waiting at once,
-/// so older ones are retried only twice per slot, and only when a beacon node is ready.
+/// Number of slots for which a request for attestation data is retried quickly. After that it is retried only
+/// twice per slot, and only when a beacon node is ready, because requests for a whole epoch may be waiting.
 const URGENT_SLOTS: u64 = 2;
 
-/// A callback that stores a beacon node's error message in a duty's ledger record.
+/// A callback that stores a beacon node's error message in the record of a duty.
 pub(crate) type ErrorRecorder<'a> = dyn Fn(&str) + Send + Sync + 'a;
 
 /// Fetches attestation data from our beacon nodes, shares each slot's response, and remembers the latest.
@@ -32,8 +32,8 @@ pub(crate) struct AttestationDataCache {
     beacon: BeaconNodes,
     clock: Arc<SlotClock>,
     last: Arc<ArcSwapOption<AttestationData>>,
-    /// The shared requests, keyed by the slot of the data and the slot at which retries stop. Errors are
-    /// text.
+    /// The requests for attestation data that all committees share, keyed by the slot of the data and the
+    /// slot at which retries stop. Errors are kept as strings.
     requests: Arc<SingleFlight<(Slot, Slot), AttestationData, String>>,
 }
 
@@ -42,8 +42,8 @@ impl AttestationDataCache {
         Self { beacon, clock, last: Arc::default(), requests: Arc::default() }
     }
 
-    /// Returns a provisional beacon vote for `slot` from the data of an earlier slot of the same epoch, if
-    /// any.
+    /// Returns a stand-in beacon vote for `slot`, built from the attestation data of an earlier slot of the
+    /// same epoch. Returns `None` if no such data are known.
     pub(crate) fn earlier_beacon_vote(&self, slot: Slot) -> Option<AnyBeaconVote> {
         let epoch = |slot| self.clock.rules().network.epoch_of(slot);
         let last = self.last.load();
@@ -81,9 +81,9 @@ impl AttestationDataCache {
         AnyBeaconVote { beacon, index: is_gloas.then_some(data.index) }
     }
 
-    /// Returns the attestation data for `slot`, the same for all callers, retrying for up to an epoch. The
-    /// last error within the slot itself is passed to `note`: later errors may only say that the slot has
-    /// passed.
+    /// Returns the attestation data for `slot`, the same for all callers, retrying for up to an epoch. If the
+    /// slot ends without data, the last error so far is passed to `note`. Later errors are less useful: they
+    /// may only say that the slot has passed.
     pub(crate) async fn get(
         &self,
         slot: Slot,
@@ -144,8 +144,8 @@ impl AttestationDataCache {
         }
     }
 
-    /// Keeps `data` as the latest, unless newer data are known. Known data of a future slot are replaced,
-    /// because they stem from a clock that was ahead.
+    /// Stores `data` as the latest attestation data, unless newer data are stored. Stored data of a future
+    /// slot are always replaced: they were fetched while the clock was wrongly ahead.
     fn remember(&self, data: AttestationData) {
         let is_replaced = |last: &AttestationData| last.slot < data.slot || last.slot > self.clock.slot();
         if self.last.load().as_deref().is_none_or(is_replaced) {

@@ -19,7 +19,8 @@ use tokio::time::{Instant, timeout};
 use types::beacon::AttestationData;
 use types::{Root, Slot};
 
-/// Number of slots remembered. Aggregates are requested in the slot of their attestations or soon after.
+/// Number of slots for which the decided attestation data are kept. Aggregates are requested in the slot of
+/// their attestations or soon after.
 const MAX_SLOTS: usize = 8;
 
 /// The attestation data and head block that a committee decided in one slot.
@@ -42,7 +43,8 @@ pub(crate) struct DecidedAttestations {
 }
 
 impl DecidedAttestations {
-    /// Records the decided attestation data and head of a request that is about to be signed.
+    /// Stores the attestation data and head block that the committee decided, taking them from its signing
+    /// request.
     pub(crate) fn record(&self, request: &SignRequest) {
         let is_attestation = |task: &&SigningTask| matches!(task.object, SigningObject::Attestation(_));
         let Some(task) = request.tasks.iter().find(is_attestation).or(request.tasks.last()) else { return };
@@ -81,13 +83,15 @@ impl DecidedAttestations {
         let _ = self.in_flight.subscribe().wait_for(|slots| !slots.contains_key(&slot)).await;
     }
 
-    /// Waits while the newest slot's attestations are in progress, at most until `longest` after they began.
+    /// Lets attestations go first: waits while the newest slot's attestations are in progress, but no later
+    /// than `longest` after they began.
     pub(crate) async fn yield_to_attestations(&self, longest: Duration) {
         let newest = self.in_flight.borrow().last_key_value().map(|(slot, began)| (*slot, began.elapsed()));
         if let Some((slot, age)) = newest
             && let Some(rest) = longest.checked_sub(age)
         {
-            // Attestations that take longer are not waiting for the CPU, so yielding to them would not help.
+            // Stop waiting at the limit. Attestations that take longer are delayed by something other than
+            // the CPU, so pausing other work would not help them.
             let _ = timeout(rest, self.wait_until_ended(slot)).await;
         }
     }

@@ -14,8 +14,8 @@ use crate::clock::unix_millis;
 use crate::committee::consensus::silent_leaders::SlotLeaders;
 use crate::committee::{Context, Interpreter, Run};
 
-/// Consensus waits 1/48 of a slot for attestation data (250 ms of 12 s), then begins with the checkpoints of
-/// an earlier slot. A healthy beacon node takes a tenth of that time.
+/// Consensus waits 1/48 of a slot (250 ms of 12 s) for attestation data. Then it begins with the source and
+/// target checkpoints of an earlier slot. A healthy beacon node answers in a tenth of that time.
 const DATA_TIMEOUT_SLOT_DIVISOR: u64 = 48;
 
 /// Delay before a failed request for payload attestation data is repeated.
@@ -29,8 +29,8 @@ impl Interpreter {
         let (context, mailbox) = (Arc::clone(&self.context), self.mailbox.clone());
         let shares = run.duty.attesting_shares();
         let is_late = Arc::clone(&run.is_data_late);
-        // If this operator replaces a silent leader, it would propose an earlier head at once. It has time to
-        // wait for the right head until its round would have begun without the skip.
+        // If the leader is offline and its round is skipped, this operator may lead early, and would propose
+        // an earlier slot's head. So wait for the current data until our round would normally have begun.
         let leaders = SlotLeaders::if_any_silent(&context, self.committee, id.slot);
         let turn =
             leaders.and_then(|leaders| leaders.own_round_start_millis(context.clock.rules(), id.role()));
@@ -88,7 +88,8 @@ impl Interpreter {
     }
 }
 
-/// Adds to a beacon vote the watermarks of `shares`, and whether its head is the block of `slot` itself.
+/// Builds the runner's attestation input from a beacon vote. Adds the slashing protection watermarks of
+/// `shares`, and whether the vote's head is the block of `slot` itself.
 async fn with_watermarks(
     context: &Context,
     shares: &[PublicKeyBytes],
@@ -97,7 +98,8 @@ async fn with_watermarks(
 ) -> LocalAttestationData {
     let head = vote.beacon.block_root;
     let slot_block = (context.beacon.slot_of(head) == Some(slot)).then_some(head);
-    // The read has no result only during shutdown. The vault checks the watermarks again before it signs.
+    // The watermarks are missing only during shutdown. That is safe, because slashing protection checks them
+    // again before anything is signed.
     let watermarks = context.batches.watermarks.ask(slot, shares.to_vec(), None).await.unwrap_or_default();
     LocalAttestationData { slot_block, ..LocalAttestationData::new(vote, watermarks) }
 }

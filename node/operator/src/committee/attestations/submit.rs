@@ -17,7 +17,8 @@ use crate::committee::duties::deadlines;
 use crate::committee::submit::{group_results, is_unanswered};
 use crate::committee::{Context, Interpreter, RunId};
 
-/// Batches the submissions of all committees. Each holds only attestations, or only sync committee messages.
+/// Batches the submissions of all committees. Each submission contains only attestations, or only sync
+/// committee messages.
 pub(crate) type SubmissionBatcher = SlotBatcher<Arc<[SignedObject]>, Result<Refused, BeaconError>>;
 /// One committee's objects in a submission batch, and the channel for the result.
 type SubmitRequest = PendingRequest<Arc<[SignedObject]>, Result<Refused, BeaconError>>;
@@ -63,8 +64,9 @@ impl Interpreter {
     }
 }
 
-/// Starts one HTTP request for each kind of object and each head in the batch. Heads are kept apart because a
-/// beacon node may hold a request back until it knows the head.
+/// Submits a batch with one HTTP request for each kind (attestation or sync committee message) and head
+/// block. Each head block gets its own request, because a beacon node may delay its response until it has
+/// that block.
 pub(crate) fn submit_batch(beacon: &BeaconNodes, rules: &Arc<ChainRules>, batch: Vec<SubmitRequest>) {
     let mut groups = BTreeMap::<_, Vec<_>>::new();
     for (number, request) in batch.into_iter().enumerate() {
@@ -72,8 +74,9 @@ pub(crate) fn submit_batch(beacon: &BeaconNodes, rules: &Arc<ChainRules>, batch:
         let key = match first.object {
             SigningObject::SyncMessage(head) => (true, head, None),
             SigningObject::Attestation(data) => {
-                // Before Electra each committee gets its own request: an attestation with a malformed duty is
-                // left out, which would shift the indices by which the beacon node reports failures.
+                // Before Electra each committee gets its own request. An attestation with an invalid position
+                // in its beacon committee is left out. In a shared request, that would shift the indices by
+                // which the beacon node reports other committees' failures.
                 let is_single = rules.forks_at(data.slot).beacon.has_electra_attestations();
                 (false, data.beacon_block_root, (!is_single).then_some(number))
             }
@@ -85,7 +88,8 @@ pub(crate) fn submit_batch(beacon: &BeaconNodes, rules: &Arc<ChainRules>, batch:
     }
 }
 
-/// Sends several committees' objects in one request, and gives each committee its part of the response.
+/// Sends several committees' attestations or sync committee messages in one request, and gives each committee
+/// its part of the response.
 async fn submit_group(beacon: BeaconNodes, rules: Arc<ChainRules>, group: Vec<SubmitRequest>) {
     let all: Vec<_> = group.iter().flat_map(|(objects, _)| objects.iter().cloned()).collect();
     let result = send_objects(&beacon, &rules, &all).await;
@@ -171,8 +175,8 @@ fn to_single_attestation(object: &SignedObject) -> Option<SingleAttestation> {
     })
 }
 
-/// Converts a signed attestation to the format before Electra. Returns `None` if the duty's position is
-/// invalid.
+/// Converts a signed attestation to the format before Electra. Returns `None` if the validator's position in
+/// its beacon committee is invalid.
 fn to_pre_electra_attestation(object: &SignedObject) -> Option<Attestation> {
     let SigningObject::Attestation(data) = &object.object else { return None };
     let length = usize::try_from(object.duty.committee_length).ok()?;

@@ -18,7 +18,8 @@ use crate::safety::clock_check::TimeEvidence;
 use crate::state::directory::OwnValidator;
 use crate::state::recent_heads::ParentCheck;
 
-/// Epochs for which a former fee recipient is still accepted. Relays keep a registration until the next one.
+/// Number of epochs for which a block may still pay an owner's previous fee recipient. MEV relays use the old
+/// recipient until the validator's next registration.
 const FORMER_RECIPIENT_EPOCHS: u64 = REGISTRATION_EPOCHS + 2;
 
 /// The reason why a proposed block is considered wrong.
@@ -26,15 +27,14 @@ const FORMER_RECIPIENT_EPOCHS: u64 = REGISTRATION_EPOCHS + 2;
 pub enum Objection {
     /// The block builds on a parent that is no longer the head.
     OldParent,
-    /// The block's parent is no head that this node has seen, although this node has the previous slot's
-    /// block.
+    /// This node has the previous slot's block, but has never seen the proposed block's parent as a head.
     UnknownParent,
     /// The block pays a fee recipient that the validator's owner has not set.
     Payee,
 }
 
 impl Objection {
-    /// Returns the category under which the journal records this objection.
+    /// Returns the kind of block fault (parent or fee recipient) that is stored in the duty's record.
     pub(crate) const fn flaw(self) -> Flaw {
         match self {
             Self::OldParent | Self::UnknownParent => Flaw::Parent,
@@ -55,13 +55,15 @@ impl BlockSummary {
     /// Reads the parent and fee recipient from a block and, if it is self-built, from its payload.
     pub(crate) fn of(block: &AnyProposedBlock, payload: Option<&OwnPayload>) -> Self {
         let facts = PayloadFacts::with_payload(block, payload);
-        // Before Gloas a blinded block may come from a builder, which names itself as fee recipient and pays
-        // the proposer in a transaction. No builder names the zero address, so only that is conclusive.
+        // Before Gloas, a blinded block may come from a builder, which names itself as fee recipient and pays
+        // the proposer in a transaction. So a blinded block's fee recipient proves nothing, unless it is the
+        // zero address, which no builder uses.
         let names_payee = |named: &Address| !block.is_blinded() || *named == Address::ZERO;
         Self { parent: facts.parent, payee: facts.fee_recipient.filter(names_payee) }
     }
 
-    /// Summarises a block from our beacon node. Returns `None` for aggregates.
+    /// Reads the parent and fee recipient of a block that our beacon node returned. Returns `None` if
+    /// `fetched` contains aggregates instead.
     pub(crate) fn of_fetched(fetched: &Fetched) -> Option<Self> {
         match fetched {
             Fetched::Block(block) => Some(Self::of(block, None)),
@@ -78,7 +80,8 @@ impl BlockSummary {
 
 impl Context {
     /// Returns the fee recipients that this validator's block may pay: first the owner's current one, then
-    /// recent and upcoming ones, which other operators may still or already use.
+    /// its recent and upcoming ones. Other operators may see a change of recipient earlier or later than this
+    /// node.
     pub(crate) fn accepted_fee_recipients(&self, own: &OwnValidator, slot: Slot) -> Vec<Address> {
         let window = self.clock.rules().network.slots_per_epoch().saturating_mul(FORMER_RECIPIENT_EPOCHS);
         let former = self.guards.recipients.used_since(own.owner, slot.saturating_sub(window));
@@ -94,7 +97,8 @@ impl Context {
         if self.freshness.has_caught_up(slot) { self.accepted_fee_recipients(own, slot) } else { Vec::new() }
     }
 
-    /// Checks the parent of a block of `slot` against the heads that our beacon nodes have reported.
+    /// Returns what is wrong with `parent` as the parent of a block of `slot`, judged by the heads that our
+    /// beacon nodes have reported. Returns `None` if it is plausible.
     pub(crate) fn parent_objection(&self, parent: Root, slot: Slot) -> Option<Objection> {
         match self.guards.heads.check_parent(parent, slot) {
             ParentCheck::Plausible => None,
@@ -103,9 +107,9 @@ impl Context {
         }
     }
 
-    /// Returns `true` if our beacon nodes have stalled at `parent`: since their newest block, the committee
-    /// has attested to other heads under f + 1 different leaders. A beacon node alone cannot tell a stall
-    /// from empty slots.
+    /// Returns `true` if our beacon nodes are stuck at block `parent` while the chain has moved on. The
+    /// evidence is that the committee has since attested to other heads, in slots of f + 1 different QBFT
+    /// leaders. A beacon node alone cannot tell a stall from empty slots.
     pub(crate) fn has_stalled_at(
         &self,
         parent: Root,

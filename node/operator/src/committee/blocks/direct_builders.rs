@@ -1,6 +1,7 @@
 //! Authorisations for the builders that beacon nodes query directly from Gloas on
 //! (`decisions/0137-direct-builders.md`). The committee signs one for each builder along with the proposer
-//! preferences. A block request uses those that are complete, and waits for none.
+//! preferences. A block request uses the authorisations that already have a full signature, and does not wait
+//! for the others.
 //!
 //! **Bound**: one authorisation for each configured builder and upcoming proposal. Those of past slots are
 //! dropped when the next one is stored.
@@ -20,7 +21,8 @@ use crate::ledger::scope::Scope;
 /// Signed authorisations by slot and proposer. The proposer is part of the key because a reorg can change it.
 type ByProposal = BTreeMap<(Slot, ValidatorIndex), Vec<SignedBuilderRequestAuth>>;
 
-/// The builder authorisations for upcoming proposals whose signatures have been recombined.
+/// The fully signed authorisations with which beacon nodes request bids directly from builders, for upcoming
+/// proposals.
 #[derive(Default)]
 pub(crate) struct BuilderAuthorisations(Mutex<ByProposal>);
 
@@ -69,8 +71,8 @@ impl Context {
             .unwrap_or_default()
     }
 
-    /// Stores an authorisation for its proposal, and sends the builder preferences to its builders in
-    /// advance. They are queried for a bid even if that fails.
+    /// Stores a signed builder authorisation for the block request, and sends the proposer's preferences to
+    /// the matching builders in advance. The builders are asked for a bid even if that sending fails.
     pub(crate) fn keep_auth(&self, validator: ValidatorIndex, auth: &SignedBuilderRequestAuth) {
         self.authorisations.keep(self.clock.slot(), validator, auth);
         let (directory, slot) = (self.directory.load_full(), auth.message.slot);

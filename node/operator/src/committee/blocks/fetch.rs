@@ -41,7 +41,8 @@ impl Interpreter {
         let own = run.duty.signers.values().find_map(|signer| directory.own(&signer.validator).cloned());
         self.spawn_for_input(id, |context| async move {
             let note = |error: &str| context.note_beacon_error(scope, error);
-            // If this event is dropped, the block watch assumes that the first block arrived with the second.
+            // A full mailbox drops this event. `BlockWatch` then times the first block by the arrival of the
+            // second.
             let on_retry = || mailbox.try_send(CommitteeEvent::BlockRequestedAgain(id));
             let fetch =
                 BlockFetch { context: &context, scope, slot, randao, is_decided: &is_decided, note: &note };
@@ -62,8 +63,8 @@ pub(crate) struct BlockFetch<'a> {
 }
 
 impl BlockFetch<'_> {
-    /// Returns a block for the validator `own`. If the first block pays the wrong fee recipient and time
-    /// allows, this calls `on_retry`, sends the fee recipient to the beacon nodes again, and requests a
+    /// Fetches a block for the validator `own`, and checks its fee recipient. If that is wrong and time
+    /// allows, this calls `on_retry`, sends the right recipient to the beacon nodes again, and requests a
     /// second block.
     async fn fetch_checking_payee(
         &self,
@@ -87,7 +88,7 @@ impl BlockFetch<'_> {
             .saturating_sub(began.max(BlockRequestTimes::of(&rules.network, fork, &context.proposals).delay));
         let times = RoundTimes::of(&rules.network, fork, began);
         // Go nodes leave the first round when their timers expire, even if the second round's leader is
-        // absent.
+        // offline. In that case our block must be proposed before then.
         let go_deadline = if is_only_leader.load(Ordering::Relaxed) {
             times.last_proposal_for_go_nodes()
         } else {
@@ -102,7 +103,8 @@ impl BlockFetch<'_> {
             let mut preferences = context.preferences.upcoming(slot);
             preferences.retain(|one| one.message.proposal_slot == slot);
             let recipients = [(validator, own.fee_recipient)];
-            // The timeout keeps a fallback beacon node that hangs from delaying the request.
+            // Limit the wait, so that an unresponsive fallback beacon node cannot delay the second block
+            // request.
             let _ = timeout(Duration::from_millis(times.hops(2)), context.remind(&recipients, &preferences))
                 .await;
             self.best_block(Some(own.fee_recipient)).await
@@ -110,8 +112,8 @@ impl BlockFetch<'_> {
         timeout(Duration::from_millis(left), second).await.ok().flatten().or(Some(first))
     }
 
-    /// Returns the best block of our beacon nodes, or `None` if none arrived in time or the committee decided
-    /// first.
+    /// Requests a block from our beacon nodes and returns the best. Returns `None` if none arrived in time,
+    /// or if the committee decided first.
     pub(crate) async fn best_block(&self, fee_recipient: Option<Address>) -> Option<Fetched> {
         let Self { context, scope, slot, randao, is_decided, note } = *self;
         let (clock, settings) = (&context.clock, &context.proposals);

@@ -1,9 +1,9 @@
 //! Decides whether to stay in the first QBFT round of a block proposal. This is a pure function of the
 //! messages received and the time (`decisions/0144-the-leaders-block.md`).
 //!
-//! A proposal has two rounds, and cannot return from the second. So the first is left only if the second can
-//! do better. To QBFT, every verdict is a timer that expires early or late, or a delayed message, so safety
-//! does not depend on it.
+//! A proposal has only two rounds, and an operator cannot go back to the first. So it leaves the first only
+//! if the second is likely to give a better result. These decisions cannot harm QBFT's safety: each merely
+//! makes a timer expire early or late, or delays a message.
 
 use std::collections::BTreeSet;
 
@@ -28,7 +28,8 @@ pub struct Heard {
     pub left: BTreeSet<OperatorId>,
 }
 
-/// A wrong block that is held back from QBFT: the leader's proposal, or our own block if this operator leads.
+/// A block that failed its checks, and is kept from the QBFT instance for now. It is the leader's proposal,
+/// or our own block if this operator leads.
 #[derive(Debug, Clone, Copy)]
 pub struct Held {
     /// Why the block is considered wrong.
@@ -55,9 +56,9 @@ pub enum OwnBlock {
 /// What an operator should do in the first round of a block proposal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
-    /// Stay in the first round, and keep holding any held block.
+    /// Stay in the first round. A block that failed its checks is still kept from QBFT.
     Stay,
-    /// Pass the held block to QBFT after all.
+    /// Pass the block that failed its checks to QBFT anyway.
     Release,
     /// Send a round change for the second round.
     Leave,
@@ -73,13 +74,13 @@ pub struct FirstRound<'a> {
     pub leader: OperatorId,
     /// The leader of the second round.
     pub next_leader: OperatorId,
-    /// The operators that have been silent for many slots.
+    /// The operators that have sent no message for many slots.
     pub silent: &'a [OperatorId],
     /// The messages received so far for this proposal.
     pub heard: &'a Heard,
     /// The state of the block that this operator could propose.
     pub own_block: OwnBlock,
-    /// The wrong block that is held back from QBFT, if there is one.
+    /// The block that failed its checks and is kept from QBFT for now, if there is one.
     pub held: Option<Held>,
     /// Whether the first round's timer has expired.
     pub is_overdue: bool,
@@ -90,7 +91,8 @@ pub struct FirstRound<'a> {
 }
 
 impl FirstRound<'_> {
-    /// Decides whether to stay in the first round, release the held block, or move to the second round.
+    /// Decides whether to stay in the first round, move to the second, or accept a block that failed its
+    /// checks.
     pub fn verdict(&self) -> Verdict {
         match self.held.map_or(Verdict::Stay, |held| self.verdict_on_held_block(held)) {
             Verdict::Stay if self.is_round_lost() || self.should_leave_expired_round() => Verdict::Leave,
@@ -104,11 +106,11 @@ impl FirstRound<'_> {
         waits && self.now < self.times.due.max(self.times.round)
     }
 
-    /// Decides whether to keep holding a wrong block, release it, or move to the second round for a better
-    /// one.
+    /// Decides what to do about a block that failed its checks: keep it from QBFT, accept it anyway, or move
+    /// to the second round for a better block.
     fn verdict_on_held_block(&self, Held { objection, since }: Held) -> Verdict {
-        // A block on an old parent will be orphaned anyway. Any other block earns the consensus reward, which
-        // a late second round would forfeit.
+        // A block on an old parent will be orphaned, so refusing it loses nothing. Any other faulty block
+        // still earns the consensus reward, which is lost if the second round finishes too late.
         let is_worthless = objection == Objection::OldParent;
         let is_next_no_better = self.own == self.next_leader
             && (self.own_block == OwnBlock::Stale || (self.own_block == OwnBlock::Unpaid && !is_worthless));
@@ -121,24 +123,24 @@ impl FirstRound<'_> {
             return Verdict::Release;
         }
         if self.own == self.leader {
-            // The other operators may be Go nodes, which do not follow a single round change but wait for
-            // their timers.
+            // The other operators may run the Go node. It ignores a single round change and waits for its own
+            // timer, so there must be enough time for that.
             if !is_worthless && !self.times.leaves_time_for_go_nodes(since) {
                 return Verdict::Release;
             }
             return if self.heard.alive.contains(&self.next_leader) { Verdict::Leave } else { Verdict::Stay };
         }
-        // A prepare shows that the next leader has a block: the Go node prepares only once it has its own. So
-        // does a Capstan node whose beacon node chose the same parent, so we wait for our own block before we
-        // object to a parent.
+        // The Go node sends a prepare only once it has its own block, so a prepare shows that the next leader
+        // can propose. But a Capstan node also prepares if its beacon node chose the same parent. So before
+        // we object to a parent, we wait for our own block.
         let is_confirmed = objection == Objection::Payee || self.own_block != OwnBlock::Missing;
         let is_ready =
             self.is_next_ready() || (self.heard.prepared.contains(&self.next_leader) && is_confirmed);
         if is_worthless {
             return if is_ready { Verdict::Leave } else { Verdict::Stay };
         }
-        // Fewer than f + 1 round changes make no other operator follow, and all those objectors may be
-        // faulty.
+        // Accept the block if fewer than f + 1 operators object to it. So few round changes would not move
+        // the others to the second round, and all the objectors may be faulty.
         let objectors = self.count_present(|one| one != self.leader && !self.heard.prepared.contains(&one));
         if !thresholds.has_partial_quorum(objectors) {
             return Verdict::Release;
@@ -161,14 +163,14 @@ impl FirstRound<'_> {
             && self.is_present(self.next_leader)
     }
 
-    /// Returns `true` if the first round's timer has expired and waiting longer for its leader would not
-    /// help.
+    /// Returns `true` if the first round should be left because its timer has expired, and waiting longer for
+    /// its leader would not help.
     fn should_leave_expired_round(&self) -> bool {
         let is_leader_at_work = self.own != self.leader
             && self.is_present(self.leader)
             && !self.heard.left.contains(&self.leader);
-        // Without a spare operator, the second round needs the first leader for its quorum, so it cannot
-        // begin before that leader has a block.
+        // If only a bare quorum is online, the second round needs the first leader too. It then cannot begin
+        // before that leader has a block, so we keep waiting.
         let is_needed = !self.thresholds().has_quorum(self.count_present(|one| one != self.own));
         let settled = self.heard.proposed.map_or(0, |proposed| self.times.commits_due(proposed));
         let waits_for_leader = is_leader_at_work
@@ -177,8 +179,8 @@ impl FirstRound<'_> {
         self.is_overdue && self.is_present(self.next_leader) && !waits_for_leader
     }
 
-    /// Returns `true` if the second round's leader has a block. Another operator shows that by sending its
-    /// round change.
+    /// Returns `true` if the second round's leader has a block to propose. If that leader is another
+    /// operator, its round change shows this.
     fn is_next_ready(&self) -> bool {
         if self.own == self.next_leader {
             return matches!(self.own_block, OwnBlock::Unpaid | OwnBlock::Sound);
@@ -186,15 +188,17 @@ impl FirstRound<'_> {
         self.heard.left.contains(&self.next_leader)
     }
 
-    /// Returns `true` if an operator takes part or still may. Clocks differ, so each operator that is not
-    /// known to be silent gets one round to send its first message.
+    /// Returns `true` if an operator has sent a message for this proposal, or may still do so. Clocks differ,
+    /// so an operator gets the length of one round for its first message, unless it has been silent for many
+    /// slots.
     fn is_present(&self, operator: OperatorId) -> bool {
         operator == self.own
             || self.heard.alive.contains(&operator)
             || (self.now < self.times.round && !self.silent.contains(&operator))
     }
 
-    /// Counts the present operators for which `holds` returns `true`.
+    /// Counts the operators that take part in this proposal, or still may, and for which `holds` returns
+    /// `true`.
     fn count_present(&self, holds: impl Fn(OperatorId) -> bool) -> usize {
         self.members.iter().filter(|one| self.is_present(**one) && holds(**one)).count()
     }

@@ -44,7 +44,8 @@ pub(crate) async fn publish_block(
     Ok(Refused::new())
 }
 
-/// Counts one poll, and returns `true` at the first, second, fourth, eighth and so on.
+/// Increments the poll counter, and returns `true` if publishing should be retried: at the first, second,
+/// fourth, eighth poll and so on.
 fn count_poll_for_retry(polls: &AtomicU32) -> bool {
     polls.fetch_add(1, Ordering::Relaxed).saturating_add(1).is_power_of_two()
 }
@@ -56,8 +57,8 @@ async fn wait_for_next_poll(clock: &SlotClock, slot: Slot) -> bool {
     unix_millis() < end
 }
 
-/// Awaits `publish`. If that fails, polls `knows` while `wait` returns `true`, and succeeds as soon as a
-/// beacon node has the block or payload anyway.
+/// Publishes a block or payload, and if that fails, checks whether a beacon node has it anyway. The check
+/// `knows` is repeated for as long as `wait` returns `true`.
 async fn publish_or_confirm<E: fmt::Display, K: Future<Output = bool>, W: Future<Output = bool>>(
     publish: impl Future<Output = Result<(), E>>,
     knows: impl Fn() -> K,
@@ -83,7 +84,8 @@ pub(crate) async fn publish_payload(
     contents: &SignedEnvelopeContents,
 ) -> Result<Refused, BeaconError> {
     let root = contents.signed_execution_payload_envelope.message.beacon_block_root;
-    // A beacon node that lacked the block accepts the payload later. The intervals grow: it may be megabytes.
+    // Retry, because a beacon node accepts the payload only once it has the block. The intervals grow,
+    // because a payload may be several megabytes.
     let polls = AtomicU32::new(0);
     let knows = || async {
         let may_retry = count_poll_for_retry(&polls);

@@ -1,10 +1,10 @@
-//! Writes the details of a proposal's block into its ledger record.
+//! Writes the details of a proposal's block into the duty's record.
 
 use beacon::{BlockOffer, PayloadFacts};
 use journal::{DutyRecord, Offer, Origin, Wei};
 use types::Root;
 
-/// Returns the journal's name for where a block was built: by a builder or locally.
+/// Returns where a block was built, as stored in the duty's record: by a builder or locally.
 const fn origin(is_builders: bool) -> Origin {
     if is_builders { Origin::Builder } else { Origin::Local }
 }

@@ -25,26 +25,26 @@ const CONSENSUS_ROUND_DIVISOR: u64 = 6;
 pub(crate) struct BlockRequestTimes {
     /// Time from the start of the slot until the block is requested.
     pub delay: u64,
-    /// Time from the start of the slot until the best block so far is taken.
+    /// Time into the slot at which the node stops waiting for better blocks, and takes the best so far.
     deadline: u64,
-    /// Maximum time from the request until the best block so far is taken.
+    /// Maximum time that the node waits for better blocks after it has sent the request.
     max_wait: u64,
     /// Time from the start of the slot after which only a locally built block can still be in time.
     last_resort: u64,
-    /// The length of a QBFT round, which is the minimum time that a beacon node gets before the local
-    /// fallback.
+    /// The length of a QBFT round. A beacon node gets at least this long to answer before it is asked for a
+    /// locally built block instead.
     round: u64,
 }
 
 impl BlockRequestTimes {
-    /// Returns the timing for a slot of `fork` under these settings.
+    /// Returns when to request a block and how long to wait for it, in a slot of `fork` under these settings.
     pub(crate) fn of(rules: &NetworkRules, fork: BeaconFork, settings: &Proposals) -> Self {
         let deadline =
             rules.votes_due_millis(fork).saturating_sub(rules.slot_millis() / PROPAGATION_SLOT_DIVISOR);
         let building = rules.slot_millis() / BUILD_SLOT_DIVISOR;
         let delay = settings.gloas_delay_millis.filter(|_| fork.is_gloas()).unwrap_or(settings.delay_millis);
-        // An operator without a relay starts its round as soon as it has a block, and abandons the leader
-        // when that round times out. So the leader must propose within one round.
+        // An operator without an MEV relay gets its block quickly and starts its round timer then. It leaves
+        // the round when that timer expires, so the leader must propose within one round's length.
         let round = rules.timeouts.proposer_ms;
         let max_wait = if settings.boost() == LOCAL {
             building / 2

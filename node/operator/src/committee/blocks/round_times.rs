@@ -13,10 +13,11 @@ const MIN_HOP_SLOT_DIVISOR: u64 = 120;
 const PROPAGATION_SLOT_DIVISOR: u64 = 24;
 /// The Go node waits 1/6 of a slot (2 s of 12 s) for the leader's proposal, once it has its own block.
 const GO_ROUND_SLOT_DIVISOR: u64 = 6;
-/// Message hops from a proposal to the signed block: proposal, prepare, commit and partial signature.
+/// Number of network hops from a QBFT proposal to the signed block: proposal, prepare, commit and partial
+/// signature.
 const ROUND_HOPS: u64 = 4;
-/// Message hops before a second round begins: the first round change, those that follow it, and those that
-/// the resulting f + 1 round changes trigger.
+/// Number of network hops until a second round begins. One operator sends a round change, other objectors
+/// follow it, and the remaining operators follow once they have seen f + 1 round changes.
 const CHANGE_HOPS: u64 = 3;
 
 /// The timing of one block proposal's QBFT rounds, in milliseconds. Deadlines count from the start of the
@@ -33,8 +34,8 @@ pub struct RoundTimes {
 }
 
 impl RoundTimes {
-    /// Returns the timing for a slot of `fork` in which messages from a quorum had arrived after
-    /// `quorum_millis`.
+    /// Returns the round timing for a slot of `fork`. `quorum_millis` is the time into the slot at which a
+    /// quorum's messages had arrived, and serves as the estimate of one network hop.
     pub fn of(rules: &NetworkRules, fork: BeaconFork, quorum_millis: u64) -> Self {
         let slot = rules.slot_millis();
         let hop = quorum_millis.max(slot / MIN_HOP_SLOT_DIVISOR);
@@ -51,21 +52,21 @@ impl RoundTimes {
         self.last_proposal().saturating_sub(self.hops(CHANGE_HOPS))
     }
 
-    /// Returns when the commits should have arrived for a proposal received at `proposed`, with one hop to
-    /// spare.
+    /// Returns when the commits should have arrived if the proposal arrived at `proposed`. The result
+    /// includes one network hop as a margin.
     pub(crate) const fn commits_due(self, proposed: u64) -> u64 {
         proposed.saturating_add(self.hops(ROUND_HOPS - 1))
     }
 
-    /// Returns `true` if Go nodes that have had their blocks since `built` would still produce a timely block
-    /// in the second round, should the first leader propose nothing.
+    /// Returns `true` if the block would still be in time after Go nodes have waited out the first round.
+    /// Their round timers are assumed to start at `built`, when they got their own blocks.
     pub(crate) const fn leaves_time_for_go_nodes(self, built: u64) -> bool {
         built.saturating_add(self.slot / GO_ROUND_SLOT_DIVISOR).saturating_add(self.hops(ROUND_HOPS + 1))
             <= self.due
     }
 
-    /// Returns the latest time at which the first leader's proposal is committed before any Go node's timer
-    /// expires.
+    /// Returns the latest time at which the first leader can propose, so that the round decides before any Go
+    /// node's round timer expires.
     pub(crate) const fn last_proposal_for_go_nodes(self) -> u64 {
         (self.slot / GO_ROUND_SLOT_DIVISOR).saturating_sub(self.hops(ROUND_HOPS - 1))
     }

@@ -21,7 +21,8 @@ pub const DEFAULT_GAS_LIMIT: u64 = 36_000_000;
 pub struct Proposals {
     /// The graffiti of blocks that this operator requests, padded with zeroes.
     pub graffiti: [u8; 32],
-    /// The gas limit in registrations and proposer preferences, or `None` to follow the other operators.
+    /// The gas limit in registrations and proposer preferences, or `None` to adopt the one that the other
+    /// operators sign.
     pub gas_limit: Option<u64>,
     /// Whether validators are registered with builders, and builders' blocks are requested.
     pub builder: bool,
@@ -62,7 +63,8 @@ pub struct DirectBuilder {
 }
 
 impl DirectBuilder {
-    /// Maximum number of direct builders. Peers accept no more authorisations than this for one proposal.
+    /// Maximum number of builders that the beacon nodes query directly. Each needs a signed authorisation,
+    /// and peers accept no more than this many for one proposal.
     pub const MOST: usize = duty::sign_only::MAX_AUTHORISATIONS;
 }
 
@@ -107,8 +109,8 @@ impl Proposals {
         all
     }
 
-    /// Returns the configured gas limit, or else the network's default for this epoch. A gas poll may replace
-    /// it.
+    /// Returns the configured gas limit, or else the network's default for this epoch. A duty may instead
+    /// adopt the gas limit that the other operators sign.
     pub(crate) fn gas_limit_at(&self, rules: &NetworkRules, epoch: Epoch) -> u64 {
         self.gas_limit.unwrap_or_else(|| network_gas_limit(&rules.name, epoch))
     }

@@ -1,8 +1,8 @@
-//! Filters the inputs of a block proposal's runner. It tracks the operators' messages, holds back a wrong
-//! block in the first round, carries out the verdicts of [`FirstRound`], and records the leaders of wrong
-//! blocks in the ledger.
+//! Filters the inputs of a block proposal's runner. It tracks the operators' messages, and keeps a block that
+//! fails its checks from the first QBFT round. It carries out the decisions of [`FirstRound`], and records
+//! which leaders proposed such blocks.
 //!
-//! **Bound**: one held block and [`MAX_PROPOSALS`] proposed blocks for each running proposal.
+//! **Bound**: one withheld block and [`MAX_PROPOSALS`] proposed blocks for each running proposal.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -22,11 +22,12 @@ use crate::committee::consensus::silent_leaders::SlotLeaders;
 use crate::ledger::scope::Scope;
 use crate::state::directory::{Committee, OwnValidator};
 
-/// Maximum number of proposed blocks kept: there are two rounds, and gossip relays two versions of a message.
+/// Maximum number of proposed blocks kept for one duty. There are two QBFT rounds, and gossip relays at most
+/// two different proposals of each round's leader.
 const MAX_PROPOSALS: usize = 4;
 
-/// How often per slot the first round is checked again while its verdict depends on the time (every 0.1 s of
-/// 12 s).
+/// How often per slot a proposal reconsiders leaving its first QBFT round, while that depends on the time
+/// (every 0.1 s of 12 s).
 const RECHECKS_PER_SLOT: u64 = 120;
 
 /// A block that a QBFT leader has proposed, and the result of checking it.
@@ -37,10 +38,10 @@ struct ProposedBlock {
     objection: Option<Objection>,
 }
 
-/// What the block watch wants done with the proposal's runner.
+/// What the committee's task must do next for a block proposal, as decided by its [`BlockWatch`].
 pub(crate) enum WatchAction {
     Nothing,
-    /// Nothing now, but the verdict depends on the time: check again after this many milliseconds.
+    /// Do nothing now, but decide again after this many milliseconds whether to leave the first round.
     RecheckBlock(u64),
     Feed(Input),
 }
@@ -57,8 +58,8 @@ pub(crate) struct BlockWatch {
     /// Set while this operator leads the first round and has received nothing from the second round's leader.
     is_only_leader: Arc<AtomicBool>,
     own_block: OwnBlock,
-    /// When our beacon node returned a first block that is being requested again, in milliseconds into the
-    /// slot.
+    /// When our beacon node returned a block with the wrong fee recipient, in milliseconds into the slot. Set
+    /// only if a second block was then requested.
     first_built: Option<u64>,
     /// The parent of our beacon node's block, unless that beacon node has stalled.
     own_parent: Option<Root>,
@@ -71,7 +72,8 @@ pub(crate) struct BlockWatch {
 }
 
 impl BlockWatch {
-    /// Creates the watch for a proposal, or returns `None` if the validator has left this operator meanwhile.
+    /// Creates the block checks for one proposal. Returns `None` if this operator no longer runs the
+    /// validator.
     pub(crate) fn new(context: &Arc<Context>, scope: Scope, key: types::PublicKeyBytes) -> Option<Self> {
         let directory = context.directory.load();
         let watch = Self {
@@ -95,14 +97,14 @@ impl BlockWatch {
         Some(watch)
     }
 
-    /// Returns a flag for the task that requests our block. It is set while no other operator could propose
-    /// one.
+    /// Returns a shared flag that is set while this operator leads the first round and has no message from
+    /// the second round's leader. The task that requests our block reads it.
     pub(crate) fn only_leader_flag(&self) -> Arc<AtomicBool> {
         Arc::clone(&self.is_only_leader)
     }
 
-    /// Inspects an input and returns it, unless it carries a wrong block of the first round, which is held
-    /// back.
+    /// Returns the input if the runner may have it now. If it carries a first-round block that fails its
+    /// checks, stores it and returns `None`.
     pub(crate) fn filter_input(&mut self, input: Input, votes: &DecidedAttestations) -> Option<Input> {
         let objection = if let Input::Message(message) = &input {
             self.note_message(message)
@@ -120,14 +122,14 @@ impl BlockWatch {
         None
     }
 
-    /// Records that our beacon node has built a first block, which is being requested again. The other
-    /// operators' round timers start at about this time.
+    /// Records when our beacon node returned its first block, if a second is being requested because of a
+    /// wrong fee recipient. The other operators' round timers start at about this time.
     pub(crate) fn note_first_block_built(&mut self) {
         self.first_built = Some(self.now());
     }
 
-    /// Records that the round timer has expired. Returns `true` if the first round is still open: then the
-    /// watch decides when to leave it, and the runner must not receive the timeout.
+    /// Records that the round timer has expired. Returns `true` if the first round is still open: then this
+    /// [`BlockWatch`] decides when to leave it, and the runner must not receive the timeout.
     pub(crate) const fn intercept_timeout(&mut self) -> bool {
         self.is_overdue = true;
         !self.is_over
@@ -137,8 +139,8 @@ impl BlockWatch {
     /// consensus has begun.
     pub(crate) fn next_action(&mut self, round: Option<Round>) -> WatchAction {
         self.is_over |= round > Some(Round::FIRST);
-        // After the first round the held input is harmless: QBFT refuses a proposal of a round that it has
-        // left, and needs our block for the next round.
+        // After the first round, the withheld input can be passed on safely. QBFT refuses a proposal of a
+        // round that it has left, and needs our own block for the next round.
         if self.is_over || self.is_held_block_on_our_parent() {
             return self.release_held_input();
         }
@@ -178,8 +180,8 @@ impl BlockWatch {
         }
     }
 
-    /// Records in the ledger which leader's block was decided, the fee recipients it should pay, and the
-    /// leaders of wrong blocks. `decided` is `None` if the duty ends without a decision.
+    /// Adds to the duty's record which leader's block was decided, the fee recipients that it should pay, and
+    /// which leaders proposed faulty blocks. `decided` is `None` if the duty ends without a decision.
     pub(crate) fn record_blocks(&mut self, decided: Option<&Value>) {
         self.is_over = true;
         if std::mem::replace(&mut self.is_reported, true) {
@@ -201,7 +203,8 @@ impl BlockWatch {
             let is_proven = |objection: &Objection| match objection {
                 Objection::Payee => true,
                 Objection::OldParent => has_other_parent,
-                // This node may itself be on the wrong branch, unless the committee decided on another block.
+                // An unknown parent may mean that this node is on the wrong fork. So blame the leader only if
+                // the committee decided on another block.
                 Objection::UnknownParent => has_other_parent && decided.is_some() && !was_signed,
             };
             if let Some(objection) = objection.filter(is_proven) {
@@ -212,8 +215,8 @@ impl BlockWatch {
         }
     }
 
-    /// Records a message. If it is another operator's first-round proposal, returns the objection to its
-    /// block.
+    /// Records which operators sent this message. If it is another operator's first-round proposal, returns
+    /// what is wrong with its block, if anything.
     fn note_message(&mut self, message: &SignedSsvMessage) -> Option<Objection> {
         let signers = message.operator_ids.iter().copied().filter(|one| self.committee.members.contains(one));
         self.heard.alive.extend(signers.clone());
@@ -275,8 +278,8 @@ impl BlockWatch {
         objection
     }
 
-    /// Checks our beacon node's block. Returns the objection to it only if this operator leads the first
-    /// round.
+    /// Checks our beacon node's block and stores the result. Returns what is wrong with the block only if
+    /// this operator leads the first round.
     fn check_our_block(&mut self, claims: BlockSummary, votes: &DecidedAttestations) -> Option<Objection> {
         let (context, slot) = (&self.context, self.scope.slot);
         let objection = if context.has_stalled_at(claims.parent, &self.committee.members, votes) {
@@ -295,8 +298,9 @@ impl BlockWatch {
         objection.filter(|_| self.leader(Round::FIRST) == context.identity.id)
     }
 
-    /// Returns `true` if the held proposal is objected to only for a parent that our beacon node has built on
-    /// too. That choice is better evidence than the beacon node's head events.
+    /// Returns `true` if the leader's block is withheld from QBFT only because of its parent, and our beacon
+    /// node has built on that parent too. The parent that our beacon node chose is more reliable than its
+    /// head events.
     fn is_held_block_on_our_parent(&self) -> bool {
         let is_of_parent = |one: &ProposedBlock| {
             one.objection.is_some_and(|objection| objection != Objection::Payee)
@@ -305,7 +309,7 @@ impl BlockWatch {
         matches!(self.held, Some((_, Input::Message(_)))) && self.proposed.iter().any(is_of_parent)
     }
 
-    /// Returns the action that feeds the held input to the runner, if an input is held.
+    /// Returns the action that passes the withheld block to the runner, if a block is withheld.
     fn release_held_input(&mut self) -> WatchAction {
         self.held.take().map_or(WatchAction::Nothing, |(_, input)| WatchAction::Feed(input))
     }

@@ -1,8 +1,8 @@
 //! Skips a QBFT round whose leader has been silent for many slots, without waiting for the round's timeout
 //! (`decisions/0138-silent-leaders.md`).
 //!
-//! To QBFT a skip is a timer that expires early, so it does not affect safety. It does not shorten the next
-//! round.
+//! For QBFT, skipping a round is the same as an early timeout, so it does not affect safety. It does not
+//! shorten the next round.
 
 use std::sync::Arc;
 
@@ -16,21 +16,21 @@ use crate::committee::duties::deadlines::cut_off;
 use crate::committee::{CommitteeEvent, Context, Interpreter, Run};
 use crate::state::directory::Committee;
 
-/// Two operators' clocks may differ by half of a quick round (1 s of 2 s).
+/// Two operators' clocks are assumed to differ by at most half of a short QBFT round (1 s of 2 s).
 const CLOCK_MARGIN_ROUND_DIVISOR: u64 = 2;
 
-/// Size of the smallest committee. There, f + 1 round changes leave only one live operator that has to follow
-/// them.
+/// Size of the smallest committee. Only at this size is a block proposal's first round skipped: with the
+/// leader offline and f + 1 round changes sent, just one operator still has to follow.
 const MIN_COMMITTEE_SIZE: usize = 4;
 
-/// Returns `true` if a committee duty that decided `millis` after the start of its slot cannot have waited
-/// for the timeout of its first round.
+/// Returns `true` if `millis` into `slot` is clearly before a committee duty's first QBFT round times out,
+/// allowing for differences between the operators' clocks.
 pub(crate) fn is_before_first_timeout(rules: &ChainRules, slot: Slot, millis: u64) -> bool {
     let latest = millis.saturating_add(rules.network.timeouts.quick_ms / CLOCK_MARGIN_ROUND_DIVISOR);
     matches!(rules.round_end(slot, RunnerRole::Committee, Round::FIRST), Some(RoundEnd::SinceSlotStart(end)) if latest < end)
 }
 
-/// A QBFT round that may be left early because its leader is silent.
+/// A QBFT round that may be skipped because its leader has sent no message for many slots.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Skip {
     pub round: Round,
@@ -40,7 +40,7 @@ pub(crate) struct Skip {
     pub from: Option<u64>,
 }
 
-/// The QBFT leaders of one slot, in a committee that has silent operators.
+/// The QBFT leaders of one slot, in a committee where some operators have sent no message for many slots.
 pub(crate) struct SlotLeaders {
     committee: Arc<Committee>,
     fork: SsvFork,
@@ -52,7 +52,8 @@ pub(crate) struct SlotLeaders {
 }
 
 impl SlotLeaders {
-    /// Returns `None` if skipping is disabled or no other operator of the committee is silent.
+    /// Returns the leaders of `slot` if another operator of the committee has been silent for many slots.
+    /// Returns `None` otherwise, or if skipping silent leaders is disabled.
     pub(crate) fn if_any_silent(context: &Context, committee: CommitteeId, slot: Slot) -> Option<Self> {
         if !context.skips_silent_leaders {
             return None;
@@ -71,7 +72,8 @@ impl SlotLeaders {
         types::leader(self.fork, &self.committee.members, self.slot, round).unwrap_or_default()
     }
 
-    /// Returns the instance's current round if it may be skipped, or `None` if its timeout must be awaited.
+    /// Returns the instance's current round if its leader is silent and the round may be skipped. Returns
+    /// `None` if the round's timeout must be awaited.
     pub(crate) fn skip(&self, rules: &ChainRules, role: RunnerRole, instance: &Instance) -> Option<Skip> {
         let round = instance.state().round;
         let leader = self.leader_of(round);
@@ -89,8 +91,8 @@ impl SlotLeaders {
         Some(Skip { round, leader, from: Some(from) })
     }
 
-    /// If this operator leads the first round that is not skipped, returns when that round would have begun
-    /// without skipping, in milliseconds after the start of the slot.
+    /// Returns when this operator's round would begin if the silent leaders before it were not skipped, in
+    /// milliseconds into the slot. Returns `None` unless this operator is the first leader after them.
     pub(crate) fn own_round_start_millis(&self, rules: &ChainRules, role: RunnerRole) -> Option<u64> {
         let rounds = (1..).map(Round).take(self.silent.len());
         let last = rounds.take_while(|round| self.silent.contains(&self.leader_of(*round))).last()?;
@@ -104,10 +106,10 @@ impl SlotLeaders {
 
     /// Returns `true` if a block proposal's first round may be skipped.
     ///
-    /// The second round is the last, and other clients time it from their own entry, so two of them that
-    /// enter far apart would miss each other. It is therefore requested only if at most one operator has to
-    /// follow, and only once its leader has a block, which that leader shows by sending its round change
-    /// first.
+    /// The second round is the last. Other clients start its timer when they enter it, so two operators that
+    /// enter it far apart in time would not overlap. The skip is therefore allowed only if at most one
+    /// operator has to follow our round change. The second leader must also have a block, which it shows by
+    /// sending its round change first.
     fn is_next_leader_ready(&self, instance: &Instance) -> bool {
         if self.committee.members.len() > MIN_COMMITTEE_SIZE || !self.others_skip {
             return false;
@@ -156,8 +158,8 @@ impl Interpreter {
         None
     }
 
-    /// Reports a committee duty's decision to the quorum watch, which learns from it which operators are
-    /// silent and whether the other operators skip silent leaders too.
+    /// Records in which round a committee duty decided. From these records the node learns which operators
+    /// are silent, and whether the other operators skip silent leaders too.
     pub(crate) fn note_decided_round(&self, run: &Run, round: Round) {
         if run.id.role() != RunnerRole::Committee {
             return;

@@ -1,6 +1,6 @@
 //! Records the start of each consensus instance in the slashing protection database before its first message
 //! is sent, so that a restarted node cannot send conflicting messages. The schedule records all duties of a
-//! slot in one write ([`record_consensus_starts`]). If that fails, a duty tries again when it begins
+//! slot in one write ([`record_consensus_starts`]). If that write fails, each duty tries again when it begins
 //! ([`ConsensusStarts`]).
 //!
 //! **Bound**: at most [`QUEUE_CAPACITY`] requests are queued; further callers wait for room.
@@ -47,9 +47,9 @@ fn validator_record_id(committee: CommitteeId, id: &MessageId) -> CommitteeId {
     CommitteeId(digest.into())
 }
 
-/// Records in one write that this node joins the consensus of these duties of `slot`, and sets
-/// `is_start_recorded` in each duty that may do so. With `used_reach`, the same write also records the slot
-/// as used.
+/// Records on disk, in one write, that this node joins the consensus of these duties of `slot`. Sets
+/// `is_start_recorded` in each duty that may take part. If `used_reach` is given, the write also records that
+/// this node sends messages in `slot`.
 pub(crate) async fn record_consensus_starts(
     signer: &Signer,
     slot: Slot,
@@ -72,10 +72,11 @@ pub(crate) async fn record_consensus_starts(
     }
 }
 
-/// A consensus start to be recorded, and the channel for the answer whether the node may take part.
+/// A request to record that this node joins a consensus instance. The channel receives `true` if the node may
+/// take part.
 type Request = (ConsensusKey, oneshot::Sender<bool>);
 
-/// A handle to the task that records consensus starts in batches.
+/// A handle to the task that records on disk, in batches, which consensus instances this node joins.
 #[derive(Clone)]
 pub(crate) struct ConsensusStarts(mpsc::Sender<Request>);
 
@@ -87,8 +88,8 @@ impl ConsensusStarts {
         Self(sender)
     }
 
-    /// Records that this node joins a consensus instance. Returns `false` if it may have joined before a
-    /// restart, or if the write failed: then it must send no consensus message.
+    /// Records that this node joins a consensus instance. Returns `false` if it may already have joined this
+    /// instance before a restart, or if the write failed: then it must send no consensus message.
     pub(crate) async fn try_join_consensus(&self, key: ConsensusKey) -> bool {
         let (answer, answered) = oneshot::channel();
         self.0.send((key, answer)).await.is_ok() && answered.await.unwrap_or(false)
@@ -119,8 +120,8 @@ async fn write_batches(signer: Signer, mut requests: mpsc::Receiver<Request>) {
 }
 
 impl Interpreter {
-    /// Records the start of a duty's consensus in the background, and tells the runner whether it may take
-    /// part.
+    /// Records on disk, in the background, that this node joins a duty's consensus. Then tells the runner
+    /// whether it may take part.
     pub(crate) fn record_consensus_start(&self, run: &Run) {
         let committee = self.committee;
         let key = ConsensusKey::of(run.id.slot, committee, &run.id.message_id);

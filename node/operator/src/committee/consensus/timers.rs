@@ -42,7 +42,8 @@ impl Interpreter {
         task.abort_handle()
     }
 
-    /// Starts the timer of a QBFT round in place of the previous one, and records the round in the ledger.
+    /// Starts the timer of a QBFT round in place of the previous one, and adds the round to the duty's
+    /// record.
     pub(crate) fn arm_round_timer(&self, run: &mut Run, round: Round) {
         let id = run.id;
         let Some(end) = self.context.clock.rules().round_end(id.slot, id.role(), round) else { return };
@@ -64,15 +65,16 @@ impl Interpreter {
 impl Committee {
     /// Handles the expiry of a round timer.
     ///
-    /// A duty stays in its last round: no peer would follow it further, and the missing operators may still
-    /// join. An expired duty stays in its round until the next tick ends it, because further rounds of sync
-    /// committee contributions would compete with the next slot's attestations.
+    /// The timeout of a duty's last round is ignored: peers accept no later round, and the missing operators
+    /// may still join. An expired duty does not change rounds either, and ends at the next slot tick. Further
+    /// rounds of sync committee contributions would compete with the next slot's attestations.
     pub(crate) async fn handle_timeout(&mut self, id: RunId, round: Round) {
         let (clock, rules) = (&self.context.clock, self.context.clock.rules());
         let is_last = round.next() >= deadlines::cut_off(rules, id.role(), id.slot);
         let Some(run) = self.runs.get_mut(&id).filter(|_| !is_last) else { return };
         if deadlines::is_over(&rules.network, id.role(), id.slot, clock.slot()) {
-            // Try again later: the wall clock may have jumped ahead, and may be corrected.
+            // The duty has expired by the wall clock, but that clock may have jumped ahead by mistake. Check
+            // again later, in case it is corrected.
             let delay = Duration::from_millis(rules.network.timeouts.quick_ms);
             self.interpreter.send_after(delay, CommitteeEvent::Timeout { id, round });
         } else if run.block_watch.as_mut().is_some_and(|watch| watch.intercept_timeout()) {

@@ -11,13 +11,15 @@ use crate::committee::effects::Followup;
 use crate::committee::{Committee, CommitteeEvent, Interpreter, Origin, Run, RunId};
 
 impl Committee {
-    /// Feeds one input to the runner of duty `id`, followed by the immediate results of its effects.
+    /// Feeds one input to the runner of duty `id`. If the resulting effects have immediate results, feeds
+    /// those too.
     pub(crate) async fn feed(&mut self, id: RunId, input: Input) {
         self.advance(id, Some(input), Origin::default()).await;
     }
 
     /// Drives the runner of duty `id` until it is idle, and removes the duty if it has ended. Without an
-    /// `input`, this only checks whether a round must be left or a held block released.
+    /// `input`, this only checks whether to leave a QBFT round, or to pass on a block that was withheld from
+    /// QBFT.
     pub(crate) async fn advance(&mut self, id: RunId, input: Option<Input>, origin: Origin<'_>) {
         let Some(run) = self.runs.get_mut(&id) else { return };
         let mut inputs = VecDeque::from_iter(input);
@@ -48,8 +50,9 @@ impl Committee {
 }
 
 impl Interpreter {
-    /// Returns the runner's next input: a queued one, unless the block watch holds it back; then one that
-    /// skips a silent leader's round; then one from the block watch.
+    /// Returns the runner's next input. Queued inputs come first, except a faulty block that `BlockWatch`
+    /// withholds. Next is a timeout that skips a silent leader's round, and last an input that `BlockWatch`
+    /// produces.
     fn next_input(&self, run: &mut Run, queued: &mut VecDeque<Input>) -> Option<Input> {
         while let Some(input) = queued.pop_front() {
             let Some(watch) = &mut run.block_watch else { return Some(input) };
@@ -60,10 +63,11 @@ impl Interpreter {
         self.skip_silent_leader(run).or_else(|| self.next_block_input(run))
     }
 
-    /// Returns the input that the block watch wants to feed now, or schedules its next check.
+    /// For a block proposal, returns the input that leaves the first round or passes on a withheld block, if
+    /// either is due. Otherwise schedules another check if one is needed.
     fn next_block_input(&self, run: &mut Run) -> Option<Input> {
-        // Messages can arrive before the duty begins. The runner cannot leave a round that early, so it would
-        // send a prepare for the held block after all.
+        // The leader's proposal can arrive before our duty begins. The runner cannot change rounds that
+        // early, and would send a prepare for the faulty block. So keep withholding it.
         if !run.has_consensus_answer {
             return None;
         }

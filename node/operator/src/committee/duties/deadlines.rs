@@ -35,8 +35,8 @@ pub(crate) fn is_over(rules: &NetworkRules, role: RunnerRole, slot: Slot, now: S
     lifetime_slots(rules, role).is_some_and(|slots| now > slot.saturating_add(slots))
 }
 
-/// Returns when a role's consensus is due, in milliseconds after the start of the slot: its beacon chain data
-/// are available then. Returns 0 for a role whose rounds are not timed from the start of the slot.
+/// Returns when a role's consensus should begin, in milliseconds into the slot. That is when the beacon node
+/// has the data for it. Returns 0 for a role whose rounds are not timed from the start of the slot.
 pub(crate) fn due_millis(rules: &ChainRules, role: RunnerRole, slot: Slot) -> u64 {
     match rules.role_rules(slot, role).and_then(|rules| rules.round_base) {
         Some(RoundBase::SlotStart(millis)) => millis,

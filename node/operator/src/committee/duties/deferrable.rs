@@ -6,11 +6,12 @@ use std::time::Duration;
 use duty::Stage;
 use types::RunnerRole;
 
-/// A deferrable duty waits 1/120 of a slot (100 ms of 12 s). Selection proofs begin seconds before they are
-/// needed.
+/// Selection proofs and validator registrations wait 1/120 of a slot (100 ms of 12 s) to form a batch. That
+/// does no harm, because selection proofs are started seconds before they are needed.
 const DELAY_SLOT_DIVISOR: u64 = 120;
 
-/// Returns how long the signatures of deferrable duties are collected into one batch.
+/// Returns how long the signatures of selection proofs and validator registrations are collected into one
+/// batch.
 pub(crate) const fn batching_delay(slot_millis: u64) -> Duration {
     Duration::from_millis(slot_millis / DELAY_SLOT_DIVISOR)
 }

@@ -13,8 +13,8 @@ use crate::committee::{Assignment, Committee, Origin, Run, RunId, Start};
 use crate::drops::DropReason;
 
 impl Committee {
-    /// Creates the runs of these duties, or renews those that exist, and feeds them the messages that came
-    /// early.
+    /// Creates the state of these duties without starting them, or updates a duty that already exists. Then
+    /// feeds them the messages that arrived early.
     pub(crate) async fn prepare(&mut self, slot: Slot, duties: Vec<Assignment>) {
         for assignment in duties {
             let mut run = Run::new(self.id, assignment);
@@ -47,7 +47,7 @@ impl Committee {
         }
     }
 
-    /// Feeds a message from the network to its duty, or holds it until that duty is prepared.
+    /// Feeds a message from the network to its duty, or buffers it if that duty has not been created yet.
     pub(crate) async fn receive_message(&mut self, id: RunId, message: SignedSsvMessage) {
         self.context.ledger.record_message(id.slot, self.id, &message, self.context.micros_since(id.slot));
         self.interpreter.exits.note_received(&id);
@@ -62,10 +62,11 @@ impl Committee {
     }
 
     /// Does the work of each new slot: reports late committee duties, gives up expired duties, drops old
-    /// early messages, and repeats an unfinished exit if one is due.
+    /// early messages, and resends our partial signature of a voluntary exit if one is due.
     pub(crate) async fn tick(&mut self, slot: Slot) {
         let rules = Arc::clone(&self.context.clock.rules().network);
-        // Ticks arrive a third into the slot, and may skip slots.
+        // The slot tick arrives a third into the slot, and may skip slots. So check the duties of all earlier
+        // slots.
         for run in self.runs.values_mut().filter(|run| run.id.slot < slot) {
             if let Some(reason) = run.take_delay_reason() {
                 self.context.record_run_result(run, End::Failed(reason));
@@ -75,13 +76,14 @@ impl Committee {
         for id in self.runs.keys().filter(is_over).copied().collect::<Vec<_>>() {
             self.feed(id, Input::GiveUp).await;
         }
-        // All duties up to this slot have been prepared, so their remaining early messages belong to no duty.
+        // All duties up to this slot have been created, so the messages still buffered for those slots belong
+        // to no duty.
         let _unclaimed = self.early.take(slot, |_| false);
         self.early.drop_before(slot.saturating_sub(rules.slots_per_epoch()));
         self.resend_due_exit();
     }
 
-    /// Removes a duty that has its outcome, and writes its records to the journal.
+    /// Removes a duty that has ended, and writes its records to disk.
     pub(crate) fn remove_run(&mut self, id: RunId) {
         if let Some(mut run) = self.runs.remove(&id) {
             run.record_proposed_blocks();
@@ -94,8 +96,8 @@ impl Committee {
         }
     }
 
-    /// Ends all duties as failed with `reason`. The runners are bypassed: they would report what they were
-    /// waiting for, which would blame other operators or the beacon nodes.
+    /// Ends all duties as failed with `reason`. The runners are not asked for a failure reason: they would
+    /// name what they were waiting for, and so wrongly blame other operators or the beacon nodes.
     pub(crate) fn end_all(&mut self, reason: FailureReason) {
         self.interpreter.outbox.clear();
         let count = self.runs.len();

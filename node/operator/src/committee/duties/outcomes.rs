@@ -13,8 +13,8 @@ use crate::safety::results::Failure;
 use crate::safety::slowness::SlowParty;
 use crate::state::ranks::Rank;
 
-/// The duties that failed during one batch of events, each with its number of validators and the first of
-/// them.
+/// The duties that failed while a batch of events was handled, collected for logging. Each entry has the
+/// number of affected validators and the index of the first.
 #[derive(Default)]
 pub(crate) struct FailedDuties(Vec<((Slot, RunnerRole, FailureReason), usize, ValidatorIndex)>);
 
@@ -36,8 +36,9 @@ impl FailedDuties {
 }
 
 impl Context {
-    /// Reports a committee duty's result to the health checks. The failure of lower-ranked validators is left
-    /// out while the node completes other duties, because any owner can cause such a failure.
+    /// Reports a committee duty's result to the node's health checks. A failure of low-priority validators
+    /// (of new or failing clusters, for example) is not reported while other duties succeed, because any
+    /// owner can cause such a failure.
     pub(crate) fn record_run_result(&self, run: &Run, end: End) {
         let (slot, committee) = (run.id.slot, run.scope.committee);
         if let End::Failed(reason @ (FailureReason::NoProposal | FailureReason::NotDecided)) = end
@@ -52,16 +53,16 @@ impl Context {
         }
     }
 
-    /// Returns `true` if a failed committee duty of this rank indicates a problem of this node. A lower
-    /// rank's failure does not if the node serves several owners and completed a committee duty in the last
-    /// two epochs.
+    /// Returns `true` if a failed committee duty suggests a problem with this node. That always holds for
+    /// clusters that have been attesting successfully. For other clusters it does not if the node serves
+    /// several owners and has completed a committee duty in the last two epochs.
     pub(crate) fn counts_as_node_failure(&self, rank: Rank, slot: Slot) -> bool {
         let lately = slot.saturating_sub(self.clock.rules().network.slots_per_epoch().saturating_mul(2));
         rank == Rank::Established || !self.ranks.now().any_succeeded_after(lately)
     }
 
-    /// Returns `true` if a warning about this committee may be logged. Warnings about lower ranks are
-    /// rate-limited.
+    /// Returns `true` if a warning about this committee may be logged. Warnings about low-priority
+    /// committees, such as new or failing ones, are rate-limited.
     pub(crate) fn may_warn_about(&self, committee: CommitteeId) -> bool {
         self.ranks.try_claim_warning(self.ranks.now().of_committee(committee))
     }
@@ -72,8 +73,9 @@ impl Context {
             return;
         }
         let failure = match end {
-            // Doppelganger protection and moved validators have their own readiness checks. A committee that
-            // has left, or a node that stops, has no duty to fail.
+            // These outcomes say nothing about the node's health. Waiting for doppelganger protection, or
+            // after a validator's move from other operators, has its own readiness check. A removed committee
+            // or a stopping node has no duty to fail.
             End::NotSelected
             | End::Failed(
                 FailureReason::Doppelganger
@@ -81,13 +83,15 @@ impl Context {
                 | FailureReason::CommitteeLeft
                 | FailureReason::NodeStopped,
             ) => return,
-            // A guard that withheld the signature must not hide that this node had no attestation data.
+            // If this node had no attestation data, report that as the cause, rather than the safety check
+            // that then refused to sign.
             End::Failed(FailureReason::HeadUnverified | FailureReason::RegistryTooOld)
                 if self.attestation_data.has_missed_slot(slot) && !self.freshness.age().is_too_old() =>
             {
                 Some(Failure::own(FailureReason::NoAttestationData))
             }
-            // The registry is up to date, so the refusal means that the validator is leaving this operator.
+            // Our copy of the SSV registry is up to date, so signing was refused because the validator is
+            // being removed from this operator. That is no failure.
             End::Failed(FailureReason::RegistryTooOld) if !self.freshness.age().is_too_old() => return,
             End::Submitted => None,
             End::Failed(reason) => Some(self.attribute_failure(reason, slot, committee)),
@@ -115,14 +119,15 @@ impl Context {
         }
         let has_participated = |operator: &OperatorId| match micros.decided {
             Some(_) => heard.post_signatures.contains_key(operator),
-            // Any message counts: an overdue duty is checked just as a new round begins, so the other
-            // operators' round changes may still be in transit.
+            // Before a decision, any message shows that an operator took part. We cannot require its round
+            // change, which may still be in transit: overdue duties are checked just as a new round begins.
             None => heard.any_of(*operator),
         };
         let mut missing = operators.clone();
         missing.retain(|operator| is_other(operator) && !has_participated(operator));
-        // Without a quorum of operators, more speed would not have helped. Only a slow CPU or remote signer
-        // can still be the cause then, because they make this node read the other operators' messages late.
+        // If too few operators took part, a faster disk or beacon node would not have helped. A slow CPU or
+        // remote signer can still be the cause, because it makes this node read the other operators' messages
+        // late.
         let lacks_quorum = !reason.is_own() && missing.len() > tolerated;
         let slow = self.slow_dependency(reason, slot, Some(&record), lacks_quorum);
         let since_the_slot = Duration::from_micros(self.micros_since(slot));
@@ -132,8 +137,8 @@ impl Context {
         Failure { is_own: false, missing, ..Failure::own(reason) }
     }
 
-    /// Returns the dependency whose latency explains the failure of this slot's committee duty, if any. Calls
-    /// that are still running count with their duration so far.
+    /// Returns the slow component (such as the disk, beacon node or remote signer) that explains why this
+    /// slot's committee duty failed, if any. Calls that are still running count with their duration so far.
     pub(crate) fn slow_dependency(
         &self,
         reason: FailureReason,
@@ -162,8 +167,8 @@ impl Context {
 }
 
 impl Interpreter {
-    /// Records the outcome of one validator's duty in the ledger and the log. The first success and the first
-    /// failure of a committee duty are also reported to the node's health checks.
+    /// Records the outcome of one validator's duty in the duty ledger and the log. The first success and the
+    /// first failure of a committee duty are also reported to the node's health checks.
     pub(crate) fn note_outcome(&mut self, run: &mut Run, outcome: Outcome, data: DataStatus) {
         let Outcome { validator, role, mut end } = outcome;
         let (ledger, slot) = (&self.context.ledger, run.id.slot);

@@ -1,9 +1,9 @@
-//! Delays the work of lower [ranks](crate::state::ranks) while established committees attest. The crypto
-//! pool's priorities are not enough, because the disk, a remote signer and the network thread have no
-//! priorities.
+//! Delays the signing work of low-priority clusters, such as new or failing ones, while committees that have
+//! been attesting successfully attest (see [ranks](crate::state::ranks)). The crypto pool's priorities are
+//! not enough, because the disk, a remote signer and the network thread have no priorities.
 //!
-//! **Bound**: each lower rank signs at most [`MAX_CONCURRENT_JOBS`] jobs at a time, plus as many messages of
-//! its committee duties. Further jobs wait in their duties' tasks.
+//! **Bound**: each of the two low priority levels signs at most [`MAX_CONCURRENT_JOBS`] jobs at a time, plus
+//! as many messages of its committee duties. Further jobs wait in their duties' tasks.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -14,21 +14,24 @@ use types::{CommitteeId, Slot};
 
 use crate::state::ranks::Rank;
 
-/// Lower ranks yield for at most 1/12 of a slot (1 s of 12 s). A committee duty that starts by the clock then
-/// has half of its first round left.
+/// Low-priority validators wait at most 1/12 of a slot (1 s of 12 s) for other committees' attestations. If
+/// their own committee duty was started by the slot clock, half of its first round is then left.
 const YIELD_SLOT_DIVISOR: u32 = 12;
-/// Maximum number of signing jobs that one lower rank runs at a time.
+/// Maximum number of concurrent signing jobs for each of the two low priority levels (`Rank::Unproven` and
+/// `Rank::Last`).
 const MAX_CONCURRENT_JOBS: usize = 2;
 
-/// The established committees whose attestations of one slot are in progress.
+/// The top-priority committees (`Rank::Established`) whose attestations of one slot are still in progress.
 struct AttestingCommittees {
     slot: Slot,
     committees: BTreeSet<CommitteeId>,
-    /// When lower ranks stop yielding. Attestations that take longer are not waiting for the CPU.
+    /// When low-priority work stops waiting for these attestations. If they take longer, the CPU is not what
+    /// delays them.
     until: Instant,
 }
 
-/// Decides when the signing jobs of lower-ranked validators may run.
+/// Delays and limits the signing jobs of low-priority validators (of new or failing clusters, for example),
+/// so that working clusters attest first.
 #[derive(Default)]
 pub(crate) struct SigningPrecedence {
     attesting: watch::Sender<Option<AttestingCommittees>>,
@@ -36,7 +39,8 @@ pub(crate) struct SigningPrecedence {
     for_other_duties: RankPermits,
 }
 
-/// Limits the concurrent signing jobs of each of the two lower ranks.
+/// Semaphores that limit the concurrent signing jobs of low-priority validators, one for each low priority
+/// level.
 struct RankPermits {
     unproven: Semaphore,
     last: Semaphore,
@@ -49,7 +53,8 @@ impl Default for RankPermits {
 }
 
 impl SigningPrecedence {
-    /// Records that these established committees begin to attest, so that lower ranks yield to them.
+    /// Records that these top-priority committees begin to attest, so that low-priority signing jobs wait for
+    /// them.
     pub(crate) fn begin(&self, slot: Slot, committees: BTreeSet<CommitteeId>, slot_millis: u64) {
         let until = Instant::now() + Duration::from_millis(slot_millis) / YIELD_SLOT_DIVISOR;
         self.attesting.send_replace(Some(AttestingCommittees { slot, committees, until }));
@@ -65,7 +70,7 @@ impl SigningPrecedence {
         });
     }
 
-    /// Waits while established committees are attesting, for at most 1/12 of a slot.
+    /// Waits while top-priority committees are attesting, for at most 1/12 of a slot.
     pub(crate) async fn yield_to_attestations(&self) {
         let end = |attesting: &Option<AttestingCommittees>| {
             attesting
@@ -80,20 +85,21 @@ impl SigningPrecedence {
         }
     }
 
-    /// Waits until a job of this rank may sign, and returns the permit to hold meanwhile. Established
-    /// validators never wait, and need no permit.
+    /// Waits until a signing job of this priority may run, and returns the semaphore permit to keep while it
+    /// runs. Top-priority jobs never wait, and get `None`.
     pub(crate) async fn acquire(&self, rank: Rank) -> Option<SemaphorePermit<'_>> {
         self.acquire_from(&self.for_other_duties, rank).await
     }
 
-    /// Like [`Self::acquire`], but with separate permits for the messages of attestations and blocks. Their
-    /// QBFT round would expire behind hundreds of selection proofs or exits at a remote signer, and their
-    /// committee's task waits for them inline.
+    /// Waits until an SSV message of an attestation or block may be signed. Works like [`Self::acquire`], but
+    /// uses separate semaphores. Otherwise the QBFT round could expire while hundreds of selection proofs or
+    /// exits queue at a remote signer, and the committee's task would be blocked meanwhile.
     pub(crate) async fn acquire_for_attestation(&self, rank: Rank) -> Option<SemaphorePermit<'_>> {
         self.acquire_from(&self.for_attestations, rank).await
     }
 
-    /// Takes the rank's permit from `permits`, then waits for the attestations of established committees.
+    /// Acquires the semaphore of this priority level, then waits for the attestations of top-priority
+    /// committees. Returns `None` at once for a top-priority job.
     async fn acquire_from<'a>(&self, permits: &'a RankPermits, rank: Rank) -> Option<SemaphorePermit<'a>> {
         let permits = match rank {
             Rank::Established => return None,

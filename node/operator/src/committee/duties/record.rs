@@ -1,4 +1,5 @@
-//! Writes a duty's progress into its ledger records: timings, warnings, and operators that misbehaved.
+//! Writes a duty's progress into its records in the duty ledger: timings, warnings, and operators that
+//! misbehaved.
 
 use std::time::Duration;
 
@@ -44,8 +45,8 @@ impl Context {
             record.start_cause = Some(start.cause);
             record.head_event_unix_micros = start.head_event_unix_micros;
         });
-        // A duty starts only after the database write that records its start, so that write may have delayed
-        // it. Validator registrations are left out: they come by the thousand, and are not urgent.
+        // Record the disk's latency too, because the duty could not start before its start was written to the
+        // database. Skip this for validator registrations: they come by the thousand, and are not urgent.
         if scope.role != RunnerRole::ValidatorRegistration {
             self.note_signing_times(scope, Duration::from_micros(self.micros_since(scope.slot)));
         }
@@ -54,7 +55,8 @@ impl Context {
         }
     }
 
-    /// Records the time at which a duty reached a milestone, and the QBFT round and leader if it has them.
+    /// Records when a duty reached a milestone, such as a proposal, a decision or a quorum. For a proposal or
+    /// decision it also records the QBFT round, and for a proposal the leader.
     pub(crate) fn note_milestone(&self, scope: Scope, milestone: Milestone) {
         let (ledger, now) = (&self.ledger, Some(self.micros_since(scope.slot)));
         match milestone {
@@ -90,7 +92,7 @@ impl Context {
     }
 
     /// Records and logs that an operator signed another pre-consensus root than this node. For a validator
-    /// registration or proposer preferences, the guards also work out which field differs.
+    /// registration or proposer preferences, this also tries to find out which field differs.
     pub(crate) fn note_root_mismatch(&self, run: &Run, operator: OperatorId, theirs: SignatureId) {
         let Scope { slot, committee, .. } = run.scope;
         let SignatureId { validator, root } = theirs;
@@ -121,8 +123,8 @@ impl Context {
         self.ledger.update_records(scope, |record| record.waits.note(Wait { party, micros: micros(took) }));
     }
 
-    /// Records the recent latency of the disk, etcd, the remote signer and the CPU. Duties share these calls,
-    /// so the values are those of the whole node during the last `within`.
+    /// Adds the recent latency of the disk, etcd, the remote signer and the CPU to a duty's records. The
+    /// values are node-wide, measured over the last `within`, because duties share these calls.
     pub(crate) fn note_signing_times(&self, scope: Scope, within: Duration) {
         let waited = self.signer.times.longest_waits(within, self.guards.lag());
         self.ledger.update_records(scope, |record| waited.all().for_each(|wait| record.waits.note(wait)));

@@ -25,6 +25,7 @@ pub(crate) struct RunId {
 }
 
 impl RunId {
+    /// Returns the duty's role, which is part of its message ID.
     pub(crate) const fn role(&self) -> RunnerRole {
         self.message_id.role()
     }
@@ -37,14 +38,15 @@ pub(crate) struct Assignment {
     pub keys: Arc<CommitteeKeys>,
     /// This operator's share of each validator.
     pub signers: Shares,
-    /// Whether the start of consensus was recorded in the slashing protection database for this very
-    /// assignment.
+    /// Whether the start of consensus was recorded in the slashing protection database in advance, when this
+    /// duty was scheduled.
     pub is_start_recorded: bool,
-    /// Present if the duty may adopt the gas limit that the other operators sign.
+    /// The other operators' votes on the gas limit. Present only if the duty may adopt their gas limit.
     pub gas_votes: Option<Box<GasLimitVotes>>,
-    /// The highest service rank among the duty's validators.
+    /// The duty's scheduling priority, which is the highest priority among its validators.
     pub rank: Rank,
-    /// Validators whose rank is below `rank`. They share the duty's consensus and messages, but no batches.
+    /// The validators with a lower priority than the duty's. They take part in the duty's consensus and
+    /// messages, but their signatures are recombined separately.
     pub lower_ranked: BTreeSet<ValidatorIndex>,
 }
 
@@ -54,7 +56,8 @@ impl Assignment {
         Self { runner, keys, signers, is_start_recorded: false, gas_votes: None, rank, lower_ranked }
     }
 
-    /// Sets the duty's rank from the current ranks of its validators. It stays fixed until the duty ends.
+    /// Sets the duty's scheduling priority to the highest current priority of its validators. It stays fixed
+    /// until the duty ends.
     pub(crate) fn assign_rank(&mut self, order: &RankTable, directory: &Directory) {
         let role = self.id().role();
         let rank_of =
@@ -64,7 +67,7 @@ impl Assignment {
         (self.rank, self.lower_ranked) = (best, lower_ranked.map(|(index, _)| *index).collect());
     }
 
-    /// Returns the ID that the duty's run will have.
+    /// Returns the ID by which the committee's task identifies this duty.
     pub(crate) fn id(&self) -> RunId {
         RunId { slot: self.runner.slot(), message_id: self.runner.message_id() }
     }
@@ -87,18 +90,20 @@ impl Assignment {
     }
 }
 
-/// A duty that is prepared or running in its committee's task.
+/// The state of one duty in its committee's task, from its creation until it ends.
 pub(crate) struct Run {
-    /// The round timer, or the timer of the wait for a gas limit. Replacing or dropping it cancels it.
+    /// The QBFT round timer, or the timer that ends the wait for the other operators' gas limit. Replacing or
+    /// dropping the handle cancels the timer.
     pub timer: Option<Timer>,
     pub id: RunId,
-    /// Selects the duty's records in the ledger.
+    /// The key of this duty's records in the duty ledger.
     pub scope: Scope,
     pub duty: Assignment,
-    /// The batches in which other committees wait for this committee duty.
+    /// This committee duty's reservations, which make the shared signing and recombination batches wait for
+    /// it.
     pub reservations: BatchReservations,
-    /// Whether our partial signatures of a committee duty are being made. The run is kept until they are
-    /// published, even if the other operators have completed the duty by then.
+    /// Whether our partial signatures for a committee duty are still being made. The duty is kept until they
+    /// are published, even if the other operators have completed it by then.
     pub is_signing: bool,
     /// The last round that was skipped because of a silent leader, or is about to be.
     pub skipped: Round,
@@ -106,7 +111,8 @@ pub(crate) struct Run {
     pub block_watch: Option<Box<BlockWatch>>,
     /// Whether a [`crate::committee::CommitteeEvent::RecheckBlock`] is already scheduled.
     pub is_recheck_pending: bool,
-    /// Whether the runner has received [`Input::ConsensusPermitted`], with either answer.
+    /// Whether the runner has been told if it may join consensus ([`Input::ConsensusPermitted`]), whatever
+    /// the answer.
     pub has_consensus_answer: bool,
     /// Whether consensus has decided. Shared with the task that requests the block.
     pub is_decided: Arc<AtomicBool>,
@@ -137,9 +143,9 @@ pub(crate) enum DataStatus {
 impl DataStatus {
     /// Returns `NoAttestationData` if missing or late data explain the failure, and `reason` otherwise.
     ///
-    /// A runner has no clock. Data that arrive after an outage are refused because the shares have signed
-    /// later attestations, or find all rounds expired. The runner reports that symptom, but the beacon node
-    /// is the cause.
+    /// A runner has no clock, so it cannot tell that its data are late. After a beacon node outage, it may
+    /// refuse the data because its shares have signed later attestations, or all QBFT rounds may have
+    /// expired. The runner reports those symptoms, but the cause is the beacon node.
     pub(crate) const fn root_cause(self, reason: FailureReason) -> FailureReason {
         use FailureReason::{DecidedValueRefused, NoProposal, NotDecided, OwnValueRefused};
         let lacked_data = match self {
@@ -174,7 +180,8 @@ impl Run {
         }
     }
 
-    /// For a block proposal, records in the ledger which leader's block was decided and which were wrong.
+    /// For a block proposal, adds to the duty's record which leader's block was decided, and which blocks
+    /// failed their checks.
     pub(crate) fn record_proposed_blocks(&mut self) {
         if let Some(watch) = &mut self.block_watch {
             let instance = self.duty.runner.instance();
@@ -182,10 +189,11 @@ impl Run {
         }
     }
 
-    /// Returns `true` for the first submission and for the first failure among a committee duty's validators.
+    /// Marks a committee duty's success or failure as reported to the health checks. Returns `true` only for
+    /// the first success and the first failure among its validators.
     pub(crate) fn claim_first_report(&mut self, end: End) -> bool {
-        // One owner's slashing brake says nothing about this node, and must not hide other validators'
-        // failures.
+        // Ignore the signing pause that follows a slashing of one owner's validator. It says nothing about
+        // this node's health, and must not hide other validators' failures.
         if end == End::Failed(FailureReason::SlashingBrake) {
             return false;
         }
@@ -194,15 +202,15 @@ impl Run {
         matches!(self.duty.runner, DutyRunner::Committee(_)) && !std::mem::replace(is_reported, true)
     }
 
-    /// Returns `true` if this committee duty has been submitted, and may still fail for lower-ranked
-    /// validators.
+    /// Returns `true` if this committee duty has succeeded for some validator, and also has low-priority
+    /// validators for which it may still fail.
     pub(crate) fn is_submitted_with_lower_ranks(&self) -> bool {
         self.reported.submission && !self.duty.lower_ranked.is_empty()
     }
 
-    /// Returns why an overdue committee duty has not finished, unless that was already reported. A cause in
-    /// this node takes priority, and is reported even after another cause: a duty that waited for a decision
-    /// may then decide a value that this node refuses.
+    /// Returns why an overdue committee duty has not finished, and marks that as reported. Returns `None` if
+    /// it was reported before. A cause within this node is preferred, and is reported even after an external
+    /// cause. For example, a duty may first wait for a decision, and then refuse the decided value.
     pub(crate) fn take_delay_reason(&mut self) -> Option<FailureReason> {
         let DutyRunner::Committee(runner) = &self.duty.runner else { return None };
         let obstacles = runner.pending_failures().filter(|reason| *reason != FailureReason::SlashingBrake);
@@ -227,8 +235,8 @@ impl Run {
         self.has_consensus_answer |= matches!(input, Input::ConsensusPermitted(_));
         self.is_signing &= !matches!(input, Input::CommitteeDutySigned(_) | Input::GiveUp);
         self.has_data |= matches!(input, Input::AttestationData(Some(_)));
-        // Without our partial signatures the quorum takes longer, so other committees stop waiting for this
-        // duty.
+        // All our partial signatures were refused, so this duty will reach its quorum later. Stop the shared
+        // batches from waiting for it.
         if matches!(&input, Input::CommitteeDutySigned(all) if all.iter().all(|one| one.signature.is_err())) {
             self.reservations = BatchReservations::default();
         }

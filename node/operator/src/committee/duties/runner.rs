@@ -18,6 +18,7 @@ pub(crate) enum DutyRunner {
 }
 
 impl DutyRunner {
+    /// Returns the slot of the duty.
     pub(crate) fn slot(&self) -> Slot {
         match self {
             Self::Committee(runner) => runner.duty().slot,

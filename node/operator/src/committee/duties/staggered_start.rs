@@ -10,7 +10,8 @@ use crate::committee::{CommitteeEvent, Mailbox, RunId, Start};
 
 /// Number of registrations and exits that start together.
 const BATCH_SIZE: usize = 64;
-/// Batches started per slot. At this rate the largest committee's duties all start within half a slot.
+/// Number of batches of registrations and exits started per slot. At this rate, the duties of the largest
+/// committee all start within half a slot.
 const BATCHES_PER_SLOT: u64 = 96;
 
 /// Returns `true` for validator registrations and exits, which an event of the SSV contract can trigger.
@@ -18,8 +19,8 @@ pub(crate) const fn is_contract_triggered(id: &RunId) -> bool {
     matches!(id.role(), RunnerRole::ValidatorRegistration | RunnerRole::VoluntaryExit)
 }
 
-/// Starts duties: beacon chain duties and the first batch of registrations and exits at once, and the
-/// remaining batches from a background task.
+/// Starts a committee's duties, and spreads registrations and exits over time. Their first batch and all
+/// other duties start at once. A background task starts the remaining batches.
 pub(crate) async fn begin(mailbox: &Mailbox, duties: Vec<RunId>, slot_millis: u64) {
     let (following, mut at_once): (Vec<_>, Vec<_>) = duties.into_iter().partition(is_contract_triggered);
     let (first, rest) = following.split_at(following.len().min(BATCH_SIZE));

@@ -1,8 +1,8 @@
-//! Makes validator registrations and proposer preferences follow the gas limit that the other operators sign.
+//! Makes validator registrations and proposer preferences use the gas limit that the other operators sign.
 //!
-//! A node without a configured gas limit delays these duties briefly while a [`GasLimitVotes`] counts the other
-//! operators' signing roots. It cannot sign first and correct later: peers accept only one registration per
-//! operator.
+//! A node without a configured gas limit delays these duties briefly while a [`GasLimitVotes`] counts the
+//! other operators' signing roots. It cannot sign its default first and correct that later, because peers
+//! accept only one registration per operator.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,7 +25,8 @@ pub(crate) enum GasLimitEvent {
     WaitExpired,
 }
 
-/// A committee's state between such duties. It affects how long they wait, but never what they sign.
+/// What a committee remembers of the other operators' gas limit from one registration or preferences duty to
+/// the next. It affects how long a duty waits, but never what it signs.
 #[derive(Default)]
 pub(crate) struct GasLimitAdoption {
     search: GasLimitSearch,
@@ -34,13 +35,13 @@ pub(crate) struct GasLimitAdoption {
 }
 
 impl Committee {
-    /// Returns the gas poll of a running duty, if it has one.
+    /// Returns the other operators' gas limit votes for a running duty, if that duty counts them.
     fn gas_votes(&mut self, id: RunId) -> Option<&mut GasLimitVotes> {
         self.runs.get_mut(&id)?.duty.gas_votes.as_deref_mut()
     }
 
-    /// Starts a duty that has a gas poll: at once if it need not wait, or else when the poll or the wait
-    /// ends.
+    /// Starts a duty that may adopt the other operators' gas limit. With a configured gas limit it starts at
+    /// once. Otherwise it waits until f + 1 other operators agree on one, or until a timeout.
     pub(crate) async fn begin_with_gas_votes(&mut self, id: RunId) {
         if self.gas_votes(id).is_some_and(GasLimitVotes::begin) {
             let expired = CommitteeEvent::GasLimit { id, event: GasLimitEvent::WaitExpired };
@@ -52,7 +53,7 @@ impl Committee {
         self.act_on_gas_votes(id).await;
     }
 
-    /// Returns how long a duty waits for the other operators' signatures.
+    /// Returns how long a duty waits to learn which gas limit the other operators sign.
     ///
     /// That is half a slot, as other clients sign at the start of the slot. If they used another gas limit
     /// last time, a registration waits up to half an epoch, because operators see a new fee recipient at
@@ -70,8 +71,8 @@ impl Committee {
         Duration::from_millis(millis.min(payload_begins.saturating_sub(unix_millis())))
     }
 
-    /// Acts on the roots that the other operators have signed so far: signs the default gas limit, or starts
-    /// a search for the gas limit behind their root.
+    /// Acts once f + 1 other operators have signed the same root. If that root is ours, signs the default gas
+    /// limit. Otherwise starts a search for the gas limit that produces their root.
     pub(crate) async fn act_on_gas_votes(&mut self, id: RunId) {
         while let Some((action, draft)) =
             self.gas_votes(id).and_then(|poll| Some((poll.take_next_action()?, poll.draft())))
@@ -93,7 +94,8 @@ impl Committee {
         }
     }
 
-    /// Starts a waiting duty with the gas limit that was found, or with the default if the wait has expired.
+    /// Starts a duty that was waiting for the other operators' gas limit. It signs their gas limit if that
+    /// was found, or the default if the wait has expired.
     pub(crate) async fn handle_gas_limit_event(&mut self, id: RunId, event: GasLimitEvent) {
         match event {
             GasLimitEvent::WaitExpired => {
@@ -115,7 +117,8 @@ impl Committee {
         }
     }
 
-    /// Starts a waiting duty with the default gas limit.
+    /// Starts a duty that was waiting for the other operators' gas limit, and lets it sign the default gas
+    /// limit.
     async fn sign_default_gas_limit(&mut self, id: RunId) {
         if let Some(before) = self.gas.last.take() {
             tracing::info!(committee = %self.id, before, "reverting to the default gas limit: too few operators sign another value");

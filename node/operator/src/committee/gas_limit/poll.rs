@@ -2,9 +2,9 @@
 //! preferences duty, so that this node can adopt their gas limit
 //! (`decisions/0135-the-gas-limit-agrees-by-itself.md`).
 //!
-//! A gas limit is adopted when f + 1 other operators have signed it *in this duty*. The first honest operator
-//! among them followed no other, so the value is that operator's own choice. Signatures from other duties
-//! never count.
+//! A gas limit is adopted when f + 1 other operators have signed it *in this duty*. At least one of them is
+//! honest, and the first honest operator to sign a value cannot have adopted it. So the value is an honest
+//! operator's own choice. Signatures from other duties never count.
 //!
 //! **Bound**: at most [`MAX_PREFERENCES`] roots are counted for each operator.
 
@@ -19,8 +19,8 @@ use types::{
     SignedSsvMessage, Thresholds, TreeHash,
 };
 
-/// The registration or preferences that this node signs unless it adopts another gas limit, with the signing
-/// domain.
+/// An unsigned validator registration or proposer preferences with our own gas limit, and its signing domain.
+/// This node signs it unless it adopts another gas limit.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Draft {
     Registration(ValidatorRegistration, BeaconDomain),
@@ -58,36 +58,41 @@ impl Draft {
     }
 }
 
-/// How far a gas poll has progressed.
+/// How far a duty has got in choosing the gas limit that it signs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum VoteStage {
     Prepared,
     Waiting,
-    /// This node has signed its draft unchanged.
+    /// This node has signed the message with its own gas limit.
     Signed,
-    /// At least f + 1 other operators sign another gas limit. The poll never returns to the default:
-    /// operators that signed the default adopt the other value too.
+    /// At least f + 1 other operators have signed another gas limit. This stage is final: the duty does not
+    /// go back to the default, because operators that signed the default adopt the other value too.
     Closed,
 }
 
-/// What the committee's task should do as a result of a gas poll.
+/// What the committee's task should do once f + 1 other operators have signed the same registration or
+/// preferences root.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum GasVoteAction {
-    /// At least f + 1 other operators sign the same root as this node's draft: sign it now.
+    /// At least f + 1 other operators have signed the message with our gas limit, so this node signs it now.
     SignDefault,
-    /// At least f + 1 other operators sign this different root: search for the gas limit behind it.
+    /// At least f + 1 other operators have signed this root, which differs from ours. Search for the gas
+    /// limit that produces it.
     Search(Root),
 }
 
-/// Tracks which signing roots the other operators have signed in one registration or preferences duty.
+/// The other operators' votes on the gas limit of one registration or preferences duty. Each vote is a
+/// signing root that an operator has signed.
 #[derive(Debug)]
 pub(crate) struct GasLimitVotes {
     draft: Draft,
     stage: VoteStage,
-    /// Whether the draft has a configured gas limit, which is signed without waiting.
+    /// Whether this operator has configured a gas limit. If so, the duty signs it without waiting for the
+    /// other operators.
     is_configured: bool,
     thresholds: Thresholds,
-    /// The roots signed by each other operator. Only committee members have an entry.
+    /// For each of the committee's other operators, the signing roots that it has signed. Non-members have no
+    /// entry.
     roots: BTreeMap<OperatorId, BTreeSet<Root>>,
     searched: BTreeSet<Root>,
 }
@@ -105,9 +110,10 @@ impl GasLimitVotes {
         }
     }
 
-    /// Adapts the poll for an operator with a configured gas limit. Proposer preferences also carry the fee
-    /// recipient, which matters more than that setting, so the operator additionally signs those of f + 1
-    /// others. Returns `None` for a registration, which can be signed only once.
+    /// Adapts the vote count to an operator that has configured its gas limit. Returns `None` for a
+    /// registration, which can be signed only once. Proposer preferences are signed with our limit, and again
+    /// with that of f + 1 other operators: they also carry the fee recipient, which matters more than the gas
+    /// limit.
     pub(crate) fn for_fixed_limit(self) -> Option<Self> {
         matches!(self.draft, Draft::Preferences(..)).then_some(Self { is_configured: true, ..self })
     }
@@ -117,15 +123,15 @@ impl GasLimitVotes {
         self.draft
     }
 
-    /// Restarts the poll because the preferences have a new dependent root. The other operators' roots are
-    /// kept: they may have seen the reorg first.
+    /// Restarts the vote count after a reorg has changed the dependent root of the proposer preferences. The
+    /// roots that other operators have signed are kept, because they may have seen the reorg first.
     pub(crate) fn renew(&mut self, newer: &Self) {
         (self.draft, self.stage) = (newer.draft, VoteStage::Prepared);
         self.searched.clear();
     }
 
-    /// Counts the signing root in a partial signature message. The BLS signature need not be verified: the
-    /// operator's RSA signature proves which root that operator wants.
+    /// Counts the signing root in a partial signature message as its sender's vote. The BLS signature need
+    /// not be verified, because the operator's RSA signature already proves who chose that root.
     pub(crate) fn receive(&mut self, message: &SignedSsvMessage) {
         if let [signer] = message.operator_ids.as_slice()
             && message.ssv_message.msg_type == MsgType::PartialSignature
@@ -137,14 +143,16 @@ impl GasLimitVotes {
         }
     }
 
-    /// Records that an operator has signed `root`, unless it is no member or has reached its limit of roots.
+    /// Records that an operator has signed `root`. Does nothing if the operator is not in the committee, or
+    /// already has the maximum number of roots.
     fn add_vote(&mut self, signer: OperatorId, root: Root) {
         if let Some(roots) = self.roots.get_mut(&signer).filter(|roots| roots.len() < MAX_PREFERENCES) {
             roots.insert(root);
         }
     }
 
-    /// Starts the poll. Returns `true` if the duty must now wait for the other operators' roots.
+    /// Starts acting on the gas limit votes. Returns `true` if the duty must now wait for the other
+    /// operators' votes before it signs.
     pub(crate) fn begin(&mut self) -> bool {
         self.change_stage(
             VoteStage::Prepared,
@@ -157,7 +165,7 @@ impl GasLimitVotes {
         self.change_stage(VoteStage::Waiting, VoteStage::Signed)
     }
 
-    /// Moves to stage `to` if the poll is in stage `from`, and returns whether it was.
+    /// Changes the stage to `to` if it is currently `from`. Returns `true` if it did.
     fn change_stage(&mut self, from: VoteStage, to: VoteStage) -> bool {
         let is_there = self.stage == from;
         if is_there {
@@ -183,10 +191,11 @@ impl GasLimitVotes {
         (is_backed(&ours) && self.stop_waiting()).then_some(GasVoteAction::SignDefault)
     }
 
-    /// Takes the gas limit that a [`GasVoteAction::Search`] found, and returns `true` if it is to be signed now.
-    /// Peers accept only one registration from an operator, but several proposer preferences.
+    /// Accepts the other operators' gas limit, which a [`GasVoteAction::Search`] has found. Returns `true` if
+    /// this node should sign it now. A registration that is already signed is not signed again: peers accept
+    /// only one from each operator, whereas they accept several proposer preferences.
     pub(crate) fn adopt_gas_limit(&mut self, gas_limit: u64) -> bool {
-        // A reorg may have restarted the poll during the search.
+        // Ignore an outdated result: a reorg may have changed our message during the search.
         if !self.searched.contains(&self.draft.root_with(gas_limit)) {
             return false;
         }

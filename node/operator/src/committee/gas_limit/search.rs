@@ -1,9 +1,9 @@
-//! Finds the gas limit behind a signing root by trying candidates, because other operators send only the
-//! root.
+//! Finds the gas limit that produces a given signing root, by trying candidates. Other operators send only
+//! the root, not the message that they signed.
 //!
-//! **Bound**: a committee runs one search at a time, over about 110,000 candidates, in small jobs that yield
-//! to attestations and to higher ranks. After a failed search (as when the fee recipient differs), only the
-//! likely values are tried for an epoch.
+//! **Bound**: a committee runs one search at a time, over about 110,000 candidates, in small jobs that run
+//! after attestations and after the work of higher-priority committees. After a failed search (as when the
+//! fee recipient differs), only the likely values are tried for an epoch.
 
 use std::sync::Arc;
 
@@ -18,12 +18,13 @@ use crate::state::ranks::Rank;
 
 /// The highest gas limit that the search tries.
 const MAX_GAS_LIMIT: u64 = 1_000_000_000;
-/// The search tries the multiples of these steps, largest step first.
+/// The search tries the gas limits that are multiples of these numbers, largest number first.
 const STEPS: [u64; 3] = [1_000_000, 100_000, 10_000];
-/// Candidates tried in one job of the crypto pool, which then takes some milliseconds.
+/// Number of gas limits tried in one job of the crypto pool. Such a job takes a few milliseconds.
 const VALUES_PER_JOB: u64 = 1_000;
 
-/// Runs one committee's gas limit searches, one at a time.
+/// Finds the gas limit that other operators signed, by trying values until the signing root matches. Each
+/// committee runs one search at a time.
 #[derive(Clone, Default)]
 pub(crate) struct GasLimitSearch(Arc<Mutex<SearchHistory>>);
 

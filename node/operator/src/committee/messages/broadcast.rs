@@ -15,8 +15,8 @@ use crate::safety::waits::CallTimer;
 use crate::state::costs::Cost;
 use crate::state::ranks::Rank;
 
-/// Messages signed by one job of the crypto pool. Jobs are short, so that an attestation that finds every
-/// thread busy waits only some milliseconds.
+/// Number of messages signed in one job of the crypto pool. Jobs are kept short, so that an attestation waits
+/// only a few milliseconds when all threads are busy.
 pub(crate) const MESSAGES_PER_JOB: usize = 8;
 
 /// An outgoing SSV message that is not signed yet, and the duty that it belongs to.
@@ -24,18 +24,19 @@ pub(crate) struct Outgoing {
     pub id: RunId,
     scope: Scope,
     message: qbft::Unsigned,
-    /// Whether the message is deferrable: it is sent after urgent ones, and shares network writes with other
-    /// committees' messages.
+    /// Whether the message is not urgent. It is then sent after urgent ones, and shares network writes with
+    /// other committees' messages.
     pub can_wait: bool,
     pub rank: Rank,
 }
 
 impl Outgoing {
+    /// Creates an outgoing message for the duty `run`. `can_wait` marks it as not urgent.
     pub(crate) const fn of(run: &Run, message: qbft::Unsigned, can_wait: bool) -> Self {
         Self { id: run.id, scope: run.scope, message, can_wait, rank: run.duty.rank }
     }
 
-    /// Records in the duty's ledger entry that this message was dropped. Without that warning, the duty's
+    /// Adds a warning to the duty's record that this message was dropped. Without that warning, the duty's
     /// failure reason would blame the other operators.
     pub(crate) fn note_unsent(&self, context: &Context) {
         context.note_warning(self.scope, Warning::NotPublished);
@@ -63,8 +64,8 @@ impl Broadcaster {
         Self { committee, context }
     }
 
-    /// Signs messages and publishes them with one request to the network. Returns all that were signed; the
-    /// ledger records only the published ones as sent.
+    /// Signs messages and publishes them with one request to the network. Returns all messages that were
+    /// signed, even if publishing failed. Only the published ones are recorded as sent.
     pub(crate) async fn broadcast(&self, all: Vec<Outgoing>, priority: Priority) -> Sent {
         let (can_wait, ledger) = (all.iter().all(|one| one.can_wait), &self.context.ledger);
         let (mut all, mut sent) = (all.into_iter().peekable(), Vec::new());
@@ -82,8 +83,8 @@ impl Broadcaster {
         sent.into_iter().map(|(id, _, message)| (id, message)).collect()
     }
 
-    /// Signs messages with the operator key. They get the highest rank in the committee, because its other
-    /// messages wait behind them.
+    /// Signs SSV messages with the operator key. They are signed at the priority of the committee's best
+    /// cluster, because that cluster's messages may be queued behind them.
     async fn sign(&self, all: Vec<Outgoing>, priority: Priority) -> Vec<(RunId, Scope, SignedSsvMessage)> {
         let of_committee = self.context.ranks.now().of_committee(self.committee);
         let rank = all.iter().map(|one| one.rank).fold(of_committee, Rank::min);
@@ -138,7 +139,8 @@ impl Broadcaster {
         let committee = self.committee;
         let mut is_published = |slot: Slot| match outcomes.next().unwrap_or(Err(PublishError::Stopped)) {
             Ok(_) => true,
-            // A decided message is identical whichever operator builds it, so a peer has published it first.
+            // A duplicate counts as published. Operators can build identical decided messages, so a peer has
+            // published this one first.
             Err(PublishError::Duplicate) => {
                 tracing::debug!(%slot, %committee, "published by a peer");
                 true

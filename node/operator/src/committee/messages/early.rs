@@ -1,8 +1,9 @@
-//! Holds messages whose duty is not prepared yet, as happens when a peer's clock is slightly ahead of ours.
+//! Buffers messages for duties that this node has not created (prepared) yet, as happens when a peer's clock
+//! is slightly ahead of ours.
 //!
 //! All duties of a slot are prepared together, so a message for a prepared slot that matches no duty is
 //! dropped. Registrations and exits are triggered by contract events, which operators see at different times,
-//! so their messages are held whichever slot is prepared.
+//! so their messages are buffered even if their slot is already prepared.
 //!
 //! **Bounds**: each operator has a [`QUOTA`]; the caller counts messages beyond it as dropped. Registrations
 //! and exits have the separate [`EVENT_QUOTA`]. When that is full, the operator's oldest message is dropped,
@@ -18,19 +19,19 @@ use types::{SignedSsvMessage, Slot};
 use crate::committee::RunId;
 use crate::committee::duties::staggered_start::is_contract_triggered;
 
-/// Limit on one operator's held messages. The first messages of a slot are either one large bundle of partial
-/// signatures (5,048 signatures are 727 kB) or small messages for single validators.
+/// Limit on one operator's buffered messages. The first messages of a slot are either one large bundle of
+/// partial signatures (5,048 signatures are 727 kB) or small messages for single validators.
 pub(crate) const QUOTA: Quota = Quota { messages: 64, bytes: 1 << 20 };
-/// Number of validators in the largest committee, taken from the protocol's limit on a committee's
-/// aggregators.
+/// Assumed maximum number of validators in one committee. It is taken from the SSV protocol's limit on a
+/// committee's aggregators.
 pub(crate) const MAX_VALIDATORS: usize = 3_000;
-/// Limit on one operator's held registration and exit messages. Each has one signature, and all validators of
-/// a committee may have one at once.
+/// Limit on one operator's buffered registration and exit messages. Each has one signature, and all
+/// validators of a committee may have one at once.
 const EVENT_QUOTA: Quota = Quota { messages: MAX_VALIDATORS, bytes: MAX_VALIDATORS << 10 };
 /// Number of ended registration and exit duties that are remembered.
 const MAX_ENDED_DUTIES: usize = 2 * MAX_VALIDATORS;
 
-/// The messages that one committee has received for duties that are not prepared yet.
+/// The messages that one committee has received for duties that this node has not created yet.
 pub(crate) struct EarlyMessages {
     messages: MessageQueue,
     /// The messages of validator registrations and exits.
@@ -41,13 +42,14 @@ pub(crate) struct EarlyMessages {
     ended: BTreeSet<RunId>,
 }
 
-/// Held messages in order of arrival, counted against a quota for each operator.
+/// Buffered early messages in order of arrival, counted against a quota for each operator.
 struct MessageQueue {
     messages: VecDeque<(RunId, SignedSsvMessage)>,
     quotas: Quotas,
 }
 
 impl MessageQueue {
+    /// Creates an empty queue in which each operator's messages are limited by `quota`.
     const fn of(quota: Quota) -> Self {
         Self { messages: VecDeque::new(), quotas: Quotas::of(quota) }
     }
@@ -61,7 +63,7 @@ impl MessageQueue {
         has_room
     }
 
-    /// Drops the oldest held message that has the same signers as `message`, to make room in their quota.
+    /// Drops the oldest buffered message that has the same signers as `message`, to make room in their quota.
     fn drop_oldest_from_same_sender(&mut self, message: &SignedSsvMessage) {
         let oldest = self.messages.iter().position(|(_, held)| held.operator_ids == message.operator_ids);
         if let Some((_, held)) = oldest.and_then(|at| self.messages.remove(at)) {
@@ -91,14 +93,14 @@ impl Default for EarlyMessages {
 }
 
 impl EarlyMessages {
-    /// Holds a message until its duty is prepared. Returns `false` if this or an older message was dropped
+    /// Buffers a message until its duty is created. Returns `false` if this or an older message was dropped
     /// for lack of room. A message that no duty will ever need is discarded, and the result is `true`.
     pub(crate) fn keep(&mut self, id: RunId, message: SignedSsvMessage, now: Slot) -> bool {
         let is_useless = if is_contract_triggered(&id) {
             self.ended.contains(&id)
         } else {
-            // An earlier slot counts as past only by the clock too: a clock that jumped ahead may be
-            // corrected, and the slots in between are prepared then.
+            // Discard a message for an earlier slot only if the clock also says that the slot has passed. A
+            // clock that jumped ahead may be corrected, and the duties of the skipped slots are created then.
             self.prepared == Some(id.slot)
                 || (id.slot < now && self.prepared.is_none_or(|last| id.slot < last))
         };
@@ -116,7 +118,8 @@ impl EarlyMessages {
         true
     }
 
-    /// Marks `slot` as prepared, and returns the held messages of the duties for which `is_prepared` holds.
+    /// Records that the duties of `slot` have been created. Removes and returns the buffered messages of the
+    /// duties for which `is_prepared` returns `true`.
     pub(crate) fn take(
         &mut self,
         slot: Slot,
@@ -124,14 +127,14 @@ impl EarlyMessages {
     ) -> Vec<(RunId, SignedSsvMessage)> {
         self.prepared = Some(slot);
         let mut ready = self.messages.take(&is_prepared);
-        // All duties up to this slot are prepared, so the remaining messages of those slots belong to no
-        // duty.
+        // All duties up to this slot have been created, so the messages still buffered for those slots belong
+        // to no duty.
         self.messages.take(|id| id.slot <= slot);
         ready.extend(self.contract_triggered.take(&is_prepared));
         ready
     }
 
-    /// Remembers that a registration or exit has ended, so that its late messages are not held.
+    /// Remembers that a registration or exit has ended, so that its late messages are not buffered.
     pub(crate) fn note_ended(&mut self, id: RunId) {
         if !is_contract_triggered(&id) {
             return;
@@ -142,12 +145,13 @@ impl EarlyMessages {
         }
     }
 
-    /// Drops the held messages of all slots before `before`.
+    /// Drops the buffered messages of all slots before `before`.
     pub(crate) fn drop_before(&mut self, before: Slot) {
         self.messages.take(|id| id.slot < before);
         self.contract_triggered.take(|id| id.slot < before);
     }
 
+    /// Returns the number of buffered messages.
     #[cfg(test)]
     pub(crate) fn len(&self) -> usize {
         self.messages.messages.len().saturating_add(self.contract_triggered.messages.len())

@@ -1,6 +1,7 @@
 //! Queues the outgoing messages of duties other than attestations and blocks. They are signed and published
-//! outside the committee's task, so that an attestation never waits for them. Messages that became obsolete
-//! in the queue are not signed: round changes would otherwise add to the overload that caused them.
+//! outside the committee's task, so that an attestation never waits for them. Messages that become obsolete
+//! in the queue are dropped unsigned. Overload causes round changes, and signing outdated ones would make it
+//! worse.
 //!
 //! **Bound**: each of the four queues holds [`QUEUE_CAPACITY`] messages, and at most [`MAX_BURST`] are being
 //! sent. A full queue drops its oldest message, and adds a warning to that duty's record.
@@ -24,11 +25,11 @@ use crate::state::ranks::Rank;
 /// Capacity of each queue: a registration or exit for every validator of the largest committee, and as many
 /// aggregation messages.
 pub(crate) const QUEUE_CAPACITY: usize = 2 * MAX_VALIDATORS;
-/// Maximum number of selection proofs and registrations published together. A burst wakes the threads of this
-/// node and its peers once, instead of once per message.
+/// Maximum number of selection proofs and registrations published together. Publishing them together wakes
+/// the threads of this node and its peers once, instead of once per message.
 const MAX_BURST: usize = 64;
-/// The outbox yields to a committee duty for at most 1/8 of a slot (1.5 s of 12 s), which is less than a QBFT
-/// round.
+/// Queued messages wait at most 1/8 of a slot (1.5 s of 12 s) for the committee's attestations to finish.
+/// That is less than a QBFT round.
 const YIELD_SLOT_DIVISOR: u64 = 8;
 
 /// One committee's outgoing messages that wait to be signed and published.
@@ -36,11 +37,13 @@ pub(crate) struct Outbox {
     context: Arc<Context>,
     broadcaster: Broadcaster,
     decided: Arc<DecidedAttestations>,
-    /// The queues, by priority. First urgent messages (consensus, post-consensus, exits and preferences),
-    /// then deferrable ones, so that an overloaded node finishes aggregations before it begins new ones. Then
-    /// the same two queues for lower-ranked validators.
+    /// The four queues, in the order in which they are sent. Urgent messages (consensus, post-consensus,
+    /// exits and preferences) go before selection proofs and registrations, so that an overloaded node
+    /// finishes aggregations before it begins new ones. The same two queues follow for low-priority
+    /// validators.
     queues: [VecDeque<Outgoing>; 4],
-    /// The burst that is being sent. There is only one at a time, which keeps the messages in order.
+    /// The task that signs and publishes the current group of messages (a burst). Only one runs at a time,
+    /// which keeps the messages in order.
     sending: Option<JoinHandle<Sent>>,
 }
 
@@ -53,7 +56,8 @@ impl Outbox {
         Self { context, broadcaster, decided, queues: Default::default(), sending: None }
     }
 
-    /// Queues a message by its rank and urgency. If that queue is full, its oldest message is dropped.
+    /// Queues a message by its validator's priority and its urgency. If that queue is full, its oldest
+    /// message is dropped.
     pub(crate) fn push(&mut self, message: Outgoing) {
         let [urgent, deferrable, lower_urgent, lower_deferrable] = &mut self.queues;
         let queue = match (message.rank == Rank::Established, message.can_wait) {
@@ -71,8 +75,8 @@ impl Outbox {
         queue.push_back(message);
     }
 
-    /// Drops a duty's queued QBFT messages of rounds before `round`. These duties' rounds are timed from the
-    /// start of the slot, so the other operators have left the earlier rounds too.
+    /// Drops a duty's queued QBFT messages of rounds before `round`. For duties that use this queue, rounds
+    /// are timed from the start of the slot. So the other operators have left the earlier rounds too.
     pub(crate) fn drop_rounds_before(&mut self, id: RunId, round: Round) {
         let is_stale = |one: &Outgoing| one.id == id && one.round().is_some_and(|own| own < round);
         let [urgent, _, lower_urgent, _] = &mut self.queues;
@@ -85,7 +89,7 @@ impl Outbox {
         self.queues.iter_mut().for_each(|queue| queue.retain(|one| one.id != id));
     }
 
-    /// Drops all queued messages, and aborts the burst that is being sent.
+    /// Drops all queued messages, and aborts the sending of those already taken from the queues.
     pub(crate) fn clear(&mut self) {
         self.queues.iter_mut().for_each(VecDeque::clear);
         if let Some(sending) = self.sending.take() {
@@ -93,12 +97,12 @@ impl Outbox {
         }
     }
 
-    /// Sends the next burst, or waits for the one in progress. Returns `None` if there is nothing to send.
-    /// This method is cancel safe.
+    /// Signs and publishes the next group of queued messages, or waits for the group in progress. Returns
+    /// `None` if there is nothing to send. This method is cancel safe.
     pub(crate) async fn send(&mut self) -> Option<Sent> {
         if self.sending.is_none() && !self.queues.iter().all(VecDeque::is_empty) {
-            // Yield to attestations: each message is also work for the peers, which attest at the same time.
-            // Meanwhile the messages stay queued, where they can still be dropped as obsolete.
+            // Let attestations go first: each message is also work for our peers, which attest at the same
+            // time. Meanwhile the messages stay queued, where they can still be dropped as obsolete.
             let slot_millis = self.context.clock.rules().network.slot_millis();
             self.decided.yield_to_attestations(Duration::from_millis(slot_millis / YIELD_SLOT_DIVISOR)).await;
             let (burst, broadcaster) = (self.next_burst(), self.broadcaster.clone());
@@ -110,9 +114,9 @@ impl Outbox {
         Some(sent.unwrap_or_default())
     }
 
-    /// Drops the messages of expired duties, and takes the next burst from the first queue that has messages.
-    /// A burst is published only when all of it is signed, so only established validators' deferrable
-    /// messages form long bursts.
+    /// Takes the next group of messages to send from the first non-empty queue, after dropping the messages
+    /// of expired duties. A group is published only when all of it is signed. So groups are small, except for
+    /// the non-urgent messages of top-priority validators.
     fn next_burst(&mut self) -> Vec<Outgoing> {
         let (rules, now) = (&self.context.clock.rules().network, self.context.clock.slot());
         for queue in &mut self.queues {
@@ -127,7 +131,8 @@ impl Outbox {
     }
 }
 
-/// Drops the queued messages that match `is_stale`, and records each drop in the ledger and the metrics.
+/// Drops the queued messages that match `is_stale`, and records each drop in the duty's record and in the
+/// metrics.
 fn drop_stale(queue: &mut VecDeque<Outgoing>, context: &Context, is_stale: impl Fn(&Outgoing) -> bool) {
     queue.retain(|one| {
         let is_stale = is_stale(one);

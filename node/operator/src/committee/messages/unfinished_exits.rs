@@ -2,9 +2,9 @@
 //! never expires, and a peer that missed our signature in a partition or a restart would otherwise never get
 //! it.
 //!
-//! Other clients penalise a repeated message while they remember the first, and every message of the exit
-//! that we send or relay renews that memory. So we repeat ours only after a silence of [`PEER_MEMORY`], or
-//! when it is [`OVERDUE`].
+//! Other clients penalise a repeated message for as long as they remember the first. Every message for the
+//! exit that we send or relay restarts that period. So we repeat ours only after [`PEER_MEMORY`] without any
+//! such message, or when it is [`OVERDUE`].
 //!
 //! **Bound**: one message for each running exit duty.
 
@@ -21,18 +21,19 @@ use crate::committee::{Committee, RunId};
 /// Time after which peers have forgotten an exit's messages: 100 slots of 12 s. The Go node remembers 34
 /// slots, and Anchor 64.
 const PEER_MEMORY: Duration = Duration::from_mins(20);
-/// Silence after which we repeat our message first. It exceeds [`PEER_MEMORY`], so the other operators then
-/// repeat theirs too.
+/// Time without any message for an exit after which we resend ours unprompted. It exceeds [`PEER_MEMORY`], so
+/// the other operators respond by resending theirs.
 const PAUSE: Duration = Duration::from_mins(21);
-/// Time after our last message at which we repeat it despite a penalty. Otherwise a single peer that replays
-/// a message could prevent every silence.
+/// Time after which we resend our exit message even if peers may penalise that. Otherwise one peer that keeps
+/// replaying a message could stop us from ever resending.
 const OVERDUE: Duration = Duration::from_hours(1);
 
 /// Our partial signature messages for the voluntary exits of one committee that have no quorum yet.
 #[derive(Default)]
 pub(crate) struct UnfinishedExits {
     waiting: BTreeMap<RunId, UnfinishedExit>,
-    /// Exits that have a quorum. The other operators may reach it before our message is sent.
+    /// The exits that have a quorum of partial signatures. The other operators may form it before our own
+    /// message is sent.
     complete: BTreeSet<RunId>,
 }
 
@@ -42,7 +43,8 @@ struct UnfinishedExit {
     sent: Instant,
     /// When any operator's message for this exit was last sent or received.
     last: Instant,
-    /// Whether another operator's message ended a silence long enough for peers to forget ours.
+    /// Whether another operator's message arrived after [`PEER_MEMORY`] without any. Peers had forgotten our
+    /// message by then, so it can be resent now.
     is_silence_broken: bool,
 }
 
@@ -53,7 +55,8 @@ impl UnfinishedExits {
         self.waiting.insert(id, UnfinishedExit { message, sent: now, last: now, is_silence_broken: false });
     }
 
-    /// Records that a message for this duty was received, and so relayed to peers.
+    /// Records when another operator's message for this exit arrived. We relay it, so peers remember the
+    /// exit's messages for longer.
     pub(crate) fn note_received(&mut self, id: &RunId) {
         if let Some(exit) = self.waiting.get_mut(id) {
             let now = Instant::now();
@@ -70,7 +73,8 @@ impl UnfinishedExits {
         }
     }
 
-    /// Returns the most overdue message, if any is due. Forgets exits that are complete or no longer wanted.
+    /// Returns the exit message that should be resent next, if any is due. Also forgets the exits that are
+    /// complete or no longer wanted.
     pub(crate) fn next_due(&mut self, is_wanted: impl Fn(&RunId) -> bool) -> Option<(RunId, Unsigned)> {
         self.waiting.retain(|id, _| is_wanted(id) && !self.complete.contains(id));
         self.complete.retain(is_wanted);
@@ -82,8 +86,8 @@ impl UnfinishedExits {
 }
 
 impl Committee {
-    /// Sends the partial signature of one unfinished exit again, if one is due and the node-wide limit allows
-    /// it.
+    /// Sends the partial signature of one unfinished exit again, if one is due and the node-wide rate limit
+    /// on such resends allows it.
     pub(crate) fn resend_due_exit(&mut self) {
         let is_wanted = |id: &RunId| {
             let request = vault::PendingExit { slot: id.slot, validator: id.message_id.validator_key() };

@@ -13,14 +13,15 @@ use crate::committee::{CommitteeEvent, Interpreter, Run};
 use crate::pool::Priority;
 use crate::state::ranks::Rank;
 
-/// Epochs for which a committee's signatures are verified apart from other committees' after an invalid one.
-/// Each validator attests once per epoch, so one that keeps failing keeps its committee isolated.
+/// Number of epochs for which a committee is left out of the shared verification batch after one of its
+/// signatures was invalid. Each validator attests once per epoch, so one that keeps failing keeps its
+/// committee out.
 const ISOLATION_EPOCHS: u64 = 64;
 
 impl Interpreter {
-    /// Isolates the committee if `input` reports a signature that failed to verify, because the search for
-    /// the bad partial signature delays a whole batch. Lower-ranked validators do not count: they are in no
-    /// shared batch.
+    /// Takes the committee out of the shared verification batch if `input` reports an invalid signature.
+    /// Searching for the bad partial signature would delay every committee in that batch. Low-priority
+    /// validators are ignored, because they are never in the shared batch.
     pub(crate) fn isolate_on_bad_signature(
         &mut self,
         slot: Slot,
@@ -35,8 +36,8 @@ impl Interpreter {
         }
     }
 
-    /// Recombines and verifies signatures in the background. A committee duty's lower-ranked validators get
-    /// their own batch, because their owners can register shares that never recombine.
+    /// Recombines and verifies signatures in the background. A committee duty's low-priority validators get
+    /// their own batch, because an owner can register invalid shares, which would slow down the whole batch.
     pub(crate) fn recombine(&self, run: &mut Run, stage: Stage, mut tasks: Vec<RecombineTask>) {
         let is_lower = |task: &mut RecombineTask| {
             run.id.role() == RunnerRole::Committee && run.duty.lower_ranked.contains(&task.id.validator)
@@ -50,7 +51,8 @@ impl Interpreter {
         }
     }
 
-    /// Starts one job for each batch of `tasks`. Only established validators share batches with other duties.
+    /// Starts the recombination of `tasks` at the priority `rank`, in one or more background jobs. Only
+    /// top-priority validators share a batch with other duties.
     ///
     /// Pre-consensus signatures stay in one batch, because the runner determines the selected aggregators
     /// from the first result that it receives.

@@ -12,8 +12,8 @@ use types::CommitteeId;
 use crate::batching::batcher::Batcher;
 use crate::pool::{CryptoPool, Priority};
 
-/// Maximum number of signing roots that get a batch each. With more roots, one shared batch saves more time
-/// than finishing the first root early gains.
+/// Maximum number of signing roots for which each root gets its own batch. Separate batches let the first
+/// root finish early, but cost more in total. With more roots than this, all go into one batch.
 pub(crate) const MAX_SEPARATE_ROOTS: usize = 2;
 
 /// The partial signatures of one duty that are to be recombined, with the keys to verify them.
@@ -23,15 +23,16 @@ pub(crate) struct RecombineJob {
     pub tasks: Vec<RecombineTask>,
 }
 
-/// Recombines and verifies signatures, either at once or in a batch with other deferrable duties. Verifying
-/// many signatures of one root costs little more than verifying one.
+/// Recombines and verifies signatures, either at once or in a batch with those of other non-urgent duties.
+/// Verifying many signatures of one root costs little more than verifying one.
 pub(crate) struct Recombiner {
     worker: RecombineWorker,
     batcher: Batcher<RecombineJob, Vec<Recombined>>,
 }
 
 impl Recombiner {
-    /// Starts the batching task. `window` is how long it collects the jobs of deferrable duties.
+    /// Starts the batching task. `window` is how long it collects the jobs of selection proofs and validator
+    /// registrations.
     pub(crate) fn start(worker: RecombineWorker, window: Duration) -> Self {
         let batching = worker.clone();
         let batcher = Batcher::start(window, move |all| {
@@ -86,9 +87,9 @@ impl RecombineWorker {
         self.pool.run_at(priority, move || worker.recombine_isolating_failures(&all)).await.ok()
     }
 
-    /// Recombines all jobs in one batch. If several committees have failures, repeats their failed jobs one
-    /// committee at a time: a batch stops searching for the valid partial signatures of an operator with many
-    /// invalid ones, and that must not cost another committee its quorum.
+    /// Recombines all jobs in one batch. If several committees have failures, retries the failed jobs
+    /// separately for each committee. The reason is that a batch gives up on an operator with many invalid
+    /// partial signatures, even in a committee that needs its valid ones for a quorum.
     fn recombine_isolating_failures(&self, all: &[RecombineJob]) -> Vec<Vec<Recombined>> {
         let mut results = self.recombine_batch(&all.iter().collect::<Vec<_>>());
         let failed = all.iter().zip(&results).filter(|(_, results)| has_failure(results));

@@ -25,7 +25,8 @@ impl Interpreter {
         let mut reservation = run.reservations.signing.take();
         self.spawn_for_input(run.id, |context| async move {
             if context.signer.has_optimistic_block(&request) {
-                // Other committees must not wait while this one waits for its head to be verified.
+                // Leave the shared batch, so that other committees do not wait while the execution client
+                // verifies our head block.
                 reservation = None;
                 context.signer.wait_until_verified(&request).await;
             }
@@ -33,8 +34,8 @@ impl Interpreter {
             let job = (signers, request);
             let signed = context.batches.signing.ask(slot, job, reservation).await.unwrap_or_default();
             context.note_signing_times(scope, began.elapsed());
-            // A withheld signature counts as a failure even if the other operators complete the duty: the
-            // committee then has one operator less to spare.
+            // Report a refusal to sign as a failure, even if the other operators complete the duty. Without
+            // our signature, the committee tolerates one fault fewer.
             let mut withheld = signed.iter().filter_map(|one| one.signature.err());
             if let Some(withheld) = withheld.find(|why| *why != Withheld::SlashingBrake)
                 && context.counts_as_node_failure(rank, slot)
@@ -82,8 +83,8 @@ impl Interpreter {
     }
 }
 
-/// Adds a warning to a validator duty's record if its partial signature was withheld for a reason that has
-/// one.
+/// Adds a warning to a validator duty's record if this node refused to make its partial signature. Only some
+/// reasons for a refusal have a warning.
 fn note_withheld(context: &Context, slot: Slot, duty: (ValidatorIndex, BeaconRole), signature: &SignResult) {
     if let Some(warning) = signature.err().and_then(Withheld::warning) {
         context.ledger.update_record(slot, duty, |record| add_warning(record, warning));
@@ -91,8 +92,8 @@ fn note_withheld(context: &Context, slot: Slot, duty: (ValidatorIndex, BeaconRol
 }
 
 /// Signs a voluntary exit, and retries once per epoch while the exit is still requested and the committee's
-/// task runs. An exit never expires, and the reasons for a refusal are temporary: a share's waiting period, a
-/// failed database write, or an outage of the remote signer.
+/// task runs. An exit never expires, and the reasons for a refusal are temporary: a share that may not sign
+/// yet, a failed database write, or an outage of the remote signer.
 async fn sign_exit(
     context: &Context,
     mailbox: &WeakMailbox,

@@ -1,8 +1,9 @@
-//! The operator's only access to validator key shares. It applies the signing guards, and calls the vault off
-//! the async threads, because the vault waits for the disk and does BLS arithmetic.
+//! The operator's only access to validator key shares. It applies the safety checks, such as doppelganger
+//! protection. It calls the vault, which stores the shares, on blocking threads, because the vault waits for
+//! the disk and does BLS arithmetic.
 //!
-//! This file has the guards' queries and the signer's status. [`attestations`] and [`objects`] sign, and
-//! [`database`] has the other reads and writes of the slashing protection database.
+//! This file has the queries of those checks and the signer's status. [`attestations`] and [`objects`] sign,
+//! and [`database`] has the other reads and writes of the slashing protection database.
 
 mod attestations;
 mod database;
@@ -43,7 +44,8 @@ pub(crate) type AttestationJob = (Shares, SignRequest);
 /// A partial signature, or the reason why it was withheld.
 pub(crate) type SignResult = Result<SignatureBytes, Withheld>;
 
-/// Makes partial signatures, subject to the signing guards and to slashing protection.
+/// Makes partial signatures with validator key shares, after slashing protection and the other safety checks,
+/// such as doppelganger protection.
 #[derive(Clone)]
 pub(crate) struct Signer {
     vault: Arc<Vault>,
@@ -52,9 +54,9 @@ pub(crate) struct Signer {
     freshness: Freshness,
     handovers: Handovers,
     beacon: Option<BeaconNodes>,
-    /// Maps validators to their owners, for the slashing brake.
+    /// Maps validators to their owners. After a slashing, signing is paused for all validators of that owner.
     directory: Arc<ArcSwap<Directory>>,
-    /// The pool for deferrable signatures, or `None` if a remote signer makes them.
+    /// The thread pool for non-urgent signatures, or `None` if a remote signer makes them.
     pool: Option<CryptoPool>,
     /// Times the database writes, including any etcd and remote signer calls that are part of them.
     waits: CallTimer,
@@ -63,8 +65,8 @@ pub(crate) struct Signer {
 }
 
 impl Signer {
-    /// Creates a signer. `watch` knows the validators under doppelganger observation, and `freshness` whether
-    /// the registry is recent enough to sign by.
+    /// Creates a signer. `watch` tells which validators still wait for doppelganger protection. `freshness`
+    /// tells whether our copy of the SSV registry is recent enough for signing.
     pub(crate) fn new(
         vault: Arc<Vault>,
         clock: Arc<SlotClock>,
@@ -77,24 +79,25 @@ impl Signer {
         Self { vault, clock, watch, freshness, handovers, beacon: None, directory, pool: None, waits, times }
     }
 
-    /// Enables the slashing brake: nothing slashable is signed for a validator in `directory` whose owner it
-    /// stops.
+    /// Gives the signer each validator's owner. It then signs nothing slashable for an owner whose signing is
+    /// paused after a slashing (the slashing brake).
     pub(crate) fn with_validator_owners(self, directory: Arc<ArcSwap<Directory>>) -> Self {
         Self { directory, ..self }
     }
 
-    /// Enables the guards that need beacon nodes: nothing slashable is signed for a slot that they know to be
-    /// in the future, and nothing for a head that they have not verified.
+    /// Enables the safety checks that need beacon nodes. Nothing slashable is signed for a slot that is still
+    /// in the future by their clocks. Nothing is signed for a head block that they know only optimistically.
     pub(crate) fn with_beacon_nodes(self, beacon: BeaconNodes) -> Self {
         Self { beacon: Some(beacon), ..self }
     }
 
-    /// Makes deferrable signatures on this pool, at a lower priority than attestations and blocks.
+    /// Sets the thread pool on which non-urgent signatures are made, at a lower priority than attestations
+    /// and blocks.
     pub(crate) fn with_pool(self, pool: Option<CryptoPool>) -> Self {
         Self { pool, ..self }
     }
 
-    /// Returns `true` if the slashing brake has stopped the owner of this validator.
+    /// Returns `true` if signing is paused for this validator's owner after a slashing (the slashing brake).
     fn is_braked(&self, validator: &PublicKeyBytes) -> bool {
         self.directory.load().own(validator).is_some_and(|own| self.vault.is_braked(own.owner))
     }
@@ -109,14 +112,14 @@ impl Signer {
         SigningHorizon::at(self.clock.rules(), unix_millis(), &self.time_evidence())
     }
 
-    /// Returns the latest slot for which a recorded consensus start is believed. Later ones stem from a wrong
-    /// clock.
+    /// Returns the latest slot that is plausible in a stored record of a consensus start. A record of a later
+    /// slot was written under a wrong clock, and is ignored.
     pub(crate) fn latest_plausible_slot(&self) -> Slot {
         clock_check::max_plausible_slot(self.clock.rules(), unix_millis(), &self.time_evidence())
     }
 
-    /// Returns `true` if the chain confirms that `slot` has begun or is near, so it is not due to a wrong
-    /// clock.
+    /// Returns `true` if the beacon nodes confirm that `slot` has begun or is near. This protects against a
+    /// local clock that is far ahead.
     pub(crate) fn is_slot_confirmed(&self, slot: Slot) -> bool {
         let near = REACH_EPOCHS.saturating_mul(self.clock.rules().network.slots_per_epoch());
         self.horizon().includes(slot)
@@ -128,14 +131,14 @@ impl Signer {
         self.beacon.as_ref().is_some_and(|beacon| beacon.is_unverified(head))
     }
 
-    /// Returns `true` unless the validator has moved here and its former operators could still sign on
-    /// another branch. `source` is the source epoch of an attestation, and `None` for a block.
+    /// Returns `false` if the validator was moved to this committee and its former operators could still sign
+    /// for it on another fork. `source` is the source epoch of an attestation, and `None` for a block.
     fn may_sign_after_move(&self, signer: Option<&vault::Signer>, slot: Slot, source: Option<Epoch>) -> bool {
         let last_target = |share: &PublicKeyBytes| self.vault.last_attested_epoch(share).ok().flatten();
         signer.is_none_or(|signer| self.handovers.may_sign(signer, (slot, source), last_target))
     }
 
-    /// Returns how many shares are armed for signing.
+    /// Returns how many key shares are loaded and allowed to sign.
     pub(crate) fn ready_share_count(&self) -> usize {
         self.vault.ready()
     }
@@ -145,8 +148,8 @@ impl Signer {
         self.vault.count_open_floors(Certainty::OpenTime)
     }
 
-    /// Returns how many shares use a provisional source floor until a beacon node reports the justified
-    /// epoch.
+    /// Returns how many shares have only an estimate of the lowest source epoch that they may sign. It is
+    /// replaced when a beacon node reports the justified epoch.
     pub(crate) fn shares_awaiting_source(&self) -> usize {
         self.vault.count_open_floors(Certainty::OpenSource)
     }
@@ -161,12 +164,13 @@ impl Signer {
         self.vault.stopped().into_iter().collect()
     }
 
-    /// Returns why the slashing protection database accepts no writes at the moment, if it does not.
+    /// Returns why the slashing protection database cannot be written at the moment, or `None` if it works.
     pub(crate) fn database_failure(&self) -> Option<String> {
         self.vault.failure().or_else(|| self.stalled_write())
     }
 
-    /// Describes a database write that has been running for more than a slot. A hung disk reports no error.
+    /// Returns an error message if a write to the slashing protection database has been running for more than
+    /// a slot. This detects a hung disk, which reports no error itself.
     pub(crate) fn stalled_write(&self) -> Option<String> {
         let waited = self
             .waits
@@ -177,16 +181,16 @@ impl Signer {
         })
     }
 
-    /// Returns `true` if recording and signing were slow enough during the last `within` to explain a late
-    /// duty.
+    /// Returns `true` if a recent slashing protection write, with its signing, took long enough to explain a
+    /// late duty. Only the last `within` is considered.
     pub(crate) fn was_slow(&self, within: Duration) -> bool {
         self.waits.longest(within)
             > Some(Duration::from_millis(self.clock.rules().network.slot_millis() / SLOW_SLOT_DIVISOR))
     }
 }
 
-/// Maps a refusal of the vault to a duty's failure reason, keeping remote signer failures apart from the
-/// rest.
+/// Converts the vault's reason for refusing to sign into the runner's. It distinguishes only remote signer
+/// failures from all other refusals.
 const fn to_withheld(why: vault::Refused) -> Withheld {
     let is_remote = matches!(why, vault::Refused::SignerDown | vault::Refused::SignerRefused);
     if is_remote { Withheld::SignerFailed } else { Withheld::Refused }

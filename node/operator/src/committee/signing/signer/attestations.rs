@@ -1,4 +1,5 @@
-//! Signs attestations and sync committee messages: first the guards, then slashing protection, then BLS.
+//! Signs attestations and sync committee messages: first the safety checks (such as doppelganger protection),
+//! then slashing protection, then the BLS signature.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -57,8 +58,8 @@ impl Signer {
         answers
     }
 
-    /// Splits a request into the tasks that may be signed now, and the results of those that a guard
-    /// withholds.
+    /// Applies the safety checks that precede slashing protection, such as doppelganger protection. Returns
+    /// the tasks that may be signed now, and a refusal for each of the others.
     fn apply_attestation_guards(&self, request: SignRequest, signers: &Shares) -> (SignRequest, Vec<Signed>) {
         let (slot, is_unverified) = (request.slot, self.has_optimistic_block(&request));
         let guard = |validator, source| {
@@ -75,7 +76,8 @@ impl Signer {
                 (!self.watch.is_safe(validator)).then_some(Withheld::Doppelganger)
             }
         };
-        // Sync committee messages are not slashable, so only an unverified head withholds them.
+        // Sync committee messages are not slashable, so they are refused only if their head block is
+        // optimistic.
         let sync_guard = is_unverified.then_some(Withheld::HeadUnverified);
         let (mut tasks, mut withheld) = (Vec::new(), Vec::new());
         for task in request.tasks {
@@ -127,7 +129,7 @@ fn sign_with_vault(vault: &Vault, now: Slot, jobs: &[AttestationJob]) -> Vec<(us
     signed
 }
 
-/// Obtains a slashing protection permit for each attestation, and signs those that got one.
+/// Checks and records each attestation in the slashing protection database, and signs those that it approves.
 fn sign_attestations(
     vault: &Vault,
     now: Slot,

@@ -1,4 +1,5 @@
-//! Reads watermarks from the slashing protection database, and records consensus starts and used slots in it.
+//! Reads the shares' watermarks (their highest signed epochs and slot) from the slashing protection database.
+//! Also records there which consensus instances this node joins, and in which slots it sends messages.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -10,7 +11,8 @@ use vault::{ConsensusStart, Vault, Watermarks};
 use super::Signer;
 use crate::safety::clock_check::REACH_EPOCHS;
 
-/// A snapshot of the watermarks of some shares. A share that is missing from it may sign nothing.
+/// A snapshot of some shares' slashing protection watermarks: their highest source epoch, target epoch and
+/// block slot. A share that is missing from it may sign nothing.
 #[derive(Debug, Default)]
 pub(crate) struct ShareWatermarks(HashMap<PublicKeyBytes, Watermarks>);
 
@@ -20,11 +22,12 @@ impl ShareWatermarks {
         self.0.get(&share).is_some_and(|watermarks| watermarks.target < target)
     }
 
-    /// Counts the shares whose source watermark is above the chain's `source`, or whose target watermark is
-    /// further ahead of `epoch` than any waiting period explains.
+    /// Counts the shares that cannot attest because their watermarks are ahead of the chain. Either the
+    /// source watermark is above the chain's `source`, or the target watermark is too far beyond `epoch` for
+    /// a normal wait after activation.
     pub(crate) fn count_blocked_shares(&self, source: Option<Epoch>, epoch: Epoch) -> usize {
-        // A waiting share is not blocked while the chain justifies: the source will have advanced when it
-        // signs.
+        // A share that must wait for a later target epoch anyway does not count while the chain keeps
+        // justifying epochs. The chain's source will have caught up by the time it signs.
         let is_ahead = |watermarks: &Watermarks, source: Epoch| {
             watermarks.source > source && (watermarks.target < epoch || source.next() < epoch)
         };
@@ -35,7 +38,8 @@ impl ShareWatermarks {
         self.0.values().filter(is_blocked).count()
     }
 
-    /// Returns the share's block watermark, or the highest possible slot if the share has no watermarks.
+    /// Returns the share's block watermark: it may sign blocks only for later slots. Returns the highest
+    /// possible slot if the share has no watermarks.
     pub(crate) fn block_watermark(&self, share: PublicKeyBytes) -> Slot {
         self.0.get(&share).map_or(Slot(u64::MAX), |watermarks| watermarks.slot)
     }
@@ -43,8 +47,9 @@ impl ShareWatermarks {
 
 impl Signer {
     /// Records in one write that this node joins these consensus instances of `slot`, and returns the answers
-    /// in order. The result is empty if the write failed: then the node must send no consensus message. With
-    /// `used_reach`, the same write also records the slot as used, like [`Self::record_slot`].
+    /// in order. The result is empty if the write failed: then the node must send no consensus message. If
+    /// `used_reach` is given, the write also records that this node sends messages in `slot`, like
+    /// [`Self::record_slot`].
     pub(crate) async fn begin_consensus(
         &self,
         keys: Vec<(CommitteeId, RunnerRole)>,
@@ -67,8 +72,9 @@ impl Signer {
         }
     }
 
-    /// Records `slot` as used ([`Vault::record_slot`]), and returns `false` if the write failed. The database
-    /// then refuses all writes until it recovers, so no consensus begins and nothing slashable is signed.
+    /// Records that this node sends messages in `slot` ([`Vault::record_slot`]). Returns `false` if the write
+    /// failed. The database then refuses all writes until it recovers, so no consensus begins and nothing
+    /// slashable is signed.
     pub(crate) async fn record_slot(&self, slot: Slot, reach: u64) -> bool {
         let (vault, _wait) = (Arc::clone(&self.vault), self.waits.begin());
         let written = tokio::task::spawn_blocking(move || vault.record_slot(slot, reach)).await;
@@ -121,7 +127,7 @@ impl Signer {
         read: impl FnOnce(&Vault) -> Result<T, vault::HistoryError> + Send + 'static,
     ) -> T {
         let vault = Arc::clone(&self.vault);
-        // The blocking task is lost only while the node shuts down.
+        // The blocking task is cancelled only when the node shuts down.
         let Ok(result) = tokio::task::spawn_blocking(move || read(&vault)).await else { return T::default() };
         result
             .inspect_err(|error| tracing::error!(%error, "the slashing protection database cannot be read"))

@@ -1,5 +1,5 @@
 //! Signs blocks and all objects other than attestations and sync committee messages. Of these, only blocks
-//! are slashable and need a slashing protection permit.
+//! are slashable and need the approval of slashing protection.
 
 use std::sync::Arc;
 
@@ -19,8 +19,8 @@ impl Signer {
         tokio::task::spawn_blocking(work).await.unwrap_or_default().pop().unwrap_or_default()
     }
 
-    /// Makes the partial signatures of many deferrable duties. Signatures of one root share its
-    /// hash-to-curve.
+    /// Makes the partial signatures of many non-urgent duties. Each distinct signing root is hashed to the
+    /// curve only once.
     pub(crate) async fn sign_batch(&self, jobs: Vec<SignJob>, priority: Priority) -> Vec<Vec<SignResult>> {
         let work = self.signing_work(jobs);
         match &self.pool {
@@ -29,7 +29,8 @@ impl Signer {
         }
     }
 
-    /// Returns a blocking closure that applies the signing guards to `requests` and signs what they allow.
+    /// Returns a blocking closure that applies the safety checks (such as doppelganger protection) to
+    /// `requests`, and signs the tasks that pass.
     fn signing_work(&self, requests: Vec<SignJob>) -> impl FnOnce() -> Vec<Vec<SignResult>> + Send + 'static {
         let (vault, now) = (Arc::clone(&self.vault), self.horizon().blocks);
         let heads =
@@ -51,7 +52,8 @@ impl Signer {
             if task.object.head().is_some_and(|head| unverified.contains(&head)) {
                 return Some(Withheld::HeadUnverified);
             }
-            // The decided block may be of a later slot than its duty.
+            // Check the registry's age against the later of the two slots, because the decided block may name
+            // a later slot than its duty.
             if let ShareObject::Block(header) = &task.object
                 && !signer.freshness.covers_validator(duty.max(header.slot), &task.public_key)
             {
@@ -67,8 +69,8 @@ impl Signer {
     }
 }
 
-/// Signs each task for which `withheld` gives no reason. Returns one result for each task of each job, in
-/// order.
+/// Signs each task, unless `withheld` returns a reason to refuse it. Returns one result for each task of each
+/// job, in order.
 fn sign_with_vault(
     vault: &Vault,
     withheld: impl Fn(&ShareTask, Slot) -> Option<Withheld>,
@@ -110,7 +112,7 @@ fn sign_with_vault(
     answers
 }
 
-/// Obtains a slashing protection permit for each block, and signs those that got one.
+/// Checks and records each block in the slashing protection database, and signs those that it approves.
 fn sign_blocks(vault: &Vault, now: Slot, blocks: &[BlockRequest]) -> Vec<VaultResult> {
     let sign = |permit| vault.sign_many(vec![permit]).pop().unwrap_or(Err(vault::Refused::NotArmed));
     vault.permit_blocks(now, blocks).into_iter().map(|permit| permit.and_then(sign)).collect()
