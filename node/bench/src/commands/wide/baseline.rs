@@ -20,9 +20,9 @@ const COMPARED_SLOTS: u64 = 12;
 /// What relaying cost in some loud slots.
 pub struct Cost {
     processor_ms_per_message: f64,
-    /// From a message's first arrival to each copy that is forwarded.
-    hold_median_ms: f64,
-    hold_p99_ms: f64,
+    /// From a message's first arrival to each copy that is forwarded: of selection proofs, and of the rest.
+    /// Taken together, the many proofs and their long hold would hide a delay of consensus messages.
+    hold_times_ms: [Vec<f64>; 2],
 }
 
 impl Cost {
@@ -32,22 +32,31 @@ impl Cost {
         let processor_ms: f64 = measured.loud.0.iter().take(slots).map(|row| row.processor - quiet_ms).sum();
         let reports = || measured.reports.iter().take(slots);
         let messages: usize = reports().map(|report| report.messages).sum();
-        let hold_times: Vec<_> = reports().flat_map(|report| &report.hold_times_ms).copied().collect();
-        Self {
-            processor_ms_per_message: processor_ms / number(messages),
-            hold_median_ms: percentile(&hold_times, 50),
-            hold_p99_ms: percentile(&hold_times, 99),
-        }
+        let of_kind =
+            |kind: usize| reports().flat_map(|report| &report.hold_times_ms[kind]).copied().collect();
+        Self { processor_ms_per_message: processor_ms / number(messages), hold_times_ms: [0, 1].map(of_kind) }
+    }
+
+    /// The worse ratio of the two kinds of messages. A kind that neither program forwarded is left out; one
+    /// that only one of them forwarded meets no goal.
+    fn hold_against(&self, baseline: &Self, percent: usize) -> f64 {
+        let kinds = self.hold_times_ms.iter().zip(&baseline.hold_times_ms);
+        kinds
+            .filter(|(ours, theirs)| !ours.is_empty() || !theirs.is_empty())
+            .map(|(ours, theirs)| percentile(ours, percent) / percentile(theirs, percent))
+            .map(|ratio| if ratio.is_nan() { f64::INFINITY } else { ratio })
+            .fold(f64::NAN, f64::max)
     }
 }
 
 impl fmt::Display for Cost {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "a message takes {:.4} ms of processor time, and is held for {:.2} ms (p99 {:.2} ms)",
-            self.processor_ms_per_message, self.hold_median_ms, self.hold_p99_ms
-        )
+        write!(f, "a message takes {:.4} ms of processor time", self.processor_ms_per_message)?;
+        for (kind, times) in ["proofs", "others"].iter().zip(&self.hold_times_ms) {
+            let [median, p99] = [50, 99].map(|percent| percentile(times, percent));
+            write!(f, "; {kind} are held for {median:.2} ms (p99 {p99:.2} ms)")?;
+        }
+        Ok(())
     }
 }
 
@@ -76,8 +85,8 @@ pub fn judge(measured: &Measured, baseline: Option<&Measured>, out: &mut impl Wr
     writeln!(out, "in the first {slots}: {ours}\nwith the baseline: {theirs}")?;
     Ok(vec![
         goals::RELAY_PEER_PROCESSOR.judge(ours.processor_ms_per_message / theirs.processor_ms_per_message),
-        goals::RELAY_PEER_HOLD_MEDIAN.judge(ours.hold_median_ms / theirs.hold_median_ms),
-        goals::RELAY_PEER_HOLD_P99.judge(ours.hold_p99_ms / theirs.hold_p99_ms),
+        goals::RELAY_PEER_HOLD_MEDIAN.judge(ours.hold_against(&theirs, 50)),
+        goals::RELAY_PEER_HOLD_P99.judge(ours.hold_against(&theirs, 99)),
     ])
 }
 
@@ -92,7 +101,7 @@ mod tests {
         let row = |processor| Row { processor, ..Row::default() };
         let report = |&[_, median, longest]: &[f64; 3]| Report {
             messages: 1,
-            hold_times_ms: vec![0.0, median, longest],
+            hold_times_ms: [Vec::new(), vec![0.0, median, longest]],
             ..Report::default()
         };
         Measured {
@@ -114,6 +123,18 @@ mod tests {
         assert_eq!(met([901.0, 10.0, 50.0]), [false, true, true]);
         assert_eq!(met([900.0, 10.1, 50.0]), [true, false, true]);
         assert_eq!(met([900.0, 10.0, 50.1]), [true, true, false]);
+    }
+
+    #[test]
+    fn quicker_proofs_do_not_hide_slower_consensus_messages() {
+        let cost = |proof: f64, others: &[f64]| Cost {
+            processor_ms_per_message: 1.0,
+            hold_times_ms: [vec![proof; 4], others.to_vec()],
+        };
+        let baseline = cost(700.0, &[10.0]);
+        assert_eq!(cost(350.0, &[300.0]).hold_against(&baseline, 50), 30.0);
+        assert_eq!(cost(350.0, &[1.0]).hold_against(&baseline, 50), 0.5);
+        assert!(cost(350.0, &[]).hold_against(&baseline, 50).is_infinite());
     }
 
     #[test]
