@@ -14,7 +14,7 @@ const SIGNATURES: &str = " signatures";
 /// `bls`: for each of 1,000 shares under one root, with the default signing.
 pub const SIGNING: Goal = goal("signing against raw `blst`", AtMost(1.1), "", 2);
 /// `bls`: for each of 1,000 shares under one root.
-pub const FAST_SIGNING: Goal = goal("fast arithmetic against raw `blst`", AtMost(0.071), "", 3);
+pub const FAST_SIGNING: Goal = goal("fast arithmetic against raw `blst`", AtMost(0.06), "", 3);
 /// `bls`: from partial to verified signatures of 1,000 validators, with the least favourable operator ids.
 /// The goals of `committee` leave this work out.
 pub const RECOMBINATION: Goal = goal("rate of recombination against one by one", AtLeast(4.0), "", 1);
@@ -44,24 +44,24 @@ pub const CHECKPOINT_DIGEST: Goal = goal("digests unlike that of a full reading"
 /// disk.
 pub const SIGNER_DELAY: Goal = goal("extra time for a committee's attestations", Below(4.0), SIGNATURES, 1);
 /// `committee`: one node's processor time in a slot, less the unavoidable cryptography.
-pub const PROCESSOR_100: Goal = goal("overhead a slot, 100 validators", AtMost(128.0), SIGNATURES, 0);
+pub const PROCESSOR_100: Goal = goal("overhead a slot, 100 validators", AtMost(109.0), SIGNATURES, 0);
 /// `committee`: as [`PROCESSOR_100`].
-pub const PROCESSOR_1000: Goal = goal("overhead a slot, 1,000 validators", AtMost(333.0), SIGNATURES, 0);
+pub const PROCESSOR_1000: Goal = goal("overhead a slot, 1,000 validators", AtMost(279.0), SIGNATURES, 0);
 /// `committee --fast-arithmetic`: as [`PROCESSOR_100`].
 pub const FAST_PROCESSOR_100: Goal =
-    goal("overhead a slot, 100 validators, fast arithmetic", AtMost(123.0), SIGNATURES, 0);
+    goal("overhead a slot, 100 validators, fast arithmetic", AtMost(104.0), SIGNATURES, 0);
 /// `committee --fast-arithmetic`: as [`PROCESSOR_100`].
 pub const FAST_PROCESSOR_1000: Goal =
-    goal("overhead a slot, 1,000 validators, fast arithmetic", AtMost(278.0), SIGNATURES, 0);
+    goal("overhead a slot, 1,000 validators, fast arithmetic", AtMost(222.0), SIGNATURES, 0);
 /// `committee`: the mean resident set.
 pub const MEMORY_1000: Goal = goal("memory, 1,000 validators", AtMost(80.0), " MiB", 0);
 /// `committee`: a third less than the Go node's 399 KiB.
 pub const SENT_1000: Goal = goal("sent a slot, 1,000 validators", AtMost(266.0), " KiB", 0);
 /// `committee`: from the head event to the submission of attestations, the median of all nodes and slots.
-pub const VOTE_DELAY_1000: Goal = goal("attestation delay, 1,000 validators", AtMost(197.0), SIGNATURES, 0);
+pub const VOTE_DELAY_1000: Goal = goal("attestation delay, 1,000 validators", AtMost(177.0), SIGNATURES, 0);
 /// `committee --fast-arithmetic`: as [`VOTE_DELAY_1000`].
 pub const FAST_VOTE_DELAY_1000: Goal =
-    goal("attestation delay, 1,000 validators, fast arithmetic", AtMost(142.0), SIGNATURES, 0);
+    goal("attestation delay, 1,000 validators, fast arithmetic", AtMost(120.0), SIGNATURES, 0);
 /// `committee`: it grows by less than the number of votes in a slot.
 pub const PROCESSOR_GROWTH: Goal = goal("processor time, 3,000 validators against 1,000", Below(3.0), "", 2);
 /// `committee`: a vote that never comes costs nothing and has no delay, so the other figures would leave it
@@ -105,7 +105,8 @@ pub const RELAY_GROWTH: Goal =
 pub const RELAY_BUSIEST: Goal = goal("busiest slot against the median", AtMost(1.5), "", 2);
 /// `wide relay --against`: a fifth less than the other program, which is a build of commit 0ad72088.
 pub const RELAY_PEER_PROCESSOR: Goal = goal("a relayed message against the baseline", AtMost(0.8), "", 2);
-/// `wide relay --against`: from a message's first arrival to each copy that is forwarded.
+/// `wide relay --against`: from a message's first arrival to each copy that is forwarded. Selection
+/// proofs and other messages are compared apart, and the worse ratio counts.
 pub const RELAY_PEER_HOLD_MEDIAN: Goal = goal("hold time against the baseline, median", AtMost(1.0), "", 2);
 /// `wide relay --against`: as [`RELAY_PEER_HOLD_MEDIAN`].
 pub const RELAY_PEER_HOLD_P99: Goal = goal("hold time against the baseline, p99", AtMost(1.0), "", 2);

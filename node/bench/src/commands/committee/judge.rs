@@ -55,9 +55,9 @@ mod tests {
     #[test]
     fn figures_at_their_limits_pass() {
         let sizes = [
-            (100, measured([74.0, 999.0, 999.0, 999.0], 0)),
-            (1_000, measured([176.5, 80.0, 266.0, 98.5], 0)),
-            (3_000, measured([529.0, 999.0, 999.0, 999.0], 0)),
+            (100, measured([64.5, 999.0, 999.0, 999.0], 0)),
+            (1_000, measured([149.5, 80.0, 266.0, 88.5], 0)),
+            (3_000, measured([448.0, 999.0, 999.0, 999.0], 0)),
         ];
         assert_eq!(missed(&sizes), (vec![], 0));
         let fast = verdict(&sizes, true).0.to_string();
@@ -68,17 +68,17 @@ mod tests {
     #[test]
     fn each_figure_is_held_to_its_own_goal() {
         let sizes = [
-            (100, measured([74.5, 0.0, 0.0, 0.0], 0)),
-            (1_000, measured([177.0, 81.0, 267.0, 99.0], 0)),
-            (3_000, measured([531.0, 0.0, 0.0, 0.0], 2)),
+            (100, measured([65.0, 0.0, 0.0, 0.0], 0)),
+            (1_000, measured([150.0, 81.0, 267.0, 89.0], 0)),
+            (3_000, measured([450.0, 0.0, 0.0, 0.0], 2)),
         ];
         let expected = [
             "attestations missing: 2",
-            "overhead a slot, 100 validators: 129 signatures",
-            "overhead a slot, 1,000 validators: 334 signatures",
+            "overhead a slot, 100 validators: 110 signatures",
+            "overhead a slot, 1,000 validators: 280 signatures",
             "memory, 1,000 validators: 81 MiB",
             "sent a slot, 1,000 validators: 267 KiB",
-            "attestation delay, 1,000 validators: 198 signatures",
+            "attestation delay, 1,000 validators: 178 signatures",
             "processor time, 3,000 validators against 1,000: 3.00",
         ];
         assert_eq!(missed(&sizes).0, expected);
@@ -86,10 +86,10 @@ mod tests {
 
     #[test]
     fn a_slower_machine_gets_the_same_verdict() {
-        let slow = measured([353.0, 80.0, 266.0, 197.0], 0);
+        let slow = measured([299.0, 80.0, 266.0, 177.0], 0);
         let slow = Measured { signature_ms: 1.0, cryptography_ms: 20.0, ..slow };
         let line = |measured| verdict(&[(1_000, measured)], false).0.to_string();
-        assert_eq!(line(slow), line(measured([176.5, 80.0, 266.0, 98.5], 0)));
+        assert_eq!(line(slow), line(measured([149.5, 80.0, 266.0, 88.5], 0)));
     }
 
     #[test]
