@@ -150,7 +150,7 @@ fn a_signature_that_does_not_hold_is_rejected_and_leaves_no_trace() {
         *world.seen.lock().unwrap() = SeenState::new(32);
     }
     assert_eq!(
-        verdict(Refusal::SignatureVerification, Some(world.id())),
+        gossip_verdict(Refusal::SignatureVerification, Some(world.id())),
         Verdict::Reject("SignatureVerification")
     );
     // Rule 76.
