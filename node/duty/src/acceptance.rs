@@ -1,8 +1,8 @@
-//! How [`CommitteeRunner`](crate::CommitteeRunner) and [`Runner`](crate::Runner) accept a message: the checks
-//! that do not depend on the duty, and the buffering of messages that arrive too early.
+//! Message handling that [`CommitteeRunner`](crate::CommitteeRunner) and [`Runner`](crate::Runner) share: the
+//! checks that are the same for every duty, and the buffering of messages that arrive too early.
 //!
-//! The order of the checks decides the refusal code, and is that of ssv-spec (`ssv/validator.go`,
-//! `ssv/committee.go`).
+//! The checks run in the same order as in ssv-spec (`ssv/validator.go`, `ssv/committee.go`), so that an
+//! invalid message gets the same error code.
 
 use qbft::ProcessingMessage;
 use types::{
@@ -20,13 +20,13 @@ pub(crate) trait ConsensusRunner {
     /// Returns the message id and the slot of the runner's duty.
     fn message_id_and_slot(&self) -> (MessageId, Slot);
 
-    /// Returns the buffer of early messages, or `None` once the duty has ended and nothing is retried.
+    /// Returns the buffer of messages that arrived too early, or `None` once the duty has ended.
     fn early_messages(&mut self) -> Option<&mut EarlyMessages>;
 
     /// Handles a well-formed QBFT message that is addressed to this runner.
     fn on_qbft_message(&mut self, message: ProcessingMessage, out: &mut Vec<Effect>) -> Result<(), Refusal>;
 
-    /// Handles a well-formed bundle of partial signatures that is addressed to this runner.
+    /// Handles one operator's well-formed partial signature message that is addressed to this runner.
     fn on_partial_signatures(
         &mut self,
         signer: OperatorId,
@@ -37,8 +37,8 @@ pub(crate) trait ConsensusRunner {
     /// Handles the value that QBFT decided.
     fn on_decided(&mut self, decided: &Decided, out: &mut Vec<Effect>) -> Result<(), Refusal>;
 
-    /// Runs the handler of one input. Unless it refuses the input, the buffered messages are retried until
-    /// none of them is accepted any more.
+    /// Runs `handle`, which processes one input, and then retries the buffered early messages. The retries
+    /// repeat until no further message is accepted, and are skipped if the input was refused.
     fn run_step(&mut self, handle: impl FnOnce(&mut Self, &mut Vec<Effect>) -> Result<(), Refusal>) -> Step {
         let mut effects = Vec::new();
         let refusal = handle(self, &mut effects).err();
@@ -74,7 +74,8 @@ pub(crate) trait ConsensusRunner {
         if message.ssv_message.data.is_empty() {
             return Err(Refusal::Empty);
         }
-        // In ssv-spec a committee has one runner per slot, and looks it up before any further check.
+        // ssv-spec keeps one runner per committee and slot, and refuses a message for a slot without a runner
+        // before it checks anything further. We do the same, to return the same error code.
         let has_no_runner = |message_slot| is_addressed_by_committee(id) && message_slot != slot;
         match message.ssv_message.msg_type {
             MsgType::Consensus => match consensus::decode(message)? {
@@ -89,14 +90,15 @@ pub(crate) trait ConsensusRunner {
         }
     }
 
-    /// Appends the effects of a QBFT step to `out`, and handles a decision among them.
+    /// Appends the effects of a QBFT step to `out`, and calls [`Self::on_decided`] if the step decided a
+    /// value.
     fn apply_qbft_step(&mut self, step: ConsensusStep, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         step.apply(out, |decided, out| self.on_decided(decided, out))
     }
 }
 
-/// Checks that a message is well-formed, and has the role and the committee or validator of `expected`.
-/// As in ssv-spec, a committee id is compared before the role, and a validator's key after it.
+/// Checks that a signed SSV message is well-formed, and that its message id matches `expected`. The
+/// comparisons run in ssv-spec's order: committee id then role, or role then validator key.
 pub(crate) fn validate_envelope(message: &SignedSsvMessage, expected: MessageId) -> Result<(), Refusal> {
     message.validate()?;
     let id = message.ssv_message.msg_id;

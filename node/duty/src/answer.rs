@@ -6,14 +6,14 @@ use crate::warning::Warning;
 /// Why this node did not make a partial signature.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Withheld {
-    /// The vault refused to sign, for example because of slashing protection.
+    /// The vault, which holds our key shares, refused to sign, for example because of slashing protection.
     #[error("signing was refused")]
     Refused,
     /// The remote signer refused to sign, or did not answer.
     #[error("the remote signer gave no signature")]
     SignerFailed,
-    /// The validator was moved here from other operators, who may still be signing on another branch of the
-    /// chain.
+    /// The validator was recently moved to our committee. Its previous operators may still be signing for it,
+    /// if they follow a branch of the chain that lacks the move.
     #[error("the moved validator waits for the chain")]
     HeldAfterMove,
     /// The doppelganger check has not finished: the validator may also be running elsewhere.
@@ -25,13 +25,14 @@ pub enum Withheld {
     /// Our beacon nodes have imported the head only optimistically: no execution client has verified it.
     #[error("the head is optimistic: no execution client has verified it")]
     HeadUnverified,
-    /// Another validator of the same owner was slashed, and the slashing brake has not been released.
+    /// Another validator of the same owner was slashed, so signing is paused for that owner (the slashing
+    /// brake) until the pause is lifted.
     #[error("the slashing brake is engaged for this validator's owner")]
     SlashingBrake,
 }
 
 impl Withheld {
-    /// Returns the reason to record if the duty fails for lack of this signature.
+    /// Returns the failure reason to record if the duty fails because we withheld our partial signature.
     #[must_use]
     pub const fn reason(self) -> FailureReason {
         match self {
@@ -45,7 +46,8 @@ impl Withheld {
         }
     }
 
-    /// Returns the warning to attach to the duty, whether or not the other operators complete it.
+    /// Returns the warning to record on a duty for which we withheld our signature. It is recorded even if
+    /// the other operators complete the duty.
     #[must_use]
     pub const fn warning(self) -> Option<Warning> {
         match self {

@@ -22,8 +22,8 @@ pub(crate) fn decode(message: &SignedSsvMessage) -> Result<(OperatorId, PartialS
     Ok((*signer, bundle))
 }
 
-/// Checks that a bundle of partial signatures is for `slot` and from an operator of the committee. In a
-/// single-validator duty, all its signatures must be for `validator`.
+/// Checks that a partial signature message is for `slot` and from an operator of the committee. If
+/// `validator` is given, all its signatures must be for that validator.
 pub(crate) fn validate(
     bundle: &PartialSignatureMessages,
     signer: OperatorId,
@@ -46,7 +46,7 @@ pub(crate) fn validate(
     Ok(())
 }
 
-/// Builds one `PartialSignatureMessage` for a bundle.
+/// Wraps one partial signature as a `PartialSignatureMessage`, an entry of the message that we broadcast.
 pub(crate) const fn new_entry(
     signer: OperatorId,
     id: SignatureId,

@@ -23,17 +23,18 @@ pub use crate::earlier_names::collector::*;
 pub struct SignatureId {
     /// The validator that signs.
     pub validator: ValidatorIndex,
-    /// The signing root, domain included.
+    /// The signing root: the hash of the object's root and its signing domain.
     pub root: Root,
 }
 
 /// The result of adding a partial signature with [`Collector::insert`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Insert {
-    /// The partial signature was stored. Its quorum is still incomplete, or was already complete.
+    /// The partial signature was stored, and triggers no recombination: there is no quorum yet, or there
+    /// already was one.
     Held,
-    /// The partial signature was stored and recombination is due: it completes the quorum, or is the first to
-    /// arrive after [`Collector::wait_for_more`].
+    /// The partial signature was stored, and the caller should now recombine. Either it completes the quorum,
+    /// or it is the first new one since a failed attempt ([`Collector::wait_for_more`]).
     NewlyQuorate,
     /// The same partial signature from this operator is already stored.
     Same,
@@ -69,7 +70,8 @@ impl Collector {
         }
     }
 
-    /// Adds one operator's partial signature. One that is already stored is never overwritten.
+    /// Stores one operator's partial signature. An earlier one from that operator for the same `id` is never
+    /// overwritten.
     pub fn insert(&mut self, signer: OperatorId, id: SignatureId, signature: SignatureBytes) -> Insert {
         if let Some(known) = self.signature(id, signer) {
             return if known == signature { Insert::Same } else { Insert::Conflict };
@@ -85,8 +87,8 @@ impl Collector {
         if signatures.len() == self.quorum || is_more { Insert::NewlyQuorate } else { Insert::Held }
     }
 
-    /// Records that recombination failed without identifying an invalid partial signature, so that the next
-    /// partial signature for `id` triggers another attempt.
+    /// Makes the next partial signature for `id` trigger another recombination. Call it when recombination
+    /// failed but no partial signature was found to be invalid.
     pub fn wait_for_more(&mut self, id: SignatureId) {
         if self.has_quorum(id) {
             self.awaiting_more.insert(id);

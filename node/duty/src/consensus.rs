@@ -36,7 +36,8 @@ pub(crate) struct Decided {
     pub message: SignedSsvMessage,
 }
 
-/// The result of one QBFT input. The outputs must be handled even if the input was refused.
+/// The effects and decisions that QBFT produced for one input. They must be handled even if QBFT refused the
+/// input.
 #[derive(Debug, Default)]
 pub(crate) struct ConsensusStep {
     /// Effects and decisions, in the order in which they must be handled.
@@ -45,10 +46,11 @@ pub(crate) struct ConsensusStep {
 }
 
 impl ConsensusStep {
-    /// Appends the effects to `out`, and calls `on_decided` for each decision at its position among them.
+    /// Goes through the step's outputs in order: appends each effect to `out`, and calls `on_decided` for
+    /// each decision.
     ///
     /// # Errors
-    /// The refusal of the QBFT step if there is one, otherwise the first error of `on_decided`.
+    /// Returns QBFT's refusal of the input if there is one, otherwise the first error of `on_decided`.
     pub(crate) fn apply(
         self,
         out: &mut Vec<Effect>,
@@ -84,7 +86,8 @@ pub(crate) fn decode(message: &SignedSsvMessage) -> Result<ProcessingMessage, Re
     Ok(message)
 }
 
-/// Wraps encoded bytes as a QBFT value, or refuses them if they exceed the limit of a message's full data.
+/// Wraps encoded bytes as a QBFT value. Fails if they are too large for the `full_data` field of an SSV
+/// message.
 pub(crate) fn value_from_bytes(bytes: Vec<u8>) -> Result<Value, Refusal> {
     Ok(Value::new(bytes).map_err(|_| qbft::Refusal::TooLarge)?)
 }
@@ -102,38 +105,43 @@ impl Consensus {
         Self { permitted: Some(true), started: running, decided, ..Self::new(controller, slot) }
     }
 
+    /// Returns the duty's QBFT controller.
     pub(crate) const fn controller(&self) -> &Controller {
         &self.controller
     }
 
+    /// Returns the QBFT controller, so that a later duty can reuse it.
     #[cfg(feature = "restore")]
     pub(crate) fn into_controller(self) -> Controller {
         self.controller
     }
 
-    /// Returns `true` if the QBFT controller has reached the duty's slot or a later one (ssv-spec
-    /// `ssv/runner.go` `ShouldProcessDuty`). Height 0 means that the controller has not started or decided
-    /// any instance.
+    /// Returns `true` if the QBFT controller's height is at or past the duty's slot, so that the duty must
+    /// not begin (ssv-spec `ssv/runner.go` `ShouldProcessDuty`). Height 0 does not count, because it is also
+    /// the height of a controller that has run no instance.
     pub(crate) fn has_reached_duty_slot(&self) -> bool {
         let height = self.controller.height();
         height >= self.slot && height != Slot(0)
     }
 
-    /// Notes that the start of consensus is recorded on disk, and whether this node may send QBFT messages.
+    /// Allows QBFT to start, now that our participation in it is recorded on disk. `may_send` is `false` if
+    /// we may already have sent QBFT messages for this duty before a restart, and so must send none.
     pub(crate) const fn on_start_recorded(&mut self, may_send: bool) {
         self.permitted = Some(may_send);
     }
 
-    /// Returns `true` if the start of consensus is recorded on disk, and QBFT has neither started nor
-    /// decided.
+    /// Returns `true` if QBFT can start now: our participation is recorded on disk, and the instance has
+    /// neither started nor decided.
     pub(crate) const fn may_start(&self) -> bool {
         self.permitted.is_some() && !self.started && !self.decided
     }
 
+    /// Returns `true` if this node has started or joined the duty's QBFT instance.
     pub(crate) const fn is_started(&self) -> bool {
         self.started
     }
 
+    /// Returns `true` if QBFT has decided a value for the duty's slot.
     pub(crate) const fn is_decided(&self) -> bool {
         self.decided
     }
@@ -164,7 +172,8 @@ impl Consensus {
         begun.refusal.is_none() && trial.step(qbft::Input::Message(proposal.clone())).refusal.is_none()
     }
 
-    /// Sets the value that we propose in future rounds, after joining without one or on getting a better one.
+    /// Sets the value that we propose when we lead a later QBFT round. Used when our beacon node supplies a
+    /// first or newer value after the instance has started.
     pub(crate) fn replace_value(&mut self, value: Value) -> ConsensusStep {
         let step = self.controller.step(qbft::Input::Value { height: self.slot, value });
         self.convert_qbft_step(step)
@@ -172,9 +181,9 @@ impl Consensus {
 
     /// Passes a QBFT message to the controller.
     ///
-    /// While `duty_is_running`, messages after the decision are refused here. Afterwards the controller
-    /// refuses them, and ignores decided messages. If `follow` is set, a decided message is accepted before
-    /// our start.
+    /// A message that arrives after the decision is refused here if `duty_is_running`. Otherwise it goes to
+    /// the controller, which ignores a decided message and refuses any other. A message that arrives before
+    /// our instance has started is refused, unless it is a decided message and `follow` is set.
     pub(crate) fn on_message(
         &mut self,
         message: ProcessingMessage,
@@ -201,8 +210,9 @@ impl Consensus {
         Ok(result)
     }
 
-    /// Returns the refusal for a QBFT message that arrives before our start. As in the controller, a wrong
-    /// identifier takes precedence.
+    /// Returns the error code for a QBFT message that arrives before our instance has started:
+    /// `MessageIdentifierInvalid` if its identifier is wrong, as in the controller, otherwise
+    /// `FutureMessage`.
     fn refusal_before_start(&self, inner: &QbftMessage) -> RefusalCode {
         if inner.identifier.as_slice() == self.controller.id().as_ref() {
             RefusalCode::FutureMessage
@@ -211,6 +221,7 @@ impl Consensus {
         }
     }
 
+    /// Passes the expiry of a round timer to QBFT. Does nothing before the start or after the decision.
     pub(crate) fn on_timeout(&mut self, round: Round) -> ConsensusStep {
         if self.decided || !self.started {
             return ConsensusStep::default();
@@ -219,8 +230,8 @@ impl Consensus {
         self.convert_qbft_step(step)
     }
 
-    /// Converts the effects of a QBFT step to those of the duty. A decided message is published even if we
-    /// refuse to sign its value, because other operators may have missed the commits.
+    /// Converts the QBFT controller's effects to the duty runner's effects. A decided message is published
+    /// even if we refuse to sign its value, because other operators may have missed the commits.
     fn convert_qbft_step(&mut self, step: qbft::Step) -> ConsensusStep {
         let may_send = self.permitted == Some(true);
         let mut result = ConsensusStep { outputs: Vec::new(), refusal: step.refusal.map(Refusal::from) };

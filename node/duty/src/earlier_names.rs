@@ -34,7 +34,8 @@ pub(crate) mod sign_only {
 }
 
 impl crate::LocalAttestationData {
-    /// Earlier name of [`Self::with_all_watermarks`].
+    /// Earlier name of [`Self::with_all_watermarks`], kept for compatibility. Pairs a beacon vote with all
+    /// the given slashing protection watermarks.
     #[doc(hidden)]
     pub fn whole(vote: impl Into<crate::AnyBeaconVote>, watermarks: Vec<crate::Watermark>) -> Self {
         Self::with_all_watermarks(vote, watermarks)
@@ -42,7 +43,8 @@ impl crate::LocalAttestationData {
 }
 
 impl crate::Setup {
-    /// Earlier location of [`CommonSetup::qbft_config`](crate::CommonSetup::qbft_config).
+    /// Returns the configuration of the duty's QBFT controller. Kept for compatibility: use
+    /// [`CommonSetup::qbft_config`](crate::CommonSetup::qbft_config).
     #[doc(hidden)]
     pub fn qbft_config(&self) -> qbft::Config {
         self.common.qbft_config()
@@ -50,7 +52,8 @@ impl crate::Setup {
 }
 
 impl crate::runner::RunnerSetup {
-    /// Earlier location of [`CommonSetup::qbft_config`](crate::CommonSetup::qbft_config).
+    /// Returns the configuration of the duty's QBFT controller. Kept for compatibility: use
+    /// [`CommonSetup::qbft_config`](crate::CommonSetup::qbft_config).
     #[doc(hidden)]
     pub fn qbft_config(&self) -> qbft::Config {
         self.common.qbft_config()

@@ -1,22 +1,24 @@
 //! Per-operator limits on the number and size of buffered messages, so that an operator who floods a buffer
 //! cannot displace the messages of other operators.
 //!
-//! **Bound**: one quota for each of [`MAX_QUOTA_OWNERS`]. The caller counts the messages that do not fit.
+//! **Bound**: at most [`MAX_QUOTA_OWNERS`] quotas are tracked. The caller counts the messages that exceed
+//! their quota.
 
 use std::collections::BTreeMap;
 
 use types::{OperatorId, SignedSsvMessage};
 
-/// Maximum number of separate message quotas: one for each of the 13 operators of the largest committee, and
-/// one shared by messages with several signers (decided messages, of which a quorum makes only one).
+/// Maximum number of separate message quotas. Each of the 13 operators of the largest committee has one. The
+/// last is shared by all messages with several signers, which are QBFT decided messages.
 pub const MAX_QUOTA_OWNERS: usize = 14;
 
-/// A message count and a byte count: the limit on one operator's buffered messages, or its current usage.
+/// An amount of buffer space, in messages and bytes. Used both for an operator's limit and for its current
+/// usage.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Quota {
     /// Number of messages.
     pub messages: usize,
-    /// Total size of the messages' payloads and full data, in bytes.
+    /// Total size in bytes of the messages' `data` and `full_data` fields.
     pub bytes: usize,
 }
 
@@ -28,13 +30,14 @@ pub struct Quotas {
 }
 
 impl Quotas {
-    /// Creates an empty tracker that allows each operator `quota`.
+    /// Creates a tracker of buffer usage that allows each operator up to `quota` of buffered messages.
     #[must_use]
     pub const fn of(quota: Quota) -> Self {
         Self { quota, taken: BTreeMap::new() }
     }
 
-    /// Charges a message to its signer's quota. Returns `false`, and charges nothing, if it does not fit.
+    /// Takes buffer space for a message from its signer's quota. Returns `false`, and takes nothing, if the
+    /// message would exceed the quota.
     pub fn take(&mut self, message: &SignedSsvMessage) -> bool {
         let account = quota_owner(message);
         if !self.taken.contains_key(&account) && self.taken.len() >= MAX_QUOTA_OWNERS {
@@ -62,7 +65,8 @@ impl Quotas {
     }
 }
 
-/// Returns the operator whose quota a message uses, or `None` for the quota of messages with several signers.
+/// Returns the operator whose buffer quota a message counts against: its signer. Returns `None` for a message
+/// with several signers, since those share one quota.
 fn quota_owner(message: &SignedSsvMessage) -> Option<OperatorId> {
     match message.operator_ids.as_slice() {
         [signer] => Some(*signer),
@@ -70,6 +74,7 @@ fn quota_owner(message: &SignedSsvMessage) -> Option<OperatorId> {
     }
 }
 
+/// Returns the number of bytes that a message counts against a buffer quota.
 fn size_in_bytes(message: &SignedSsvMessage) -> usize {
     message.ssv_message.data.len().saturating_add(message.full_data.len())
 }

@@ -1,14 +1,14 @@
-//! Why a duty failed. The same [`FailureReason`] variant names the failure in the duty ledger, in metric
-//! labels, in tracing spans and in `deploy/REASONS.md`, which is generated from it. Problems with a duty that
-//! was still submitted are a [`Warning`](crate::Warning).
+//! Why a duty failed. The same [`FailureReason`] variant names the failure in the stored duty records (the
+//! duty ledger), in metric labels, in tracing spans and in `deploy/REASONS.md`, which is generated from it. A
+//! problem that need not fail the duty is a [`Warning`](crate::Warning) instead.
 
 use std::fmt;
 
 use crate::step::End;
 
 types::named_enum! {
-    /// The phase in which a duty failed, in chronological order. Records, metrics and documents call it
-    /// `room`.
+    /// The phase in which a duty failed. The variants are in chronological order. Stored records, metrics and
+    /// documentation use the name `room` for the phase.
     #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
     pub enum DutyPhase {
         /// The duty was scheduled, but its runner never started or was stopped early.
@@ -54,15 +54,16 @@ types::named_enum! {
         NeverStarted => "never_started",
         /// The node was stopped or killed while the duty was running.
         NodeStopped => "node_stopped",
-        /// The committee left the registry while the duty was running.
+        /// The committee was removed from our copy of the SSV registry while the duty was running.
         CommitteeLeft => "committee_left",
-        /// The validator was removed, or its exit was requested again, while the duty to exit was running.
+        /// A running voluntary exit duty was cancelled, because the validator was removed or its exit was
+        /// requested again.
         ExitCancelled => "exit_cancelled",
         /// Less than a quorum of partial signatures arrived before consensus, such as for a selection proof
         /// or the RANDAO reveal.
         PreSignaturesMissing => "pre_signatures_missing",
-        /// Enough operators signed, but not the same data. For a builder registration, the fee recipient, gas
-        /// limit or timestamp differs.
+        /// Enough operators sent pre-consensus partial signatures, but over different data. For a builder
+        /// registration, this means that their fee recipients, gas limits or timestamps differ.
         PreSignaturesDisagree => "pre_signatures_disagree",
         /// A quorum of pre-consensus partial signatures arrived, but too many of them are invalid.
         PreSignaturesInvalid => "pre_signatures_invalid",
@@ -81,13 +82,14 @@ types::named_enum! {
         DecidedValueRefused => "decided_value_refused",
         /// The decided value omits this validator, although it was selected to aggregate.
         NotInDecidedValue => "not_in_decided_value",
-        /// The vault refused to sign: the message would be slashable, or the slashing protection database
-        /// could not be written.
+        /// The vault, which holds our key shares, refused to sign: the message would be slashable, or the
+        /// slashing protection database could not be written.
         SigningRefused => "signing_refused",
         /// The remote signer refused to sign, or did not answer.
         SignerFailed => "signer_failed",
-        /// Our signature was withheld: the validator was moved here from other operators, who may still be
-        /// signing on another branch of the chain.
+        /// Our signature was withheld, because the validator was recently moved to our committee. Its
+        /// previous operators may still be signing for it, if they follow a branch of the chain that lacks
+        /// the move.
         HeldAfterMove => "held_after_move",
         /// Our signature was withheld during the doppelganger check, because the validator may also be
         /// running elsewhere.
@@ -139,7 +141,8 @@ impl FailureReason {
         }
     }
 
-    /// Returns `true` if the cause lies with this node: its host, its clients or its signing history.
+    /// Returns `true` if the failure is this node's own fault, caused by its host, its Ethereum clients or
+    /// its signing history.
     #[must_use]
     pub const fn is_own(self) -> bool {
         matches!(self.phase(), DutyPhase::Beacon | DutyPhase::Vault | DutyPhase::Submission)

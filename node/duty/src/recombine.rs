@@ -83,6 +83,7 @@ impl CommitteeKeys {
 }
 
 impl FromIterator<(ValidatorIndex, Arc<ValidatorKeys>)> for CommitteeKeys {
+    /// Collects the public keys of a committee's validators, by validator index.
     fn from_iter<T: IntoIterator<Item = (ValidatorIndex, Arc<ValidatorKeys>)>>(keys: T) -> Self {
         Self(keys.into_iter().collect())
     }
@@ -102,16 +103,16 @@ pub struct RecombineTask {
 pub struct Recombined {
     /// The validator and signing root of the signature.
     pub id: SignatureId,
-    /// The verified signature, or the operators whose partial signatures are invalid. An empty list means
-    /// that the validator's key and the share keys on record do not match.
+    /// The verified signature or, on failure, the operators whose partial signatures are invalid. The list is
+    /// empty if no operator is blamed, as when our stored share keys do not match the validator's key.
     pub result: Result<SignatureBytes, Vec<OperatorId>>,
 }
 
 /// Recombines and verifies validator signatures. This takes 0.1 to 0.4 ms per task plus one multi-pairing, so
 /// it runs on the crypto thread pool.
 ///
-/// Other operators must not be able to predict `rng`. A task for a validator whose keys are unknown fails
-/// without blaming any operator.
+/// `rng` randomises the batch verification, so other operators must not be able to predict it. A task for a
+/// validator whose keys are unknown fails without blaming any operator.
 pub fn recombine(
     tasks: &[RecombineTask],
     keys: &CommitteeKeys,
@@ -141,8 +142,8 @@ pub fn recombine_each(
             order.push(place);
         }
     }
-    // The collector guarantees distinct, non-zero operator ids. Otherwise every task fails, and no operator
-    // is blamed.
+    // This fails only if an operator id is zero or repeated within a task, which `Collector` rules out. If it
+    // did fail, every task would fail without blaming any operator.
     let outcomes = reconstruct_many(&batch, cache, rng).unwrap_or_default();
     for (place, outcome) in order.into_iter().zip(outcomes) {
         if let Some(result) = results.get_mut(place) {

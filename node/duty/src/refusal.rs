@@ -3,8 +3,8 @@
 use qbft::ValueRefusal;
 use types::RefusalCode;
 
-/// Why a duty runner refused an input. Codes are those of ssv-spec for the Boole fork; errors that have no
-/// code in ssv-spec have their own variant.
+/// Why a duty runner refused an input. Errors that ssv-spec numbers carry its error code, as of the Boole
+/// fork. Each other error has its own variant.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     /// An error that has a code in ssv-spec (`types/error.go`).
@@ -68,8 +68,8 @@ impl Refusal {
         }
     }
 
-    /// Returns `true` if the message may only have arrived too early, and could be accepted later. Call it
-    /// only for a duty that has not ended: `NoRunningDuty` then means that the duty has not begun yet.
+    /// Returns `true` if the refused message may just have arrived too early, so that a retry could succeed.
+    /// Call it only for a duty that has not ended, because it takes `NoRunningDuty` to mean "not begun yet".
     #[must_use]
     pub(crate) fn is_retryable(&self) -> bool {
         if matches!(self, Self::Consensus(qbft::Refusal::NoInstance)) {
@@ -96,12 +96,13 @@ impl From<RefusalCode> for Refusal {
     }
 }
 
-/// Fails a value check with an ssv-spec error code.
+/// Returns the error with which a QBFT value check refuses a value, carrying an ssv-spec error code.
 pub(crate) const fn refuse(code: RefusalCode, reason: &'static str) -> Result<(), ValueRefusal> {
     Err(ValueRefusal::rule(code, reason))
 }
 
-/// Fails a value check for a reason that has no error code in ssv-spec.
+/// Returns the error with which a QBFT value check refuses a value, for a rule that has no ssv-spec error
+/// code.
 pub(crate) const fn refuse_without_code(reason: &'static str) -> Result<(), ValueRefusal> {
     Err(ValueRefusal { code: None, reason })
 }

@@ -14,11 +14,11 @@ use crate::step::Stage;
 pub struct CommonSetup {
     /// The SSV fork of the duty's epoch; it does not change during the duty.
     pub fork: SsvFork,
-    /// The SSV domain type of that fork, which is part of every message id.
+    /// The domain type of the duty's SSV fork, which is part of every SSV message id.
     pub domain: DomainType,
     /// The id of the operator committee.
     pub committee_id: CommitteeId,
-    /// The operators of the committee, and which of them is this node.
+    /// The committee's operators, and this node's own operator id.
     pub committee: Committee,
     /// Selects the leader of each QBFT round, by the formula of the SSV fork.
     pub leader: Arc<dyn Leader>,
@@ -50,7 +50,7 @@ impl CommonSetup {
         SignatureExchange::new(stage, &self.committee, per_signer, &self.keys)
     }
 
-    /// Removes the duties of validators whose keys we lack. Fails if there was no duty, or none is left.
+    /// Keeps only the duties of validators whose keys we have. Fails if the list was empty, or ends up empty.
     pub(crate) fn retain_known_validators(&self, duties: &mut Vec<ValidatorDuty>) -> Result<(), RefusalCode> {
         if duties.is_empty() {
             return Err(RefusalCode::NoBeaconDuties);

@@ -25,12 +25,13 @@ pub(crate) struct SplitResults {
     pub verified: Vec<(SignatureId, SignatureBytes)>,
     /// The recombined signatures that failed verification.
     pub failed: Vec<SignatureId>,
-    /// The failed signatures that can be recombined again at once, from a different set of partial
-    /// signatures.
+    /// The signatures that failed verification but can be retried immediately, with a different set of
+    /// partial signatures.
     pub retry: Vec<SignatureId>,
 }
 
-/// The partial signatures of one stage of a duty (pre-consensus or post-consensus), and their recombination.
+/// Stores the pre-consensus or post-consensus partial signatures that a duty's operators exchange, and tracks
+/// their recombination.
 #[derive(Debug, Clone)]
 pub(crate) struct SignatureExchange {
     stage: Stage,
@@ -39,7 +40,7 @@ pub(crate) struct SignatureExchange {
     /// The number of partial signatures used in the last attempt to recombine each signature.
     tried: BTreeMap<SignatureId, usize>,
     saw_quorum: bool,
-    /// The number of recombination requests from [`Self::request_recombination`] whose results have not come back yet.
+    /// The number of recombination requests whose results have not come back yet.
     pub recombining: usize,
     /// Whether any recombined signature has failed verification.
     pub saw_invalid: bool,
@@ -71,7 +72,7 @@ impl SignatureExchange {
         &self.collector
     }
 
-    /// Stores the partial signatures of a restored duty.
+    /// Loads the partial signatures from a snapshot of a duty, without triggering recombination.
     #[cfg(any(test, feature = "restore"))]
     pub(crate) fn restore(&mut self, signatures: Vec<(SignatureId, OperatorId, SignatureBytes)>) {
         for (id, signer, signature) in signatures {
@@ -79,8 +80,9 @@ impl SignatureExchange {
         }
     }
 
-    /// Stores the partial signatures of one operator's bundle, and reports any invalid ones that they
-    /// replace. Returns the signatures that are now due for recombination, in the order of the bundle.
+    /// Stores the partial signatures in one operator's message, and returns the ids of the signatures that
+    /// are now ready to recombine, in message order. If a valid partial signature replaces an invalid stored
+    /// one, the operator is reported.
     pub(crate) fn insert_bundle(
         &mut self,
         signer: OperatorId,
@@ -103,8 +105,8 @@ impl SignatureExchange {
         quorate
     }
 
-    /// Decides between two conflicting partial signatures of one operator. Returns `true` if the stored one
-    /// is invalid and the new one is valid.
+    /// Returns `true` if an operator's new partial signature should replace a different one that we stored
+    /// for the same root: the stored one is invalid and the new one is valid.
     fn should_replace(&self, signer: OperatorId, entry: &PartialSignatureMessage) -> bool {
         let id = signature_id(entry);
         let verifies = |signature| self.keys.verifies(id.validator, signer, id.root, signature);
@@ -120,8 +122,8 @@ impl SignatureExchange {
         tasks
     }
 
-    /// Requests recombination of the signatures `ids`, if there are any. The first request also reports that
-    /// this stage has reached a quorum.
+    /// Requests recombination of the signatures `ids`, if there are any. The first call with any also emits
+    /// [`Milestone::Quorum`], so that the time of the first quorum is recorded.
     pub(crate) fn request_recombination(&mut self, ids: Vec<SignatureId>, out: &mut Vec<Effect>) {
         if ids.is_empty() {
             return;
@@ -157,9 +159,9 @@ impl SignatureExchange {
         sorted
     }
 
-    /// Drops the invalid partial signatures of `liars`, and returns `true` if recombination should be retried
-    /// now: a quorum remains or, if no operator was blamed, more partial signatures have arrived since the
-    /// last attempt.
+    /// Drops the invalid partial signatures that the operators in `liars` sent for `id`. Returns `true` if
+    /// recombination should be retried now, because a quorum remains. If `liars` is empty, returns `true`
+    /// only if more partial signatures have arrived since the last attempt.
     fn remove_invalid(&mut self, id: SignatureId, liars: &[OperatorId]) -> bool {
         if liars.is_empty() {
             let has_more = self.tried.get(&id).is_some_and(|tried| self.collector.count(id) > *tried);

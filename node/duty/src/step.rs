@@ -1,6 +1,6 @@
 //! The inputs and effects that all duty runners share.
 //!
-//! A runner ignores an input that answers an effect which only another kind of runner emits.
+//! Not every input applies to every kind of runner. A runner ignores those that do not apply to it.
 
 use qbft::Unsigned;
 use types::beacon::gloas::payload_attestation::PayloadAttestationData;
@@ -28,7 +28,8 @@ pub struct Step {
 /// Whether partial signatures are exchanged before or after consensus.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Stage {
-    /// Pre-consensus: selection proofs, the RANDAO reveal, and all signatures of duties without consensus.
+    /// Pre-consensus: selection proofs and the RANDAO reveal. Duties that run no consensus use this stage for
+    /// all their signatures.
     Pre,
     /// Post-consensus: signatures over the objects in the decided value.
     Post,
@@ -55,20 +56,21 @@ pub enum Input {
     SkipFirstRound,
     /// The answer to [`Effect::Recombine`].
     Recombined {
-        /// The stage given in the request.
+        /// Pre-consensus or post-consensus, copied from the request.
         stage: Stage,
         /// The result of each recombination task.
         results: Vec<Recombined>,
     },
     /// The duty has expired: every validator duty that is still pending ends as failed.
     GiveUp,
-    /// Attestation data from an earlier slot of the same epoch, for use while
-    /// [`Effect::FetchAttestationData`] is slow. It has the same source and target checkpoints, so proposals
-    /// can be checked against it.
+    /// Fallback attestation data from an earlier slot of the same epoch, sent when our beacon node is slow to
+    /// answer [`Effect::FetchAttestationData`]. Its source and target checkpoints still apply, so QBFT
+    /// proposals can be checked against it.
     EarlierAttestationData(LocalAttestationData),
     /// The answer to [`Effect::FetchAttestationData`]. `None`: no beacon node answered.
     AttestationData(Option<LocalAttestationData>),
-    /// The answer to [`Effect::SignCommitteeDuty`], in the order of the request.
+    /// The answer to [`Effect::SignCommitteeDuty`]: one signing result for each task, in the order of the
+    /// request.
     CommitteeDutySigned(Vec<Signed>),
     /// The answer to [`Effect::SubmitCommitteeDuty`].
     CommitteeDutySubmitted {
@@ -84,13 +86,13 @@ pub enum Input {
     PayloadAttestationData(Option<PayloadAttestationData>),
     /// The answer to [`Effect::Sign`]: one result for each task, in the order of the request.
     Signed {
-        /// The stage given in the request.
+        /// Pre-consensus or post-consensus, copied from the request.
         stage: Stage,
         /// The partial signatures.
         signatures: Vec<Result<SignatureBytes, Withheld>>,
     },
-    /// The answer to [`Effect::Sign`] for payload attestations and proposer preferences. Each result comes
-    /// with its object, because the duty may have restarted with other objects since the request.
+    /// The answer to [`Effect::Sign`] for payload attestations and proposer preferences. Each result names
+    /// the object that was signed, because a reorg may have changed the duty's objects since the request.
     ObjectsSigned(Vec<(ShareObject, Result<SignatureBytes, Withheld>)>),
     /// The answer to [`Effect::Submit`].
     Submitted {
@@ -104,11 +106,11 @@ pub enum Input {
 /// An action that a duty runner asks its caller to perform.
 #[derive(Debug, Clone)]
 pub enum Effect {
-    /// Record on disk that this node takes part in the consensus of this role and slot; answer with
-    /// [`Input::ConsensusPermitted`].
+    /// Record on disk that this node takes part in QBFT for this role and slot, so that it does not send
+    /// conflicting messages after a restart; answer with [`Input::ConsensusPermitted`].
     BeginConsensus,
-    /// Fetch attestation data from the beacon node, and the shares' slashing protection watermarks from the
-    /// vault; answer with [`Input::AttestationData`].
+    /// Fetch attestation data from the beacon node, and read our shares' slashing protection watermarks;
+    /// answer with [`Input::AttestationData`].
     FetchAttestationData,
     /// Ask the beacon node for a block or for aggregates; answer with [`Input::Fetched`].
     Fetch(Fetch),
@@ -124,15 +126,16 @@ pub enum Effect {
     Broadcast(Unsigned),
     /// Publish a QBFT decided message, which already holds the signatures of a quorum.
     PublishDecided(SignedSsvMessage),
-    /// Ask the vault for our partial signatures of the decided attestations and sync committee messages;
-    /// answer with [`Input::CommitteeDutySigned`].
+    /// Sign the decided attestations and sync committee messages with our key shares; answer with
+    /// [`Input::CommitteeDutySigned`].
     SignCommitteeDuty(SignRequest),
-    /// Ask the vault for our partial signatures of any duty but the committee duty; answer with
-    /// [`Input::Signed`], or with [`Input::ObjectsSigned`] for payload attestations and proposer preferences.
+    /// Sign objects other than attestations and sync committee messages with our key shares. Answer with
+    /// [`Input::ObjectsSigned`] for payload attestations and proposer preferences, and with [`Input::Signed`]
+    /// otherwise.
     Sign(ShareRequest),
     /// Recombine and verify signatures on the crypto thread pool; answer with [`Input::Recombined`].
     Recombine {
-        /// The stage to return with the results.
+        /// Pre-consensus or post-consensus. The caller passes it back with the results.
         stage: Stage,
         /// The signatures to recombine.
         tasks: Vec<RecombineTask>,
@@ -140,21 +143,21 @@ pub enum Effect {
     /// Submit attestations or sync committee messages to the beacon nodes; answer with
     /// [`Input::CommitteeDutySubmitted`].
     SubmitCommitteeDuty(CommitteeSubmission),
-    /// Submit the signed objects of any duty but the committee duty to the beacon nodes; answer with
-    /// [`Input::Submitted`].
+    /// Submit signed objects other than attestations and sync committee messages to the beacon nodes; answer
+    /// with [`Input::Submitted`].
     Submit(Submission),
-    /// The duty has reached a milestone, whose time is recorded in the duty ledger.
+    /// The duty has reached a milestone, such as the QBFT decision. The caller stores the time in the duty's
+    /// record.
     Reached(Milestone),
     /// An operator's partial signature failed verification.
     BadPartialSignature {
-        /// The operator who sent it.
+        /// The operator who sent the invalid partial signature.
         operator: OperatorId,
         /// For which validator.
         validator: ValidatorIndex,
     },
-    /// An operator's pre-consensus partial signature is over another signing root than ours. For a builder
-    /// registration or proposer preferences, its fee recipient, gas limit or timestamp differs. Reported once
-    /// per operator and duty.
+    /// An operator signed different pre-consensus data from ours, such as a builder registration or proposer
+    /// preferences with another fee recipient, gas limit or timestamp. Emitted once per operator and duty.
     Disagrees {
         /// The operator who signed different data.
         operator: OperatorId,
@@ -168,9 +171,9 @@ pub enum Effect {
 /// A point in a duty's progress whose time is recorded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Milestone {
-    /// The first quorum of partial signatures of this stage has been collected.
+    /// The first quorum of pre-consensus or post-consensus partial signatures has been collected.
     Quorum(Stage),
-    /// Signatures of this stage have been recombined and verified.
+    /// Pre-consensus or post-consensus signatures have been recombined and verified.
     Recombined(Stage),
     /// Our input value for consensus has arrived from the beacon node.
     Value,
@@ -207,7 +210,7 @@ pub(crate) const fn duty_key(duty: &ValidatorDuty) -> (ValidatorIndex, BeaconRol
 /// How one validator's duty ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum End {
-    /// A beacon node answered 2xx.
+    /// A beacon node accepted the submission (HTTP 2xx).
     Submitted,
     /// There was nothing to do: the validator was not selected to aggregate, or a payload attester's slot had
     /// no block.

@@ -14,14 +14,14 @@ use types::SignedSsvMessage;
 
 use crate::quotas::{Quota, Quotas};
 
-/// Maximum number of messages buffered per operator and duty. An honest operator sends at most four in each
-/// of twelve QBFT rounds.
+/// Maximum number of early messages buffered per operator and duty. An honest operator sends at most four
+/// messages in each of up to twelve QBFT rounds.
 const MAX_MESSAGES: usize = 48;
 /// Maximum bytes buffered per operator for a committee duty: enough for the largest partial signature message
 /// (5,048 signatures, 727 kB) and the small QBFT messages.
 const MAX_COMMITTEE_DUTY_BYTES: usize = 1 << 20;
-/// Maximum bytes buffered per operator for any duty but the committee duty: enough for a block with its
-/// blobs, and the other QBFT messages.
+/// Maximum bytes buffered per operator for duties other than attestations and sync committee messages: enough
+/// for a proposal of a block with its blobs, plus the other QBFT messages.
 const MAX_OTHER_DUTY_BYTES: usize = 4 << 20;
 
 /// The messages that arrived too early for one duty, in arrival order.
@@ -38,7 +38,8 @@ impl EarlyMessages {
         Self::with_quota(MAX_COMMITTEE_DUTY_BYTES)
     }
 
-    /// Creates a buffer for a duty whose consensus value may be as large as a block.
+    /// Creates a buffer for any duty other than a committee duty. Its quota is larger, because the QBFT value
+    /// may be a whole block.
     pub(crate) const fn for_other_duty() -> Self {
         Self::with_quota(MAX_OTHER_DUTY_BYTES)
     }

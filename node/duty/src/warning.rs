@@ -19,14 +19,16 @@ types::named_enum! {
         NoNextBlock => "no_next_block",
         /// The block was proposed, and is not in the canonical chain.
         NotCanonical => "not_canonical",
-        /// Inclusion is unknown, because not every block that could include the duty was checked.
+        /// It is unknown whether the signed object was included on chain, because not every block that could
+        /// include it was checked.
         NotChecked => "not_checked",
-        /// After a reorg, the validator has a different assignment on the canonical chain.
+        /// A reorg changed the validator's duty assignment, so the duty that we ran is not the one on the
+        /// canonical chain.
         Reassigned => "reassigned",
         /// This node withheld its signature, because the validator's doppelganger check had not finished.
         UnderObservation => "under_observation",
-        /// This node withheld its signature, because the validator was recently moved here from other
-        /// operators, who may still be signing.
+        /// This node withheld its signature, because the validator was recently moved to our committee and
+        /// its previous operators may still be signing for it.
         AfterMove => "after_move",
         /// This node withheld its signature, because its copy of the SSV registry was stale.
         RegistryLag => "registry_lag",
@@ -34,7 +36,8 @@ types::named_enum! {
         Braked => "braked",
         /// This node's clock differed from its beacon nodes' clocks when the duty started.
         ClockOff => "clock_off",
-        /// Our beacon node built a block with another fee recipient than the owner has set.
+        /// Our beacon node built a block whose fee recipient differs from the one that the validator's owner
+        /// has set.
         OtherFeeRecipient => "other_fee_recipient",
         /// One of our messages for this duty could not be published to any peer.
         NotPublished => "not_published",
@@ -42,8 +45,8 @@ types::named_enum! {
 }
 
 impl Warning {
-    /// Returns `true` for warnings that come from checking inclusion on the chain afterwards, and `false` for
-    /// those that this node raises while the duty runs.
+    /// Returns `true` if the warning comes from the later check of on-chain inclusion, and `false` if this
+    /// node raises it while the duty runs.
     #[must_use]
     pub const fn is_of_chain(self) -> bool {
         match self {

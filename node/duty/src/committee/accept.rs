@@ -13,20 +13,26 @@ use crate::step::{Effect, Milestone};
 use crate::waiting::EarlyMessages;
 
 impl ConsensusRunner for CommitteeRunner {
+    /// Returns the SSV message id and the slot of this runner's duty.
     fn message_id_and_slot(&self) -> (MessageId, Slot) {
         (self.setup.message_id(), self.duty.slot)
     }
 
+    /// Returns the buffer of messages that arrived too early, or `None` once the duty has ended.
     fn early_messages(&mut self) -> Option<&mut EarlyMessages> {
         (!self.is_finished()).then_some(&mut self.waiting)
     }
 
+    /// Passes a QBFT message to the committee duty's QBFT controller, and applies the result.
     fn on_qbft_message(&mut self, message: ProcessingMessage, out: &mut Vec<Effect>) -> Result<(), Refusal> {
-        // A decided message is buffered until we start, because checking its value needs attestation data.
+        // A QBFT decided message is buffered until our own instance starts, because we need our beacon node's
+        // attestation data to check its value.
         let step = self.consensus.on_message(message, !self.is_finished(), false)?;
         self.apply_qbft_step(step, out)
     }
 
+    /// Validates and stores an operator's post-consensus partial signatures, and requests recombination of
+    /// the signatures that reach a quorum.
     fn on_partial_signatures(
         &mut self,
         signer: OperatorId,
@@ -40,8 +46,8 @@ impl ConsensusRunner for CommitteeRunner {
             return Err(RefusalCode::NoRunningDuty.into());
         }
         let Some(decision) = &self.decision else { return Err(RefusalCode::NoDecidedValue.into()) };
-        // Only a restored duty can have a decided value while its QBFT instance is not started or not
-        // decided.
+        // These checks can fail only for a duty that a test has restored from a snapshot. Otherwise a decided
+        // value means that the QBFT instance has decided.
         if !self.consensus.is_started() {
             return Err(RefusalCode::NoRunningConsensusInstance.into());
         }
@@ -55,9 +61,9 @@ impl ConsensusRunner for CommitteeRunner {
         Ok(())
     }
 
-    /// Checks the decided beacon vote again before signing, because a quorum may have decided one that this
-    /// operator must not sign. Such a decision is not stored, so partial signatures for it are refused with
-    /// [`RefusalCode::NoDecidedValue`], as in ssv-spec.
+    /// Runs the value check on the decided beacon vote and, if it passes, requests our partial signatures. A
+    /// quorum may have decided a vote that we must not sign. Such a vote is not stored, so other operators'
+    /// partial signatures for it are refused with [`RefusalCode::NoDecidedValue`], as in ssv-spec.
     fn on_decided(&mut self, decided: &Decided, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let vote = self.decode_beacon_vote(&decided.message.full_data)?;
         out.push(Effect::Reached(Milestone::Decided { round: decided.round }));

@@ -12,7 +12,8 @@ pub struct LocalAttestationData {
     pub vote: AnyBeaconVote,
     /// The slashing protection watermark of each attesting validator's share.
     pub watermarks: Vec<Watermark>,
-    /// The root of the block of the duty's slot, if our beacon node has reported one. Used from Gloas on.
+    /// The root of the block proposed in the duty's slot, if our beacon node has reported one. Only the value
+    /// check from the Gloas fork on uses it.
     pub slot_block: Option<Root>,
 }
 

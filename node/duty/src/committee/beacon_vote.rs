@@ -24,8 +24,8 @@ impl From<GloasBeaconVote> for AnyBeaconVote {
 }
 
 impl AnyBeaconVote {
-    /// Decodes a beacon vote in the layout of the given fork. The other layout fails, because its length
-    /// differs.
+    /// Decodes a beacon vote from its Gloas or pre-Gloas SSZ encoding, as `is_gloas` selects. Returns `None`
+    /// for the wrong encoding, since the two differ in length.
     #[must_use]
     pub fn decode(bytes: &[u8], is_gloas: bool) -> Option<Self> {
         if is_gloas {

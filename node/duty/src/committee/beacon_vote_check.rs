@@ -20,9 +20,10 @@ use super::beacon_vote::AnyBeaconVote;
 use crate::refusal::{refuse, refuse_without_code};
 
 impl LocalAttestationData {
-    /// Combines a beacon vote with the watermarks of the attesting shares. Shares for which it would be
-    /// slashable are left out, so that they do not block the other validators; the vault still refuses to
-    /// sign for them. If it is slashable for every share, all are kept, and the value check fails.
+    /// Pairs our beacon vote with the slashing protection watermarks of the attesting shares. If the vote is
+    /// slashable for only some shares, their watermarks are left out, so that the other validators can still
+    /// attest; the vault still refuses to sign with those shares. If the vote is slashable for every share,
+    /// all watermarks are kept, so that the value check fails.
     #[must_use]
     pub fn new(vote: impl Into<AnyBeaconVote>, watermarks: Vec<Watermark>) -> Self {
         let vote = vote.into();
@@ -31,7 +32,8 @@ impl LocalAttestationData {
         Self::with_all_watermarks(vote, if able.is_empty() { blocked } else { able })
     }
 
-    /// Combines a beacon vote with all the given watermarks, including those for which it is slashable.
+    /// Pairs a beacon vote with the given slashing protection watermarks. Unlike [`Self::new`], it keeps the
+    /// watermarks of shares for which the vote is slashable.
     #[must_use]
     pub fn with_all_watermarks(vote: impl Into<AnyBeaconVote>, watermarks: Vec<Watermark>) -> Self {
         Self { vote: vote.into(), watermarks, slot_block: None }
@@ -41,8 +43,8 @@ impl LocalAttestationData {
 /// The attestation data `index` that, from Gloas on, marks the head block's payload as present.
 const PAYLOAD_PRESENT: CommitteeIndex = CommitteeIndex(1);
 
-/// The QBFT value check of one committee duty. It holds our attestation data and watermarks, so it does no
-/// I/O.
+/// The QBFT value check for proposed beacon votes. It compares them with in-memory copies of our attestation
+/// data and slashing protection watermarks, so it needs no I/O.
 #[derive(Debug, Clone)]
 pub struct BeaconVoteCheck {
     own: AnyBeaconVote,
@@ -57,17 +59,18 @@ impl BeaconVoteCheck {
         Self { own: data.vote, slot_block: data.slot_block, watermarks: data.watermarks.clone() }
     }
 
-    /// Keeps the slot's block as it was known when consensus started. Otherwise a block that arrives during
-    /// consensus could make us refuse to sign a beacon vote that we have already prepared.
+    /// Copies the root of the slot's block from `started_with`, the value check with which QBFT started.
+    /// Otherwise a block that arrives during consensus could make us refuse to sign a beacon vote for which
+    /// we have already sent a prepare.
     pub(super) fn with_slot_block_from(mut self, started_with: Option<&Self>) -> Self {
         self.slot_block = started_with.and_then(|earlier| earlier.slot_block);
         self
     }
 
-    /// Checks a decoded beacon vote.
+    /// Runs the QBFT value check on a beacon vote that is already decoded.
     ///
     /// # Errors
-    /// The first rule of the value check that it breaks.
+    /// Returns the refusal for the first rule that the value breaks.
     pub fn judge(&self, vote: &AnyBeaconVote) -> Result<(), ValueRefusal> {
         if vote.index.is_some_and(|index| index > PAYLOAD_PRESENT) {
             return refuse_without_code("invalid payload status in the attestation index");
@@ -105,6 +108,7 @@ impl BeaconVoteCheck {
 }
 
 impl ValueCheck for BeaconVoteCheck {
+    /// Decodes a proposed QBFT value as a beacon vote, and runs the value check on it.
     fn check(&self, full_data: &[u8]) -> Result<(), ValueRefusal> {
         match AnyBeaconVote::decode(full_data, self.own.index.is_some()) {
             Some(vote) => self.judge(&vote),

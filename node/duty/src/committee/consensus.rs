@@ -22,7 +22,8 @@ use crate::refusal::Refusal;
 use crate::step::{Effect, Milestone};
 
 impl CommitteeRunner {
-    /// Uses attestation data of an earlier slot to check proposals until the data for this slot arrives.
+    /// Stores an earlier slot's attestation data as a fallback while our beacon node is slow. QBFT proposals
+    /// are checked against it until this slot's data arrives.
     pub(super) fn on_earlier_attestation_data(
         &mut self,
         data: LocalAttestationData,
@@ -37,7 +38,8 @@ impl CommitteeRunner {
         self.start_if_ready(out)
     }
 
-    /// Starts QBFT with our beacon node's attestation data, or updates the value that we would propose.
+    /// Handles our beacon node's attestation data: starts QBFT with it or, if QBFT is already running, makes
+    /// it the value that we propose as leader.
     pub(super) fn on_attestation_data(
         &mut self,
         data: Option<LocalAttestationData>,
@@ -66,14 +68,15 @@ impl CommitteeRunner {
         self.start_if_ready(out)
     }
 
-    /// Refuses attestation data whose beacon vote does not have the layout of the slot's fork.
+    /// Checks that our beacon vote has a payload status `index` if, and only if, the slot is in Gloas or
+    /// later.
     fn check_vote_layout(&self, data: &LocalAttestationData) -> Result<(), Refusal> {
         let is_gloas = self.setup.attestation_index.is_in_vote();
         if data.vote.index.is_some() == is_gloas { Ok(()) } else { Err(Refusal::Undecodable) }
     }
 
-    /// Starts QBFT once its start is recorded on disk and we have attestation data. Data of an earlier slot
-    /// is enough, unless we lead round 1.
+    /// Starts QBFT if we have attestation data and have recorded on disk that we take part in this consensus.
+    /// An earlier slot's attestation data is enough, unless we are the leader of round 1.
     pub(super) fn start_if_ready(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let earlier_data = self.earlier_data.as_ref().filter(|_| !self.leads_first_round());
         let data = self.local_data.as_ref().or(earlier_data);
@@ -98,11 +101,13 @@ impl CommitteeRunner {
         self.setup.common.leader.leader(self.duty.slot, Round::FIRST) == self.setup.common.committee.own()
     }
 
+    /// Handles the expiry of the QBFT timer of `round`.
     pub(super) fn on_timeout(&mut self, round: Round, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let step = self.consensus.on_timeout(round);
         self.apply_qbft_step(step, out)
     }
 
+    /// Decodes a QBFT value as a beacon vote, in the SSZ layout of the duty's beacon fork.
     pub(super) fn decode_beacon_vote(&self, bytes: &[u8]) -> Result<AnyBeaconVote, Refusal> {
         AnyBeaconVote::decode(bytes, self.setup.attestation_index.is_in_vote()).ok_or(Refusal::Undecodable)
     }
@@ -115,7 +120,7 @@ impl CommitteeRunner {
         request
     }
 
-    /// Builds the request for the partial signatures of all validator duties.
+    /// Builds the request to sign the attestation or sync committee message of every validator in the duty.
     fn build_sign_request(&self, vote: &AnyBeaconVote) -> SignRequest {
         let task = |entry: &ValidatorDuty| SigningTask {
             public_key: entry.public_key,
@@ -144,7 +149,7 @@ impl CommitteeRunner {
         }
     }
 
-    /// Maps each requested signature to the position of its validator duty.
+    /// Maps each requested signature to the index of its validator's entry in `duty.validator_duties`.
     fn expected_signatures(&self, request: &SignRequest) -> BTreeMap<SignatureId, usize> {
         let id = |task: &SigningTask| SignatureId {
             validator: task.validator,

@@ -1,4 +1,5 @@
-//! The committee duty: one consensus for all attestations and sync committee messages of a committee's slot.
+//! The committee duty: a single QBFT instance decides the data for all attestations and sync committee
+//! messages of one SSV committee in one slot.
 //!
 //! ```text
 //!  Begin ─> BeginConsensus, FetchAttestationData ─> (both answered) ─> QBFT on a BeaconVote
@@ -20,8 +21,8 @@
 //! * Messages that arrive too early are buffered (see [`crate::waiting`]).
 //! * An invalid partial signature is dropped and reported, and the next valid one completes the quorum.
 //! * Each validator duty ends with exactly one [`Outcome`](crate::Outcome).
-//! * A runner may be given the QBFT controller of earlier slots ([`CommitteeRunner::new_reusing`]). A slot that the
-//!   controller has already reached is refused with `DutyAlreadyPassed`.
+//! * A runner may be given the QBFT controller of earlier slots ([`CommitteeRunner::new_reusing`]). A slot
+//!   that the controller has already reached is refused with `DutyAlreadyPassed`.
 //!
 //! Sources: ssv-spec `ssv/committee.go`, `ssv/committee_runner.go`, `ssv/runner.go`,
 //! `ssv/runner_validations.go`. Refusal codes and the order of checks are those of ssv-spec.
@@ -72,7 +73,8 @@ pub use setup::{AttestationIndex, Setup};
 #[doc(hidden)]
 pub use crate::earlier_names::committee::*;
 
-/// The progress of one validator's attestation or sync committee message that has no outcome yet.
+/// The state of one validator's attestation or sync committee message that has neither succeeded nor failed
+/// yet.
 #[derive(Debug, Clone, Copy, Default)]
 struct PendingDuty {
     /// Why this node did not make its partial signature.
@@ -83,8 +85,8 @@ struct PendingDuty {
     submitting: bool,
 }
 
-/// The decided beacon vote, and for each expected signature the position of its validator duty in the
-/// committee duty.
+/// The beacon vote that QBFT decided, and the signatures expected for it. Each signature maps to the index of
+/// its validator's entry in the committee duty.
 #[derive(Debug)]
 struct Decision {
     vote: AnyBeaconVote,
@@ -119,8 +121,8 @@ impl CommitteeRunner {
         Self::new_reusing(earlier, setup, duty)
     }
 
-    /// Creates a runner that reuses the QBFT controller of the committee's earlier slots. The duty cannot
-    /// begin if that controller has already reached its slot.
+    /// Creates a runner that reuses the QBFT controller from the committee's earlier slots. If that
+    /// controller has already reached the duty's slot, the runner will refuse to begin.
     ///
     /// # Errors
     /// The same as for [`CommitteeRunner::new`].
@@ -151,7 +153,7 @@ impl CommitteeRunner {
         &self.duty
     }
 
-    /// Returns `true` if every validator's duty has its outcome.
+    /// Returns `true` if the duty of every validator has ended, successfully or not.
     #[must_use]
     pub fn is_finished(&self) -> bool {
         self.pending.is_empty()
@@ -163,8 +165,8 @@ impl CommitteeRunner {
         self.consensus.controller()
     }
 
-    /// Consumes the runner and returns its QBFT controller, to pass to [`CommitteeRunner::new_reusing`] for a later
-    /// slot.
+    /// Consumes the runner and returns its QBFT controller, to pass to [`CommitteeRunner::new_reusing`] for a
+    /// later slot.
     #[cfg(feature = "restore")]
     #[must_use]
     pub fn into_controller(self) -> Controller {
@@ -183,18 +185,20 @@ impl CommitteeRunner {
         self.decision.as_ref().map(|decision| decision.vote)
     }
 
-    /// Returns the number of early messages dropped because the buffer was full.
+    /// Returns the number of messages that arrived too early and were dropped because the buffer was full.
     #[must_use]
     pub const fn dropped_messages(&self) -> u64 {
         self.waiting.dropped_count()
     }
 
-    /// Processes one input, and returns the effects to perform.
+    /// Advances the runner's state machine by one input, and returns the effects that the caller must
+    /// perform.
     pub fn step(&mut self, input: Input) -> Step {
         self.run_step(|runner, out| runner.dispatch(input, out))
     }
 
-    /// Passes an input to its handler. Inputs meant for other kinds of runners are ignored.
+    /// Calls the handler for this kind of input. An input that only another kind of runner handles is
+    /// ignored.
     fn dispatch(&mut self, input: Input, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         match input {
             Input::Begin => self.begin(out)?,
@@ -221,7 +225,8 @@ impl CommitteeRunner {
         Ok(())
     }
 
-    /// Begins the duty: asks for its start to be recorded on disk, and for attestation data.
+    /// Begins the duty. Asks the caller to record on disk that we take part in this slot's consensus, and to
+    /// fetch attestation data.
     fn begin(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         if self.begun || self.consensus.has_reached_duty_slot() {
             return Err(types::RefusalCode::DutyAlreadyPassed.into());

@@ -8,12 +8,13 @@ use crate::reason::FailureReason;
 use crate::step::{Effect, End, Outcome};
 
 impl CommitteeRunner {
-    /// Returns, for each pending validator duty, the reason for which it would fail if it expired now.
+    /// Returns, for each unfinished validator duty, the failure reason that it would get if it expired now.
     pub fn pending_failures(&self) -> impl Iterator<Item = FailureReason> {
         self.pending.values().map(|state| self.failure_reason(*state))
     }
 
-    /// Ends the submitted validator duties according to the beacon nodes' response.
+    /// Handles the beacon nodes' response to a submission: ends each submitted validator duty as succeeded or
+    /// failed.
     pub(super) fn on_submitted(
         &mut self,
         objects: &[(ValidatorIndex, BeaconRole)],
@@ -28,7 +29,7 @@ impl CommitteeRunner {
         }
     }
 
-    /// Ends every pending validator duty as failed, with the reason that kept it from completing.
+    /// Ends every unfinished validator duty as failed, each with the reason why it did not complete.
     pub(super) fn fail_pending_duties(&mut self, out: &mut Vec<Effect>) {
         for ((validator, role), state) in std::mem::take(&mut self.pending) {
             let end = End::Failed(self.failure_reason(state));
@@ -36,7 +37,7 @@ impl CommitteeRunner {
         }
     }
 
-    /// Returns the reason for which a pending validator duty would fail if it expired now.
+    /// Returns the failure reason to record if this unfinished validator duty were to expire now.
     fn failure_reason(&self, state: PendingDuty) -> FailureReason {
         if !self.begun {
             return FailureReason::NeverStarted;
@@ -48,7 +49,8 @@ impl CommitteeRunner {
             return blocked_by;
         }
         match (&self.local_data, &self.decision) {
-            // This also applies if QBFT started on an earlier slot's data: we had no current data to propose.
+            // Missing attestation data is the reason even if QBFT started with an earlier slot's data,
+            // because we never had this slot's data to propose.
             (None, None) => FailureReason::NoAttestationData,
             (_, None) if self.consensus.saw_proposal() => FailureReason::NotDecided,
             (_, None) => FailureReason::NoProposal,

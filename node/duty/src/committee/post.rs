@@ -14,7 +14,8 @@ use crate::signature_exchange::SplitResults;
 use crate::step::{Effect, Milestone, Stage};
 
 impl CommitteeRunner {
-    /// Broadcasts our partial signatures in one message, in the order of the validator duties.
+    /// Handles the result of signing: broadcasts our partial signatures in one message, in the order of the
+    /// validator duties.
     pub(super) fn on_signed(&mut self, signed: &[Signed], out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let Some(decision) = &self.decision else { return Err(RefusalCode::NoDecidedValue.into()) };
         let signer = self.setup.common.committee.own();
@@ -44,12 +45,13 @@ impl CommitteeRunner {
         Ok(())
     }
 
-    /// Submits the verified signatures to the beacon nodes. Invalid partial signatures are dropped, and
-    /// recombination is retried where a quorum remains.
+    /// Handles recombination results: submits the attestations and sync committee messages whose signatures
+    /// are valid. For the others, drops the invalid partial signatures and recombines again if a quorum
+    /// remains.
     ///
     /// # Errors
-    /// [`RefusalCode::ReconstructSignature`] if any signature failed verification. The others are still
-    /// submitted.
+    /// [`RefusalCode::ReconstructSignature`] if any signature failed verification. The valid signatures are
+    /// still submitted.
     pub(super) fn on_recombined(
         &mut self,
         results: Vec<Recombined>,
@@ -73,7 +75,8 @@ impl CommitteeRunner {
         if failed.is_empty() { Ok(()) } else { Err(RefusalCode::ReconstructSignature.into()) }
     }
 
-    /// Returns the signed attestation or sync committee message for `id`, unless it was already submitted.
+    /// Marks the attestation or sync committee message for `id` as being submitted, and returns it with its
+    /// signature. Returns `None` if it was already submitted.
     fn take_for_submission(
         &mut self,
         id: SignatureId,

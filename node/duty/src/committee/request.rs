@@ -10,7 +10,7 @@ use crate::answer::Withheld;
 pub struct SignRequest {
     /// The slot of the duty.
     pub slot: Slot,
-    /// One task per validator duty, in the order of the committee duty.
+    /// One signing task per validator and role, in the order in which the committee duty lists them.
     pub tasks: Vec<SigningTask>,
 }
 
@@ -54,7 +54,7 @@ pub struct SignedObject {
     pub signature: SignatureBytes,
 }
 
-/// The vault's response to one [`SigningTask`]: our partial signature, or why it was withheld.
+/// The result of one [`SigningTask`]: our partial signature, or the reason why this node did not sign.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Signed {
     /// The validator.

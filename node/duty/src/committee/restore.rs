@@ -13,14 +13,15 @@ use crate::collector::SignatureId;
 use crate::consensus::Consensus;
 use crate::refusal::Refusal;
 
-/// A snapshot of a running committee duty (ssv-spec `ssv/runner_state.go`).
+/// How far a running committee duty has got: the state from which tests restore a runner (ssv-spec
+/// `ssv/runner_state.go`).
 #[derive(Debug)]
 pub struct Progress {
     /// The QBFT controller.
     pub controller: Controller,
     /// Whether this node has started the duty's QBFT instance.
     pub running: bool,
-    /// Our beacon node's attestation data and our shares' watermarks.
+    /// Our beacon node's attestation data, and the slashing protection watermarks of our shares.
     pub view: Option<LocalAttestationData>,
     /// Partial signatures.
     pub post: Vec<(SignatureId, OperatorId, SignatureBytes)>,
@@ -31,8 +32,8 @@ pub struct Progress {
 }
 
 impl CommitteeRunner {
-    /// Rebuilds the runner of a duty that has begun. It may send QBFT messages, and repeats no earlier
-    /// effect.
+    /// Rebuilds the runner of a started duty from a snapshot. The rebuilt runner is allowed to send QBFT
+    /// messages. Effects from before the snapshot are not emitted again.
     ///
     /// # Errors
     /// The errors of [`CommitteeRunner::new`], and [`Refusal::Undecodable`] if the decided value is not a

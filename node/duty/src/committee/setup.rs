@@ -9,11 +9,11 @@ use crate::setup::CommonSetup;
 /// How the `index` field of attestation data is filled, which depends on the beacon fork.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AttestationIndex {
-    /// Before Electra: the index of the validator's beacon committee.
+    /// Before Electra, `index` is the index of the validator's beacon committee.
     OfDuty,
-    /// In Electra and Fulu: zero, so that all attesters of a slot sign one root.
+    /// In Electra and Fulu, `index` is zero, so that all attesters of a slot sign the same root.
     Zero,
-    /// From Gloas on: the payload status, which is decided as part of the beacon vote.
+    /// From Gloas on, `index` is the payload status, which QBFT decides as part of the beacon vote.
     Decided,
 }
 

@@ -15,14 +15,18 @@ use crate::step::{Effect, Milestone};
 use crate::waiting::EarlyMessages;
 
 impl ConsensusRunner for Runner {
+    /// Returns the SSV message id and the slot of this runner's duty.
     fn message_id_and_slot(&self) -> (MessageId, Slot) {
         (self.id, self.plan.slot())
     }
 
+    /// Returns the buffer of messages that arrived too early, or `None` once the duty has ended.
     fn early_messages(&mut self) -> Option<&mut EarlyMessages> {
         (!self.has_ended()).then_some(&mut self.waiting)
     }
 
+    /// Passes a QBFT message to the duty's QBFT controller. If the message proves that other operators have
+    /// started consensus, joins it first.
     fn on_qbft_message(&mut self, message: ProcessingMessage, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         match self.plan {
             Plan::Registration(..) => return Err(RefusalCode::ValidatorRegistrationNoConsensusPhase.into()),
@@ -32,8 +36,9 @@ impl ConsensusRunner for Runner {
             | Plan::Contribution(_)
             | Plan::AggregatorCommittee(_) => {}
         }
-        // Only the operator who builds the block needs the RANDAO reveal, so a proposer can join QBFT without
-        // it. But after a RANDAO quorum that failed verification we wait for a valid one, as ssv-spec does.
+        // Only an operator who fetches a block needs the RANDAO reveal, so in a block proposal we can join
+        // QBFT without it. The exception is a recombined reveal that failed verification: then we wait for a
+        // valid one, as ssv-spec does.
         let takes_part = self.fetch_started
             || (self.begun && self.plan.role() == RunnerRole::Proposer && !self.pre.saw_invalid);
         if takes_part && self.consensus.may_start() && self.proves_consensus_started(&message) {
@@ -43,6 +48,7 @@ impl ConsensusRunner for Runner {
         self.apply_qbft_step(step, out)
     }
 
+    /// Passes an operator's partial signatures to the pre-consensus or post-consensus handler, by their type.
     fn on_partial_signatures(
         &mut self,
         signer: OperatorId,
@@ -52,16 +58,17 @@ impl ConsensusRunner for Runner {
         if bundle.msg_type == PartialSignatureType::PostConsensus {
             return self.on_post_consensus_bundle(signer, bundle, out);
         }
-        // A single-validator duty does not check the type: a bundle of another type has other signing roots.
+        // A single-validator duty need not check the partial signature type here: a message of the wrong type
+        // has the wrong signing roots, and is refused for that.
         if self.is_aggregator_committee() && bundle.msg_type != self.plan.pre_consensus_type() {
             return Err(Refusal::WrongPhase);
         }
         self.on_pre_consensus_bundle(signer, bundle, out)
     }
 
-    /// Checks the decided value again before signing, because a quorum may have decided one that this
-    /// operator must not sign. Such a decision is not stored, so partial signatures for it are refused with
-    /// [`RefusalCode::NoDecidedValue`].
+    /// Runs the value check on the decided value and, if it passes, requests our partial signatures. A quorum
+    /// may have decided a value that we must not sign. Such a value is not stored, so other operators'
+    /// partial signatures for it are refused with [`RefusalCode::NoDecidedValue`].
     fn on_decided(&mut self, decided: &Decided, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         if !self.is_running() {
             return Ok(());
@@ -103,9 +110,10 @@ impl Runner {
         self.apply_qbft_step(step, out)
     }
 
-    /// Returns `true` if the message proves that other operators are running QBFT for this duty: it is an
-    /// acceptable proposal from a round's leader, or it completes round changes from f + 1 operators, of whom
-    /// at least one is honest. Weaker evidence must not start our round timer.
+    /// Returns `true` if the message proves that other operators have started QBFT for this duty. The proof
+    /// is either a valid proposal from a round's leader, or round changes from f + 1 operators (at least one
+    /// of whom is honest); their senders are recorded here. With less proof, a faulty operator could start
+    /// our round timer too early.
     fn proves_consensus_started(&mut self, message: &ProcessingMessage) -> bool {
         let &[signer] = message.signers() else { return false };
         let committee = &self.setup.common.committee;
@@ -124,14 +132,15 @@ impl Runner {
         }
     }
 
-    /// Gives a QBFT instance that is already running our input value, or a newer one.
+    /// Sets or replaces our input value in a QBFT instance that is already running.
     pub(super) fn replace_own_value(&mut self, value: Vec<u8>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let step = self.consensus.replace_value(value_from_bytes(value)?);
         self.apply_qbft_step(step, out)
     }
 
-    /// Starts QBFT once we have an input value and the start is recorded on disk. An aggregator committee
-    /// duty also waits for pending fetches and recombinations, which may add to its value.
+    /// Starts QBFT if we have an input value and have recorded on disk that we take part in this consensus.
+    /// An aggregator committee duty first waits for pending beacon node requests and recombinations, because
+    /// they may add aggregates to its value.
     pub(super) fn start_if_ready(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         if self.is_aggregator_committee() && (self.pending_fetches > 0 || self.pre.recombining > 0) {
             return Ok(());

@@ -59,10 +59,10 @@ pub struct DutyCheck {
 }
 
 impl DutyCheck {
-    /// Checks decoded consensus data.
+    /// Runs the QBFT value check on consensus data that is already decoded.
     ///
     /// # Errors
-    /// The first rule of the value check that it breaks.
+    /// Returns the refusal for the first rule that the value breaks.
     pub fn judge(&self, data: &ProposerConsensusData) -> Result<(), ValueRefusal> {
         let valid = match self.fork {
             SsvFork::Alan => data.validate_alan(self.preset).is_ok(),
@@ -71,7 +71,7 @@ impl DutyCheck {
         if !valid {
             return refuse(RefusalCode::QbftValueInvalid, "invalid duty data");
         }
-        // Sync contributions have the same data version in every fork, so theirs is not checked.
+        // The data version is not checked for sync contributions, because it is the same in every fork.
         if self.role != BeaconRole::SyncCommitteeContribution {
             check_data_version(self.beacon_fork, data.version)?;
         }
@@ -85,7 +85,7 @@ impl DutyCheck {
         self.check_contributions(data)
     }
 
-    /// Refuses a duty that is more than one epoch ahead of the clock.
+    /// Refuses a proposed value whose duty is more than one epoch after the current epoch.
     pub(super) fn check_epoch(&self, duty: &ValidatorDuty) -> Result<(), ValueRefusal> {
         let epoch = duty.slot.get().checked_div(self.preset.slots_per_epoch()).unwrap_or(0);
         if epoch > self.facts.current_epoch.get().saturating_add(1) {
@@ -94,7 +94,7 @@ impl DutyCheck {
         Ok(())
     }
 
-    /// Refuses a proposed duty whose role differs from our duty's.
+    /// Refuses a proposed value whose duty has a different beacon role from our duty.
     pub(super) fn check_role(&self, duty: &ValidatorDuty) -> Result<(), ValueRefusal> {
         if duty.role != self.role {
             return refuse(RefusalCode::WrongBeaconRoleType, "the duty has a different role");
@@ -102,7 +102,7 @@ impl DutyCheck {
         Ok(())
     }
 
-    /// Refuses a proposed duty whose public key or index differs from our validator's.
+    /// Refuses a proposed value whose duty has a different validator public key or index from our duty.
     pub(super) fn check_validator(&self, duty: &ValidatorDuty) -> Result<(), ValueRefusal> {
         if duty.public_key != self.public_key {
             return refuse(RefusalCode::WrongValidatorPubkey, "the duty is for a different validator");
@@ -113,7 +113,7 @@ impl DutyCheck {
         Ok(())
     }
 
-    /// Refuses sync contributions that include two different ones for the same subcommittee.
+    /// Refuses a proposed value that holds two different sync contributions for the same subcommittee.
     fn check_contributions(&self, data: &ProposerConsensusData) -> Result<(), ValueRefusal> {
         if self.role != BeaconRole::SyncCommitteeContribution {
             return Ok(());
@@ -128,7 +128,7 @@ impl DutyCheck {
         Ok(())
     }
 
-    /// Refuses a block at or below the highest slot for which our share has signed one.
+    /// Refuses a proposed block if our share has already signed a block at the same or a later slot.
     fn check_not_slashable(&self, data: &ProposerConsensusData) -> Result<(), ValueRefusal> {
         if self.role != BeaconRole::Proposer {
             return Ok(());
@@ -143,8 +143,8 @@ impl DutyCheck {
     }
 }
 
-/// Refuses Gloas data before that fork, and earlier versions from it on: the signature would be over the
-/// wrong SSZ layout. As in ssv-spec, versions before Gloas are not compared with the slot's fork.
+/// Checks that the consensus data has version Gloas if, and only if, the slot is in Gloas. Otherwise we would
+/// sign the wrong SSZ layout. As in ssv-spec, any pre-Gloas version is accepted in any pre-Gloas slot.
 fn check_data_version(fork: BeaconFork, version: DataVersion) -> Result<(), ValueRefusal> {
     let is_of_gloas = version == DataVersion::Gloas;
     if fork.is_gloas() != is_of_gloas {
@@ -154,6 +154,7 @@ fn check_data_version(fork: BeaconFork, version: DataVersion) -> Result<(), Valu
 }
 
 impl ValueCheck for DutyCheck {
+    /// Decodes a proposed QBFT value as the duty's consensus data, and runs the value check on it.
     fn check(&self, full_data: &[u8]) -> Result<(), ValueRefusal> {
         if self.beacon_fork.is_gloas() && self.role == BeaconRole::Proposer {
             return proposal_check::check(self, full_data);
@@ -168,7 +169,8 @@ impl ValueCheck for DutyCheck {
     }
 }
 
-/// Returns `true` if a subcommittee has two different contributions. Undecodable data was refused earlier.
+/// Returns `true` if `bytes` encodes two different sync contributions for one subcommittee. Returns `false`
+/// if it does not decode, which an earlier check has already refused.
 fn has_conflicting_contributions<P: Preset>(bytes: &[u8]) -> bool {
     let entries = Contributions::<P>::from_ssz_bytes(bytes).map(|entries| entries.0).unwrap_or_default();
     let mut firsts = BTreeMap::new();
@@ -188,6 +190,7 @@ pub struct AggregationCheck {
 }
 
 impl ValueCheck for AggregationCheck {
+    /// Decodes a proposed QBFT value as the duty's consensus data, and runs the value check on it.
     fn check(&self, full_data: &[u8]) -> Result<(), ValueRefusal> {
         match self.preset {
             PresetName::Mainnet => check_aggregation::<Mainnet>(self.beacon_fork, full_data),
@@ -196,7 +199,8 @@ impl ValueCheck for AggregationCheck {
     }
 }
 
-/// Checks that aggregator committee data decodes, is valid, and has a version that fits the fork.
+/// Checks that the QBFT value of an aggregator committee duty decodes, is valid, and has a version that
+/// matches the beacon fork.
 fn check_aggregation<P: Preset>(fork: BeaconFork, full_data: &[u8]) -> Result<(), ValueRefusal> {
     match AggregatorCommitteeConsensusData::<P>::from_ssz_bytes(full_data) {
         Ok(data) => data

@@ -33,8 +33,7 @@ pub(super) struct Decision {
     pub items: Vec<(ShareTask, BeaconRole)>,
 }
 
-/// Decodes a decided value as the consensus data of the duty's role. Decoding errors have no code in
-/// ssv-spec.
+/// Decodes the value that QBFT decided, and extracts the objects to sign for this kind of duty.
 pub(super) fn read_decision(plan: &Plan, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
     match plan {
         Plan::Proposal(duty) => read_block(duty, setup, bytes),
@@ -51,6 +50,7 @@ pub(super) fn read_decision(plan: &Plan, setup: &RunnerSetup, bytes: &[u8]) -> R
     }
 }
 
+/// Decodes the QBFT value of a single-validator duty.
 fn decode_duty_data(bytes: &[u8]) -> Result<ProposerConsensusData, Refusal> {
     ProposerConsensusData::from_ssz_bytes(bytes).map_err(|_| Refusal::Undecodable)
 }
@@ -59,8 +59,8 @@ fn decode_duty_data(bytes: &[u8]) -> Result<ProposerConsensusData, Refusal> {
 fn read_block(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
     let data = decode_duty_data(bytes)?;
     let block = data.block(setup.preset)?;
-    // The block comes first: an operator who cannot sign the payload envelope still sends the block's
-    // signature.
+    // The block must be the first item, because its signature is required, whereas the payload envelope's
+    // signature is optional.
     let mut items = vec![(ShareTask::of(duty, ShareObject::Block(block.header())), BeaconRole::Proposer)];
     let envelope = block.envelope().map(|envelope| ShareTask::of(duty, ShareObject::Envelope(envelope)));
     items.extend(envelope.map(|task| (task, BeaconRole::Proposer)));
@@ -81,8 +81,8 @@ fn read_aggregate(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Re
     Ok(Decision { slot: data.duty.slot, bytes: bytes.to_vec(), block: None, items })
 }
 
-/// Decodes an `AggregateAndProof` of Electra or later. Gloas has the same encoding, but another hash tree
-/// root.
+/// Decodes an `AggregateAndProof` of Electra or later. Gloas gets its own variant: its SSZ encoding is the
+/// same as Electra's, but its hash tree root differs.
 fn decode_aggregate(fork: BeaconFork, preset: PresetName, bytes: &[u8]) -> Result<AggregateObject, Refusal> {
     let aggregate = if fork.is_gloas() {
         let aggregate = AnyAggregateAndProofGloas::from_ssz_bytes(preset, bytes);
@@ -116,7 +116,8 @@ fn read_contributions<P: Preset>(
     Ok(Decision { slot: data.duty.slot, bytes: bytes.to_vec(), block: None, items })
 }
 
-/// Wraps a `ContributionAndProof` as an object to sign, in a form that is not generic over the preset.
+/// Converts a `ContributionAndProof` to a [`ShareObject`] for signing, which removes its `Preset` type
+/// parameter.
 fn contribution_object<P: Preset>(
     preset: PresetName,
     signed: &ContributionAndProof<P>,
@@ -125,9 +126,9 @@ fn contribution_object<P: Preset>(
     Ok(ShareObject::Contribution(Box::new(any.map_err(|_| Refusal::Undecodable)?)))
 }
 
-/// Decodes aggregator committee data into objects to sign, aggregates before contributions, for every
-/// validator whose keys we have, even one that is not in our duty. Of conflicting objects for one validator,
-/// the first is kept.
+/// Decodes the decided value of an aggregator committee duty into the objects to sign: aggregates first, then
+/// sync contributions. It covers every validator whose keys we have, even if our own duty does not list it.
+/// If a validator has conflicting objects, only the first is kept.
 fn read_aggregators<P: Preset>(slot: Slot, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
     let data =
         AggregatorCommitteeConsensusData::<P>::from_ssz_bytes(bytes).map_err(|_| Refusal::Undecodable)?;
@@ -158,8 +159,9 @@ fn read_aggregators<P: Preset>(slot: Slot, setup: &RunnerSetup, bytes: &[u8]) ->
 /// contributions. Gossip validation rejects a message with more, and penalises its sender.
 const MAX_SIGNATURES_PER_VALIDATOR: usize = 5;
 
-/// Removes the repeated objects of any validator that has more than [`MAX_SIGNATURES_PER_VALIDATOR`], because
-/// it has many sync committee positions or the leader is faulty.
+/// Removes duplicate objects of any validator that has more than [`MAX_SIGNATURES_PER_VALIDATOR`] to sign,
+/// since gossip validation would reject our message. This happens if the validator has many sync committee
+/// positions, or if the QBFT leader is faulty.
 fn deduplicate_above_gossip_limit(items: Vec<(ShareTask, BeaconRole)>) -> Vec<(ShareTask, BeaconRole)> {
     let mut counts = BTreeMap::<ValidatorIndex, usize>::new();
     for (task, _) in &items {
@@ -175,8 +177,8 @@ fn deduplicate_above_gossip_limit(items: Vec<(ShareTask, BeaconRole)>) -> Vec<(S
 }
 
 /// Adds a signing task unless the validator already has a different object for the same role and
-/// subcommittee. Identical objects are kept twice, as in ssv-spec: a validator may have two positions in one
-/// subcommittee.
+/// subcommittee. An identical object is added again, as in ssv-spec, because a validator may have two
+/// positions in one subcommittee.
 fn push_unless_conflicting(items: &mut Vec<(ShareTask, BeaconRole)>, task: ShareTask, role: BeaconRole) {
     let contradicts = |(other, other_role): &(ShareTask, BeaconRole)| {
         other.validator == task.validator
@@ -189,6 +191,7 @@ fn push_unless_conflicting(items: &mut Vec<(ShareTask, BeaconRole)>, task: Share
     }
 }
 
+/// Returns the public key of a validator, or `None` if the duty's setup has no keys for it.
 fn validator_public_key(setup: &RunnerSetup, validator: ValidatorIndex) -> Option<PublicKeyBytes> {
     setup.common.keys.get(validator).map(|keys| keys.validator.to_bytes())
 }

@@ -1,4 +1,5 @@
-//! The signatures that a stage of a duty expects, and the checks of received signing roots against them.
+//! The signatures that a duty expects before or after consensus, and checks that an operator's partial
+//! signatures match them.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +9,8 @@ use super::object::Domains;
 use super::request::ShareTask;
 use crate::collector::SignatureId;
 
-/// The signatures expected in one stage of a duty, in signing order. The same signing root may occur twice.
+/// The signatures that a duty needs before or after consensus, in the order in which we sign them. The same
+/// signing root may occur twice.
 #[derive(Debug, Default)]
 pub(super) struct ExpectedSignatures {
     tasks: Vec<ShareTask>,
@@ -25,15 +27,17 @@ impl ExpectedSignatures {
         Self { tasks, ids }
     }
 
-    /// Returns the signing tasks, in signing order.
+    /// Returns the signing task (validator and object) of each expected signature, in order.
     pub(super) fn tasks(&self) -> &[ShareTask] {
         &self.tasks
     }
 
+    /// Iterates over the signing tasks, each with the id of its signature.
     pub(super) fn iter(&self) -> impl Iterator<Item = (&ShareTask, SignatureId)> {
         self.tasks.iter().zip(self.ids.iter().copied())
     }
 
+    /// Returns `true` if no signature is expected.
     pub(super) fn is_empty(&self) -> bool {
         self.tasks.is_empty()
     }
@@ -43,22 +47,24 @@ impl ExpectedSignatures {
         self.iter().find_map(|(task, other)| (other == id).then_some(task))
     }
 
-    /// Returns the position of a signature in the signing order.
+    /// Returns the index of the first expected signature with this validator and signing root.
     pub(super) fn position(&self, id: SignatureId) -> Option<usize> {
         self.ids.iter().position(|other| *other == id)
     }
 
+    /// Returns `true` if a signature for this validator and signing root is expected.
     pub(super) fn contains(&self, id: SignatureId) -> bool {
         self.ids.contains(&id)
     }
 
-    /// Returns the expected signatures without repetitions.
+    /// Returns the validator and signing root of each expected signature, without duplicates.
     pub(super) fn distinct_ids(&self) -> BTreeSet<SignatureId> {
         self.ids.iter().copied().collect()
     }
 
-    /// Checks a proposer's post-consensus partial signatures: the block's must be present, and the payload
-    /// envelope's may be, in any order. An unknown or repeated signing root is refused.
+    /// Checks an operator's post-consensus partial signatures for a block proposal. The block's signature is
+    /// required and the payload envelope's is optional, in either order. An unknown or repeated signing root
+    /// is refused.
     pub(super) fn check_proposal_bundle(
         &self,
         entries: &[PartialSignatureMessage],

@@ -111,7 +111,8 @@ pub struct Runner {
     plan: Plan,
     id: MessageId,
     begun: bool,
-    /// The slot of the previous duty of this role. A duty without consensus begins only if its slot is later.
+    /// The slot of the previous duty of this role. A builder registration or voluntary exit is refused unless
+    /// its slot is later than this one.
     past: Option<types::Slot>,
     pre: SignatureExchange,
     pre_expected: ExpectedSignatures,
@@ -131,7 +132,8 @@ pub struct Runner {
     aggregates: Vec<(CommitteeIndex, Aggregate)>,
     /// The sync contributions from all beacon node responses so far, latest response first.
     contributions: Vec<AnyContribution>,
-    /// Whether a value was ever requested from our beacon node, which means that the duty needs consensus.
+    /// Whether we have asked our beacon node for a block or for aggregates. Once we have, we know that the
+    /// duty goes on to consensus.
     fetch_started: bool,
     /// Operators whose QBFT round change arrived before we started consensus.
     round_change_senders: BTreeSet<OperatorId>,
@@ -145,8 +147,8 @@ pub struct Runner {
     /// Operators whose pre-consensus signing root differs from ours, in a single-validator duty.
     disagreeing: BTreeSet<OperatorId>,
     pending: BTreeMap<(ValidatorIndex, BeaconRole), PendingDuty>,
-    /// Whether a validator duty failed or was missing from the decided value. ssv-spec then does not count
-    /// the runner as finished.
+    /// Whether a validator duty failed or was missing from the decided value. In those cases ssv-spec never
+    /// marks the runner as finished, and [`Self::is_finished`] does the same.
     unfinished_in_spec: bool,
     blocked_by: Option<FailureReason>,
     saw_own_value: bool,
@@ -213,13 +215,14 @@ impl Runner {
         }
     }
 
-    /// Returns `true` if ssv-spec would count the duty as finished. See also [`Self::has_ended`].
+    /// Returns `true` if the duty is finished as ssv-spec defines it. Unlike [`Self::has_ended`], it stays
+    /// `false` after a validator duty has failed, unless the whole duty ended before consensus.
     #[must_use]
     pub fn is_finished(&self) -> bool {
         self.begun && self.has_ended() && !self.unfinished_in_spec
     }
 
-    /// Returns `true` if every validator duty has its outcome, successful or not.
+    /// Returns `true` if the duty of every validator has ended, successfully or not.
     #[must_use]
     pub fn has_ended(&self) -> bool {
         self.pending.is_empty()
@@ -246,7 +249,7 @@ impl Runner {
         self.decision.as_ref().map(|decision| decision.bytes.as_slice())
     }
 
-    /// Returns the number of early messages dropped because the buffer was full.
+    /// Returns the number of messages that arrived too early and were dropped because the buffer was full.
     #[must_use]
     pub const fn dropped_messages(&self) -> u64 {
         self.waiting.dropped_count()
@@ -260,12 +263,14 @@ impl Runner {
         PreviousDuty { controller: Some(self.consensus.into_controller()), slot }
     }
 
-    /// Processes one input, and returns the effects to perform.
+    /// Advances the runner's state machine by one input, and returns the effects that the caller must
+    /// perform.
     pub fn step(&mut self, input: Input) -> Step {
         self.run_step(|runner, out| runner.dispatch(input, out))
     }
 
-    /// Passes an input to its handler. Inputs meant for other kinds of runners are ignored.
+    /// Calls the handler for this kind of input. An input that only another kind of runner handles is
+    /// ignored.
     fn dispatch(&mut self, input: Input, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         match input {
             Input::Begin => self.begin(out)?,
@@ -295,8 +300,8 @@ impl Runner {
         Ok(())
     }
 
-    /// Begins the duty by requesting our pre-consensus partial signatures, unless its slot was already
-    /// handled.
+    /// Begins the duty by requesting our pre-consensus partial signatures. Fails if this runner has already
+    /// begun, or if an earlier runner has reached the duty's slot.
     fn begin(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let slot = self.plan.slot();
         let passed = if self.plan.uses_consensus() {
@@ -324,22 +329,25 @@ impl Runner {
         Ok(())
     }
 
-    /// Returns `true` if the duty has begun and ssv-spec would not count it as finished. Partial signatures
-    /// are accepted only then.
+    /// Returns `true` if the duty has begun and is not finished ([`Self::is_finished`]). Partial signatures
+    /// are accepted only while it is running.
     fn is_running(&self) -> bool {
         self.begun && !self.is_finished()
     }
 
+    /// Returns `true` if this runner aggregates for a whole SSV committee, and not for a single validator.
     const fn is_aggregator_committee(&self) -> bool {
         self.plan.single_duty().is_none()
     }
 }
 
-/// Validates a duty, and removes the validators whose keys we lack from an aggregator committee duty.
+/// Validates the duty that a runner is to perform. From an aggregator committee duty, it also removes the
+/// validators whose keys we lack.
 fn validate_plan(setup: &RunnerSetup, plan: Plan) -> Result<Plan, Refusal> {
     let ours = |validator| setup.common.keys.get(validator).is_some();
     let Plan::AggregatorCommittee(mut duty) = plan else {
-        // ssv-spec checks the number of shares before the duty (`ssv/proposer.go` `NewProposerRunner`).
+        // Check the number of validators before validating the duty, in the same order as ssv-spec
+        // (`ssv/proposer.go` `NewProposerRunner`).
         let held = setup.common.keys.len();
         if held != 1 {
             return Err(Refusal::NotOneShare { held });

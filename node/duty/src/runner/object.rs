@@ -1,4 +1,5 @@
-//! The objects that shares sign in all duties but the committee duty, and their beacon signing domains.
+//! The objects that our key shares sign, other than attestations and sync committee messages, and their
+//! beacon signing domains.
 
 use types::beacon::gloas::attestation::AnyAggregateAndProofGloas;
 use types::beacon::gloas::payload::BlindedEnvelope;
@@ -23,6 +24,7 @@ pub enum AggregateObject {
 }
 
 impl AggregateObject {
+    /// Returns the hash tree root of the `AggregateAndProof`.
     fn root(&self) -> Root {
         match self {
             Self::Phase0(aggregate) => aggregate.tree_hash_root(),
@@ -32,7 +34,7 @@ impl AggregateObject {
     }
 }
 
-/// An object that a validator's share signs in any duty but the committee duty.
+/// An object that a validator's key share signs, other than an attestation or a sync committee message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ShareObject {
     /// The epoch, signed to produce the RANDAO reveal.
@@ -62,7 +64,9 @@ pub enum ShareObject {
 }
 
 impl ShareObject {
-    /// Returns the root of the block that the object attests to or, for a block, builds on.
+    /// Returns the head block root that an aggregate or sync contribution votes for, or a block's parent
+    /// root. Returns `None` for other objects. We do not sign an object whose head is only optimistically
+    /// imported.
     #[must_use]
     pub fn head(&self) -> Option<Root> {
         use types::preset::ByPreset::{Mainnet, Minimal};
@@ -81,8 +85,8 @@ impl ShareObject {
                 Mainnet(one) => one.contribution.beacon_block_root,
                 Minimal(one) => one.contribution.beacon_block_root,
             },
-            // The payload of the slot's own block cannot be verified before its envelope or payload
-            // attestation is signed, so these two have no head to check.
+            // Envelopes and payload attestations are exempt from the check for an optimistic head. They
+            // concern the current slot's payload, which cannot be verified before they are signed.
             Self::Envelope(_)
             | Self::PayloadAttestation(_)
             | Self::Randao(_)
@@ -114,7 +118,7 @@ impl ShareObject {
         }
     }
 
-    /// Returns the aggregator role that this object is a selection proof for, if it is one.
+    /// If signing this object gives a selection proof, returns the aggregator role that the proof is for.
     pub(super) const fn selection_role(&self) -> Option<BeaconRole> {
         match self {
             Self::SlotSelection(_) => Some(BeaconRole::Aggregator),

@@ -11,14 +11,14 @@ use crate::reason::{DutyPhase, FailureReason};
 use crate::signature_exchange::quorum_size;
 use crate::step::{Effect, End, Outcome, Stage};
 
-/// The submission progress of one validator duty that has no outcome yet.
+/// Tracks which signed objects of one unfinished validator duty have been submitted and answered.
 #[derive(Debug, Default)]
 pub(super) struct PendingDuty {
-    /// The objects that still need a beacon node's response, whether or not they have been submitted.
+    /// The objects that are not submitted yet, or whose submission the beacon nodes have not answered yet.
     outstanding: BTreeSet<SignatureId>,
     /// Objects that were submitted.
     submitted: BTreeSet<SignatureId>,
-    /// The reason why the first failed submission failed.
+    /// The failure reason of the first submission that failed, if any.
     failed: Option<FailureReason>,
 }
 
@@ -36,7 +36,8 @@ impl PendingDuty {
 }
 
 impl Runner {
-    /// Records the beacon nodes' response, and ends each validator duty whose objects have all been answered.
+    /// Handles the beacon nodes' response to a submission. Ends each validator duty that has no other object
+    /// left to submit or waiting for a response.
     pub(super) fn on_submitted(
         &mut self,
         ids: &[SignatureId],
@@ -70,8 +71,8 @@ impl Runner {
         }
     }
 
-    /// Ends all validator duties without consensus, because no validator is an aggregator or no more
-    /// selection proofs can arrive. ssv-spec counts both cases as finished.
+    /// Ends every validator duty without running QBFT, because no validator is an aggregator or no more
+    /// selection proofs can arrive. In both cases the runner counts as finished, as in ssv-spec.
     pub(super) fn end_before_consensus(&mut self, out: &mut Vec<Effect>) {
         let ends: Vec<_> =
             self.pending.keys().map(|key| (*key, self.outcome_without_consensus(*key))).collect();
@@ -103,7 +104,7 @@ impl Runner {
         self.selected.iter().any(|selected| selected.duty_key() == key)
     }
 
-    /// Ends the validator duties for which the decided value holds nothing to sign.
+    /// Ends the duty of each validator that has nothing to sign in the decided value.
     pub(super) fn end_duties_missing_from_decision(&mut self, out: &mut Vec<Effect>) {
         let left_out = self.pending.iter().filter(|(_, state)| state.outstanding.is_empty());
         for key in left_out.map(|(key, _)| *key).collect::<Vec<_>>() {
@@ -117,7 +118,7 @@ impl Runner {
         }
     }
 
-    /// Ends every pending validator duty as failed, with the reason that kept it from completing.
+    /// Ends every unfinished validator duty as failed, each with the reason why it did not complete.
     pub(super) fn fail_pending_duties(&mut self, out: &mut Vec<Effect>) {
         let reasons: Vec<_> =
             self.pending.iter().map(|(key, state)| (*key, self.failure_reason(state))).collect();
@@ -127,8 +128,8 @@ impl Runner {
         self.unfinished_in_spec = false;
     }
 
-    /// Returns `true` if some operators signed another pre-consensus root, and with them we would have had a
-    /// quorum.
+    /// Returns `true` if some operators signed different pre-consensus data from ours, and we would have a
+    /// quorum had they signed the same.
     fn disagreement_prevented_quorum(&self) -> bool {
         let agreeing = |id: SignatureId| self.pre.collector().count(id);
         let fewest = self.pre_expected.distinct_ids().into_iter().map(agreeing).min().unwrap_or(0);
@@ -154,7 +155,7 @@ impl Runner {
         }
     }
 
-    /// Returns the reason for which a pending validator duty would fail if it expired now.
+    /// Returns the failure reason to record if this unfinished validator duty were to expire now.
     fn failure_reason(&self, state: &PendingDuty) -> FailureReason {
         if let Some(failed) = state.failed {
             return failed;

@@ -4,7 +4,7 @@ use types::beacon::AnyProposedBlock;
 
 use super::setup::ProposalForm;
 
-/// A block from our beacon node, as it was fetched and, if it is proposed blinded, also in blinded form.
+/// The block that our beacon node produced, with a blinded copy if we propose blocks blinded in QBFT.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct OwnBlock {
     full: AnyProposedBlock,
@@ -16,12 +16,14 @@ impl OwnBlock {
         Self { blinded: (form == ProposalForm::Blinded).then(|| full.to_blinded()), full }
     }
 
-    /// Returns the block in the form in which it is proposed in QBFT.
+    /// Returns the block to propose in QBFT: the blinded copy if there is one, otherwise the block as
+    /// fetched.
     pub(super) fn proposed(&self) -> &AnyProposedBlock {
         self.blinded.as_ref().unwrap_or(&self.full)
     }
 
-    /// Returns the block as it was fetched, which is the form that we submit.
+    /// Returns the block as our beacon node produced it, without our blinding. This is the form that we
+    /// submit.
     pub(super) const fn full(&self) -> &AnyProposedBlock {
         &self.full
     }

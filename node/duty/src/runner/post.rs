@@ -34,8 +34,9 @@ impl Runner {
         if decodes { Ok(()) } else { Err(Refusal::Undecodable) }
     }
 
-    /// Stores the decision, and requests our partial signatures for the validators in our duty. For other
-    /// validators in the decided value we only collect the other operators' signatures.
+    /// Stores the decided value, and requests our partial signatures for the validators that our duty lists.
+    /// If the value includes further validators, we sign nothing for them, but still collect other operators'
+    /// partial signatures.
     pub(super) fn sign_decided(&mut self, decision: Decision, out: &mut Vec<Effect>) {
         self.own_block.take_if(|own| decision.block.as_ref() != Some(own.proposed()));
         self.store_decision(decision);
@@ -61,8 +62,8 @@ impl Runner {
         self.decision = Some(decision);
     }
 
-    /// Returns the decided objects that belong to validator duties assigned to us, in the order of the
-    /// decided value.
+    /// Returns the objects in the decided value that we sign: those whose validator and role are in our own
+    /// duty. They keep the order of the decided value.
     pub(super) fn own_post_consensus_tasks(&self) -> Vec<(ShareTask, SignatureId)> {
         let Some(decision) = &self.decision else { return Vec::new() };
         let roles = decision.items.iter().map(|(_, role)| *role);
@@ -77,8 +78,8 @@ impl Runner {
             .collect()
     }
 
-    /// Validates and stores an operator's post-consensus partial signatures. The order of checks is
-    /// ssv-spec's.
+    /// Validates and stores an operator's post-consensus partial signatures. The checks run in the same order
+    /// as in ssv-spec.
     pub(super) fn on_post_consensus_bundle(
         &mut self,
         signer: OperatorId,
@@ -99,7 +100,8 @@ impl Runner {
             return Err(RefusalCode::NoRunningDuty.into());
         }
         let Some(decision) = &self.decision else { return Err(RefusalCode::NoDecidedValue.into()) };
-        // Only a restored duty can have a decided value while its QBFT instance is not decided.
+        // These checks can fail only for a duty that a test has restored from a snapshot. Otherwise a decided
+        // value means that the QBFT instance has decided.
         if !self.consensus.is_started() && !self.consensus.is_decided() {
             return Err(RefusalCode::NoRunningConsensusInstance.into());
         }
@@ -119,7 +121,8 @@ impl Runner {
         Ok(())
     }
 
-    /// Submits the verified post-consensus signatures, and retries the failed ones where a quorum remains.
+    /// Handles post-consensus recombination results: submits the objects whose signatures are valid.
+    /// Recombines the others again if a quorum of partial signatures remains.
     ///
     /// # Errors
     /// If any signature failed verification, [`RefusalCode::PostConsensusQuorumWithInvalidSignatures`] in an
@@ -142,8 +145,8 @@ impl Runner {
         })
     }
 
-    /// Submits each decided object with its recombined signature, once. Aggregates go before sync
-    /// contributions.
+    /// Submits each decided object whose signature is in `verified`, unless it was already submitted.
+    /// Aggregates are submitted before sync contributions.
     fn submit_decided(&mut self, verified: &[(SignatureId, SignatureBytes)], out: &mut Vec<Effect>) {
         let Some(decision) = &self.decision else { return };
         let (mut aggregates, mut contributions) = (Vec::new(), Vec::new());
@@ -157,8 +160,8 @@ impl Runner {
             if !can_submit(task, self.own_payload.as_ref()) {
                 continue;
             }
-            // An object of a validator that is not in our duty is submitted too, since a quorum has signed
-            // it.
+            // If our own duty does not list this validator, submit its object anyway, since a quorum has
+            // signed it.
             let wanted =
                 self.pending.get_mut(&(task.validator, role)).is_none_or(|state| state.mark_submitted(id));
             if !wanted {
@@ -187,7 +190,8 @@ impl Runner {
     }
 }
 
-/// Returns `false` for a payload envelope whose payload we do not have. Any other object can be submitted.
+/// Returns `true` if we have all the data needed to submit the object. Only a payload envelope can lack it,
+/// when our beacon node did not build its execution payload.
 fn can_submit(task: &ShareTask, payload: Option<&OwnPayload>) -> bool {
     match &task.object {
         ShareObject::Envelope(envelope) => payload.is_some_and(|own| {

@@ -20,8 +20,8 @@ use crate::refusal::Refusal;
 use crate::step::{Effect, Milestone, Stage};
 
 impl Runner {
-    /// Validates and stores an operator's pre-consensus partial signatures. The order of checks is
-    /// ssv-spec's.
+    /// Validates and stores an operator's pre-consensus partial signatures. The checks run in the same order
+    /// as in ssv-spec.
     pub(super) fn on_pre_consensus_bundle(
         &mut self,
         signer: OperatorId,
@@ -43,7 +43,8 @@ impl Runner {
             && let Err(code) = self.pre_expected.check_exact_match(&bundle.messages)
         {
             let mut ids = bundle.messages.iter().map(bundle::signature_id);
-            // Report each operator once, so that the difference between its data and ours can be diagnosed.
+            // Report an operator who signed different data, once per duty, so that the mismatch can be
+            // diagnosed.
             if code == RefusalCode::WrongSigningRoot
                 && let Some(id) = ids.find(|id| !self.pre_expected.contains(*id))
                 && self.disagreeing.insert(signer)
@@ -62,11 +63,12 @@ impl Runner {
         Ok(())
     }
 
-    /// Continues the duty with the verified pre-consensus signatures, and retries the failed ones where a
-    /// quorum remains.
+    /// Handles pre-consensus recombination results: continues the duty with the valid signatures. Recombines
+    /// the others again if a quorum of partial signatures remains.
     ///
     /// # Errors
-    /// [`RefusalCode::ReconstructSignature`] if any signature failed verification. The others are still used.
+    /// [`RefusalCode::ReconstructSignature`] if any signature failed verification. The valid signatures are
+    /// still used.
     pub(super) fn on_pre_recombined(
         &mut self,
         results: Vec<Recombined>,
@@ -123,10 +125,11 @@ impl Runner {
         }
     }
 
-    /// Finds the selected aggregators and fetches their aggregates and contributions. As in ssv-spec, an
-    /// aggregator committee duty orders them by signing root and then validator, and a single-validator duty
-    /// keeps its own order. An aggregator committee duty fetches again, for all validators, if a later proof
-    /// changes the selection; one invalid partial signature is enough to delay a proof.
+    /// Determines which validators are aggregators, and fetches their aggregates and sync contributions. As
+    /// in ssv-spec, an aggregator committee duty sorts the selection proofs by signing root and then
+    /// validator; a single-validator duty keeps them in signing order. A proof can complete late, for example
+    /// after an invalid partial signature. If it selects another aggregator, an aggregator committee duty
+    /// fetches again for all of them.
     fn fetch_for_aggregators(&mut self, fresh: &BTreeSet<SignatureId>, out: &mut Vec<Effect>) {
         let asks_once = self.fetching && !self.is_aggregator_committee();
         if asks_once || self.consensus.is_started() || self.consensus.is_decided() {
@@ -166,9 +169,9 @@ impl Runner {
         }));
     }
 
-    /// Returns the aggregation duties for which a selection proof selects its validator. In an aggregator
-    /// committee duty, a validator with two positions in one sync subcommittee is returned twice, as in
-    /// ssv-spec.
+    /// Returns the aggregation duties that a selection proof wins for its validator, and records the proof as
+    /// unselected if there are none. In an aggregator committee duty, a validator with two positions in one
+    /// sync subcommittee is returned twice, as in ssv-spec.
     fn evaluate_selection_proof(&mut self, id: SignatureId) -> Vec<SelectedAggregator> {
         let (Some(task), Some(proof)) = (self.pre_expected.task(id), self.proofs.get(&id).copied()) else {
             return Vec::new();
@@ -200,7 +203,8 @@ impl Runner {
         selected
     }
 
-    /// Counts a validator's sync committee positions in a subcommittee. A single-validator duty counts one.
+    /// Returns how many positions a validator holds in a sync subcommittee. Always 1 in a single-validator
+    /// duty, which has a separate selection proof for each position.
     fn positions_in_subcommittee(&self, duty: &ValidatorDuty, subcommittee: u64) -> usize {
         if !self.is_aggregator_committee() {
             return 1;
@@ -219,9 +223,9 @@ impl Runner {
         }
     }
 
-    /// Ends an aggregator committee duty if every operator has sent its selection proofs, none is still being
-    /// recombined, and no validator was selected. If one was selected and only our beacon node failed, the
-    /// duty continues, because the other operators may still decide.
+    /// Ends an aggregator committee duty that has no aggregator, once every operator has sent its partial
+    /// selection proofs and none is still being recombined. A duty that has an aggregator continues even if
+    /// our beacon node failed, because the other operators may still decide a value.
     fn end_if_no_more_proofs_expected(&mut self, out: &mut Vec<Effect>) {
         let members = self.setup.common.committee.members();
         let nobody = self.is_aggregator_committee() && self.selected.is_empty() && self.pre.recombining == 0;
@@ -230,15 +234,16 @@ impl Runner {
         }
     }
 
-    /// Builds our QBFT input value from the beacon node's response, and starts consensus or updates its
-    /// value.
+    /// Handles the block or aggregates fetched from our beacon node: builds our QBFT input value from them,
+    /// and starts QBFT or updates the running instance's value.
     pub(super) fn on_fetched(
         &mut self,
         fetched: Option<Fetched>,
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
         self.pending_fetches = self.pending_fetches.saturating_sub(1);
-        // In an aggregator committee duty, every response may add to the value that we already have.
+        // An aggregator committee duty accepts further beacon node responses, because each may add aggregates
+        // to its QBFT value.
         let has_value = self.consensus.is_started() && self.saw_own_value && !self.is_aggregator_committee();
         let over = has_value || self.consensus.is_decided() || self.has_ended();
         if !self.fetching || over {
@@ -270,7 +275,8 @@ impl Runner {
                 return self.start_if_ready(out);
             }
             if !self.consensus.is_started() {
-                // An aggregator committee duty fetches again when more selection proofs reach a quorum.
+                // An aggregator committee duty will ask the beacon node again when more selection proofs
+                // reach a quorum.
                 self.fetching = !self.is_aggregator_committee();
                 self.blocked_by = Some(FailureReason::NoOwnValue);
             }

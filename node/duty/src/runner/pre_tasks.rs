@@ -10,13 +10,15 @@ use super::request::ShareTask;
 use super::selection::subcommittee_of;
 use super::setup::{Plan, RunnerSetup};
 
-/// Returns what a duty signs first: the RANDAO reveal, selection proofs, a registration or an exit.
+/// Returns the objects that a duty signs in its pre-consensus stage: the RANDAO epoch, selection proof data,
+/// a builder registration or a voluntary exit.
 pub(super) fn pre_consensus_tasks(plan: &Plan, setup: &RunnerSetup) -> Vec<ShareTask> {
     let one = |duty: &ValidatorDuty, object| vec![ShareTask::of(duty, object)];
     match plan {
         Plan::Proposal(duty) => one(duty, ShareObject::Randao(setup.epoch_of(duty.slot))),
         Plan::Aggregation(duty) => one(duty, ShareObject::SlotSelection(duty.slot)),
-        // One proof per sync committee position, even for two in one subcommittee: peers check the count.
+        // Sign one selection proof per sync committee position, even if two positions are in the same
+        // subcommittee: other operators refuse a message with a different number of signatures.
         Plan::Contribution(duty) => sync_selection_data(duty, setup)
             .map(|object| ShareTask::of(duty, ShareObject::SyncSelection(object)))
             .collect(),
@@ -39,8 +41,8 @@ fn sync_selection_data<'a>(
     })
 }
 
-/// Returns a validator's selection proofs to sign in an aggregator committee duty: one for the slot, or one
-/// for each of its sync subcommittees.
+/// Returns the selection proofs that a validator must sign in an aggregator committee duty. An attester signs
+/// one, over the slot. A sync committee member signs one for each of its subcommittees.
 fn selection_proof_tasks(duty: &ValidatorDuty, setup: &RunnerSetup) -> Vec<ShareTask> {
     if duty.role != BeaconRole::SyncCommitteeContribution {
         return vec![ShareTask::of(duty, ShareObject::SlotSelection(duty.slot))];

@@ -46,7 +46,8 @@ pub(super) fn check(duty: &DutyCheck, full_data: &[u8]) -> Result<(), ValueRefus
     Ok(())
 }
 
-/// Checks the block and its payload bid: rules 4 to 8 of the list above.
+/// Checks that a proposed Gloas block decodes, respects the list limits, and matches the duty, its payload
+/// bid and the payload root (rules 4 to 8 in the module documentation).
 fn check_block<P: Preset>(data: &ProposerConsensusData) -> Result<(), ValueRefusal> {
     let Ok(proposal) = GloasProposalData::<P>::from_ssz_bytes(&data.data_ssz) else {
         return refuse(RefusalCode::UnmarshalSsz, "not a block with a payload root");

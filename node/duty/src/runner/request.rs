@@ -1,4 +1,5 @@
-//! The signing requests, beacon node queries and submissions of all duties but the committee duty.
+//! The signing requests, beacon node queries and submissions of all duties other than attestations and sync
+//! committee messages.
 
 use types::beacon::gloas::proposal::{OwnPayload, SignedEnvelopeContents};
 use types::beacon::{AnyAttestation, AnyContribution, AnyProposedBlock, AnySignedProposal, Attestation};
@@ -8,10 +9,10 @@ use super::object::ShareObject;
 use crate::collector::SignatureId;
 use crate::step::Stage;
 
-/// A request for our partial signatures in one stage of a duty.
+/// A request to sign with our key shares, for the pre-consensus or post-consensus stage of a duty.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ShareRequest {
-    /// The stage to return with the signatures.
+    /// Pre-consensus or post-consensus. The caller passes it back with the signatures.
     pub stage: Stage,
     /// The slot of the duty.
     pub slot: Slot,
@@ -88,17 +89,18 @@ pub enum Aggregate {
 pub enum Submission {
     /// A signed block. Whether it is full or blinded determines the beacon API endpoint.
     Block {
-        /// The signature's id, to return with the result.
+        /// Identifies the signature. The caller passes it back with the result of the submission.
         id: SignatureId,
         /// The block.
         proposal: Box<AnySignedProposal>,
-        /// The block as it was decided. It is usually blinded, so computing its root hashes no transactions.
+        /// The block in the form that QBFT decided. It is usually blinded, so its root is cheaper to compute
+        /// than the full block's.
         decided: Box<AnyProposedBlock>,
     },
-    /// The envelope of our self-built payload, with its blobs. It must be submitted after its block, because
-    /// a beacon node rejects an envelope whose block it does not know.
+    /// The signed envelope and blobs of an execution payload that our beacon node built. It must be submitted
+    /// after its block, because a beacon node rejects an envelope whose block it does not know.
     Envelope {
-        /// The signature's id, to return with the result.
+        /// Identifies the signature. The caller passes it back with the result of the submission.
         id: SignatureId,
         /// The envelope.
         contents: Box<SignedEnvelopeContents>,
@@ -111,7 +113,7 @@ pub enum Submission {
 /// An object with the validator's recombined signature.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SignedShareObject {
-    /// The signature's id, to return with the result.
+    /// Identifies the signature. The caller passes it back with the result of the submission.
     pub id: SignatureId,
     /// What was signed.
     pub object: ShareObject,

@@ -13,7 +13,8 @@ use crate::refusal::Refusal;
 /// One operator's partial signature.
 pub type StoredSignature = (SignatureId, OperatorId, SignatureBytes);
 
-/// A snapshot of a running duty (ssv-spec `ssv/runner_state.go`).
+/// How far a running duty has got: the state from which tests restore a runner (ssv-spec
+/// `ssv/runner_state.go`).
 #[derive(Debug)]
 pub struct Progress {
     /// The QBFT controller.
@@ -31,8 +32,8 @@ pub struct Progress {
 }
 
 impl Runner {
-    /// Rebuilds the runner of a duty that has begun. It may send QBFT messages, and repeats no earlier
-    /// effect.
+    /// Rebuilds the runner of a started duty from a snapshot. The rebuilt runner is allowed to send QBFT
+    /// messages. Effects from before the snapshot are not emitted again.
     ///
     /// # Errors
     /// The errors of [`Runner::new`], and a refusal if the decided value does not decode.

@@ -9,13 +9,14 @@ use types::{CommitteeIndex, PresetName, SignatureBytes, ValidatorDuty};
 /// The beacon committee or sync subcommittee for which a validator may be selected as aggregator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SelectionScope {
-    /// Attestations of a beacon committee.
+    /// The validator would aggregate the attestations of this beacon committee.
     Committee(CommitteeIndex),
-    /// Sync committee messages of a subcommittee.
+    /// The validator would aggregate the sync committee messages of this subcommittee.
     Subcommittee(u64),
 }
 
-/// The inputs for deciding whether a validator is an aggregator: its selection proof and the modulo.
+/// A candidate for aggregator: the validator's selection proof, what it would aggregate, and the
+/// `is_aggregator` modulo.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Candidate {
     /// The beacon committee or sync subcommittee to aggregate for.
@@ -28,7 +29,7 @@ pub struct Candidate {
 
 /// Decides whether a selection proof makes its validator an aggregator. Tests substitute their own rule.
 pub trait Selection: Send + Sync {
-    /// Returns `true` if the validator is an aggregator.
+    /// Returns `true` if the candidate's selection proof makes it an aggregator.
     fn selects(&self, claim: &Candidate) -> bool;
 }
 
@@ -44,6 +45,7 @@ impl fmt::Debug for dyn Selection {
 pub struct SpecSelection;
 
 impl Selection for SpecSelection {
+    /// Returns `true` if the selection proof passes the beacon chain's `is_aggregator` test.
     fn selects(&self, claim: &Candidate) -> bool {
         let digest: [u8; 32] = Sha256::digest(claim.proof).into();
         let [a, b, c, d, e, f, g, h, ..] = digest;

@@ -1,4 +1,4 @@
-//! The fixed parameters of a runner.
+//! The duty that a runner performs, and the parameters that stay fixed while it runs.
 
 use std::sync::Arc;
 
@@ -17,16 +17,17 @@ use super::selection::Selection;
 use crate::refusal::Refusal;
 use crate::setup::CommonSetup;
 
-/// The duty that a [`Runner`](super::Runner) performs.
+/// The kind of duty that a [`Runner`](super::Runner) performs, such as a block proposal or an exit, with its
+/// data.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Plan {
     /// A block proposal.
     Proposal(ValidatorDuty),
-    /// Aggregation of attestations by one validator (Alan).
+    /// Aggregation of attestations by one validator (in SSV's Alan fork).
     Aggregation(ValidatorDuty),
-    /// Aggregation of sync committee messages by one validator (Alan).
+    /// Aggregation of sync committee messages by one validator (in SSV's Alan fork).
     Contribution(ValidatorDuty),
-    /// Aggregation and contributions of a whole committee (Boole).
+    /// Aggregates and sync contributions for all validators of one SSV committee (from SSV's Boole fork on).
     AggregatorCommittee(AggregatorCommitteeDuty),
     /// A builder registration.
     Registration(ValidatorDuty, ValidatorRegistration),
@@ -74,7 +75,7 @@ impl Plan {
         }
     }
 
-    /// Returns the validator duties, each of which ends with its own outcome.
+    /// Returns the per-validator duties: several for an aggregator committee duty, otherwise exactly one.
     #[must_use]
     pub fn entries(&self) -> &[ValidatorDuty] {
         match self {
@@ -87,7 +88,7 @@ impl Plan {
         }
     }
 
-    /// Returns the validator duty of a single-validator plan, or `None` for an aggregator committee duty.
+    /// Returns the one validator's duty, or `None` for an aggregator committee duty, which covers many.
     pub(super) const fn single_duty(&self) -> Option<&ValidatorDuty> {
         match self {
             Self::AggregatorCommittee(_) => None,
@@ -110,6 +111,7 @@ impl Plan {
         }
     }
 
+    /// Returns the beacon role of the duty. An aggregator committee duty gives `Aggregator`.
     pub(super) const fn beacon_role(&self) -> BeaconRole {
         match self {
             Self::Proposal(_) => BeaconRole::Proposer,
@@ -121,17 +123,17 @@ impl Plan {
     }
 }
 
-/// The form in which a block from our beacon node is proposed in QBFT.
+/// Whether we blind our beacon node's block before proposing it in QBFT.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ProposalForm {
-    /// Always blinded, as the Go node does.
+    /// Always propose the block blinded, as SSV's Go node does.
     Blinded,
-    /// Full or blinded as the beacon node returned it, as ssv-spec does.
+    /// Propose the block as the beacon node returned it, full or blinded, as ssv-spec does.
     AsFetched,
 }
 
-/// The current epoch and our block watermark at the start of a duty, against which proposed values are
-/// checked.
+/// What the QBFT value check needs to know from the duty's start: the current epoch, and the highest slot for
+/// which our share has signed a block.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ValueCheckContext {
     /// The current epoch by the wall clock.
@@ -155,7 +157,8 @@ pub struct RunnerSetup {
     pub proposal_form: ProposalForm,
     /// The rule that selects aggregators.
     pub selection: Arc<dyn Selection>,
-    /// The current epoch and our block watermark, for the value check.
+    /// The current epoch and the highest slot for which our share has signed a block, for the QBFT value
+    /// check.
     pub facts: ValueCheckContext,
 }
 
@@ -191,18 +194,19 @@ impl RunnerSetup {
     /// Decodes a decided value into the objects to sign, each with the beacon role that it fulfils.
     ///
     /// # Errors
-    /// The value does not decode as the consensus data of the plan's role.
+    /// Fails if the value does not decode as the consensus data of this kind of duty.
     pub fn tasks_of(&self, plan: &Plan, value: &[u8]) -> Result<Vec<(ShareTask, BeaconRole)>, Refusal> {
         Ok(decided::read_decision(plan, self, value)?.items)
     }
 
+    /// Returns the epoch that contains `slot`.
     pub(super) fn epoch_of(&self, slot: Slot) -> Epoch {
         Epoch(slot.get().checked_div(self.preset.slots_per_epoch()).unwrap_or(0))
     }
 }
 
-/// The state left by the previous duty of the same role and validator. A duty whose slot is not later is
-/// refused with `DutyAlreadyPassed`.
+/// The QBFT controller and slot of a validator's previous duty of the same role. The next duty is refused
+/// with `DutyAlreadyPassed` unless its slot is later.
 #[derive(Debug, Default)]
 pub struct PreviousDuty {
     /// The previous duty's QBFT controller, which knows the highest height reached.

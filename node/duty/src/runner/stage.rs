@@ -13,8 +13,9 @@ use crate::signature_exchange::{SignatureExchange, SplitResults};
 use crate::step::{Effect, Milestone, Stage};
 
 impl Runner {
-    /// Broadcasts our partial signatures. An aggregator committee duty leaves out those that the vault
-    /// refused. A single-validator duty sends all or none, because peers refuse any other count.
+    /// Handles the result of signing: broadcasts our partial signatures. If some were withheld, an aggregator
+    /// committee duty sends the rest. A single-validator duty then sends none, because peers refuse an
+    /// incomplete set; only a payload envelope's signature may be missing.
     pub(super) fn on_signed(
         &mut self,
         stage: Stage,
@@ -49,8 +50,8 @@ impl Runner {
         Ok(())
     }
 
-    /// Drops invalid partial signatures, and retries recombination where a quorum remains. Returns the
-    /// verified signatures, and `true` if none failed.
+    /// Handles recombination results: drops invalid partial signatures, and recombines again where a quorum
+    /// remains. Returns the valid recombined signatures, and whether all results were valid.
     pub(super) fn process_recombined(
         &mut self,
         stage: Stage,
@@ -72,7 +73,7 @@ impl Runner {
         matches!((&self.plan, stage), (Plan::Proposal(_), Stage::Post))
     }
 
-    /// Returns the partial signatures of the pre-consensus or post-consensus stage.
+    /// Returns the store of partial signatures for the pre-consensus or post-consensus stage.
     const fn exchange_mut(&mut self, stage: Stage) -> &mut SignatureExchange {
         match stage {
             Stage::Pre => &mut self.pre,

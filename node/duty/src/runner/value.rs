@@ -92,8 +92,8 @@ fn aggregator_value<P: Preset>(
     duty_value(duty, fork.data_version(), data)
 }
 
-/// Encodes one validator's sync contributions as a QBFT value. As in ssv-spec, its version is Altair in any
-/// fork.
+/// Encodes one validator's sync contributions as a QBFT value. The value's data version is always Altair,
+/// whatever the current fork, as in ssv-spec.
 fn contributor_value<P: Preset>(
     duty: &ValidatorDuty,
     selected: &[SelectedAggregator],
@@ -160,6 +160,7 @@ fn aggregator_committee_value<P: Preset>(
     (!nobody).then(|| data.as_ssz_bytes())
 }
 
+/// Returns the SSZ encoding of an aggregate attestation.
 fn aggregate_ssz_bytes(aggregate: &Aggregate) -> Vec<u8> {
     match aggregate {
         Aggregate::Phase0(aggregate) => aggregate.as_ssz_bytes(),
@@ -167,6 +168,7 @@ fn aggregate_ssz_bytes(aggregate: &Aggregate) -> Vec<u8> {
     }
 }
 
+/// Builds one aggregator's entry for the QBFT value of an aggregator committee duty.
 const fn assigned_aggregator(
     validator_index: ValidatorIndex,
     committee_index: CommitteeIndex,

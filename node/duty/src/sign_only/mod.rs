@@ -1,5 +1,6 @@
 //! Single-validator duties without consensus, from Gloas on: payload attestations (runner role 7), and
-//! proposer preferences (runner role 8) with any authorisations to request builder bids.
+//! proposer preferences (runner role 8) together with the proposer's authorisations to request bids from
+//! builders.
 //!
 //! ```text
 //!  Begin ─> (payload attestation: FetchPayloadAttestationData) ─> Sign ─> Broadcast, one bundle per type
@@ -53,14 +54,14 @@ pub const MAX_AUTHORISATIONS: usize = 8;
 pub struct Setup {
     /// The SSV fork of the duty's epoch.
     pub fork: SsvFork,
-    /// The SSV domain type of that fork, which is part of every message id.
+    /// The domain type of the duty's SSV fork, which is part of every SSV message id.
     pub domain: DomainType,
-    /// The operators of the committee, and which of them is this node.
+    /// The committee's operators, and this node's own operator id.
     pub committee: Committee,
     /// Public keys of the validator and of its shares.
     pub keys: Arc<CommitteeKeys>,
-    /// The inputs of the beacon signing domains at the duty's slot. For proposer preferences, that is the
-    /// slot of the proposal.
+    /// The fork versions and genesis validators root for signing at the duty's slot. For proposer
+    /// preferences, that is the slot of the block proposal.
     pub domains: Domains,
 }
 
@@ -88,7 +89,8 @@ pub struct SignOnly {
     begun: bool,
     /// The objects that the duty currently needs signatures for, in order.
     asked: Vec<RequestedObject>,
-    /// The signatures that we have requested from our share, whether or not the answer has arrived.
+    /// The partial signatures that we have asked our key share for, including requests that are still
+    /// pending.
     signed: BTreeMap<SignatureId, PartialSignatureType>,
     /// The signatures that were submitted to the beacon nodes.
     submitted: BTreeSet<SignatureId>,
@@ -155,16 +157,16 @@ impl SignOnly {
         self.id
     }
 
-    /// Returns `true` if the duty has its outcome and cannot begin again. Proposer preferences can begin
-    /// again until their slot is over.
+    /// Returns `true` if the duty has ended for good. A proposer preferences duty can restart after a reorg,
+    /// so it ends for good only once its slot is over.
     #[must_use]
     pub const fn has_ended(&self) -> bool {
         self.ended && (self.objects.is_empty() || self.is_over)
     }
 
-    /// Adopts the proposer preferences of a newer runner for the same duty, after a reorg. They are signed
-    /// when the duty begins again. This runner is kept, because it knows what we have signed and received so
-    /// far.
+    /// Replaces the proposer preferences to sign with those of `newer`, a runner created for the same duty
+    /// after a reorg. They are signed when the duty restarts. We keep this runner instead of `newer`, because
+    /// it knows what we have signed and received so far.
     pub fn renew(&mut self, newer: &Self) {
         if !newer.objects.is_empty() {
             self.objects.clone_from(&newer.objects);
@@ -189,7 +191,8 @@ impl SignOnly {
         }
     }
 
-    /// Returns the partial signature type of an object, or `None` if its role or slot is not this duty's.
+    /// Returns the partial signature type under which an object is sent, or `None` if the object belongs to
+    /// another role or slot than this duty's.
     fn signature_type_of(&self, object: &ShareObject) -> Option<PartialSignatureType> {
         let (kind, role, slot): (_, _, Slot) = match object {
             ShareObject::PayloadAttestation(data) => {

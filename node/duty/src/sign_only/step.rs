@@ -14,7 +14,8 @@ use crate::runner::{ShareObject, ShareRequest, ShareTask, SignedShareObject, Sub
 use crate::signature_exchange::{SplitResults, quorum_size};
 use crate::step::{Effect, End, Input, Outcome, Stage, Step};
 
-/// The partial signature types of these duties, in the order in which their messages are sent.
+/// The partial signature types of payload attestation and proposer preferences duties, in the order in which
+/// their messages are sent.
 const KINDS: [PartialSignatureType; 3] = [
     PartialSignatureType::PayloadAttestation,
     PartialSignatureType::ProposerPreferences,
@@ -22,14 +23,16 @@ const KINDS: [PartialSignatureType; 3] = [
 ];
 
 impl SignOnly {
-    /// Processes one input, and returns the effects to perform.
+    /// Advances the runner's state machine by one input, and returns the effects that the caller must
+    /// perform.
     pub fn step(&mut self, input: Input) -> Step {
         let mut effects = Vec::new();
         let refusal = self.dispatch(input, &mut effects).err();
         Step { effects, refusal }
     }
 
-    /// Passes an input to its handler. Inputs meant for other kinds of runners are ignored.
+    /// Calls the handler for this kind of input. An input that only another kind of runner handles is
+    /// ignored.
     fn dispatch(&mut self, input: Input, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         match input {
             Input::Begin if self.objects.is_empty() => {
@@ -64,8 +67,8 @@ impl SignOnly {
         Ok(())
     }
 
-    /// Begins or restarts the duty with `objects`, and requests our partial signatures for those not yet
-    /// signed.
+    /// Begins or restarts the duty, and requests our partial signature for each of `objects` that we have not
+    /// signed yet.
     fn begin(&mut self, objects: Vec<ShareObject>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let is_payload_attestation = self.duty.role == BeaconRole::PayloadAttester;
         if is_payload_attestation && (self.begun || self.ended) {
@@ -107,8 +110,8 @@ impl SignOnly {
         let mut entries = Vec::new();
         for (object, signature) in answers {
             let Some(asked) = self.asked.iter().find(|asked| asked.object == *object) else {
-                // The duty has restarted without this object. Forget it, so that it is signed if it is needed
-                // again.
+                // The duty has restarted and no longer needs this object, so its signature is not broadcast.
+                // Mark it as unsigned, so that we sign it again if a later restart needs it.
                 let root = self.setup.domains.signing_root(object);
                 self.signed.remove(&SignatureId { validator: self.duty.validator_index, root });
                 continue;
@@ -165,8 +168,8 @@ impl SignOnly {
         Ok(())
     }
 
-    /// Requests recombination of those of `ids` that the duty needs, that have a quorum and are not submitted
-    /// yet.
+    /// Requests recombination of each signature in `ids` that the duty still needs, that has a quorum of
+    /// partial signatures, and that is not submitted yet.
     fn request_recombination(&mut self, mut ids: Vec<SignatureId>, out: &mut Vec<Effect>) {
         ids.retain(|id| {
             self.asked.iter().any(|asked| asked.id == *id)
@@ -178,11 +181,12 @@ impl SignOnly {
         }
     }
 
-    /// Submits the verified signatures, and retries the failed ones where a quorum remains.
+    /// Handles recombination results: submits the objects whose signatures are valid. Recombines the others
+    /// again if a quorum of partial signatures remains.
     ///
     /// # Errors
-    /// [`RefusalCode::ReconstructSignature`] if any signature failed verification. The others are still
-    /// submitted.
+    /// [`RefusalCode::ReconstructSignature`] if any signature failed verification. The valid signatures are
+    /// still submitted.
     fn on_recombined(&mut self, results: Vec<Recombined>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let SplitResults { verified, failed, retry } = self.parts.split_results(results, out);
 
@@ -199,7 +203,8 @@ impl SignOnly {
         if failed.is_empty() { Ok(()) } else { Err(RefusalCode::ReconstructSignature.into()) }
     }
 
-    /// Returns the signed object for `id` if it is of type `kind` and was not already submitted.
+    /// Marks the object for `id` as submitted, and returns it with its signature. Returns `None` if it is not
+    /// of type `kind`, or was already submitted.
     fn take_for_submission(
         &mut self,
         kind: PartialSignatureType,
@@ -213,8 +218,9 @@ impl SignOnly {
         Some(SignedShareObject { id, object: asked.object.clone(), signature })
     }
 
-    /// Ends the duty when the beacon nodes have answered for its payload attestation or proposer preferences.
-    /// Builder request authorisations are optional, and do not end it.
+    /// Handles the beacon nodes' response to a submission. The response for a payload attestation or proposer
+    /// preferences ends the duty. The response for a builder request authorisation does not, since those are
+    /// optional.
     fn on_submitted(&mut self, ids: &[SignatureId], result: Result<(), SubmitError>, out: &mut Vec<Effect>) {
         let answered: Vec<_> = ids.iter().filter(|id| self.submitted.contains(id)).collect();
         let is_extra = |id: &SignatureId| {
@@ -236,8 +242,9 @@ impl SignOnly {
         }
     }
 
-    /// Reports operators who signed other proposer preferences and never our current ones. An operator whose
-    /// last preferences are ones that we signed earlier is only lagging, and is not reported.
+    /// Reports each operator who signed proposer preferences that differ from ours, and never signed our
+    /// current ones. An operator whose latest preferences match an earlier version of ours is only lagging,
+    /// and is not reported.
     fn report_disagreements(&self, out: &mut Vec<Effect>) {
         let ours = self.asked.iter().find(|asked| asked.kind == PartialSignatureType::ProposerPreferences);
         let Some(ours) = ours else { return };
@@ -249,7 +256,7 @@ impl SignOnly {
         }
     }
 
-    /// Returns the reason for which the duty would fail if it expired now.
+    /// Returns the failure reason to record if the duty were to expire now.
     fn failure_reason(&self) -> FailureReason {
         let main = self.asked.iter().find(|asked| asked.kind != PartialSignatureType::BuilderRequestAuth);
         let Some(main) = main else {
