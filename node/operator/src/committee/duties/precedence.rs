@@ -1,6 +1,6 @@
-//! Delays the signing work of low-priority clusters, such as new or failing ones, while committees that have
-//! been attesting successfully attest (see [ranks](crate::state::ranks)). The crypto pool's priorities are
-//! not enough, because the disk, a remote signer and the network thread have no priorities.
+//! Delays the signing work of low-priority clusters, such as new or failing ones, until the attestations of
+//! working clusters are done (see [ranks](crate::state::ranks)). The crypto pool's priorities are not enough,
+//! because the disk, a remote signer and the network thread have no priorities.
 //!
 //! **Bound**: each of the two low priority levels signs at most [`MAX_CONCURRENT_JOBS`] jobs at a time, plus
 //! as many messages of its committee duties. Further jobs wait in their duties' tasks.
