@@ -662,7 +662,7 @@ pub const DEFECTS: &[Defect] = &[
         name: "slot-begun-by-a-fast-clock",
         rule: "blocks",
         file: "operator/src/schedule.rs",
-        sound: "self.context.guards.clock().send_delay_millis()",
+        sound: "self.context.guards.clock().send_delay_ms()",
         broken: "0",
         is_masked: false,
     },

@@ -239,7 +239,7 @@ mod tests {
     fn found(change: impl Fn(&mut ValidatorRegistration)) -> Difference {
         let mut theirs = ours();
         change(&mut theirs);
-        guess().difference(&ours(), guess().root(&theirs))
+        diff_search().difference(&ours(), diff_search().root(&theirs))
     }
 
     #[test]
