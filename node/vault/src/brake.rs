@@ -56,7 +56,7 @@ impl Brake {
     }
 
     /// Encodes this signing pause as a row of the database that a standby group's nodes share.
-    pub(crate) fn to_shared_row(&self) -> SharedRow {
+    pub(crate) fn shared_row(&self) -> SharedRow {
         SharedRow { key: self.key(&[SHARED]), value: vec![self.is_released.into()] }
     }
 }
@@ -187,7 +187,7 @@ impl Vault {
             let mut rows = Vec::new();
             for brake in brakes {
                 if tables.merge_brake(brake)? {
-                    rows.push(brake.to_shared_row());
+                    rows.push(brake.shared_row());
                 }
             }
             self.fence.as_ref().map_or(Ok(()), |fence| tables.replicate(&**fence, rows))
