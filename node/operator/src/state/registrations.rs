@@ -28,7 +28,7 @@ impl Registrations {
         }
     }
 
-    /// Returns the registrations to resend in `slot`, so that each is sent once per epoch. DropCounters those that
+    /// Returns the registrations to resend in `slot`, so that each is sent once per epoch. Drops those that
     /// are no longer `wanted`.
     pub(crate) fn to_resend(
         &self,
