@@ -11,8 +11,7 @@
 //! * **Watermark floor** ([`Floor`]): the values to which arming raises the watermarks, so that no new
 //!   signature conflicts with one that may have been made elsewhere. See [`floor`].
 //! * **Open floor**: a watermark floor that is incomplete, because the current slot or the justified epoch is
-//!   not known yet ([`Certainty`]). It is enforced from memory until [`Vault::complete_floors`] completes and stores
-//!   it.
+//!   not known yet ([`Certainty`]). It is enforced from memory until [`Vault::complete_floors`] stores it.
 //!
 //! In names, `history` is the slashing protection database (`history.redb`).
 //!
