@@ -74,7 +74,7 @@ pub mod block_rounds {
     pub use crate::committee::duties::deadlines::cut_off;
 }
 
-/// Earlier names of the safety guards' types.
+/// Earlier names of safety-related types, kept for compatibility.
 #[doc(hidden)]
 pub use self::{
     DoppelgangerStatus as Observation, DuplicateInstance as SecondCopy, JustifiedEpoch as Justified,
