@@ -117,6 +117,23 @@ impl dry_run::DryRun {
 }
 
 #[doc(hidden)]
+impl ShareArmer {
+    /// Earlier name of [`Self::retry_pending`].
+    pub fn look(&self) -> Result<(), vault::HistoryError> {
+        self.retry_pending()
+    }
+}
+
+#[doc(hidden)]
+impl ClockState {
+    /// Earlier name of [`Self::exceeds_gossip_disparity`].
+    #[must_use]
+    pub fn is_unfit(&self) -> bool {
+        self.exceeds_gossip_disparity()
+    }
+}
+
+#[doc(hidden)]
 impl Conductor {
     /// Earlier name of [`Self::duplicate_instance`].
     #[must_use]

@@ -106,5 +106,30 @@ pub use self::{
     Watermarks as Marks,
 };
 
+#[doc(hidden)]
+impl Vault {
+    /// Earlier name of [`Self::watermarks`].
+    pub fn marks(&self, shares: &[types::PublicKeyBytes]) -> Result<Vec<Option<Watermarks>>, HistoryError> {
+        self.watermarks(shares)
+    }
+
+    /// Earlier name of [`Self::history_version`].
+    #[must_use]
+    pub fn history_mark(&self) -> HistoryVersion {
+        self.history_version()
+    }
+}
+
+#[doc(hidden)]
+impl interchange::Interchange {
+    /// Earlier name of [`Self::of_watermarks`].
+    pub fn of_marks(
+        genesis_validators_root: types::Root,
+        shares: impl IntoIterator<Item = (types::PublicKeyBytes, Watermarks)>,
+    ) -> Self {
+        Self::of_watermarks(genesis_validators_root, shares)
+    }
+}
+
 #[cfg(test)]
 mod tests;
