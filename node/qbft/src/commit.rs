@@ -14,7 +14,7 @@ impl Instance {
         let Some(proposal) = &self.state.accepted_proposal else {
             return Err(RefusalCode::NoProposalForCurrentRound.into());
         };
-        self.check_commit(message)?;
+        self.check_commit_fields(message)?;
         message.single_signer()?;
         if message.round() != self.state.round {
             return Err(RefusalCode::WrongMessageRound.into());
@@ -26,7 +26,7 @@ impl Instance {
     }
 
     /// Applies the checks common to single commits and decided messages: structure, type, height and signers.
-    pub(crate) fn check_commit(&self, message: &ProcessingMessage) -> Result<(), Refusal> {
+    pub(crate) fn check_commit_fields(&self, message: &ProcessingMessage) -> Result<(), Refusal> {
         message.validate().map_err(|_| RefusalCode::CommitMessageInvalid)?;
         if message.kind() != QbftMessageType::Commit {
             return Err(RefusalCode::CommitMessageTypeWrong.into());
@@ -40,10 +40,10 @@ impl Instance {
 
     /// Checks a decided message, including its RSA signatures. A quorum has signed it, so it is accepted for
     /// any round and without running the value check.
-    pub(crate) fn check_decided(&self, message: &ProcessingMessage) -> Result<(), Refusal> {
-        self.check_commit(message)?;
+    pub(crate) fn check_decided_message(&self, message: &ProcessingMessage) -> Result<(), Refusal> {
+        self.check_commit_fields(message)?;
         self.check_signatures(message)?;
-        if !message.full_data_matches() {
+        if !message.full_data_matches_root() {
             return Err(RefusalCode::RootHashInvalid.into());
         }
         Ok(())
@@ -73,7 +73,7 @@ impl Instance {
     }
 
     /// Stores a valid decided message. Returns `true` if the instance was not decided before.
-    pub(crate) fn accept_decided(&mut self, message: Arc<ProcessingMessage>) -> bool {
+    pub(crate) fn accept_decided_message(&mut self, message: Arc<ProcessingMessage>) -> bool {
         let message = self.deduplicate_full_data(message);
         let state = &mut self.state;
         if state.decided {

@@ -72,24 +72,24 @@ impl Container {
     /// by number of signers. The search is greedy from each starting message, and the first set wins a tie.
     #[must_use]
     pub fn longest_unique_signers(&self, round: Round, root: Root) -> UniqueSigners<'_> {
-        self.longest_where(round, |message| message.root() == root)
+        self.largest_subset(round, |message| message.root() == root)
     }
 
     /// Returns stored messages whose signed bytes equal those of `like`, so that their signatures can be
     /// aggregated. They are chosen to have the most signers, with no operator signing twice.
     #[must_use]
     pub fn identical_messages(&self, like: &ProcessingMessage) -> UniqueSigners<'_> {
-        self.longest_where(like.round(), |message| message.signed().ssv_message == like.signed().ssv_message)
+        self.largest_subset(like.round(), |message| message.signed().ssv_message == like.signed().ssv_message)
     }
 
     /// Among the messages of `round` for which `keep` is `true`, returns the set with the most signers in
     /// which no operator signs twice.
-    fn longest_where(&self, round: Round, keep: impl Fn(&ProcessingMessage) -> bool) -> UniqueSigners<'_> {
+    fn largest_subset(&self, round: Round, keep: impl Fn(&ProcessingMessage) -> bool) -> UniqueSigners<'_> {
         let matching: Vec<&ProcessingMessage> =
             self.of_round(round).iter().map(Arc::as_ref).filter(|message| keep(message)).collect();
         let mut longest = UniqueSigners::default();
         for start in 0..matching.len() {
-            let candidate = UniqueSigners::collect(matching.iter().skip(start).copied());
+            let candidate = UniqueSigners::from_messages(matching.iter().skip(start).copied());
             if candidate.signers.len() > longest.signers.len() {
                 longest = candidate;
             }
@@ -109,7 +109,7 @@ pub struct UniqueSigners<'a> {
 
 impl<'a> UniqueSigners<'a> {
     /// Collects messages in order, skipping any that has a signer who is already in the set.
-    fn collect(messages: impl Iterator<Item = &'a ProcessingMessage>) -> Self {
+    fn from_messages(messages: impl Iterator<Item = &'a ProcessingMessage>) -> Self {
         let mut unique = Self::default();
         for message in messages {
             if message.signers().iter().all(|signer| !unique.signers.contains(signer)) {
@@ -122,6 +122,6 @@ impl<'a> UniqueSigners<'a> {
 }
 
 /// Returns the number of distinct operators who signed these messages.
-pub(crate) fn distinct_signers<'a>(messages: impl IntoIterator<Item = &'a ProcessingMessage>) -> usize {
+pub(crate) fn count_signers<'a>(messages: impl IntoIterator<Item = &'a ProcessingMessage>) -> usize {
     messages.into_iter().flat_map(|message| message.signers()).collect::<BTreeSet<_>>().len()
 }

@@ -62,20 +62,20 @@ impl Controller {
     /// perform the returned effects in order, even if the input was refused.
     pub fn step(&mut self, input: Input) -> Step {
         match input {
-            Input::Start { height, value, check } => self.start(height, value, check),
+            Input::Start { height, value, check } => self.start_with_value(height, value, check),
             Input::Join { height, check } => self.start_instance(height, check, InstanceInput::Join),
             Input::Value { height, value } => self.replace_value(height, value),
             Input::Message(signed) => match ProcessingMessage::new(signed) {
-                Ok(message) => self.process(message),
+                Ok(message) => self.on_message(message),
                 Err(refusal) => Step::refused(refusal),
             },
-            Input::Decoded(message) => self.process(message),
+            Input::Decoded(message) => self.on_message(message),
             Input::Timeout { height, round } => self.on_timeout(height, round),
         }
     }
 
     /// Starts the instance of `height`, if our input value passes the value check.
-    fn start(&mut self, height: Slot, value: Value, check: Arc<dyn ValueCheck>) -> Step {
+    fn start_with_value(&mut self, height: Slot, value: Value, check: Arc<dyn ValueCheck>) -> Step {
         if let Err(refusal) = check.check(&value) {
             return Step::refused(refusal.into());
         }
@@ -83,7 +83,7 @@ impl Controller {
     }
 
     /// Creates and starts the instance of a new height, and stops all other instances.
-    fn start_instance(&mut self, height: Slot, check: Arc<dyn ValueCheck>, how: InstanceInput) -> Step {
+    fn start_instance(&mut self, height: Slot, check: Arc<dyn ValueCheck>, input: InstanceInput) -> Step {
         if height < self.height {
             return Step::refused(RefusalCode::StartInstance.into());
         }
@@ -92,16 +92,16 @@ impl Controller {
         }
         self.height = height;
         let mut instance = Instance::new(Arc::clone(&self.config), self.id, height, check);
-        let step = instance.step(how);
+        let step = instance.step(input);
         self.instances.iter_mut().for_each(Instance::stop);
-        self.insert(instance);
+        self.insert_instance(instance);
         step
     }
 
     /// Replaces the value that this node would propose at `height`. Refused if this node has not started that
     /// instance, or if the value fails the value check.
     fn replace_value(&mut self, height: Slot, value: Value) -> Step {
-        let Some(instance) = self.instance_mut(height).filter(|instance| instance.has_begun()) else {
+        let Some(instance) = self.instance_mut(height).filter(|instance| instance.has_started()) else {
             return Step::refused(Refusal::NoInstance);
         };
         if let Err(refusal) = instance.value_check.check(&value) {
@@ -111,12 +111,12 @@ impl Controller {
     }
 
     /// Routes a QBFT message to the instance of its height.
-    fn process(&mut self, message: ProcessingMessage) -> Step {
+    fn on_message(&mut self, message: ProcessingMessage) -> Step {
         if message.qbft().identifier.as_slice() != self.id.as_ref() {
             return Step::refused(RefusalCode::MessageIdentifierInvalid.into());
         }
         if self.is_decided_message(&message) {
-            return self.process_decided(message);
+            return self.on_decided_message(message);
         }
         let height = message.qbft().height;
         let nothing_started = self.height == Slot(0) && self.instance(Slot(0)).is_none();
@@ -129,7 +129,7 @@ impl Controller {
         if instance.state.decided {
             return Step::refused(RefusalCode::SkipConsensusMessageAsInstanceIsDecided.into());
         }
-        publish_own_decision(instance.step(InstanceInput::Message(Arc::new(message))))
+        add_publish_decided_effect(instance.step(InstanceInput::Message(Arc::new(message))))
     }
 
     /// Returns `true` for a commit with a quorum of signers. That the signers are distinct is checked later.
@@ -139,19 +139,19 @@ impl Controller {
 
     /// Processes a decided message from other operators. It is accepted for any height and round, even after
     /// the cut-off round or when the instance has been stopped.
-    fn process_decided(&mut self, message: ProcessingMessage) -> Step {
+    fn on_decided_message(&mut self, message: ProcessingMessage) -> Step {
         let height = message.qbft().height;
-        let mut followed = Instance::for_decided_message(Arc::clone(&self.config), self.id, height);
-        if let Err(refusal) = followed.check_decided(&message) {
+        let mut placeholder = Instance::for_decided_message(Arc::clone(&self.config), self.id, height);
+        if let Err(refusal) = placeholder.check_decided_message(&message) {
             return Step::refused(refusal);
         }
         let message = Arc::new(message);
         let decided = Effect::Decided(message.signed().clone());
         let decided_now = match self.instance_mut(height) {
-            Some(instance) => instance.accept_decided(message),
+            Some(instance) => instance.accept_decided_message(message),
             None => {
-                followed.accept_decided(message);
-                self.insert(followed);
+                placeholder.accept_decided_message(message);
+                self.insert_instance(placeholder);
                 true
             }
         };
@@ -177,7 +177,7 @@ impl Controller {
     }
 
     /// Adds an instance in order of height, and evicts the lowest height if the capacity is exceeded.
-    fn insert(&mut self, instance: Instance) {
+    fn insert_instance(&mut self, instance: Instance) {
         let at = self.instances.partition_point(|other| other.state.height > instance.state.height);
         self.instances.insert(at, instance);
         self.instances.truncate(self.config.capacity);
@@ -186,7 +186,7 @@ impl Controller {
 
 /// If this step reached a decision, adds an effect that publishes the decided message. Operators who missed
 /// the commits can then decide too.
-fn publish_own_decision(mut step: Step) -> Step {
+fn add_publish_decided_effect(mut step: Step) -> Step {
     let decided = step.effects.iter().find_map(|effect| match effect {
         Effect::Decided(message) => Some(message.clone()),
         Effect::ArmTimer { .. } | Effect::Broadcast(_) | Effect::PublishDecided(_) => None,

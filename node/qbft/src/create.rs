@@ -6,11 +6,11 @@ use std::sync::Arc;
 use types::message::{Justification, full_data_root};
 use types::{ByteList, Encode, List, MsgType, QbftMessage, QbftMessageType, Root, Round, SsvMessage};
 
-use crate::container::distinct_signers;
+use crate::container::count_signers;
 use crate::{Instance, ProcessingMessage, Refusal, Unsigned, Value};
 
 /// The fields of an outgoing QBFT message, except the height and identifier, which come from the instance.
-struct Draft {
+struct MessageDraft {
     kind: QbftMessageType,
     round: Round,
     root: Root,
@@ -20,7 +20,7 @@ struct Draft {
     full_data: Value,
 }
 
-impl Draft {
+impl MessageDraft {
     fn new(kind: QbftMessageType, round: Round, root: Root) -> Self {
         Self {
             kind,
@@ -45,11 +45,11 @@ impl Instance {
         round_changes: impl IntoIterator<Item = &'a ProcessingMessage>,
         prepares: impl IntoIterator<Item = &'a ProcessingMessage>,
     ) -> Result<Unsigned, Refusal> {
-        self.encode_draft(Draft {
-            round_changes: round_changes.into_iter().map(encode_justification).collect(),
-            prepares: prepares.into_iter().map(encode_justification).collect(),
+        self.encode_draft(MessageDraft {
+            round_changes: round_changes.into_iter().map(encode_for_embedding).collect(),
+            prepares: prepares.into_iter().map(encode_for_embedding).collect(),
             full_data: value.clone(),
-            ..Draft::new(QbftMessageType::Proposal, self.state.round, full_data_root(value))
+            ..MessageDraft::new(QbftMessageType::Proposal, self.state.round, full_data_root(value))
         })
     }
 
@@ -58,7 +58,7 @@ impl Instance {
     /// # Errors
     /// None in practice: a prepare has no justifications that could exceed a size limit.
     pub fn create_prepare(&self, round: Round, root: Root) -> Result<Unsigned, Refusal> {
-        self.encode_draft(Draft::new(QbftMessageType::Prepare, round, root))
+        self.encode_draft(MessageDraft::new(QbftMessageType::Prepare, round, root))
     }
 
     /// Creates a commit for `root` in the current round.
@@ -66,7 +66,7 @@ impl Instance {
     /// # Errors
     /// None in practice: a commit has no justifications that could exceed a size limit.
     pub fn create_commit(&self, root: Root) -> Result<Unsigned, Refusal> {
-        self.encode_draft(Draft::new(QbftMessageType::Commit, self.state.round, root))
+        self.encode_draft(MessageDraft::new(QbftMessageType::Commit, self.state.round, root))
     }
 
     /// Creates a round change to `round`, with the prepared value and its prepares if there is one.
@@ -75,14 +75,14 @@ impl Instance {
     /// [`Refusal::TooLarge`] if the prepares exceed their size limits.
     pub fn create_round_change(&self, round: Round) -> Result<Unsigned, Refusal> {
         let Some((prepared, value)) = self.state.prepared() else {
-            return self.encode_draft(Draft::new(QbftMessageType::RoundChange, round, Root::ZERO));
+            return self.encode_draft(MessageDraft::new(QbftMessageType::RoundChange, round, Root::ZERO));
         };
         let root = full_data_root(value);
-        self.encode_draft(Draft {
+        self.encode_draft(MessageDraft {
             data_round: prepared,
             round_changes: self.encode_prepares(prepared, root),
             full_data: value.clone(),
-            ..Draft::new(QbftMessageType::RoundChange, round, root)
+            ..MessageDraft::new(QbftMessageType::RoundChange, round, root)
         })
     }
 
@@ -97,15 +97,15 @@ impl Instance {
             .map(Arc::as_ref)
             .filter(|prepare| self.check_prepare(prepare, prepared, root).is_ok())
             .collect();
-        if !self.committee().has_quorum(distinct_signers(prepares.iter().copied())) {
+        if !self.committee().has_quorum(count_signers(prepares.iter().copied())) {
             return Vec::new();
         }
-        prepares.into_iter().map(encode_justification).collect()
+        prepares.into_iter().map(encode_for_embedding).collect()
     }
 
     /// Completes a draft with the instance's height and identifier, and encodes it as an unsigned SSV
     /// message.
-    fn encode_draft(&self, draft: Draft) -> Result<Unsigned, Refusal> {
+    fn encode_draft(&self, draft: MessageDraft) -> Result<Unsigned, Refusal> {
         let message = QbftMessage {
             msg_type: draft.kind,
             height: self.state.height,
@@ -129,7 +129,7 @@ impl Instance {
 
 /// Encodes a message for embedding in a justification, without its full data. Its signature stays valid,
 /// because it covers only the `SSVMessage`.
-fn encode_justification(message: &ProcessingMessage) -> Vec<u8> {
+fn encode_for_embedding(message: &ProcessingMessage) -> Vec<u8> {
     message.signed().without_full_data().as_ssz_bytes()
 }
 

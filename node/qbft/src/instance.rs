@@ -5,8 +5,8 @@ use std::sync::Arc;
 use sha2::{Digest, Sha256};
 use types::{MessageId, OperatorId, QbftMessageType, RefusalCode, Round, Slot};
 
-use crate::carry;
 use crate::config::{Committee, Config};
+use crate::embedding;
 use crate::ports::RefuseAllValues;
 use crate::{Effect, InstanceInput, ProcessingMessage, Refusal, State, Step, Unsigned, Value, ValueCheck};
 
@@ -26,12 +26,12 @@ pub struct Instance {
     stopped: bool,
     /// Our state as leader in the latest round that we lead and that has a quorum of round changes: we have
     /// either proposed, or still owe the proposal.
-    pub(crate) leader_status: Option<LeaderStatus>,
+    pub(crate) leader_status: Option<LeaderProposalStatus>,
 }
 
 /// Tracks whether this node, as the leader of a round with a quorum of round changes, has sent its proposal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum LeaderStatus {
+pub(crate) enum LeaderProposalStatus {
     /// We have proposed in this round, and must not propose again.
     Proposed(Round),
     /// We lead this round but have not proposed, because the round changes received so far justify no value.
@@ -85,12 +85,12 @@ impl Instance {
     }
 
     /// Returns `true` if this node has started the instance, with or without a value to propose.
-    pub(crate) const fn has_begun(&self) -> bool {
+    pub(crate) const fn has_started(&self) -> bool {
         self.joined || self.start_value.is_some()
     }
 
     /// Returns `true` if this node started the instance without a value to propose, and still has none.
-    pub(crate) const fn waits_for_value(&self) -> bool {
+    pub(crate) const fn is_waiting_for_value(&self) -> bool {
         self.joined && self.start_value.is_none()
     }
 
@@ -110,19 +110,19 @@ impl Instance {
     pub fn step(&mut self, input: InstanceInput) -> Step {
         let mut effects = Effects::new();
         let result = match input {
-            InstanceInput::Start { value } => self.start(value, &mut effects),
+            InstanceInput::Start { value } => self.start_with_value(value, &mut effects),
             InstanceInput::Join => self.begin_first_round(&mut effects).map(|()| self.joined = true),
             InstanceInput::Value(value) => self.set_start_value(value, &mut effects),
-            InstanceInput::Message(message) => self.process(message, &mut effects),
+            InstanceInput::Message(message) => self.on_message(message, &mut effects),
             InstanceInput::Timeout => self.on_timeout(&mut effects),
         };
         Step::from_result(effects, result)
     }
 
     /// Starts round 1 with our input value, and proposes it if we are the leader.
-    fn start(&mut self, value: Value, effects: &mut Effects) -> Result<(), Refusal> {
+    fn start_with_value(&mut self, value: Value, effects: &mut Effects) -> Result<(), Refusal> {
         self.begin_first_round(effects)?;
-        let proposal = self.leads(Round::FIRST).then(|| self.create_proposal(&value, [], [])).transpose();
+        let proposal = self.is_leader(Round::FIRST).then(|| self.create_proposal(&value, [], [])).transpose();
         self.start_value = Some(value);
         match proposal? {
             Some(proposal) => self.broadcast(proposal, effects),
@@ -132,7 +132,7 @@ impl Instance {
 
     /// Starts round 1 and its timer, unless the instance is already running.
     fn begin_first_round(&mut self, effects: &mut Effects) -> Result<(), Refusal> {
-        if self.has_begun() {
+        if self.has_started() {
             return Err(RefusalCode::InstanceAlreadyRunning.into());
         }
         self.state.round = Round::FIRST;
@@ -143,11 +143,11 @@ impl Instance {
     /// Sets our input value for future proposals. If we lead the current round and had no value yet, we
     /// propose now.
     fn set_start_value(&mut self, value: Value, effects: &mut Effects) -> Result<(), Refusal> {
-        let was_waiting = self.waits_for_value();
+        let was_waiting = self.is_waiting_for_value();
         let value = self.start_value.insert(value).clone();
         let round = self.state.round;
-        let is_its_turn = self.leads(round) && self.state.accepted_proposal.is_none();
-        if !was_waiting || !is_its_turn || self.state.decided || !self.can_process() {
+        let is_our_turn = self.is_leader(round) && self.state.accepted_proposal.is_none();
+        if !was_waiting || !is_our_turn || self.state.decided || !self.can_process_messages() {
             return Ok(());
         }
         if round == Round::FIRST {
@@ -158,8 +158,8 @@ impl Instance {
     }
 
     /// Validates a QBFT message, and passes it to the handler of its type.
-    fn process(&mut self, message: Arc<ProcessingMessage>, effects: &mut Effects) -> Result<(), Refusal> {
-        if !self.can_process() {
+    fn on_message(&mut self, message: Arc<ProcessingMessage>, effects: &mut Effects) -> Result<(), Refusal> {
+        if !self.can_process_messages() {
             return Err(RefusalCode::InstanceStoppedProcessingMessages.into());
         }
         message.validate()?;
@@ -173,7 +173,7 @@ impl Instance {
             }
             QbftMessageType::Prepare => {
                 self.check_received_prepare(&message)?;
-                carry::check_prepare_size(&message)?;
+                embedding::check_prepare_size(&message)?;
                 self.accept_prepare(message, effects)
             }
             QbftMessageType::Commit => {
@@ -182,7 +182,7 @@ impl Instance {
             }
             QbftMessageType::RoundChange => {
                 self.check_round_change(&message, message.round(), message.full_data())?;
-                carry::check_round_change_size(&message)?;
+                embedding::check_round_change_size(&message)?;
                 self.accept_round_change(message, effects)
             }
             QbftMessageType::Other(_) => Err(RefusalCode::MessageTypeInvalid.into()),
@@ -191,13 +191,13 @@ impl Instance {
 
     /// Returns `false` if the instance is stopped or at the cut-off round. It then neither accepts nor sends
     /// messages.
-    pub(crate) fn can_process(&self) -> bool {
+    pub(crate) fn can_process_messages(&self) -> bool {
         !self.stopped && self.state.round < self.config.cut_off
     }
 
     /// Broadcasts a message, or refuses if the instance is stopped or has just reached the cut-off round.
     pub(crate) fn broadcast(&self, message: Unsigned, effects: &mut Effects) -> Result<(), Refusal> {
-        if !self.can_process() {
+        if !self.can_process_messages() {
             return Err(RefusalCode::InstanceStoppedProcessingMessages.into());
         }
         effects.push(Effect::Broadcast(message));
@@ -227,7 +227,7 @@ impl Instance {
     }
 
     /// Returns `true` if this operator is the leader of the round.
-    pub(crate) fn leads(&self, round: Round) -> bool {
+    pub(crate) fn is_leader(&self, round: Round) -> bool {
         self.leader(round) == self.committee().own()
     }
 

@@ -10,14 +10,14 @@ use std::borrow::Borrow;
 
 use types::{RefusalCode, Round};
 
-use crate::container::distinct_signers;
+use crate::container::count_signers;
 use crate::{Instance, ProcessingMessage, Refusal};
 use types::message::full_data_root;
 
 impl Instance {
     /// Checks that `full_data` passes the value check, and that these messages justify proposing it in
     /// `round`.
-    pub(crate) fn check_justified<M: Borrow<ProcessingMessage>>(
+    pub(crate) fn check_proposal_justification<M: Borrow<ProcessingMessage>>(
         &self,
         round_changes: &[M],
         prepares: &[ProcessingMessage],
@@ -31,10 +31,10 @@ impl Instance {
         for round_change in round_changes {
             self.check_embedded_round_change(round_change.borrow(), round, full_data)?;
         }
-        if !self.committee().has_quorum(distinct_signers(round_changes.iter().map(Borrow::borrow))) {
+        if !self.committee().has_quorum(count_signers(round_changes.iter().map(Borrow::borrow))) {
             return Err(RefusalCode::RoundChangeNoQuorum.into());
         }
-        match highest_prepared(round_changes.iter().map(Borrow::borrow)) {
+        match highest_prepared_round_change(round_changes.iter().map(Borrow::borrow)) {
             None => Ok(()),
             Some((prepared, highest)) => self.check_highest_prepared(highest, prepared, prepares, full_data),
         }
@@ -49,7 +49,7 @@ impl Instance {
         prepares: &[ProcessingMessage],
         full_data: &[u8],
     ) -> Result<(), Refusal> {
-        if !self.committee().has_quorum(distinct_signers(prepares)) {
+        if !self.committee().has_quorum(count_signers(prepares)) {
             return Err(Refusal::PreparesNoQuorum);
         }
         if full_data_root(full_data) != highest.root() {

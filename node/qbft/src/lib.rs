@@ -40,13 +40,13 @@
 
 #![deny(clippy::arithmetic_side_effects)]
 
-mod carry;
 mod commit;
 mod config;
 pub mod container;
 mod controller;
 mod create;
 mod effect;
+mod embedding;
 mod input;
 mod instance;
 mod justification;
@@ -61,11 +61,11 @@ mod round_change;
 mod state;
 mod timeout;
 
-pub use carry::without_unused_full_data;
 pub use config::{CUT_OFF_ROUND, Committee, Config, INSTANCE_CAPACITY};
 pub use container::Container;
 pub use controller::Controller;
 pub use effect::{Effect, Step};
+pub use embedding::without_unused_full_data;
 pub use input::{Input, InstanceInput};
 pub use instance::Instance;
 pub use keys::CommitteeKeys;
@@ -77,4 +77,4 @@ pub use state::State;
 
 /// Earlier name of [`without_unused_full_data`].
 #[doc(hidden)]
-pub use carry::without_unused_full_data as without_idle_data;
+pub use embedding::without_unused_full_data as without_idle_data;

@@ -80,7 +80,7 @@ impl ProcessingMessage {
     }
 
     /// Returns `true` if the hash of the full data equals the message's root.
-    pub(crate) fn full_data_matches(&self) -> bool {
+    pub(crate) fn full_data_matches_root(&self) -> bool {
         full_data_root(&self.signed.full_data) == self.root()
     }
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use types::{QbftMessageType, RefusalCode, Root, Round};
 
-use crate::container::distinct_signers;
+use crate::container::count_signers;
 use crate::instance::Effects;
 use crate::{Instance, ProcessingMessage, Refusal};
 
@@ -73,6 +73,6 @@ impl Instance {
     /// Returns `true` if a quorum of operators has sent prepares in the current round.
     fn has_prepare_quorum(&self) -> bool {
         let prepares = self.state.prepares.of_round(self.state.round);
-        self.committee().has_quorum(distinct_signers(prepares.iter().map(Arc::as_ref)))
+        self.committee().has_quorum(count_signers(prepares.iter().map(Arc::as_ref)))
     }
 }

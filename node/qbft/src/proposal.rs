@@ -16,14 +16,14 @@ impl Instance {
         if signer != self.leader(message.round()) {
             return Err(RefusalCode::ProposalLeaderInvalid.into());
         }
-        // ssv-spec validates the message's structure a second time here. We skip that, because `process` has
+        // ssv-spec validates the message's structure a second time here. We skip that, because `on_message` has
         // validated it already.
-        if !message.full_data_matches() {
+        if !message.full_data_matches_root() {
             return Err(RefusalCode::RootHashInvalid.into());
         }
         let round_changes = message.round_change_justification()?;
         let prepares = message.prepare_justification()?;
-        self.check_justified(&round_changes, &prepares, message.round(), message.full_data())?;
+        self.check_proposal_justification(&round_changes, &prepares, message.round(), message.full_data())?;
         let first_of_this_round =
             self.state.accepted_proposal.is_none() && message.round() == self.state.round;
         if first_of_this_round || message.round() > self.state.round {

@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use types::{OperatorId, QbftMessageType, RefusalCode, Round};
 
-use crate::container::distinct_signers;
-use crate::instance::{Effects, LeaderStatus};
+use crate::container::count_signers;
+use crate::instance::{Effects, LeaderProposalStatus};
 use crate::{Instance, ProcessingMessage, Refusal, Value};
 use types::message::full_data_root;
 
@@ -74,7 +74,7 @@ impl Instance {
         if full_data_root(full_data) != message.root() {
             return Err(RefusalCode::RootHashInvalid.into());
         }
-        if !self.committee().has_quorum(distinct_signers(&prepares)) {
+        if !self.committee().has_quorum(count_signers(&prepares)) {
             return Err(RefusalCode::JustificationsNoQuorumInvalid.into());
         }
         if prepared > round {
@@ -97,26 +97,26 @@ impl Instance {
             return Ok(());
         }
         let had_quorum = self.has_round_change_quorum(round);
-        let owes_proposal = self.leader_status == Some(LeaderStatus::ProposalDue(round));
+        let owes_proposal = self.leader_status == Some(LeaderProposalStatus::ProposalDue(round));
         let message = self.deduplicate_full_data(message);
         if !self.state.round_changes.add_first(message) || (had_quorum && !owes_proposal) {
             return Ok(());
         }
-        if let Some(candidate) = self.justified_candidate(round) {
+        if let Some(candidate) = self.find_value_to_propose(round) {
             return self.propose(&candidate, effects);
         }
         if had_quorum {
             return Ok(());
         }
-        if self.has_round_change_quorum(round) && self.leads(round) {
-            self.leader_status = Some(LeaderStatus::ProposalDue(round));
+        if self.has_round_change_quorum(round) && self.is_leader(round) {
+            self.leader_status = Some(LeaderProposalStatus::ProposalDue(round));
         }
         self.jump_to_partial_quorum_round(effects)
     }
 
     /// Proposes in the current round if we lead it and a quorum of round changes justifies a value.
     pub(crate) fn propose_if_justified(&mut self, effects: &mut Effects) -> Result<(), Refusal> {
-        self.justified_candidate(self.state.round)
+        self.find_value_to_propose(self.state.round)
             .map_or(Ok(()), |candidate| self.propose(&candidate, effects))
     }
 
@@ -124,32 +124,32 @@ impl Instance {
     fn propose(&mut self, candidate: &ProposalCandidate, effects: &mut Effects) -> Result<(), Refusal> {
         let round_changes = candidate.round_changes.iter().map(Arc::as_ref);
         let proposal = self.create_proposal(&candidate.value, round_changes, &candidate.prepares)?;
-        self.leader_status = Some(LeaderStatus::Proposed(self.state.round));
+        self.leader_status = Some(LeaderProposalStatus::Proposed(self.state.round));
         self.broadcast(proposal, effects)
     }
 
     /// Returns `true` if a quorum of operators has sent round changes to `round`.
     fn has_round_change_quorum(&self, round: Round) -> bool {
         let messages = self.state.round_changes.of_round(round);
-        self.committee().has_quorum(distinct_signers(messages.iter().map(Arc::as_ref)))
+        self.committee().has_quorum(count_signers(messages.iter().map(Arc::as_ref)))
     }
 
     /// Returns a value to propose with its justification, if we lead `round` and it has a quorum of round
     /// changes. We first try to justify a value with all round changes. If that fails, we retry each value
     /// without the round changes that prepared a different one, so that one faulty operator cannot block our
     /// proposal.
-    fn justified_candidate(&self, round: Round) -> Option<ProposalCandidate> {
+    fn find_value_to_propose(&self, round: Round) -> Option<ProposalCandidate> {
         let may_propose =
             round > self.state.round || (round == self.state.round && self.state.accepted_proposal.is_none());
         if !may_propose
-            || !self.leads(round)
-            || self.leader_status == Some(LeaderStatus::Proposed(round))
+            || !self.is_leader(round)
+            || self.leader_status == Some(LeaderProposalStatus::Proposed(round))
             || !self.has_round_change_quorum(round)
         {
             return None;
         }
         let all = self.state.round_changes.of_round(round);
-        let with_all = all.iter().find_map(|message| self.candidate_from(message, all.to_vec()));
+        let with_all = all.iter().find_map(|message| self.build_candidate(message, all.to_vec()));
         with_all.or_else(|| {
             let mut latest: Vec<_> = all.iter().collect();
             latest.sort_by_key(|message| Reverse(message.prepared_round()));
@@ -158,25 +158,25 @@ impl Instance {
                     other.prepared_round().is_none()
                         || (message.prepared_round().is_some() && other.root() == message.root())
                 };
-                self.candidate_from(message, all.iter().filter(agrees).cloned().collect())
+                self.build_candidate(message, all.iter().filter(agrees).cloned().collect())
             })
         })
     }
 
     /// Builds a proposal candidate from the round change `message`: its prepared value, or our own value if
     /// it has none. Returns `None` unless `round_changes` and the prepares in `message` justify that value.
-    fn candidate_from(
+    fn build_candidate(
         &self,
         message: &ProcessingMessage,
         round_changes: Vec<Arc<ProcessingMessage>>,
     ) -> Option<ProposalCandidate> {
         let value = match message.prepared_round() {
             Some(_) => message.full_data().clone(),
-            None if self.waits_for_value() => return None,
+            None if self.is_waiting_for_value() => return None,
             None => self.start_value.clone().unwrap_or_default(),
         };
         let prepares = message.prepared_value_proof().ok()?;
-        self.check_justified(&round_changes, &prepares, message.round(), &value).ok()?;
+        self.check_proposal_justification(&round_changes, &prepares, message.round(), &value).ok()?;
         Some(ProposalCandidate { value, round_changes, prepares })
     }
 

@@ -9,7 +9,7 @@ impl Instance {
     /// Broadcasts a round change, and moves to the next round. The broadcast comes first, so that the round
     /// change to the cut-off round is still sent before the instance stops.
     pub(crate) fn on_timeout(&mut self, effects: &mut Effects) -> Result<(), Refusal> {
-        if !self.can_process() {
+        if !self.can_process_messages() {
             return Err(RefusalCode::TimeoutInstance.into());
         }
         let next = self.state.round.next();
