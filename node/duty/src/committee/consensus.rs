@@ -13,7 +13,7 @@ use super::attestation_data::LocalAttestationData;
 use super::beacon_vote::AnyBeaconVote;
 use super::beacon_vote_check::BeaconVoteCheck;
 use super::request::{SignRequest, SigningObject, SigningTask};
-use super::{CommitteeRunner, Decision};
+use super::{CommitteeRunner, DecidedBeaconVote};
 use crate::acceptance::ConsensusRunner;
 use crate::collector::SignatureId;
 use crate::consensus::value_from_bytes;
@@ -32,10 +32,10 @@ impl CommitteeRunner {
         if self.local_data.is_some() {
             return Ok(());
         }
-        self.check_vote_layout(&data)?;
+        self.check_vote_matches_fork(&data)?;
         self.check = Some(Arc::new(BeaconVoteCheck::new(&data)));
         self.earlier_data = Some(data);
-        self.start_if_ready(out)
+        self.start_consensus_if_ready(out)
     }
 
     /// Handles our beacon node's attestation data: starts QBFT with it or, if QBFT is already running, makes
@@ -51,7 +51,7 @@ impl CommitteeRunner {
             }
             return Ok(());
         };
-        self.check_vote_layout(&data)?;
+        self.check_vote_matches_fork(&data)?;
         out.push(Effect::Reached(Milestone::Value));
         let mut check = BeaconVoteCheck::new(&data);
         if self.consensus.is_started() {
@@ -65,19 +65,19 @@ impl CommitteeRunner {
             return self.apply_qbft_step(step, out);
         }
         self.blocked_by = None;
-        self.start_if_ready(out)
+        self.start_consensus_if_ready(out)
     }
 
     /// Checks that our beacon vote has a payload status `index` if, and only if, the slot is in Gloas or
     /// later.
-    fn check_vote_layout(&self, data: &LocalAttestationData) -> Result<(), Refusal> {
+    fn check_vote_matches_fork(&self, data: &LocalAttestationData) -> Result<(), Refusal> {
         let is_gloas = self.setup.attestation_index.is_in_vote();
         if data.vote.index.is_some() == is_gloas { Ok(()) } else { Err(Refusal::Undecodable) }
     }
 
     /// Starts QBFT if we have attestation data and have recorded on disk that we take part in this consensus.
     /// An earlier slot's attestation data is enough, unless we are the leader of round 1.
-    pub(super) fn start_if_ready(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    pub(super) fn start_consensus_if_ready(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let earlier_data = self.earlier_data.as_ref().filter(|_| !self.leads_first_round());
         let data = self.local_data.as_ref().or(earlier_data);
         let (Some(data), Some(check), true) = (data, &self.check, self.consensus.may_start()) else {
@@ -116,7 +116,7 @@ impl CommitteeRunner {
     pub(super) fn store_decision(&mut self, vote: AnyBeaconVote) -> SignRequest {
         let request = self.build_sign_request(&vote);
         let expected = self.expected_signatures(&request);
-        self.decision = Some(Decision { vote, expected });
+        self.decision = Some(DecidedBeaconVote { vote, expected });
         request
     }
 
@@ -140,7 +140,7 @@ impl CommitteeRunner {
     }
 
     /// Returns the signing root of an attestation or a sync committee message.
-    pub(super) fn signing_root_of(&self, object: &SigningObject) -> Root {
+    pub(super) fn signing_root_for(&self, object: &SigningObject) -> Root {
         match object {
             SigningObject::Attestation(data) => {
                 signing_root(data.tree_hash_root(), self.setup.attester_domain)
@@ -153,7 +153,7 @@ impl CommitteeRunner {
     fn expected_signatures(&self, request: &SignRequest) -> BTreeMap<SignatureId, usize> {
         let id = |task: &SigningTask| SignatureId {
             validator: task.validator,
-            root: self.signing_root_of(&task.object),
+            root: self.signing_root_for(&task.object),
         };
         request.tasks.iter().enumerate().map(|(position, task)| (id(task), position)).collect()
     }

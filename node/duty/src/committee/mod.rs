@@ -88,7 +88,7 @@ struct PendingDuty {
 /// The beacon vote that QBFT decided, and the signatures expected for it. Each signature maps to the index of
 /// its validator's entry in the committee duty.
 #[derive(Debug)]
-struct Decision {
+struct DecidedBeaconVote {
     vote: AnyBeaconVote,
     expected: BTreeMap<SignatureId, usize>,
 }
@@ -103,7 +103,7 @@ pub struct CommitteeRunner {
     local_data: Option<LocalAttestationData>,
     earlier_data: Option<LocalAttestationData>,
     check: Option<Arc<BeaconVoteCheck>>,
-    decision: Option<Decision>,
+    decision: Option<DecidedBeaconVote>,
     post: SignatureExchange,
     waiting: EarlyMessages,
     pending: BTreeMap<(ValidatorIndex, BeaconRole), PendingDuty>,
@@ -204,7 +204,7 @@ impl CommitteeRunner {
             Input::Begin => self.begin(out)?,
             Input::ConsensusPermitted(permitted) => {
                 self.consensus.on_start_recorded(permitted);
-                self.start_if_ready(out)?;
+                self.start_consensus_if_ready(out)?;
             }
             Input::EarlierAttestationData(data) => self.on_earlier_attestation_data(data, out)?,
             Input::AttestationData(data) => self.on_attestation_data(data, out)?,
