@@ -16,7 +16,7 @@ use crate::step::{Effect, End, Input, Outcome, Stage, Step};
 
 /// The partial signature types of payload attestation and proposer preferences duties, in the order in which
 /// their messages are sent.
-const KINDS: [PartialSignatureType; 3] = [
+const SIGNATURE_TYPES: [PartialSignatureType; 3] = [
     PartialSignatureType::PayloadAttestation,
     PartialSignatureType::ProposerPreferences,
     PartialSignatureType::BuilderRequestAuth,
@@ -44,7 +44,7 @@ impl SignOnly {
                 self.begin(vec![ShareObject::PayloadAttestation(data)], out)?;
             }
             Input::PayloadAttestationData(None) => self.end_duty(End::NotSelected, out),
-            Input::ObjectsSigned(answers) => self.on_signed(&answers, out)?,
+            Input::ObjectsSigned(results) => self.on_signed(&results, out)?,
             Input::Message(message) => self.on_message(&message, out)?,
             Input::Recombined { results, .. } => self.on_recombined(results, out)?,
             Input::Submitted { ids, result } => self.on_submitted(&ids, result, out),
@@ -83,9 +83,9 @@ impl SignOnly {
         self.asked = asked.collect::<Result<_, Refusal>>()?;
         self.begun = true;
         let is_preferences = |kind: &PartialSignatureType| *kind == PartialSignatureType::ProposerPreferences;
-        let is_spent = self.signed.values().filter(|kind| is_preferences(kind)).count() >= MAX_PREFERENCES;
+        let is_at_limit = self.signed.values().filter(|kind| is_preferences(kind)).count() >= MAX_PREFERENCES;
         let is_left_out = |asked: &RequestedObject| {
-            self.signed.contains_key(&asked.id) || (is_spent && is_preferences(&asked.kind))
+            self.signed.contains_key(&asked.id) || (is_at_limit && is_preferences(&asked.kind))
         };
         let fresh: Vec<_> = self.asked.iter().filter(|asked| !is_left_out(asked)).collect();
         let task = |asked: &&RequestedObject| ShareTask::of(&self.duty, asked.object.clone());
@@ -103,12 +103,12 @@ impl SignOnly {
     /// Broadcasts our partial signatures, in one message per partial signature type.
     fn on_signed(
         &mut self,
-        answers: &[(ShareObject, Result<SignatureBytes, Withheld>)],
+        results: &[(ShareObject, Result<SignatureBytes, Withheld>)],
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
         let signer = self.setup.committee.own();
         let mut entries = Vec::new();
-        for (object, signature) in answers {
+        for (object, signature) in results {
             let Some(asked) = self.asked.iter().find(|asked| asked.object == *object) else {
                 // The duty has restarted and no longer needs this object, so its signature is not broadcast.
                 // Mark it as unsigned, so that we sign it again if a later restart needs it.
@@ -121,7 +121,7 @@ impl SignOnly {
                 Err(withheld) => self.parts.withheld = Some(*withheld),
             }
         }
-        for kind in KINDS {
+        for kind in SIGNATURE_TYPES {
             let of_kind: Vec<_> =
                 entries.iter().filter(|(other, _)| *other == kind).map(|(_, entry)| *entry).collect();
             if !of_kind.is_empty() {
@@ -190,7 +190,7 @@ impl SignOnly {
     fn on_recombined(&mut self, results: Vec<Recombined>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let SplitResults { verified, failed, retry } = self.parts.split_results(results, out);
 
-        for kind in KINDS {
+        for kind in SIGNATURE_TYPES {
             let objects: Vec<_> = verified
                 .iter()
                 .filter_map(|(id, signature)| self.take_for_submission(kind, *id, *signature))
@@ -223,11 +223,11 @@ impl SignOnly {
     /// optional.
     fn on_submitted(&mut self, ids: &[SignatureId], result: Result<(), SubmitError>, out: &mut Vec<Effect>) {
         let answered: Vec<_> = ids.iter().filter(|id| self.submitted.contains(id)).collect();
-        let is_extra = |id: &SignatureId| {
+        let is_builder_auth = |id: &SignatureId| {
             let mut asked = self.asked.iter();
             asked.any(|a| a.id == *id && a.kind == PartialSignatureType::BuilderRequestAuth)
         };
-        if answered.iter().all(|id| is_extra(id)) {
+        if answered.iter().all(|id| is_builder_auth(id)) {
             return;
         }
         let end = result.map_or_else(|error| End::Failed(error.reason()), |()| End::Submitted);
