@@ -2,8 +2,6 @@
 //! duty ledger), in metric labels, in tracing spans and in `deploy/REASONS.md`, which is generated from it. A
 //! problem that need not fail the duty is a [`Warning`](crate::Warning) instead.
 
-use std::fmt;
-
 use crate::step::End;
 
 types::named_enum! {
@@ -292,12 +290,6 @@ impl FailureReason {
                 "Check that your beacon node is running and reachable. Add a fallback to beacon.urls for when it fails."
             }
         }
-    }
-}
-
-impl fmt::Display for FailureReason {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name())
     }
 }
 

@@ -1,8 +1,6 @@
 //! Warnings on a duty: problems on the chain or at this node that are recorded even if the duty was
 //! submitted.
 
-use std::fmt;
-
 types::named_enum! {
     /// Something that went wrong with a duty, whatever its outcome.
     #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -164,12 +162,6 @@ impl Warning {
                 "Check this node's peers in /v1/peers and that its ports are reachable. If it has peers, `capstan duty` shows whether it waited for its remote signer or its CPU; if not, a connection may be too slow for the traffic."
             }
         }
-    }
-}
-
-impl fmt::Display for Warning {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name())
     }
 }
 

@@ -20,108 +20,66 @@ pub(crate) enum Standing {
     Note,
 }
 
-/// Who has to act.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Fault {
-    /// The machine, or the node's configuration or version.
-    ThisMachine,
-    /// A beacon node of `beacon.urls`.
-    BeaconNode,
-    /// An execution client, this node's or a beacon node's.
-    ExecutionClient,
-    /// The remote signer.
-    Signer,
-    /// mev-boost or a relay behind it.
-    Relay,
-    /// The way to the other operators.
-    Network,
-    /// Operators that the cause names.
-    OtherOperators,
-    /// A validator's owner.
-    Owner,
-    /// The standby group's etcd.
-    Etcd,
-    /// The chain itself.
-    Chain,
-    /// It is how things should be.
-    Nobody,
-    /// No measurement tells.
-    NotKnown,
-}
-
-impl Fault {
-    /// The name in the status and in metrics.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::ThisMachine => "this_machine",
-            Self::BeaconNode => "beacon_node",
-            Self::ExecutionClient => "execution_client",
-            Self::Signer => "signer",
-            Self::Relay => "relay",
-            Self::Network => "network",
-            Self::OtherOperators => "other_operators",
-            Self::Owner => "owner",
-            Self::Etcd => "etcd",
-            Self::Chain => "chain",
-            Self::Nobody => "nobody",
-            Self::NotKnown => "not_known",
-        }
+types::named_enum! {
+    /// Who has to act.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+    pub enum Fault {
+        /// The machine, or the node's configuration or version.
+        ThisMachine => "this_machine",
+        /// A beacon node of `beacon.urls`.
+        BeaconNode => "beacon_node",
+        /// An execution client, this node's or a beacon node's.
+        ExecutionClient => "execution_client",
+        /// The remote signer.
+        Signer => "signer",
+        /// mev-boost or a relay behind it.
+        Relay => "relay",
+        /// The way to the other operators.
+        Network => "network",
+        /// Operators that the cause names.
+        OtherOperators => "other_operators",
+        /// A validator's owner.
+        Owner => "owner",
+        /// The standby group's etcd.
+        Etcd => "etcd",
+        /// The chain itself.
+        Chain => "chain",
+        /// It is how things should be.
+        Nobody => "nobody",
+        /// No measurement tells.
+        NotKnown => "not_known",
     }
 }
 
-/// What a reason stops, at worst.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Stops {
-    /// Nothing yet.
-    Nothing,
-    /// Duty records and events.
-    Records,
-    /// The duties of some validators, or some of the time.
-    SomeDuties,
-    /// Attestations and blocks.
-    Signing,
-    /// Every duty.
-    AllDuties,
-    /// This machine's taking over in its standby group.
-    Failover,
-}
-
-impl Stops {
-    /// The name in the status and in metrics.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Nothing => "nothing",
-            Self::Records => "records",
-            Self::SomeDuties => "some_duties",
-            Self::Signing => "signing",
-            Self::AllDuties => "all_duties",
-            Self::Failover => "failover",
-        }
+types::named_enum! {
+    /// What a reason stops, at worst.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+    pub enum Stops {
+        /// Nothing yet.
+        Nothing => "nothing",
+        /// Duty records and events.
+        Records => "records",
+        /// The duties of some validators, or some of the time.
+        SomeDuties => "some_duties",
+        /// Attestations and blocks.
+        Signing => "signing",
+        /// Every duty.
+        AllDuties => "all_duties",
+        /// This machine's taking over in its standby group.
+        Failover => "failover",
     }
 }
 
-/// How soon a person has to look, if the reason lasts.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Urgency {
-    /// It passes by itself, or may be intended.
-    None,
-    /// Within a day.
-    Ticket,
-    /// Now: money is being lost, or soon will be.
-    Page,
-}
-
-impl Urgency {
-    /// The name in the status and in metrics.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::None => "none",
-            Self::Ticket => "ticket",
-            Self::Page => "page",
-        }
+types::named_enum! {
+    /// How soon a person has to look, if the reason lasts.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+    pub enum Urgency {
+        /// It passes by itself, or may be intended.
+        None => "none",
+        /// Within a day.
+        Ticket => "ticket",
+        /// Now: money is being lost, or soon will be.
+        Page => "page",
     }
 }
 

@@ -2,94 +2,55 @@
 
 use tokio::sync::watch;
 
-/// Why something was dropped. Each is a metric label.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum DropReason {
-    /// An incoming message carried a signature; the forwarder was penalised.
-    SignaturePresent,
-    /// An incoming message named no author that the Go node can read: it was taken, but this copy is not relayed.
-    AuthorMissing,
-    /// The consumer's event queue was full: the message was ignored and is not relayed.
-    EventQueueFull,
-    /// The publish queue was full: nothing was sent, the caller got an error.
-    PublishQueueFull,
-    /// No peer is subscribed to the topic: the message waits for one, the caller got an error.
-    NoPeerOnTopic,
-    /// The verdict queue was full: the message ages out of the cache as if ignored.
-    VerdictQueueFull,
-    /// The verdict came after the message left the cache (six heartbeats): it can no longer be relayed.
-    VerdictTooLate,
-    /// An incoming connection was refused: its address opened too many.
-    InboundRate,
-    /// A connection was refused: there are as many as there may be, in all, inbound, of this peer or under way. Or one of a peer's was
-    /// closed, that another has replaced.
-    ConnectionLimit,
-    /// A connection was refused: the peer is barred for a while (trimmed, bad score, other network).
-    PeerBarred,
-    /// A peer's send queue was full: the message went to the others and not to it.
-    PeerQueueFull,
-    /// A peer announced messages without a recent, timely pong: they were asked for, but it is not held to them.
-    StaleAnnouncement,
-    /// A message came on a topic that we are not on: it was not taken note of, nobody is punished.
-    TopicNotJoined,
-    /// A peer brought more messages than the whole network carries: the surplus was not taken note of.
-    MessageRate,
-    /// Parts of an RPC could not be read, or it had too many: they were skipped, and the stream goes on.
-    RpcUnreadable,
-    /// A long RPC was given up, since the unfinished ones of all peers took too much memory; its stream goes on.
-    RpcAbandoned,
-    /// A handshake did not parse, or its signature did not hold.
-    HandshakeInvalid,
-    /// A peer began more handshakes in a minute than it has any use for; it was disconnected.
-    HandshakeTooOften,
+types::named_enum! {
+    /// Why something was dropped. Each is a metric label.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+    pub enum DropReason {
+        /// An incoming message carried a signature; the forwarder was penalised.
+        SignaturePresent => "signature_present",
+        /// An incoming message named no author that the Go node can read: it was taken, but this copy is not relayed.
+        AuthorMissing => "author_missing",
+        /// The consumer's event queue was full: the message was ignored and is not relayed.
+        EventQueueFull => "event_queue_full",
+        /// The publish queue was full: nothing was sent, the caller got an error.
+        PublishQueueFull => "publish_queue_full",
+        /// No peer is subscribed to the topic: the message waits for one, the caller got an error.
+        NoPeerOnTopic => "no_peer_on_topic",
+        /// The verdict queue was full: the message ages out of the cache as if ignored.
+        VerdictQueueFull => "verdict_queue_full",
+        /// The verdict came after the message left the cache (six heartbeats): it can no longer be relayed.
+        VerdictTooLate => "verdict_too_late",
+        /// An incoming connection was refused: its address opened too many.
+        InboundRate => "inbound_rate",
+        /// A connection was refused: there are as many as there may be, in all, inbound, of this peer or under way. Or one of a peer's was
+        /// closed, that another has replaced.
+        ConnectionLimit => "connection_limit",
+        /// A connection was refused: the peer is barred for a while (trimmed, bad score, other network).
+        PeerBarred => "peer_barred",
+        /// A peer's send queue was full: the message went to the others and not to it.
+        PeerQueueFull => "peer_queue_full",
+        /// A peer announced messages without a recent, timely pong: they were asked for, but it is not held to them.
+        StaleAnnouncement => "stale_announcement",
+        /// A message came on a topic that we are not on: it was not taken note of, nobody is punished.
+        TopicNotJoined => "topic_not_joined",
+        /// A peer brought more messages than the whole network carries: the surplus was not taken note of.
+        MessageRate => "message_rate",
+        /// Parts of an RPC could not be read, or it had too many: they were skipped, and the stream goes on.
+        RpcUnreadable => "rpc_unreadable",
+        /// A long RPC was given up, since the unfinished ones of all peers took too much memory; its stream goes on.
+        RpcAbandoned => "rpc_abandoned",
+        /// A handshake did not parse, or its signature did not hold.
+        HandshakeInvalid => "handshake_invalid",
+        /// A peer began more handshakes in a minute than it has any use for; it was disconnected.
+        HandshakeTooOften => "handshake_too_often",
+    }
 }
 
 impl DropReason {
-    /// Every reason, in order of its index.
-    pub const ALL: [Self; 18] = [
-        Self::SignaturePresent,
-        Self::AuthorMissing,
-        Self::EventQueueFull,
-        Self::PublishQueueFull,
-        Self::NoPeerOnTopic,
-        Self::VerdictQueueFull,
-        Self::VerdictTooLate,
-        Self::InboundRate,
-        Self::ConnectionLimit,
-        Self::PeerBarred,
-        Self::PeerQueueFull,
-        Self::StaleAnnouncement,
-        Self::TopicNotJoined,
-        Self::MessageRate,
-        Self::RpcUnreadable,
-        Self::RpcAbandoned,
-        Self::HandshakeInvalid,
-        Self::HandshakeTooOften,
-    ];
-
     /// The metric label.
     #[must_use]
     pub const fn label(self) -> &'static str {
-        match self {
-            Self::SignaturePresent => "signature_present",
-            Self::AuthorMissing => "author_missing",
-            Self::EventQueueFull => "event_queue_full",
-            Self::PublishQueueFull => "publish_queue_full",
-            Self::NoPeerOnTopic => "no_peer_on_topic",
-            Self::VerdictQueueFull => "verdict_queue_full",
-            Self::VerdictTooLate => "verdict_too_late",
-            Self::InboundRate => "inbound_rate",
-            Self::ConnectionLimit => "connection_limit",
-            Self::PeerBarred => "peer_barred",
-            Self::PeerQueueFull => "peer_queue_full",
-            Self::StaleAnnouncement => "stale_announcement",
-            Self::TopicNotJoined => "topic_not_joined",
-            Self::MessageRate => "message_rate",
-            Self::RpcUnreadable => "rpc_unreadable",
-            Self::RpcAbandoned => "rpc_abandoned",
-            Self::HandshakeInvalid => "handshake_invalid",
-            Self::HandshakeTooOften => "handshake_too_often",
-        }
+        self.name()
     }
 }
 

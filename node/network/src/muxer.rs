@@ -6,9 +6,10 @@
 use std::future::poll_fn;
 use std::io;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::task::{Context, Poll, ready};
 
+use common::sync::Mutex;
 use futures::{AsyncRead, AsyncWrite, FutureExt};
 use libp2p::core::muxing::{StreamMuxer, StreamMuxerBox, StreamMuxerEvent, StreamMuxerExt, SubstreamBox};
 use tokio::sync::{Notify, mpsc};
@@ -23,10 +24,6 @@ pub(crate) struct SpawnedMuxer {
     /// Ends with the error that ended the connection.
     task: AbortOnDropHandle<io::Error>,
     is_running: Weak<()>,
-}
-
-fn lock(muxer: &Mutex<StreamMuxerBox>) -> MutexGuard<'_, StreamMuxerBox> {
-    muxer.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl SpawnedMuxer {
@@ -44,7 +41,7 @@ impl SpawnedMuxer {
                 tokio::select! {
                     biased;
                     () = opened.notified() => {}
-                    stream = poll_fn(|cx| lock(&polled).poll_inbound_unpin(cx)) => match stream {
+                    stream = poll_fn(|cx| polled.lock().poll_inbound_unpin(cx)) => match stream {
                         Ok(stream) => drop(queue.try_send(stream)),
                         Err(error) => return error,
                     },
@@ -70,14 +67,14 @@ impl StreamMuxer for SpawnedMuxer {
     }
 
     fn poll_outbound(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<Substream>> {
-        let stream = ready!(lock(&self.muxer).poll_outbound_unpin(cx))?;
+        let stream = ready!(self.muxer.lock().poll_outbound_unpin(cx))?;
         self.stream_opened.notify_one();
         Poll::Ready(Ok(self.substream(stream)))
     }
 
     fn poll_close(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         self.task.abort();
-        lock(&self.muxer).poll_close_unpin(cx)
+        self.muxer.lock().poll_close_unpin(cx)
     }
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<StreamMuxerEvent>> {

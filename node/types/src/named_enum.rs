@@ -1,6 +1,7 @@
 //! Enumerations whose variants have fixed names in records, answers and metrics.
 
-/// Defines an enum with a name for each variant, and from the same list `ALL`, `name` and `from_name`.
+/// Defines an enum with a name for each variant, and from the same list `ALL`, `name`, `from_name` and
+/// `Display`.
 /// A new variant therefore cannot be missing from a table or a metric.
 #[macro_export]
 macro_rules! named_enum {
@@ -31,6 +32,12 @@ macro_rules! named_enum {
             #[must_use]
             pub fn from_name(name: &str) -> Option<Self> {
                 Self::ALL.into_iter().find(|variant| variant.name() == name)
+            }
+        }
+
+        impl ::std::fmt::Display for $enum {
+            fn fmt(&self, f: &mut ::std::fmt::Formatter<'_>) -> ::std::fmt::Result {
+                f.write_str(self.name())
             }
         }
     };

@@ -23,12 +23,6 @@ crate::named_enum! {
     }
 }
 
-impl fmt::Display for SsvFork {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name())
-    }
-}
-
 open_enum! {
     /// The runner that carries out a duty: an `i32` inside the [`crate::MessageId`].
     ///

@@ -3,7 +3,6 @@
 //! The kind is the one name of a call everywhere: in the budget table, in errors, in log lines and in metrics labels.
 //! Deadlines are data built once from the slot length ([`Budgets::for_slot`]); no call site carries a figure.
 
-use std::fmt;
 use std::time::Duration;
 
 types::named_enum! {
@@ -183,12 +182,6 @@ impl Call {
             | Self::SyncCommittee
             | Self::Rewards => false,
         }
-    }
-}
-
-impl fmt::Display for Call {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name())
     }
 }
 

@@ -5,8 +5,10 @@
 //! RPC, a stranger must keep sending the whole bound in about the time that this RPC takes.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 use std::time::Instant;
+
+use common::sync::Mutex;
 
 use super::wire::{self, Malformed};
 
@@ -68,7 +70,7 @@ pub(super) struct Unfinished(Arc<Mutex<Pool>>);
 
 impl Unfinished {
     fn lock(&self) -> MutexGuard<'_, Pool> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     /// The RPCs that were given up since the last call.

@@ -18,9 +18,10 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::net::IpAddr;
 use std::num::NonZeroUsize;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 use std::time::{Duration, Instant};
 
+use common::sync::Mutex;
 use libp2p::PeerId;
 use libp2p::swarm::ConnectionId;
 use lru::LruCache;
@@ -62,7 +63,7 @@ impl SharedRouter {
     }
 
     pub(crate) fn lock(&self) -> MutexGuard<'_, Router> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

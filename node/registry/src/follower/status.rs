@@ -109,35 +109,25 @@ pub struct Completeness {
     pub audit: Option<Audit>,
 }
 
-/// Whether a second reading of the history runs.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum AuditState {
-    /// At its pace.
-    #[default]
-    Running,
-    /// As fast as it can: duties wait for it, or the registry in use has a hole.
-    Unpaced,
-    /// The operator has turned it off.
-    Off,
-    /// It needs a hosted client, and the operator has not asked for that.
-    Unasked,
-    /// No client has the old blocks.
-    NoHistory,
+types::named_enum! {
+    /// Whether a second reading of the history runs.
+    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+    pub enum AuditState {
+        /// At its pace.
+        #[default]
+        Running => "running",
+        /// As fast as it can: duties wait for it, or the registry in use has a hole.
+        Unpaced => "unpaced",
+        /// The operator has turned it off.
+        Off => "off",
+        /// It needs a hosted client, and the operator has not asked for that.
+        Unasked => "unasked",
+        /// No client has the old blocks.
+        NoHistory => "no_history",
+    }
 }
 
 impl AuditState {
-    /// As the API has it.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Running => "running",
-            Self::Unpaced => "unpaced",
-            Self::Off => "off",
-            Self::Unasked => "unasked",
-            Self::NoHistory => "no_history",
-        }
-    }
-
     /// Whether only the setting keeps it from running.
     #[must_use]
     pub const fn is_withheld(self) -> bool {

@@ -1,7 +1,5 @@
 //! Forks of the beacon chain.
 
-use std::fmt;
-
 use crate::ids::byte_id;
 use crate::open_enum::{open_enum, ssz_as_u64};
 
@@ -70,12 +68,6 @@ impl BeaconFork {
             | Self::Electra
             | Self::Fulu => false,
         }
-    }
-}
-
-impl fmt::Display for BeaconFork {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name())
     }
 }
 
