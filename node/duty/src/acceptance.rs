@@ -70,7 +70,7 @@ pub(crate) trait ConsensusRunner {
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
         let (id, slot) = self.message_id_and_slot();
-        validate_envelope(message, id)?;
+        validate_message(message, id)?;
         if message.ssv_message.data.is_empty() {
             return Err(Refusal::Empty);
         }
@@ -99,7 +99,7 @@ pub(crate) trait ConsensusRunner {
 
 /// Checks that a signed SSV message is well-formed, and that its message id matches `expected`. The
 /// comparisons run in ssv-spec's order: committee id then role, or role then validator key.
-pub(crate) fn validate_envelope(message: &SignedSsvMessage, expected: MessageId) -> Result<(), Refusal> {
+pub(crate) fn validate_message(message: &SignedSsvMessage, expected: MessageId) -> Result<(), Refusal> {
     message.validate()?;
     let id = message.ssv_message.msg_id;
     match is_addressed_by_committee(expected) {

@@ -9,7 +9,7 @@
 //!
 //! # Deviation
 //! A decided message for this slot that arrives before our start is accepted if the duty can check its value
-//! (`follow`), and is buffered otherwise. ssv-spec accepts it at once, and can then neither start nor sign.
+//! (`can_check_value`), and is buffered otherwise. ssv-spec accepts it at once, and can then neither start nor sign.
 
 use std::sync::Arc;
 
@@ -183,12 +183,12 @@ impl Consensus {
     ///
     /// A message that arrives after the decision is refused here if `duty_is_running`. Otherwise it goes to
     /// the controller, which ignores a decided message and refuses any other. A message that arrives before
-    /// our instance has started is refused, unless it is a decided message and `follow` is set.
+    /// our instance has started is refused, unless it is a decided message and `can_check_value` is set.
     pub(crate) fn on_message(
         &mut self,
         message: ProcessingMessage,
         duty_is_running: bool,
-        follow: bool,
+        can_check_value: bool,
     ) -> Result<ConsensusStep, Refusal> {
         if self.decided && duty_is_running {
             return Err(RefusalCode::SkipConsensusMessageAsConsensusHasFinished.into());
@@ -196,8 +196,8 @@ impl Consensus {
         let (kind, round) = (message.kind(), message.round());
         let by_many = kind == QbftMessageType::Commit && message.signers().len() > 1;
         let unknown = message.qbft().height == self.slot && self.controller.instance(self.slot).is_none();
-        if !self.started && unknown && !(by_many && follow) {
-            return Err(self.refusal_before_start(message.qbft()).into());
+        if !self.started && unknown && !(by_many && can_check_value) {
+            return Err(self.early_message_refusal_code(message.qbft()).into());
         }
         let leader = message.signers().first().copied();
         let step = self.controller.step(qbft::Input::Decoded(message));
@@ -213,8 +213,8 @@ impl Consensus {
     /// Returns the error code for a QBFT message that arrives before our instance has started:
     /// `MessageIdentifierInvalid` if its identifier is wrong, as in the controller, otherwise
     /// `FutureMessage`.
-    fn refusal_before_start(&self, inner: &QbftMessage) -> RefusalCode {
-        if inner.identifier.as_slice() == self.controller.id().as_ref() {
+    fn early_message_refusal_code(&self, message: &QbftMessage) -> RefusalCode {
+        if message.identifier.as_slice() == self.controller.id().as_ref() {
             RefusalCode::FutureMessage
         } else {
             RefusalCode::MessageIdentifierInvalid

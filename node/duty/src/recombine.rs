@@ -137,7 +137,7 @@ pub fn recombine_each(
     let (mut batch, mut order) = (Vec::new(), Vec::new());
     let mut results: Vec<Result<SignatureBytes, Vec<OperatorId>>> = vec![Err(Vec::new()); tasks.len()];
     for (place, (keys, task)) in tasks.iter().enumerate() {
-        if let Some(item) = prepare_reconstruction(task, keys, &hashed) {
+        if let Some(item) = pair_with_share_keys(task, keys, &hashed) {
             batch.push(item);
             order.push(place);
         }
@@ -157,7 +157,7 @@ pub fn recombine_each(
 }
 
 /// Pairs a task's partial signatures with their share keys. Returns `None` if the validator is unknown.
-fn prepare_reconstruction<'a>(
+fn pair_with_share_keys<'a>(
     task: &RecombineTask,
     keys: &'a CommitteeKeys,
     hashed: &'a HashMap<Root, HashedRoot>,

@@ -20,7 +20,7 @@ pub(crate) fn quorum_size(committee: &Committee) -> usize {
 
 /// The results of a batch of recombinations, split into verified signatures and failures.
 #[derive(Debug, Default)]
-pub(crate) struct SplitResults {
+pub(crate) struct BatchResults {
     /// Verified signatures.
     pub verified: Vec<(SignatureId, SignatureBytes)>,
     /// The recombined signatures that failed verification.
@@ -93,7 +93,7 @@ impl SignatureExchange {
         for entry in bundle.messages.iter() {
             let id = signature_id(entry);
             let mut answer = self.collector.insert(signer, id, entry.partial_signature);
-            if answer == Insert::Conflict && self.should_replace(signer, entry) {
+            if answer == Insert::Conflict && self.should_replace_stored_signature(signer, entry) {
                 out.push(Effect::BadPartialSignature { operator: signer, validator: id.validator });
                 self.collector.remove(id, signer);
                 answer = self.collector.insert(signer, id, entry.partial_signature);
@@ -107,7 +107,7 @@ impl SignatureExchange {
 
     /// Returns `true` if an operator's new partial signature should replace a different one that we stored
     /// for the same root: the stored one is invalid and the new one is valid.
-    fn should_replace(&self, signer: OperatorId, entry: &PartialSignatureMessage) -> bool {
+    fn should_replace_stored_signature(&self, signer: OperatorId, entry: &PartialSignatureMessage) -> bool {
         let id = signature_id(entry);
         let verifies = |signature| self.keys.verifies(id.validator, signer, id.root, signature);
         let held = self.collector.signature(id, signer);
@@ -115,7 +115,7 @@ impl SignatureExchange {
     }
 
     /// Builds the recombination tasks for `ids`, and records how many partial signatures each one uses.
-    pub(crate) fn prepare_tasks(&mut self, ids: Vec<SignatureId>) -> Vec<RecombineTask> {
+    pub(crate) fn build_recombine_tasks(&mut self, ids: Vec<SignatureId>) -> Vec<RecombineTask> {
         let task = |id| RecombineTask { id, parts: self.collector.signatures(id) };
         let tasks: Vec<_> = ids.into_iter().map(task).collect();
         self.tried.extend(tasks.iter().map(|task| (task.id, task.parts.len())));
@@ -132,14 +132,14 @@ impl SignatureExchange {
             out.push(Effect::Reached(Milestone::Quorum(self.stage)));
         }
         self.recombining = self.recombining.saturating_add(1);
-        out.push(Effect::Recombine { stage: self.stage, tasks: self.prepare_tasks(ids) });
+        out.push(Effect::Recombine { stage: self.stage, tasks: self.build_recombine_tasks(ids) });
     }
 
     /// Splits recombination results into verified signatures and failures. Invalid partial signatures are
     /// dropped, and their operators reported.
-    pub(crate) fn split_results(&mut self, results: Vec<Recombined>, out: &mut Vec<Effect>) -> SplitResults {
+    pub(crate) fn split_results(&mut self, results: Vec<Recombined>, out: &mut Vec<Effect>) -> BatchResults {
         self.recombining = self.recombining.saturating_sub(1);
-        let mut sorted = SplitResults::default();
+        let mut sorted = BatchResults::default();
         for Recombined { id, result } in results {
             match result {
                 Ok(signature) => sorted.verified.push((id, signature)),
@@ -150,7 +150,7 @@ impl SignatureExchange {
                     );
                     self.saw_invalid = true;
                     sorted.failed.push(id);
-                    if self.remove_invalid(id, &liars) {
+                    if self.remove_invalid_partials(id, &liars) {
                         sorted.retry.push(id);
                     }
                 }
@@ -162,7 +162,7 @@ impl SignatureExchange {
     /// Drops the invalid partial signatures that the operators in `liars` sent for `id`. Returns `true` if
     /// recombination should be retried now, because a quorum remains. If `liars` is empty, returns `true`
     /// only if more partial signatures have arrived since the last attempt.
-    fn remove_invalid(&mut self, id: SignatureId, liars: &[OperatorId]) -> bool {
+    fn remove_invalid_partials(&mut self, id: SignatureId, liars: &[OperatorId]) -> bool {
         if liars.is_empty() {
             let has_more = self.tried.get(&id).is_some_and(|tried| self.collector.count(id) > *tried);
             if !has_more {
@@ -190,11 +190,11 @@ mod tests {
             exchange.restore(vec![(id, OperatorId(operator.into()), SignatureBytes([operator; 96]))]);
         };
         [1, 2, 3].into_iter().for_each(|operator| put(&mut exchange, operator));
-        assert_eq!(exchange.prepare_tasks(vec![id])[0].parts.len(), 3);
-        assert!(!exchange.remove_invalid(id, &[]), "the same again would fail again");
+        assert_eq!(exchange.build_recombine_tasks(vec![id])[0].parts.len(), 3);
+        assert!(!exchange.remove_invalid_partials(id, &[]), "the same again would fail again");
         put(&mut exchange, 4);
-        assert!(exchange.remove_invalid(id, &[]), "the fourth part came while the three were tried");
-        assert_eq!(exchange.prepare_tasks(vec![id])[0].parts.len(), 4);
-        assert!(!exchange.remove_invalid(id, &[]));
+        assert!(exchange.remove_invalid_partials(id, &[]), "the fourth part came while the three were tried");
+        assert_eq!(exchange.build_recombine_tasks(vec![id])[0].parts.len(), 4);
+        assert!(!exchange.remove_invalid_partials(id, &[]));
     }
 }

@@ -35,17 +35,17 @@ pub(crate) struct EarlyMessages {
 impl EarlyMessages {
     /// Creates a buffer for a committee duty (attestations and sync committee messages).
     pub(crate) const fn for_committee_duty() -> Self {
-        Self::with_quota(MAX_COMMITTEE_DUTY_BYTES)
+        Self::with_byte_quota(MAX_COMMITTEE_DUTY_BYTES)
     }
 
     /// Creates a buffer for any duty other than a committee duty. Its quota is larger, because the QBFT value
     /// may be a whole block.
     pub(crate) const fn for_other_duty() -> Self {
-        Self::with_quota(MAX_OTHER_DUTY_BYTES)
+        Self::with_byte_quota(MAX_OTHER_DUTY_BYTES)
     }
 
     /// Creates a buffer that holds up to `bytes` per operator.
-    const fn with_quota(bytes: usize) -> Self {
+    const fn with_byte_quota(bytes: usize) -> Self {
         let quotas = Quotas::of(Quota { messages: MAX_MESSAGES, bytes });
         Self { messages: VecDeque::new(), quotas, dropped: 0 }
     }

@@ -82,7 +82,7 @@ impl ConsensusRunner for Runner {
         // In the order of ssv-spec: decode the value, run the value check, then extract the objects to sign.
         self.check_value_decodes(bytes)?;
         self.setup.value_check(&self.plan).check(bytes).map_err(qbft::Refusal::Value)?;
-        let decision = decided::read_decision(&self.plan, &self.setup, bytes)?;
+        let decision = decided::decode_decision(&self.plan, &self.setup, bytes)?;
         self.blocked_by = None;
         self.sign_decided(decision, out);
         Ok(())

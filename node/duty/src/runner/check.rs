@@ -82,7 +82,7 @@ impl DutyCheck {
             return refuse_without_code("the duty is for a different slot");
         }
         self.check_not_slashable(data)?;
-        self.check_contributions(data)
+        self.check_no_conflicting_contributions(data)
     }
 
     /// Refuses a proposed value whose duty is more than one epoch after the current epoch.
@@ -114,7 +114,7 @@ impl DutyCheck {
     }
 
     /// Refuses a proposed value that holds two different sync contributions for the same subcommittee.
-    fn check_contributions(&self, data: &ProposerConsensusData) -> Result<(), ValueRefusal> {
+    fn check_no_conflicting_contributions(&self, data: &ProposerConsensusData) -> Result<(), ValueRefusal> {
         if self.role != BeaconRole::SyncCommitteeContribution {
             return Ok(());
         }
@@ -157,7 +157,7 @@ impl ValueCheck for DutyCheck {
     /// Decodes a proposed QBFT value as the duty's consensus data, and runs the value check on it.
     fn check(&self, full_data: &[u8]) -> Result<(), ValueRefusal> {
         if self.beacon_fork.is_gloas() && self.role == BeaconRole::Proposer {
-            return proposal_check::check(self, full_data);
+            return proposal_check::check_proposal(self, full_data);
         }
         match (ProposerConsensusData::from_ssz_bytes(full_data), self.fork) {
             (Ok(data), _) => self.judge(&data),

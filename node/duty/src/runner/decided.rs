@@ -34,17 +34,17 @@ pub(super) struct Decision {
 }
 
 /// Decodes the value that QBFT decided, and extracts the objects to sign for this kind of duty.
-pub(super) fn read_decision(plan: &Plan, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
+pub(super) fn decode_decision(plan: &Plan, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
     match plan {
-        Plan::Proposal(duty) => read_block(duty, setup, bytes),
-        Plan::Aggregation(duty) => read_aggregate(duty, setup, bytes),
+        Plan::Proposal(duty) => decode_block(duty, setup, bytes),
+        Plan::Aggregation(duty) => decode_aggregate(duty, setup, bytes),
         Plan::Contribution(duty) => match setup.preset {
-            PresetName::Mainnet => read_contributions::<Mainnet>(duty, setup, bytes),
-            PresetName::Minimal => read_contributions::<Minimal>(duty, setup, bytes),
+            PresetName::Mainnet => decode_contributions::<Mainnet>(duty, setup, bytes),
+            PresetName::Minimal => decode_contributions::<Minimal>(duty, setup, bytes),
         },
         Plan::AggregatorCommittee(duty) => match setup.preset {
-            PresetName::Mainnet => read_aggregators::<Mainnet>(duty.slot, setup, bytes),
-            PresetName::Minimal => read_aggregators::<Minimal>(duty.slot, setup, bytes),
+            PresetName::Mainnet => decode_aggregators::<Mainnet>(duty.slot, setup, bytes),
+            PresetName::Minimal => decode_aggregators::<Minimal>(duty.slot, setup, bytes),
         },
         Plan::Registration(..) | Plan::Exit(..) => Err(Refusal::WrongPhase),
     }
@@ -56,34 +56,34 @@ fn decode_duty_data(bytes: &[u8]) -> Result<ProposerConsensusData, Refusal> {
 }
 
 /// Decodes a decided block proposal into the block header and, if there is one, the payload envelope to sign.
-fn read_block(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
+fn decode_block(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
     let data = decode_duty_data(bytes)?;
     let block = data.block(setup.preset)?;
     // The block must be the first item, because its signature is required, whereas the payload envelope's
     // signature is optional.
-    let mut items = vec![(ShareTask::of(duty, ShareObject::Block(block.header())), BeaconRole::Proposer)];
-    let envelope = block.envelope().map(|envelope| ShareTask::of(duty, ShareObject::Envelope(envelope)));
+    let mut items = vec![(ShareTask::new(duty, ShareObject::Block(block.header())), BeaconRole::Proposer)];
+    let envelope = block.envelope().map(|envelope| ShareTask::new(duty, ShareObject::Envelope(envelope)));
     items.extend(envelope.map(|task| (task, BeaconRole::Proposer)));
     Ok(Decision { slot: data.duty.slot, bytes: bytes.to_vec(), block: Some(block), items })
 }
 
 /// Decodes one validator's decided value into the `AggregateAndProof` to sign.
-fn read_aggregate(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
+fn decode_aggregate(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
     let data = decode_duty_data(bytes)?;
     let fork = data.version.fork().ok_or(Refusal::Undecodable)?;
     let object = if fork.has_electra_attestations() {
-        decode_aggregate(fork, setup.preset, &data.data_ssz)?
+        parse_aggregate(fork, setup.preset, &data.data_ssz)?
     } else {
         let aggregate = AggregateAndProof::from_ssz_bytes(&data.data_ssz);
         AggregateObject::Phase0(Box::new(aggregate.map_err(|_| Refusal::Undecodable)?))
     };
-    let items = vec![(ShareTask::of(duty, ShareObject::Aggregate(object)), BeaconRole::Aggregator)];
+    let items = vec![(ShareTask::new(duty, ShareObject::Aggregate(object)), BeaconRole::Aggregator)];
     Ok(Decision { slot: data.duty.slot, bytes: bytes.to_vec(), block: None, items })
 }
 
 /// Decodes an `AggregateAndProof` of Electra or later. Gloas gets its own variant: its SSZ encoding is the
 /// same as Electra's, but its hash tree root differs.
-fn decode_aggregate(fork: BeaconFork, preset: PresetName, bytes: &[u8]) -> Result<AggregateObject, Refusal> {
+fn parse_aggregate(fork: BeaconFork, preset: PresetName, bytes: &[u8]) -> Result<AggregateObject, Refusal> {
     let aggregate = if fork.is_gloas() {
         let aggregate = AnyAggregateAndProofGloas::from_ssz_bytes(preset, bytes);
         aggregate.map(|aggregate| AggregateObject::Gloas(Box::new(aggregate)))
@@ -95,7 +95,7 @@ fn decode_aggregate(fork: BeaconFork, preset: PresetName, bytes: &[u8]) -> Resul
 }
 
 /// Decodes one validator's decided value into the `ContributionAndProof` objects to sign.
-fn read_contributions<P: Preset>(
+fn decode_contributions<P: Preset>(
     duty: &ValidatorDuty,
     setup: &RunnerSetup,
     bytes: &[u8],
@@ -110,15 +110,15 @@ fn read_contributions<P: Preset>(
             contribution: entry.contribution,
             selection_proof: entry.selection_proof,
         };
-        let object = contribution_object(setup.preset, &signed)?;
-        items.push((ShareTask::of(duty, object), BeaconRole::SyncCommitteeContribution));
+        let object = to_share_object(setup.preset, &signed)?;
+        items.push((ShareTask::new(duty, object), BeaconRole::SyncCommitteeContribution));
     }
     Ok(Decision { slot: data.duty.slot, bytes: bytes.to_vec(), block: None, items })
 }
 
 /// Converts a `ContributionAndProof` to a [`ShareObject`] for signing, which removes its `Preset` type
 /// parameter.
-fn contribution_object<P: Preset>(
+fn to_share_object<P: Preset>(
     preset: PresetName,
     signed: &ContributionAndProof<P>,
 ) -> Result<ShareObject, Refusal> {
@@ -129,13 +129,13 @@ fn contribution_object<P: Preset>(
 /// Decodes the decided value of an aggregator committee duty into the objects to sign: aggregates first, then
 /// sync contributions. It covers every validator whose keys we have, even if our own duty does not list it.
 /// If a validator has conflicting objects, only the first is kept.
-fn read_aggregators<P: Preset>(slot: Slot, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
+fn decode_aggregators<P: Preset>(slot: Slot, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
     let data =
         AggregatorCommitteeConsensusData::<P>::from_ssz_bytes(bytes).map_err(|_| Refusal::Undecodable)?;
     let mut items = Vec::new();
     for aggregator in &data.aggregators {
         if let Some(public_key) = validator_public_key(setup, aggregator.validator_index) {
-            let object = ShareObject::Aggregate(committee_aggregate(&data, aggregator, setup.preset)?);
+            let object = ShareObject::Aggregate(build_aggregate_and_proof(&data, aggregator, setup.preset)?);
             let validator = aggregator.validator_index;
             push_unless_conflicting(
                 &mut items,
@@ -146,7 +146,7 @@ fn read_aggregators<P: Preset>(slot: Slot, setup: &RunnerSetup, bytes: &[u8]) ->
     }
     for contributor in &data.contributors {
         if let Some(public_key) = validator_public_key(setup, contributor.validator_index) {
-            let object = committee_contribution(&data, contributor, setup.preset)?;
+            let object = build_contribution_and_proof(&data, contributor, setup.preset)?;
             let validator = contributor.validator_index;
             let task = ShareTask { public_key, validator, object };
             push_unless_conflicting(&mut items, task, BeaconRole::SyncCommitteeContribution);
@@ -197,7 +197,7 @@ fn validator_public_key(setup: &RunnerSetup, validator: ValidatorIndex) -> Optio
 }
 
 /// Builds one aggregator's `AggregateAndProof` from decided aggregator committee data.
-fn committee_aggregate<P: Preset>(
+fn build_aggregate_and_proof<P: Preset>(
     data: &AggregatorCommitteeConsensusData<P>,
     aggregator: &AssignedAggregator,
     preset: PresetName,
@@ -215,7 +215,7 @@ fn committee_aggregate<P: Preset>(
         let aggregate =
             AttestationElectra::<P>::from_ssz_bytes(bytes).map_err(|_| RefusalCode::UnmarshalSsz)?;
         let signed = AggregateAndProofElectra { aggregator_index, aggregate, selection_proof };
-        return decode_aggregate(fork, preset, &signed.as_ssz_bytes());
+        return parse_aggregate(fork, preset, &signed.as_ssz_bytes());
     }
     let aggregate = Attestation::from_ssz_bytes(bytes).map_err(|_| RefusalCode::UnmarshalSsz)?;
     let signed = AggregateAndProof { aggregator_index, aggregate, selection_proof };
@@ -223,7 +223,7 @@ fn committee_aggregate<P: Preset>(
 }
 
 /// Builds one sync aggregator's `ContributionAndProof` from decided aggregator committee data.
-fn committee_contribution<P: Preset>(
+fn build_contribution_and_proof<P: Preset>(
     data: &AggregatorCommitteeConsensusData<P>,
     contributor: &AssignedAggregator,
     preset: PresetName,
@@ -238,5 +238,5 @@ fn committee_contribution<P: Preset>(
         contribution: contribution.clone(),
         selection_proof: contributor.selection_proof,
     };
-    contribution_object(preset, &signed)
+    to_share_object(preset, &signed)
 }

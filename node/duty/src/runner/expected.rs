@@ -48,7 +48,7 @@ impl ExpectedSignatures {
     }
 
     /// Returns the index of the first expected signature with this validator and signing root.
-    pub(super) fn position(&self, id: SignatureId) -> Option<usize> {
+    pub(super) fn signing_order_index(&self, id: SignatureId) -> Option<usize> {
         self.ids.iter().position(|other| *other == id)
     }
 
@@ -83,7 +83,7 @@ impl ExpectedSignatures {
 
     /// Checks that the partial signatures of a single-validator duty have exactly the expected signing roots,
     /// in any order.
-    pub(super) fn check_exact_match(&self, entries: &[PartialSignatureMessage]) -> Result<(), RefusalCode> {
+    pub(super) fn check_roots_match(&self, entries: &[PartialSignatureMessage]) -> Result<(), RefusalCode> {
         if entries.len() != self.ids.len() {
             return Err(RefusalCode::WrongRootsCount);
         }

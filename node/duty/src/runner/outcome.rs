@@ -24,7 +24,7 @@ pub(super) struct PendingDuty {
 
 impl PendingDuty {
     /// Records that this validator duty is not complete until the object `id` has been submitted.
-    pub(super) fn add_outstanding(&mut self, id: SignatureId) {
+    pub(super) fn add_object_to_submit(&mut self, id: SignatureId) {
         self.outstanding.insert(id);
     }
 

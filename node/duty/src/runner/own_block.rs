@@ -18,13 +18,13 @@ impl OwnBlock {
 
     /// Returns the block to propose in QBFT: the blinded copy if there is one, otherwise the block as
     /// fetched.
-    pub(super) fn proposed(&self) -> &AnyProposedBlock {
+    pub(super) fn for_qbft(&self) -> &AnyProposedBlock {
         self.blinded.as_ref().unwrap_or(&self.full)
     }
 
     /// Returns the block as our beacon node produced it, without our blinding. This is the form that we
     /// submit.
-    pub(super) const fn full(&self) -> &AnyProposedBlock {
+    pub(super) const fn as_fetched(&self) -> &AnyProposedBlock {
         &self.full
     }
 }

@@ -38,7 +38,7 @@ impl Runner {
     /// If the value includes further validators, we sign nothing for them, but still collect other operators'
     /// partial signatures.
     pub(super) fn sign_decided(&mut self, decision: Decision, out: &mut Vec<Effect>) {
-        self.own_block.take_if(|own| decision.block.as_ref() != Some(own.proposed()));
+        self.own_block.take_if(|own| decision.block.as_ref() != Some(own.for_qbft()));
         self.store_decision(decision);
         let own = self.own_post_consensus_tasks();
         if !own.is_empty() {
@@ -56,7 +56,7 @@ impl Runner {
         let (post, payload) = (&self.post_expected, self.own_payload.as_ref());
         for ((task, id), role) in post.iter().zip(roles).filter(|((task, _), _)| can_submit(task, payload)) {
             if let Some(state) = self.pending.get_mut(&(task.validator, role)) {
-                state.add_outstanding(id);
+                state.add_object_to_submit(id);
             }
         }
         self.decision = Some(decision);
@@ -113,7 +113,7 @@ impl Runner {
         if self.is_proposal_post_consensus(Stage::Post) {
             self.post_expected.check_proposal_bundle(&bundle.messages)?;
         } else if validator.is_some() {
-            self.post_expected.check_exact_match(&bundle.messages)?;
+            self.post_expected.check_roots_match(&bundle.messages)?;
         }
         let mut quorate = self.post.insert_bundle(signer, bundle, out);
         quorate.retain(|id| self.post_expected.contains(*id));
@@ -133,8 +133,8 @@ impl Runner {
         results: Vec<Recombined>,
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
-        let (verified, all_verified) = self.process_recombined(Stage::Post, results, out);
-        self.submit_decided(&verified, out);
+        let (verified, all_verified) = self.process_recombination_results(Stage::Post, results, out);
+        self.submit_decided_objects(&verified, out);
         if all_verified {
             return Ok(());
         }
@@ -147,7 +147,7 @@ impl Runner {
 
     /// Submits each decided object whose signature is in `verified`, unless it was already submitted.
     /// Aggregates are submitted before sync contributions.
-    fn submit_decided(&mut self, verified: &[(SignatureId, SignatureBytes)], out: &mut Vec<Effect>) {
+    fn submit_decided_objects(&mut self, verified: &[(SignatureId, SignatureBytes)], out: &mut Vec<Effect>) {
         let Some(decision) = &self.decision else { return };
         let (mut aggregates, mut contributions) = (Vec::new(), Vec::new());
         for &(id, signature) in verified {
@@ -173,8 +173,8 @@ impl Runner {
                 continue;
             }
             if let Some(block) = &decision.block {
-                let own = self.own_block.as_ref().filter(|own| own.proposed() == block);
-                let proposal = Box::new(own.map_or(block, OwnBlock::full).clone().sign(signature));
+                let own = self.own_block.as_ref().filter(|own| own.for_qbft() == block);
+                let proposal = Box::new(own.map_or(block, OwnBlock::as_fetched).clone().sign(signature));
                 let decided = Box::new(block.clone());
                 out.push(Effect::Submit(Submission::Block { id, proposal, decided }));
                 continue;

@@ -8,7 +8,7 @@ use types::{Mainnet, Minimal, OperatorId, PartialSignatureMessages, PresetName, 
 use super::object::ShareObject;
 use super::own_block::OwnBlock;
 use super::request::{Fetch, Fetched, SignedShareObject, Submission};
-use super::selection::{Candidate, SelectionScope, attestation_modulo, subcommittee_of, sync_modulo};
+use super::selection::{Candidate, SelectionScope, aggregator_modulo, sync_modulo, to_subcommittee};
 use super::setup::Plan;
 use super::value::{self, SelectedAggregator};
 use super::{Runner, duty_key};
@@ -40,7 +40,7 @@ impl Runner {
         let validator = self.plan.single_duty().map(|duty| duty.validator_index);
         bundle::validate(bundle, signer, &self.setup.common.committee, self.plan.slot(), validator)?;
         if validator.is_some()
-            && let Err(code) = self.pre_expected.check_exact_match(&bundle.messages)
+            && let Err(code) = self.pre_expected.check_roots_match(&bundle.messages)
         {
             let mut ids = bundle.messages.iter().map(bundle::signature_id);
             // Report an operator who signed different data, once per duty, so that the mismatch can be
@@ -74,7 +74,7 @@ impl Runner {
         results: Vec<Recombined>,
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
-        let (verified, all_verified) = self.process_recombined(Stage::Pre, results, out);
+        let (verified, all_verified) = self.process_recombination_results(Stage::Pre, results, out);
         let fresh: BTreeSet<SignatureId> = verified.iter().map(|(id, _)| *id).collect();
         self.proofs.extend(verified);
         if !fresh.is_empty() {
@@ -141,7 +141,7 @@ impl Runner {
             order.sort_by_key(|id| (id.root, id.validator));
         } else {
             order = fresh.iter().copied().collect();
-            order.sort_by_key(|id| self.pre_expected.position(*id));
+            order.sort_by_key(|id| self.pre_expected.signing_order_index(*id));
         }
         let selected: Vec<_> = order.iter().flat_map(|id| self.evaluate_selection_proof(*id)).collect();
         if selected.is_empty() {
@@ -192,7 +192,7 @@ impl Runner {
                 }
             } else {
                 let committee = duty.committee_index;
-                if selects(SelectionScope::Committee(committee), attestation_modulo(duty)) {
+                if selects(SelectionScope::Committee(committee), aggregator_modulo(duty)) {
                     selected.push(SelectedAggregator::Aggregator { validator, committee, proof });
                 }
             }
@@ -210,7 +210,7 @@ impl Runner {
             return 1;
         }
         let preset = self.setup.preset;
-        let inside = |position: &&u64| subcommittee_of(preset, **position) == subcommittee;
+        let inside = |position: &&u64| to_subcommittee(preset, **position) == subcommittee;
         duty.validator_sync_committee_indices.iter().filter(inside).count()
     }
 
@@ -253,19 +253,19 @@ impl Runner {
             (Plan::Proposal(duty), Some(Fetched::Block(block))) => {
                 let own = OwnBlock::new(*block, self.setup.proposal_form);
                 self.own_payload = None;
-                value::block_value(duty, self.own_block.insert(own).proposed())
+                value::encode_block_value(duty, self.own_block.insert(own).for_qbft())
             }
             (Plan::Proposal(duty), Some(Fetched::SelfBuilt(block, payload))) => {
                 let own = OwnBlock::new(*block, self.setup.proposal_form);
                 self.own_payload = Some(*payload);
-                value::block_value(duty, self.own_block.insert(own).proposed())
+                value::encode_block_value(duty, self.own_block.insert(own).for_qbft())
             }
             (_, Some(Fetched::Aggregates { aggregates, contributions })) => {
                 self.aggregates.splice(..0, aggregates);
                 self.contributions.splice(..0, contributions);
                 match self.setup.preset {
-                    PresetName::Mainnet => self.aggregation_value::<Mainnet>(),
-                    PresetName::Minimal => self.aggregation_value::<Minimal>(),
+                    PresetName::Mainnet => self.encode_aggregation_value::<Mainnet>(),
+                    PresetName::Minimal => self.encode_aggregation_value::<Minimal>(),
                 }
             }
             (_, Some(Fetched::Block(_) | Fetched::SelfBuilt(..)) | None) => None,

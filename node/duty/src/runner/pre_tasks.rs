@@ -7,20 +7,20 @@ use types::{BeaconRole, ValidatorDuty};
 
 use super::object::ShareObject;
 use super::request::ShareTask;
-use super::selection::subcommittee_of;
+use super::selection::to_subcommittee;
 use super::setup::{Plan, RunnerSetup};
 
 /// Returns the objects that a duty signs in its pre-consensus stage: the RANDAO epoch, selection proof data,
 /// a builder registration or a voluntary exit.
 pub(super) fn pre_consensus_tasks(plan: &Plan, setup: &RunnerSetup) -> Vec<ShareTask> {
-    let one = |duty: &ValidatorDuty, object| vec![ShareTask::of(duty, object)];
+    let one = |duty: &ValidatorDuty, object| vec![ShareTask::new(duty, object)];
     match plan {
-        Plan::Proposal(duty) => one(duty, ShareObject::Randao(setup.epoch_of(duty.slot))),
+        Plan::Proposal(duty) => one(duty, ShareObject::Randao(setup.epoch_at(duty.slot))),
         Plan::Aggregation(duty) => one(duty, ShareObject::SlotSelection(duty.slot)),
         // Sign one selection proof per sync committee position, even if two positions are in the same
         // subcommittee: other operators refuse a message with a different number of signatures.
         Plan::Contribution(duty) => sync_selection_data(duty, setup)
-            .map(|object| ShareTask::of(duty, ShareObject::SyncSelection(object)))
+            .map(|object| ShareTask::new(duty, ShareObject::SyncSelection(object)))
             .collect(),
         Plan::AggregatorCommittee(duty) => {
             duty.validator_duties.iter().flat_map(|entry| selection_proof_tasks(entry, setup)).collect()
@@ -37,7 +37,7 @@ fn sync_selection_data<'a>(
 ) -> impl Iterator<Item = SyncAggregatorSelectionData> + 'a {
     duty.validator_sync_committee_indices.iter().map(|position| SyncAggregatorSelectionData {
         slot: duty.slot,
-        subcommittee_index: subcommittee_of(setup.preset, *position),
+        subcommittee_index: to_subcommittee(setup.preset, *position),
     })
 }
 
@@ -45,11 +45,11 @@ fn sync_selection_data<'a>(
 /// one, over the slot. A sync committee member signs one for each of its subcommittees.
 fn selection_proof_tasks(duty: &ValidatorDuty, setup: &RunnerSetup) -> Vec<ShareTask> {
     if duty.role != BeaconRole::SyncCommitteeContribution {
-        return vec![ShareTask::of(duty, ShareObject::SlotSelection(duty.slot))];
+        return vec![ShareTask::new(duty, ShareObject::SlotSelection(duty.slot))];
     }
     let mut seen = BTreeSet::new();
     sync_selection_data(duty, setup)
         .filter(|data| seen.insert(data.subcommittee_index))
-        .map(|data| ShareTask::of(duty, ShareObject::SyncSelection(data)))
+        .map(|data| ShareTask::new(duty, ShareObject::SyncSelection(data)))
         .collect()
 }

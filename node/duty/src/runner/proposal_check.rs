@@ -23,7 +23,7 @@ use super::check::DutyCheck;
 use crate::refusal::{refuse, refuse_without_code};
 
 /// Runs the value check on the encoded block proposal of a Gloas or later slot.
-pub(super) fn check(duty: &DutyCheck, full_data: &[u8]) -> Result<(), ValueRefusal> {
+pub(super) fn check_proposal(duty: &DutyCheck, full_data: &[u8]) -> Result<(), ValueRefusal> {
     let Ok(data) = ProposerConsensusData::from_ssz_bytes(full_data) else {
         return refuse(RefusalCode::UnmarshalSsz, "not proposer consensus data");
     };

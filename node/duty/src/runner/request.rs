@@ -33,7 +33,7 @@ pub struct ShareTask {
 
 impl ShareTask {
     /// Creates a signing task for the validator of `duty`.
-    pub(crate) const fn of(duty: &ValidatorDuty, object: ShareObject) -> Self {
+    pub(crate) const fn new(duty: &ValidatorDuty, object: ShareObject) -> Self {
         Self { public_key: duty.public_key, validator: duty.validator_index, object }
     }
 }

@@ -47,7 +47,7 @@ impl Runner {
         runner.pre.restore(progress.pre);
         runner.post.restore(progress.post);
         if let Some(bytes) = progress.decided_value {
-            let decision = decided::read_decision(&runner.plan, &runner.setup, &bytes)?;
+            let decision = decided::decode_decision(&runner.plan, &runner.setup, &bytes)?;
             runner.store_decision(decision);
         }
         if progress.finished {

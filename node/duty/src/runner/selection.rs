@@ -30,7 +30,7 @@ pub struct Candidate {
 /// Decides whether a selection proof makes its validator an aggregator. Tests substitute their own rule.
 pub trait Selection: Send + Sync {
     /// Returns `true` if the candidate's selection proof makes it an aggregator.
-    fn selects(&self, claim: &Candidate) -> bool;
+    fn selects(&self, candidate: &Candidate) -> bool;
 }
 
 impl fmt::Debug for dyn Selection {
@@ -46,15 +46,15 @@ pub struct SpecSelection;
 
 impl Selection for SpecSelection {
     /// Returns `true` if the selection proof passes the beacon chain's `is_aggregator` test.
-    fn selects(&self, claim: &Candidate) -> bool {
-        let digest: [u8; 32] = Sha256::digest(claim.proof).into();
+    fn selects(&self, candidate: &Candidate) -> bool {
+        let digest: [u8; 32] = Sha256::digest(candidate.proof).into();
         let [a, b, c, d, e, f, g, h, ..] = digest;
-        u64::from_le_bytes([a, b, c, d, e, f, g, h]).checked_rem(claim.modulo) == Some(0)
+        u64::from_le_bytes([a, b, c, d, e, f, g, h]).checked_rem(candidate.modulo) == Some(0)
     }
 }
 
 /// Returns the `is_aggregator` modulo of the duty's beacon committee.
-pub(super) fn attestation_modulo(duty: &ValidatorDuty) -> u64 {
+pub(super) fn aggregator_modulo(duty: &ValidatorDuty) -> u64 {
     duty.committee_length.checked_div(PresetName::TARGET_AGGREGATORS_PER_COMMITTEE).unwrap_or(1).max(1)
 }
 
@@ -68,7 +68,7 @@ pub(super) fn sync_modulo(preset: PresetName) -> u64 {
 }
 
 /// Returns the subcommittee index of a position in the sync committee.
-pub(super) fn subcommittee_of(preset: PresetName, position: u64) -> u64 {
+pub(super) fn to_subcommittee(preset: PresetName, position: u64) -> u64 {
     position.checked_div(preset.sync_subcommittee_size()).unwrap_or(0)
 }
 
@@ -95,8 +95,8 @@ mod tests {
 
     #[test]
     fn positions_fall_into_four_subcommittees() {
-        let of = |position| subcommittee_of(PresetName::Mainnet, position);
+        let of = |position| to_subcommittee(PresetName::Mainnet, position);
         assert_eq!([of(0), of(127), of(128), of(511)], [0, 0, 1, 3]);
-        assert_eq!(subcommittee_of(PresetName::Minimal, 31), 3);
+        assert_eq!(to_subcommittee(PresetName::Minimal, 31), 3);
     }
 }

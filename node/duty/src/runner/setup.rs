@@ -196,11 +196,11 @@ impl RunnerSetup {
     /// # Errors
     /// Fails if the value does not decode as the consensus data of this kind of duty.
     pub fn tasks_of(&self, plan: &Plan, value: &[u8]) -> Result<Vec<(ShareTask, BeaconRole)>, Refusal> {
-        Ok(decided::read_decision(plan, self, value)?.items)
+        Ok(decided::decode_decision(plan, self, value)?.items)
     }
 
     /// Returns the epoch that contains `slot`.
-    pub(super) fn epoch_of(&self, slot: Slot) -> Epoch {
+    pub(super) fn epoch_at(&self, slot: Slot) -> Epoch {
         Epoch(slot.get().checked_div(self.preset.slots_per_epoch()).unwrap_or(0))
     }
 }

@@ -9,7 +9,7 @@ use crate::bundle;
 use crate::collector::SignatureId;
 use crate::recombine::Recombined;
 use crate::refusal::Refusal;
-use crate::signature_exchange::{SignatureExchange, SplitResults};
+use crate::signature_exchange::{BatchResults, SignatureExchange};
 use crate::step::{Effect, Milestone, Stage};
 
 impl Runner {
@@ -52,14 +52,14 @@ impl Runner {
 
     /// Handles recombination results: drops invalid partial signatures, and recombines again where a quorum
     /// remains. Returns the valid recombined signatures, and whether all results were valid.
-    pub(super) fn process_recombined(
+    pub(super) fn process_recombination_results(
         &mut self,
         stage: Stage,
         results: Vec<Recombined>,
         out: &mut Vec<Effect>,
     ) -> (Vec<(SignatureId, SignatureBytes)>, bool) {
         let exchange = self.exchange_mut(stage);
-        let SplitResults { verified, failed, retry } = exchange.split_results(results, out);
+        let BatchResults { verified, failed, retry } = exchange.split_results(results, out);
         if !verified.is_empty() {
             out.push(Effect::Reached(Milestone::Recombined(stage)));
         }

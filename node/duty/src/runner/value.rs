@@ -38,12 +38,12 @@ impl SelectedAggregator {
 }
 
 /// Encodes a block as the QBFT value of a proposal. Returns `None` if it is too large.
-pub(super) fn block_value(duty: &ValidatorDuty, block: &AnyProposedBlock) -> Option<Vec<u8>> {
-    duty_value(duty, block.fork().data_version(), block.as_ssz_bytes())
+pub(super) fn encode_block_value(duty: &ValidatorDuty, block: &AnyProposedBlock) -> Option<Vec<u8>> {
+    encode_duty_value(duty, block.fork().data_version(), block.as_ssz_bytes())
 }
 
 /// Encodes a single-validator duty and its data as a QBFT value. Returns `None` if the data is too large.
-fn duty_value(duty: &ValidatorDuty, version: DataVersion, data: Vec<u8>) -> Option<Vec<u8>> {
+fn encode_duty_value(duty: &ValidatorDuty, version: DataVersion, data: Vec<u8>) -> Option<Vec<u8>> {
     let data_ssz = ByteList::new(data).ok()?;
     Some(ProposerConsensusData { duty: duty.clone(), version, data_ssz }.as_ssz_bytes())
 }
@@ -51,16 +51,16 @@ fn duty_value(duty: &ValidatorDuty, version: DataVersion, data: Vec<u8>) -> Opti
 impl Runner {
     /// Encodes the fetched aggregates and sync contributions as the QBFT value of an aggregation duty.
     /// Returns `None` if the beacon node returned nothing for any selected validator, or too much to encode.
-    pub(super) fn aggregation_value<P: Preset>(&self) -> Option<Vec<u8>> {
+    pub(super) fn encode_aggregation_value<P: Preset>(&self) -> Option<Vec<u8>> {
         let Self { selected, aggregates, .. } = self;
         let fork = self.setup.beacon_fork;
         let decode = |any: &AnyContribution| SyncCommitteeContribution::from_ssz_bytes(&any.as_ssz_bytes());
         let contributions: Vec<_> = self.contributions.iter().flat_map(decode).collect();
         match &self.plan {
-            Plan::Aggregation(duty) => aggregator_value::<P>(duty, fork, selected, aggregates),
-            Plan::Contribution(duty) => contributor_value::<P>(duty, selected, &contributions),
+            Plan::Aggregation(duty) => encode_aggregate::<P>(duty, fork, selected, aggregates),
+            Plan::Contribution(duty) => encode_contributions::<P>(duty, selected, &contributions),
             Plan::AggregatorCommittee(_) => {
-                aggregator_committee_value(fork, selected, aggregates, &contributions)
+                encode_aggregator_committee_value(fork, selected, aggregates, &contributions)
             }
             Plan::Proposal(_) | Plan::Registration(..) | Plan::Exit(..) => None,
         }
@@ -68,7 +68,7 @@ impl Runner {
 }
 
 /// Encodes one validator's `AggregateAndProof` as a QBFT value.
-fn aggregator_value<P: Preset>(
+fn encode_aggregate<P: Preset>(
     duty: &ValidatorDuty,
     fork: BeaconFork,
     selected: &[SelectedAggregator],
@@ -89,12 +89,12 @@ fn aggregator_value<P: Preset>(
             AggregateAndProofElectra { aggregator_index, aggregate, selection_proof }.as_ssz_bytes()
         }
     };
-    duty_value(duty, fork.data_version(), data)
+    encode_duty_value(duty, fork.data_version(), data)
 }
 
 /// Encodes one validator's sync contributions as a QBFT value. The value's data version is always Altair,
 /// whatever the current fork, as in ssv-spec.
-fn contributor_value<P: Preset>(
+fn encode_contributions<P: Preset>(
     duty: &ValidatorDuty,
     selected: &[SelectedAggregator],
     contributions: &[SyncCommitteeContribution<P>],
@@ -109,11 +109,11 @@ fn contributor_value<P: Preset>(
         return None;
     }
     let data = Contributions(List::new(entries).ok()?).as_ssz_bytes();
-    duty_value(duty, DataVersion::Altair, data)
+    encode_duty_value(duty, DataVersion::Altair, data)
 }
 
 /// Encodes the aggregates and sync contributions of all selected validators as one QBFT value.
-fn aggregator_committee_value<P: Preset>(
+fn encode_aggregator_committee_value<P: Preset>(
     fork: BeaconFork,
     selected: &[SelectedAggregator],
     aggregates: &[(CommitteeIndex, Aggregate)],
@@ -140,7 +140,7 @@ fn aggregator_committee_value<P: Preset>(
                         .push(ByteList::new(aggregate_ssz_bytes(aggregate)).ok()?)
                         .ok()?;
                 }
-                data.aggregators.push(assigned_aggregator(validator, committee, proof)).ok()?;
+                data.aggregators.push(new_aggregator_entry(validator, committee, proof)).ok()?;
             }
             SelectedAggregator::Contributor { validator, subcommittee, proof } => {
                 let Some(contribution) = contributions.iter().find(|c| c.subcommittee_index == subcommittee)
@@ -151,7 +151,7 @@ fn aggregator_committee_value<P: Preset>(
                     data.sync_committee_contributions.push(contribution.clone()).ok()?;
                 }
                 data.contributors
-                    .push(assigned_aggregator(validator, CommitteeIndex(subcommittee), proof))
+                    .push(new_aggregator_entry(validator, CommitteeIndex(subcommittee), proof))
                     .ok()?;
             }
         }
@@ -169,7 +169,7 @@ fn aggregate_ssz_bytes(aggregate: &Aggregate) -> Vec<u8> {
 }
 
 /// Builds one aggregator's entry for the QBFT value of an aggregator committee duty.
-const fn assigned_aggregator(
+const fn new_aggregator_entry(
     validator_index: ValidatorIndex,
     committee_index: CommitteeIndex,
     selection_proof: SignatureBytes,

@@ -3,7 +3,7 @@
 use types::{BeaconRole, MsgType, PartialSignatureType, RefusalCode, SignatureBytes, SignedSsvMessage};
 
 use super::{MAX_PREFERENCES, RequestedObject, SignOnly};
-use crate::acceptance::validate_envelope;
+use crate::acceptance::validate_message;
 use crate::answer::{SubmitError, Withheld};
 use crate::bundle;
 use crate::collector::SignatureId;
@@ -11,7 +11,7 @@ use crate::reason::FailureReason;
 use crate::recombine::Recombined;
 use crate::refusal::Refusal;
 use crate::runner::{ShareObject, ShareRequest, ShareTask, SignedShareObject, Submission};
-use crate::signature_exchange::{SplitResults, quorum_size};
+use crate::signature_exchange::{BatchResults, quorum_size};
 use crate::step::{Effect, End, Input, Outcome, Stage, Step};
 
 /// The partial signature types of payload attestation and proposer preferences duties, in the order in which
@@ -88,7 +88,7 @@ impl SignOnly {
             self.signed.contains_key(&asked.id) || (is_at_limit && is_preferences(&asked.kind))
         };
         let fresh: Vec<_> = self.asked.iter().filter(|asked| !is_left_out(asked)).collect();
-        let task = |asked: &&RequestedObject| ShareTask::of(&self.duty, asked.object.clone());
+        let task = |asked: &&RequestedObject| ShareTask::new(&self.duty, asked.object.clone());
         let tasks: Vec<_> = fresh.iter().map(task).collect();
         let ids: Vec<_> = fresh.iter().map(|asked| (asked.id, asked.kind)).collect();
         self.signed.extend(ids);
@@ -134,7 +134,7 @@ impl SignOnly {
 
     /// Validates and stores an operator's partial signatures, and requests recombination on a quorum.
     fn on_message(&mut self, message: &SignedSsvMessage, out: &mut Vec<Effect>) -> Result<(), Refusal> {
-        validate_envelope(message, self.id)?;
+        validate_message(message, self.id)?;
         if message.ssv_message.msg_type != MsgType::PartialSignature {
             return Err(Refusal::UnknownType);
         }
@@ -177,7 +177,7 @@ impl SignOnly {
                 && !self.submitted.contains(id)
         });
         if !ids.is_empty() {
-            out.push(Effect::Recombine { stage: Stage::Pre, tasks: self.parts.prepare_tasks(ids) });
+            out.push(Effect::Recombine { stage: Stage::Pre, tasks: self.parts.build_recombine_tasks(ids) });
         }
     }
 
@@ -188,7 +188,7 @@ impl SignOnly {
     /// [`RefusalCode::ReconstructSignature`] if any signature failed verification. The valid signatures are
     /// still submitted.
     fn on_recombined(&mut self, results: Vec<Recombined>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
-        let SplitResults { verified, failed, retry } = self.parts.split_results(results, out);
+        let BatchResults { verified, failed, retry } = self.parts.split_results(results, out);
 
         for kind in SIGNATURE_TYPES {
             let objects: Vec<_> = verified
