@@ -105,9 +105,9 @@ impl GossipIntake {
         }
         let (slot, role, detector) =
             (candidate.slot(), message.ssv_message.msg_id.role(), identity.duplicate_detector());
-        let question = Probe::parse(&message.ssv_message).filter(|probe| probe.kind == ProbeKind::Question);
+        let request = Probe::parse(&message.ssv_message).filter(|probe| probe.kind == ProbeKind::Question);
         if let Some(own) = identity.own_slots().filter(|own| !own.is_sole_sender(role, slot)) {
-            if question.is_some() {
+            if request.is_some() {
                 own.record_probe(slot);
             }
             return false;
@@ -117,11 +117,11 @@ impl GossipIntake {
         // new. A standby group needs no allowance, because each instance explicitly claims its slots.
         let gained = if identity.own_slots().is_some() { 0 } else { detector.slots_jumped(rules) };
         let since = (slot, earliest_send_slot(rules, role, slot).saturating_sub(gained));
-        if let Some(question) = question
+        if let Some(request) = request
             && *detector.search_stage().borrow() == SearchStage::Active
         {
             if detector.is_foreign(&message.ssv_message, since) {
-                self.answer_probe(question, candidate.committee, from);
+                self.answer_probe(request, candidate.committee, from);
             }
             return false;
         }
@@ -135,16 +135,16 @@ impl GossipIntake {
 
     /// Answers the probe message of a duplicate instance that is starting, so that it shuts down. Answers
     /// need no rate limit: a probe requires our operator key, and only one per QBFT round is accepted.
-    fn answer_probe(&self, question: Probe, committee: CommitteeId, from: &network::PeerId) {
-        tracing::warn!(slot = %question.slot, %from, "duplicate instance of this operator started: signalling the duplicate to shut down");
+    fn answer_probe(&self, probe: Probe, committee: CommitteeId, from: &network::PeerId) {
+        tracing::warn!(slot = %probe.slot, %from, "duplicate instance of this operator started: signalling the duplicate to shut down");
         let context = Arc::clone(&self.context);
         self.context.runtime.spawn(async move {
-            question.answer().publish(&context, &context.network, committee).await;
+            probe.answer().publish(&context, &context.network, committee).await;
         });
     }
 
     /// Delivers an accepted message to its committee's mailbox, starting the committee's task if necessary.
-    fn deliver(&self, candidate: Candidate, took: Duration) {
+    fn deliver(&self, candidate: Candidate, validation_time: Duration) {
         let (slot, committee) = (candidate.slot(), candidate.committee);
         let Some(size) = self
             .context
@@ -162,7 +162,7 @@ impl GossipIntake {
         let spoken = slot.min(self.context.clock.slot().next());
         self.context.guards.quorums.record_message(&candidate, spoken);
         let id = RunId { slot, message_id: candidate.message.ssv_message.msg_id };
-        let (now, cost) = (self.context.clock.slot(), Cost::of_receiving(took));
+        let (now, cost) = (self.context.clock.slot(), Cost::of_receiving(validation_time));
         self.context.costs.charge_message(now, &self.context.directory.load(), &id.message_id, cost);
         if let Some(own) = self.context.identity.own_slots() {
             if id.role() == RunnerRole::Committee {
@@ -188,13 +188,13 @@ impl MessageHandler for GossipIntake {
     type Message = InboundMessage;
 
     /// Returns `true` if the message id belongs to one of our committees or validators.
-    fn is_own(&self, about: &MessageId) -> bool {
-        self.context.directory.load().is_own_message(about)
+    fn is_own(&self, id: &MessageId) -> bool {
+        self.context.directory.load().is_own_message(id)
     }
 
     /// Returns the processing priority of the cluster or committee that the message id belongs to.
-    fn rank(&self, about: &MessageId) -> Rank {
-        self.context.ranks.now().of_message(&self.context.directory.load(), about)
+    fn rank(&self, id: &MessageId) -> Rank {
+        self.context.ranks.now().of_message(&self.context.directory.load(), id)
     }
 
     /// Validates a gossip message, reports the verdict to the network and delivers it to its committee.
@@ -206,7 +206,7 @@ impl MessageHandler for GossipIntake {
         let validate = |message: &InboundMessage| {
             let judged = self.validate_signed(message);
             if matches!(judged, Err(Refusal::EarlySlot)) {
-                early_message::record_signer(context, &message.data);
+                early_message::record_early_signer(context, &message.data);
             }
             judged
         };
@@ -229,7 +229,7 @@ impl MessageHandler for GossipIntake {
         self.context.drops.add(bound.into(), 1);
         // If the message is for one of our duties, let the network deliver it again from another peer.
         // Otherwise mark it as ignored, since further copies would only add to the load.
-        if validation::claimed_id(&message.data).is_some_and(|about| self.is_own(&about)) {
+        if validation::claimed_id(&message.data).is_some_and(|id| self.is_own(&id)) {
             self.context.network.turn_away(message.receipt);
         } else {
             self.context.network.verdict(message.receipt, Verdict::Ignore);
@@ -312,8 +312,8 @@ impl SignerKeys for Directory {
 
 /// Maps a validation failure to the gossip verdict, which affects the forwarding peer's score. If the message
 /// id cannot be decoded, the role counts as unknown.
-fn gossip_verdict(refusal: Refusal, about: Option<MessageId>) -> Verdict {
-    match refusal.verdict(about.map_or(RunnerRole::UNKNOWN, |id| id.role())) {
+fn gossip_verdict(refusal: Refusal, id: Option<MessageId>) -> Verdict {
+    match refusal.verdict(id.map_or(RunnerRole::UNKNOWN, |id| id.role())) {
         validation::Verdict::Accept => Verdict::Accept,
         validation::Verdict::Ignore => Verdict::Ignore,
         validation::Verdict::Reject => Verdict::Reject(refusal.name()),

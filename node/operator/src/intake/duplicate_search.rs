@@ -38,7 +38,7 @@ const PEERS_DEADLINE_TWELFTHS: u64 = 3;
 /// simultaneous probes. The windows begin after the slot's consensus has normally ended: an answer is a round
 /// change, after which peers would refuse the answering node's messages of earlier rounds. Rounds 2 and 4 are
 /// left free for the answers.
-const QUESTION_WINDOWS_TWELFTHS: [(u64, u64, Round); 2] = [(6, 7, Round(1)), (7, 8, Round(3))];
+const PROBE_WINDOWS_TWELFTHS: [(u64, u64, Round); 2] = [(6, 7, Round(1)), (7, 8, Round(3))];
 /// Maximum number of slots to wait for a peer to add us to its gossip mesh.
 pub(crate) const MAX_MESH_WAIT_SLOTS: u64 = 3;
 /// The time, in twelfths of the slot, at which the node switches from the temporary peer id to its own. This
@@ -111,7 +111,7 @@ impl DuplicateSearcher {
     async fn listen_for_duplicate(&self, network: &NetworkHandle, events: &mut mpsc::Receiver<NetworkEvent>) {
         while let Some(event) = events.recv().await {
             if let NetworkEvent::Message(message) = event {
-                let verdict = self.validate_and_detect(&message);
+                let verdict = self.check_for_duplicate(&message);
                 network.verdict(message.receipt, verdict);
             }
         }
@@ -123,7 +123,7 @@ impl DuplicateSearcher {
     ///
     /// Only probes are accepted and forwarded. They must be, because if all nodes of a network start at once,
     /// all have temporary peer ids and nobody else would forward them.
-    fn validate_and_detect(&self, message: &InboundMessage) -> Verdict {
+    fn check_for_duplicate(&self, message: &InboundMessage) -> Verdict {
         let (clock, own) = (&self.context.clock, self.context.identity.id);
         let sizes = clock.rules().forks_at(clock.slot()).sizes();
         let Ok(signed) = SignedSsvMessage::from_wire(&message.data, sizes) else { return Verdict::Ignore };
@@ -240,14 +240,14 @@ impl DuplicateSearch<'_> {
             return false;
         }
         let mut is_out = false;
-        for (from, to, round) in QUESTION_WINDOWS_TWELFTHS {
+        for (from, to, round) in PROBE_WINDOWS_TWELFTHS {
             let twelfth = searcher.context.clock.slot_millis() / TWELFTHS_PER_SLOT;
             let delay = rand::random_range(0..=to.saturating_sub(from).saturating_mul(twelfth));
             if !self.listen_until_twelfth(slot, from, delay).await {
                 return false;
             }
-            let question = Probe { kind: ProbeKind::Question, slot, round };
-            is_out |= question.publish(&searcher.context, &self.network, committee).await;
+            let probe = Probe { kind: ProbeKind::Question, slot, round };
+            is_out |= probe.publish(&searcher.context, &self.network, committee).await;
         }
         is_out
     }
@@ -308,12 +308,12 @@ impl DuplicateSearch<'_> {
         context.identity.duplicate_detector().set_stage(SearchStage::Silent);
     }
 
-    /// Listens for a duplicate instance until `twelfths` twelfths of `slot` and `more` milliseconds have
+    /// Listens for a duplicate instance until `twelfths` twelfths of `slot` and `extra_ms` milliseconds have
     /// passed. Returns `false` if the clock was set back.
-    async fn listen_until_twelfth(&mut self, slot: Slot, twelfths: u64, more: u64) -> bool {
+    async fn listen_until_twelfth(&mut self, slot: Slot, twelfths: u64, extra_ms: u64) -> bool {
         let clock = &self.searcher.context.clock;
         let since = clock.slot_millis().saturating_mul(twelfths) / TWELFTHS_PER_SLOT;
-        self.listen_until(clock.start_of(slot).saturating_add(since).saturating_add(more)).await
+        self.listen_until(clock.start_of(slot).saturating_add(since).saturating_add(extra_ms)).await
     }
 
     /// Listens for a duplicate instance until `unix_millis`. Returns `false` if the clock was set back.
@@ -353,7 +353,7 @@ mod tests {
         let local = NetworkRules::from_toml(include_str!("../../../types/samples/local.toml")).unwrap();
         for rules in [NetworkRules::builtin("mainnet").unwrap(), local] {
             for beacon in [BeaconFork::Fulu, BeaconFork::Gloas] {
-                for (from, to, round) in QUESTION_WINDOWS_TWELFTHS {
+                for (from, to, round) in PROBE_WINDOWS_TWELFTHS {
                     let forks = SlotForks { ssv: SsvFork::Alan, beacon };
                     let since = rules.slot_millis() * from / TWELFTHS_PER_SLOT;
                     let clock = rules.estimated_round(forks, RunnerRole::Committee, since).unwrap();

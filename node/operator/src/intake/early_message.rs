@@ -14,7 +14,7 @@ const MAX_MESSAGE_BYTES: usize = 2_048;
 
 /// Records the signer of a message that arrived before its slot, as evidence that our clock is behind.
 /// Operators whose messages also arrive on time are skipped, without verifying the signature.
-pub(super) fn record_signer(context: &Context, data: &[u8]) {
+pub(super) fn record_early_signer(context: &Context, data: &[u8]) {
     if let Some((committee, operator, slot)) = verified_signer(context, data) {
         context.guards.quorums.record_early_message(committee, operator, slot);
     }

@@ -31,11 +31,11 @@ pub trait MessageHandler: Send + Sync + 'static {
 
     /// Returns `true` if the message id belongs to one of our duties. Called for every message, so it must be
     /// cheap.
-    fn is_own(&self, about: &MessageId) -> bool;
+    fn is_own(&self, id: &MessageId) -> bool;
 
     /// Returns the processing priority ([`Rank`]) of the cluster that one of our messages belongs to. Called
     /// for each of our messages, so it must be cheap.
-    fn rank(&self, _about: &MessageId) -> Rank {
+    fn rank(&self, _id: &MessageId) -> Rank {
         Rank::Established
     }
 
@@ -69,7 +69,7 @@ impl<P: MessageHandler> Gate<P> {
                 priority,
                 urgent_lanes,
                 runtime: tokio::runtime::Handle::current(),
-                backlog: Mutex::new(Backlog { queue: FairQueue::new(bounds), jobs: 0 }),
+                state: Mutex::new(QueueState { queue: FairQueue::new(bounds), jobs: 0 }),
             })
         };
         let own = lane(Arc::clone(&pool.duties), Priority::First, BOUNDS, Vec::new());
@@ -83,10 +83,10 @@ impl<P: MessageHandler> Gate<P> {
 
     /// Queues a message that was forwarded by the peer with id `peer`. Never blocks.
     pub fn admit(&self, peer: &[u8], data: &[u8], message: P::Message) {
-        let about = claimed_id(data);
-        let is_own = about.as_ref().is_some_and(|about| self.handler.is_own(about));
-        let rank = about.filter(|_| is_own).map(|about| self.handler.rank(&about)).unwrap_or_default();
-        let usual = about.map_or(Priority::Later, |about| Priority::of(about.role()));
+        let id = claimed_id(data);
+        let is_own = id.as_ref().is_some_and(|id| self.handler.is_own(id));
+        let rank = id.filter(|_| is_own).map(|id| self.handler.rank(&id)).unwrap_or_default();
+        let usual = id.map_or(Priority::Later, |id| Priority::of(id.role()));
         let lane = match (is_own, rank.priority(usual)) {
             (_, Priority::Unproven) => &self.unproven,
             (_, Priority::Last) => &self.last,
@@ -95,8 +95,8 @@ impl<P: MessageHandler> Gate<P> {
             (false, Priority::First) => &self.relayed,
             (false, Priority::Later) => &self.relayed_later,
         };
-        let turn = about.map(|about| MessageGroup::of(about, is_own));
-        let dropped = lane.backlog.lock().queue.push(&Arc::from(peer), &turn, data.len(), message);
+        let group = id.map(|id| MessageGroup::for_message(id, is_own));
+        let dropped = lane.state.lock().queue.push(&Arc::from(peer), &group, data.len(), message);
         for (message, bound) in dropped {
             self.handler.dropped(message, bound);
         }
@@ -119,7 +119,7 @@ enum MessageGroup {
 
 impl MessageGroup {
     /// Returns the group in which a message with this id is queued.
-    fn of(id: MessageId, is_own: bool) -> Self {
+    fn for_message(id: MessageId, is_own: bool) -> Self {
         let is_bulk = matches!(id.role(), RunnerRole::ValidatorRegistration | RunnerRole::VoluntaryExit);
         if is_bulk || !is_own { Self::Bulk(id.role()) } else { Self::Duty(id) }
     }
@@ -135,11 +135,11 @@ struct ValidationQueue<P: MessageHandler> {
     /// must be woken.
     urgent_lanes: Vec<Arc<Self>>,
     runtime: tokio::runtime::Handle,
-    backlog: Mutex<Backlog<P::Message>>,
+    state: Mutex<QueueState<P::Message>>,
 }
 
 /// The messages waiting in one validation queue, and the number of jobs that are handling them.
-struct Backlog<T> {
+struct QueueState<T> {
     /// Keyed by the peer's id, then by the duty that the message claims to be for.
     queue: FairQueue<Arc<[u8]>, Option<MessageGroup>, T>,
     /// The number of jobs that are draining the queue, at most one per thread.
@@ -149,19 +149,19 @@ struct Backlog<T> {
 impl<P: MessageHandler> ValidationQueue<P> {
     /// Starts a validation job for this queue, if a message is waiting and a thread is free.
     fn start_job(self: &Arc<Self>) {
-        let mut backlog = self.backlog.lock();
-        if backlog.queue.is_empty() || backlog.jobs >= self.threads.count() {
+        let mut state = self.state.lock();
+        if state.queue.is_empty() || state.jobs >= self.threads.count() {
             return;
         }
-        backlog.jobs = backlog.jobs.saturating_add(1);
-        drop(backlog);
+        state.jobs = state.jobs.saturating_add(1);
+        drop(state);
         let job = ValidationJob(Arc::clone(self));
         self.threads.spawn(self.priority, move || job.run());
     }
 
     /// Handles the next message of the queue. Returns `false` if the queue is empty.
-    fn handle_next(&self) -> bool {
-        let Some(message) = self.backlog.lock().queue.pop() else { return false };
+    fn handle_next_message(&self) -> bool {
+        let Some(message) = self.state.lock().queue.pop() else { return false };
         self.handler.handle(message);
         true
     }
@@ -169,7 +169,7 @@ impl<P: MessageHandler> ValidationQueue<P> {
     /// Handles one message from each higher-priority validation queue that this queue's threads also serve.
     fn serve_urgent_queues(&self) {
         for lane in &self.urgent_lanes {
-            lane.handle_next();
+            lane.handle_next_message();
         }
     }
 }
@@ -188,13 +188,13 @@ impl<P: MessageHandler> ValidationJob<P> {
             // A relay thread may run until its queue is empty, because it serves the higher-priority queues
             // between its own messages.
             lane.serve_urgent_queues();
-            while lane.handle_next() {
+            while lane.handle_next_message() {
                 lane.serve_urgent_queues();
                 // Yield the CPU core, because a thread that validates messages for our duties may be waiting
                 // for it. If the queue is long, throughput matters more, so keep running. Lowering this
                 // thread's OS priority instead would be unsafe: a busy host could suspend it while it holds a
                 // lock.
-                let keeps_up = lane.backlog.lock().queue.is_short();
+                let keeps_up = lane.state.lock().queue.is_short();
                 if keeps_up {
                     std::thread::yield_now();
                     lane.serve_urgent_queues();
@@ -202,7 +202,7 @@ impl<P: MessageHandler> ValidationJob<P> {
             }
         } else {
             for _ in 0..MAX_MESSAGES_PER_JOB {
-                if !lane.handle_next() {
+                if !lane.handle_next_message() {
                     return;
                 }
             }
@@ -213,9 +213,9 @@ impl<P: MessageHandler> ValidationJob<P> {
 impl<P: MessageHandler> Drop for ValidationJob<P> {
     fn drop(&mut self) {
         let is_empty = {
-            let mut backlog = self.0.backlog.lock();
-            backlog.jobs = backlog.jobs.saturating_sub(1);
-            backlog.queue.is_empty()
+            let mut state = self.0.state.lock();
+            state.jobs = state.jobs.saturating_sub(1);
+            state.queue.is_empty()
         };
         // Start the next job through the node's runtime, so that the work stops when the runtime does.
         if !is_empty {

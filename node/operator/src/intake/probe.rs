@@ -18,7 +18,7 @@ use crate::pool::Priority;
 
 /// The first bytes of the `root` field that mark a round change as a probe for a duplicate instance. The
 /// remaining bytes are random.
-const QUESTION_TAG: [u8; 8] = *b"whoelse?";
+const REQUEST_TAG: [u8; 8] = *b"whoelse?";
 /// The first bytes of the `root` field that mark a round change as the answer to a probe.
 const ANSWER_TAG: [u8; 8] = *b"at-work!";
 
@@ -49,7 +49,7 @@ impl Probe {
         let inner = QbftMessage::from_ssz_bytes(&message.data).ok()?;
         let is_idle = inner.msg_type == QbftMessageType::RoundChange && inner.data_round == Round::NONE;
         let kind = match inner.root.0.first_chunk() {
-            Some(&QUESTION_TAG) => ProbeKind::Question,
+            Some(&REQUEST_TAG) => ProbeKind::Question,
             Some(&ANSWER_TAG) => ProbeKind::Answer,
             Some(_) | None => return None,
         };
@@ -64,10 +64,10 @@ impl Probe {
 
     /// Encodes the probe as a QBFT round change with message id `id`. Never returns `None`, since all fields
     /// fit their limits.
-    fn message(self, id: MessageId) -> Option<Unsigned> {
+    fn to_message(self, id: MessageId) -> Option<Unsigned> {
         let mut root = Root::from(rand::random::<[u8; 32]>());
         let tag = match self.kind {
-            ProbeKind::Question => QUESTION_TAG,
+            ProbeKind::Question => REQUEST_TAG,
             ProbeKind::Answer => ANSWER_TAG,
         };
         *root.0.first_chunk_mut()? = tag;
@@ -95,7 +95,7 @@ impl Probe {
     ) -> bool {
         let rules = context.clock.rules();
         let id = MessageId::committee(rules.network.domain_at(self.slot), RunnerRole::Committee, &committee);
-        let (Some(topic), Some(message)) = (context.topic(self.slot, committee), self.message(id)) else {
+        let (Some(topic), Some(message)) = (context.topic(self.slot, committee), self.to_message(id)) else {
             return false;
         };
         let (identity, sizes) = (context.identity.clone(), rules.forks_at(self.slot).sizes());
@@ -127,28 +127,28 @@ pub(crate) mod tests {
 
     /// Builds the probe that a starting instance of this operator would send under this message id.
     pub(crate) fn question(id: MessageId, slot: Slot, round: Round) -> Unsigned {
-        Probe { kind: ProbeKind::Question, slot, round }.message(id).unwrap()
+        Probe { kind: ProbeKind::Question, slot, round }.to_message(id).unwrap()
     }
 
     impl Probe {
         /// Builds this probe again with a new nonce, as another process would send it.
         pub(crate) fn again(self, id: MessageId) -> Unsigned {
-            self.message(id).unwrap()
+            self.to_message(id).unwrap()
         }
     }
 
     #[test]
-    fn no_two_processes_ask_in_the_same_words() {
+    fn probes_of_two_processes_differ() {
         let [one, other] = [(); 2].map(|()| question(id(), Slot(9), Round(1)).message);
         assert_ne!(one, other);
         assert_eq!(Probe::parse(&one), Probe::parse(&other));
         let answer = Probe::parse(&one).unwrap().answer();
         assert_eq!(answer, Probe { kind: ProbeKind::Answer, slot: Slot(9), round: Round(2) });
-        assert_eq!(Probe::parse(&answer.message(id()).unwrap().message), Some(answer));
+        assert_eq!(Probe::parse(&answer.to_message(id()).unwrap().message), Some(answer));
     }
 
     #[test]
-    fn a_round_change_is_no_question() {
+    fn an_ordinary_round_change_is_not_a_probe() {
         let change = |edit: fn(&mut QbftMessage)| {
             let mut message = question(id(), Slot(9), Round(1)).message;
             let mut inner = QbftMessage::from_ssz_bytes(&message.data).unwrap();

@@ -58,7 +58,7 @@ impl<K: Eq + Hash + Clone, L: Default> RoundRobin<K, L> {
     }
 
     /// Returns the queue of `key`. If there is none, creates one at the end of the round-robin order.
-    fn queue_of(&mut self, key: &K) -> &mut L {
+    fn queue_for(&mut self, key: &K) -> &mut L {
         self.lanes.entry(key.clone()).or_insert_with(|| {
             self.order.push_back(key.clone());
             L::default()
@@ -80,7 +80,7 @@ impl<K: Eq + Hash + Clone, L: Default> RoundRobin<K, L> {
 
     /// Returns the key of the queue with the greatest `weight`. Ties go to the queue that would be served
     /// last.
-    fn heaviest(&self, weight: impl Fn(&L) -> usize) -> Option<K> {
+    fn heaviest_key(&self, weight: impl Fn(&L) -> usize) -> Option<K> {
         let lanes = self.order.iter().filter_map(|key| Some((weight(self.lanes.get(key)?), key)));
         lanes.max_by_key(|(weight, _)| *weight).map(|(_, key)| key.clone())
     }
@@ -130,7 +130,7 @@ impl<D: Eq + Hash + Clone, T> PeerQueue<D, T> {
 
     /// Removes the newest message of the duty that has the most bytes queued.
     fn evict_newest(&mut self) -> Option<(T, usize)> {
-        let duty = self.duties.heaviest(|lane| lane.weight)?;
+        let duty = self.duties.heaviest_key(|lane| lane.weight)?;
         let lane = self.duties.lanes.get_mut(&duty)?;
         let (item, weight) = lane.items.pop_back()?;
         lane.weight = lane.weight.saturating_sub(weight);
@@ -160,8 +160,8 @@ impl<P: Eq + Hash + Clone, D: Eq + Hash + Clone, T> FairQueue<P, D, T> {
     /// one.
     pub fn push(&mut self, peer: &P, duty: &D, len: usize, item: T) -> Vec<(T, ReachedBound)> {
         let weight = len.saturating_add(self.bounds.base);
-        let lane = self.peers.queue_of(peer);
-        let of_duty = lane.duties.queue_of(duty);
+        let lane = self.peers.queue_for(peer);
+        let of_duty = lane.duties.queue_for(duty);
         of_duty.items.push_back((item, weight));
         of_duty.weight = of_duty.weight.saturating_add(weight);
         lane.weight = lane.weight.saturating_add(weight);
@@ -172,7 +172,7 @@ impl<P: Eq + Hash + Clone, D: Eq + Hash + Clone, T> FairQueue<P, D, T> {
             gone.push((item, ReachedBound::Peer));
         }
         while self.weight > self.bounds.total {
-            let Some(heaviest) = self.peers.heaviest(|lane| lane.weight) else { break };
+            let Some(heaviest) = self.peers.heaviest_key(|lane| lane.weight) else { break };
             let Some(item) = self.evict_newest(&heaviest) else { break };
             gone.push((item, ReachedBound::All));
         }

@@ -50,8 +50,8 @@ impl VerdictCounters {
             Ok(candidate) => {
                 self.count_accepted(&candidate, clock.slot(), began.elapsed());
                 let role = candidate.message.ssv_message.msg_id.role();
-                let step = MessageKind::of(&candidate, message.data.len());
-                network.accept(message.receipt, forwarding_urgency(role, step, is_own(&candidate)));
+                let kind = MessageKind::from_candidate(&candidate, message.data.len());
+                network.accept(message.receipt, forwarding_urgency(role, kind, is_own(&candidate)));
                 Some((candidate, message.from))
             }
             Err(refusal) => {
@@ -70,7 +70,7 @@ impl VerdictCounters {
         self.1.record(candidate.committee, &candidate.message.operator_ids, about, now);
         let mut counts = self.0.lock();
         counts.took.observe(took);
-        increment(&mut counts.accepted, candidate.message.ssv_message.msg_id.role());
+        increment_count(&mut counts.accepted, candidate.message.ssv_message.msg_id.role());
         // Use the message's slot, because a replayed old message does not show that its signer is online now.
         let slot = candidate.slot().min(now);
         for operator in &candidate.message.operator_ids {
@@ -84,7 +84,7 @@ impl VerdictCounters {
         let counts = &mut *self.0.lock();
         counts.took.observe(took);
         let is_rejected = matches!(verdict, Verdict::Reject(_));
-        increment(if is_rejected { &mut counts.rejected } else { &mut counts.ignored }, refusal.name());
+        increment_count(if is_rejected { &mut counts.rejected } else { &mut counts.ignored }, refusal.name());
     }
 
     /// Returns the record of the slots in which each committee's operators were last seen.
@@ -124,7 +124,7 @@ enum MessageKind {
 
 impl MessageKind {
     /// Classifies an accepted message of `bytes` bytes for its forwarding urgency.
-    fn of(candidate: &Candidate, bytes: usize) -> Self {
+    fn from_candidate(candidate: &Candidate, bytes: usize) -> Self {
         match &candidate.content {
             Content::PartialSignatures(bundle) if bundle.msg_type == PartialSignatureType::PostConsensus => {
                 Self::PostConsensus
@@ -138,13 +138,13 @@ impl MessageKind {
 
 /// Returns how soon an accepted message must be forwarded. Messages of our committees are more urgent,
 /// because another member may be able to receive them only through us.
-fn forwarding_urgency(role: RunnerRole, step: MessageKind, is_own: bool) -> Urgency {
+fn forwarding_urgency(role: RunnerRole, kind: MessageKind, is_own: bool) -> Urgency {
     let unhurried = if is_own { Urgency::Medium } else { Urgency::Low };
     let aggregates = matches!(
         role,
         RunnerRole::Aggregator | RunnerRole::SyncCommitteeContribution | RunnerRole::AggregatorCommittee
     );
-    match (role, step) {
+    match (role, kind) {
         (RunnerRole::Proposer, _) if is_own => Urgency::Now,
         (RunnerRole::Proposer, _) => Urgency::High,
         (RunnerRole::ValidatorRegistration | RunnerRole::VoluntaryExit, _) => unhurried,
@@ -164,7 +164,7 @@ fn forwarding_urgency(role: RunnerRole, step: MessageKind, is_own: bool) -> Urge
 }
 
 /// Adds one to the counter of `key`.
-fn increment<K: Ord>(counts: &mut BTreeMap<K, u64>, key: K) {
+fn increment_count<K: Ord>(counts: &mut BTreeMap<K, u64>, key: K) {
     let count = counts.entry(key).or_default();
     *count = count.saturating_add(1);
 }
@@ -182,7 +182,7 @@ mod tests {
             MessageKind::Decided,
             MessageKind::PostConsensus,
         ];
-        let of = |role, is_own| steps.map(|step| forwarding_urgency(role, step, is_own));
+        let of = |role, is_own| steps.map(|step| forwarding_urgency(role, kind, is_own));
         let (high, medium, low) = (Urgency::High, Urgency::Medium, Urgency::Low);
         assert_eq!(of(RunnerRole::Proposer, false), [high; 5]);
         assert_eq!(of(RunnerRole::Committee, false), [medium, high, medium, low, medium]);

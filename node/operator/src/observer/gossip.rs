@@ -31,8 +31,8 @@ impl MessageHandler for GossipHandler {
     type Message = InboundMessage;
 
     /// Returns `true` if the message id belongs to an observed committee or validator.
-    fn is_own(&self, about: &MessageId) -> bool {
-        self.node.directory.load().is_own_message(about)
+    fn is_own(&self, id: &MessageId) -> bool {
+        self.node.directory.load().is_own_message(id)
     }
 
     /// Validates a gossip message and, if it is for an observed duty, records its signers and arrival time.

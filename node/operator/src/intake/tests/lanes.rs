@@ -55,12 +55,12 @@ struct Stalling {
 impl MessageHandler for Stalling {
     type Message = bool;
 
-    fn is_own(&self, about: &MessageId) -> bool {
-        *about == id(true) || *about == unproven()
+    fn is_own(&self, msg_id: &MessageId) -> bool {
+        *msg_id == id(true) || *msg_id == unproven()
     }
 
-    fn rank(&self, about: &MessageId) -> Rank {
-        if *about == unproven() { Rank::Unproven } else { Rank::Established }
+    fn rank(&self, id: &MessageId) -> Rank {
+        if *id == unproven() { Rank::Unproven } else { Rank::Established }
     }
 
     fn handle(&self, is_own: bool) {
