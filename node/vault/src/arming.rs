@@ -42,7 +42,7 @@ impl Vault {
                 return Err(ArmError::KeyMismatch { share: share.share });
             }
         }
-        self.store_floors(shares.iter().map(|(share, floor)| (share.signer(), *floor)), arming)?;
+        self.store_raised_watermarks(shares.iter().map(|(share, floor)| (share.signer(), *floor)), arming)?;
         for (share, _) in shares {
             self.keys.load(share.signer(), Some(share.secret));
         }
@@ -56,12 +56,12 @@ impl Vault {
     /// # Errors
     /// The database failed.
     pub fn last_attested_epoch(&self, share: &PublicKeyBytes) -> Result<Option<Epoch>, HistoryError> {
-        Ok(history::attestations(&self.history, share)?.last().map(|record| record.target))
+        Ok(history::read_attestations(&self.history, share)?.last().map(|record| record.target))
     }
 
     /// Stores the watermarks of shares that are being loaded for signing, raised to their minimum values
     /// (floors) if `arming` requires it. Uses one transaction, and returns the resulting watermarks.
-    pub(crate) fn store_floors(
+    pub(crate) fn store_raised_watermarks(
         &self,
         shares: impl Iterator<Item = (Signer, Floor)>,
         arming: Arming,
@@ -91,7 +91,7 @@ impl Vault {
             }
             Ok(recorded)
         })?;
-        floors.remove_stored(&closed);
+        floors.remove_finalised(&closed);
         Ok(recorded)
     }
 
@@ -101,10 +101,10 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed. Nothing is changed then.
-    pub fn bind_shares(&self, given: &[Signer]) -> Result<Vec<Signer>, HistoryError> {
+    pub fn bind_shares(&self, signers: &[Signer]) -> Result<Vec<Signer>, HistoryError> {
         Tables::transact(&self.history, |tables| {
             let mut foreign = Vec::new();
-            for signer in given {
+            for signer in signers {
                 let row = tables.watermarks(&signer.share)?;
                 match row.and_then(|row| row.known_validator()) {
                     Some(first) if first == signer.validator => {}
@@ -126,9 +126,9 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed. Nothing is changed then.
-    pub fn rebind(&self, firsts: &[Signer]) -> Result<(), HistoryError> {
+    pub fn rebind(&self, signers: &[Signer]) -> Result<(), HistoryError> {
         Tables::transact(&self.history, |tables| {
-            for &Signer { validator, share } in firsts {
+            for &Signer { validator, share } in signers {
                 let old = tables.watermarks(&share)?;
                 let row = WatermarksRow { validator, ..old.unwrap_or_default() };
                 tables.update_watermarks(&share, old, row)?;
@@ -157,7 +157,7 @@ impl Vault {
     /// # Errors
     /// The database failed.
     pub fn raise_all(&self, floor: Floor) -> Result<(), HistoryError> {
-        let shares = history::shares(&self.history)?;
+        let shares = history::read_shares(&self.history)?;
         Tables::transact(&self.history, |tables| {
             for (share, _) in &shares {
                 let open = self.keys.floors.get(share);

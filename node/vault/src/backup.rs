@@ -61,9 +61,9 @@ impl HistoryBackup {
             slot: watermarks.slot,
         };
         Ok(Self {
-            genesis_validators_root: history::bound_chain(db)?,
-            clock: history::chain_clock(db)?,
-            shares: history::shares(db)?.into_iter().map(share).collect(),
+            genesis_validators_root: history::read_genesis_root(db)?,
+            clock: history::read_chain_clock(db)?,
+            shares: history::read_shares(db)?.into_iter().map(share).collect(),
             started: read_slot_rows(db, HistoryTable::Started)?,
             exits: read_slot_rows(db, HistoryTable::Exits)?,
             brakes: brake::read_brakes(db)?,
@@ -91,7 +91,7 @@ impl HistoryBackup {
     /// # Errors
     /// [`HistoryError::OtherChain`], or a database failure.
     pub fn count_newer_shares(&self, db: &HistoryDb) -> Result<usize, HistoryError> {
-        if let Some((found, expected)) = history::bound_chain(db)?.zip(self.genesis_validators_root)
+        if let Some((found, expected)) = history::read_genesis_root(db)?.zip(self.genesis_validators_root)
             && found != expected
         {
             return Err(HistoryError::OtherChain { found, expected });
@@ -104,7 +104,7 @@ impl HistoryBackup {
         let is_behind = |(share, row): &(PublicKeyBytes, WatermarksRow)| {
             saved.get(share).is_some_and(|saved| saved.raised_to(row.watermarks) != row.watermarks)
         };
-        let shares = history::shares(db)?;
+        let shares = history::read_shares(db)?;
         Ok(if shares.iter().any(is_behind) { 0 } else { shares.iter().filter(is_ahead).count() })
     }
 
@@ -116,12 +116,12 @@ impl HistoryBackup {
     pub fn restore(&self, db: &HistoryDb) -> Result<(), HistoryError> {
         Tables::transact(db, |tables| {
             if let Some(root) = self.genesis_validators_root {
-                tables.bind_chain(root)?;
+                tables.store_or_check_chain(root)?;
                 tables.set_clock(self.clock)?;
             }
             for saved in &self.shares {
                 let old = tables.watermarks(&saved.share)?.unwrap_or_default();
-                let merged = old.merged(saved.validator, saved.watermarks());
+                let merged = old.merged_with(saved.validator, saved.watermarks());
                 tables.set_watermarks(&saved.share, &WatermarksRow { armed: false, ..merged })?;
             }
             for (table, rows) in [(HistoryTable::Started, &self.started), (HistoryTable::Exits, &self.exits)]

@@ -40,13 +40,13 @@ pub struct Brake {
 
 impl Brake {
     /// Returns the database key of this signing pause: `prefix`, then the owner, then the slashed validator.
-    fn key(&self, prefix: &[u8]) -> Vec<u8> {
+    fn db_key(&self, prefix: &[u8]) -> Vec<u8> {
         [prefix, self.owner.as_slice(), &self.validator.0[..]].concat()
     }
 
     /// Decodes a stored signing pause after a slashing (brake). `name` is the row's key without its prefix.
-    pub(crate) fn decode(name: &[u8], value: &[u8]) -> Option<Self> {
-        let (owner, validator) = name.split_first_chunk::<20>()?;
+    pub(crate) fn decode(key_suffix: &[u8], value: &[u8]) -> Option<Self> {
+        let (owner, validator) = key_suffix.split_first_chunk::<20>()?;
         let is_released = match value {
             [0] => false,
             [1] => true,
@@ -56,8 +56,8 @@ impl Brake {
     }
 
     /// Encodes this signing pause as a row of the database that a standby group's nodes share.
-    pub(crate) fn shared_row(&self) -> SharedRow {
-        SharedRow { key: self.key(&[SHARED]), value: vec![self.is_released.into()] }
+    pub(crate) fn to_shared_row(&self) -> SharedRow {
+        SharedRow { key: self.db_key(&[SHARED]), value: vec![self.is_released.into()] }
     }
 }
 
@@ -103,7 +103,7 @@ impl Tables<'_, '_> {
     /// Stores a signing pause after a slashing (brake) if it is new, or newly released. A release is never
     /// undone. Returns `true` if the row was written.
     pub(crate) fn merge_brake(&mut self, brake: &Brake) -> Result<bool, HistoryError> {
-        let (key, value) = (brake.key(PREFIX), vec![u8::from(brake.is_released)]);
+        let (key, value) = (brake.db_key(PREFIX), vec![u8::from(brake.is_released)]);
         let is_later = self.0.get(HistoryTable::Binding, &key)?.is_none_or(|stored| stored < value);
         if is_later {
             self.0.put(HistoryTable::Binding, &key, &value)?;
@@ -187,7 +187,7 @@ impl Vault {
             let mut rows = Vec::new();
             for brake in brakes {
                 if tables.merge_brake(brake)? {
-                    rows.push(brake.shared_row());
+                    rows.push(brake.to_shared_row());
                 }
             }
             self.fence.as_ref().map_or(Ok(()), |fence| tables.replicate(&**fence, rows))

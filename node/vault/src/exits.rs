@@ -67,16 +67,16 @@ impl Vault {
         self.put_exits_capped(exits, MAX_PENDING)
     }
 
-    /// Stores an exit request, unless `bound` requests are pending for other validators.
-    pub(crate) fn put_exit_capped(&self, exit: PendingExit, bound: usize) -> Result<bool, ExitError> {
-        self.put_exits_capped(&[exit], bound)?.pop().unwrap_or(Ok(false))
+    /// Stores an exit request, unless `max_pending` requests are pending for other validators.
+    pub(crate) fn put_exit_capped(&self, exit: PendingExit, max_pending: usize) -> Result<bool, ExitError> {
+        self.put_exits_capped(&[exit], max_pending)?.pop().unwrap_or(Ok(false))
     }
 
-    /// Stores exit requests in one transaction, up to `bound` pending ones in all.
+    /// Stores exit requests in one transaction, up to `max_pending` pending ones in all.
     fn put_exits_capped(
         &self,
         exits: &[PendingExit],
-        bound: usize,
+        max_pending: usize,
     ) -> Result<Vec<Result<bool, ExitError>>, HistoryError> {
         let epoch_of = |slot| self.chain.network.epoch_of(slot);
         Tables::transact(&self.history, |tables| {
@@ -86,7 +86,7 @@ impl Vault {
                 let held = tables.exit_slot(&exit.validator)?;
                 answers.push(if held.is_some_and(|slot| epoch_of(slot) >= epoch_of(exit.slot)) {
                     Ok(false)
-                } else if held.is_none() && count >= bound {
+                } else if held.is_none() && count >= max_pending {
                     Err(ExitError::TooMany)
                 } else {
                     tables.set_exit(exit)?;
@@ -170,7 +170,7 @@ pub(crate) fn decode_exit(key: &[u8], value: &[u8]) -> Result<PendingExit, Histo
 impl Tables<'_, '_> {
     /// Returns the duty slot of a validator's pending exit request.
     fn exit_slot(&mut self, validator: &PublicKeyBytes) -> Result<Option<Slot>, HistoryError> {
-        self.slot(HistoryTable::Exits, &validator.0)
+        self.get_slot(HistoryTable::Exits, &validator.0)
     }
 
     /// Returns the rows of all pending exit requests.

@@ -166,7 +166,7 @@ mod tests {
         if floor.certainty != Certainty::Known {
             open.insert_or_raise(share, floor);
         }
-        open.apply_to(&share, floor.raise(None))
+        open.raise_source(&share, floor.raise(None))
     }
 
     #[test]

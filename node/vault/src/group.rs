@@ -30,7 +30,7 @@ pub struct SharedRow {
 
 impl SharedRow {
     /// Encodes a key share's watermarks as a row of the standby group's shared database.
-    pub(crate) fn watermarks(share: &PublicKeyBytes, row: &WatermarksRow) -> Self {
+    pub(crate) fn from_watermarks(share: &PublicKeyBytes, row: &WatermarksRow) -> Self {
         Self { key: [&[WATERMARKS], &share.0[..]].concat(), value: row.encode() }
     }
 
@@ -104,7 +104,7 @@ impl Vault {
         let is_below = |(share, row): &(PublicKeyBytes, WatermarksRow)| {
             row.watermarks.target < target && (row.armed || self.keys.floors.get(share).is_some())
         };
-        Ok(history::shares(&self.history)?.iter().any(is_below))
+        Ok(history::read_shares(&self.history)?.iter().any(is_below))
     }
 }
 
@@ -117,12 +117,12 @@ fn incomplete_floors(
         let open = |(share, WatermarksRow { armed, watermarks, .. })| {
             (!armed).then(|| (share, Floor::now(watermarks.target, watermarks.slot, None)))
         };
-        read_watermarks(row.key.strip_prefix(&[WATERMARKS])?, &row.value).map(open).transpose()
+        decode_watermarks(row.key.strip_prefix(&[WATERMARKS])?, &row.value).map(open).transpose()
     })
 }
 
 /// Decodes a share's public key and watermarks from a row of the standby group's shared database.
-fn read_watermarks(share: &[u8], value: &[u8]) -> Result<(PublicKeyBytes, WatermarksRow), HistoryError> {
+fn decode_watermarks(share: &[u8], value: &[u8]) -> Result<(PublicKeyBytes, WatermarksRow), HistoryError> {
     PublicKeyBytes::try_from(share)
         .ok()
         .zip(WatermarksRow::decode(value).ok())
@@ -131,7 +131,7 @@ fn read_watermarks(share: &[u8], value: &[u8]) -> Result<(PublicKeyBytes, Waterm
 
 impl Tables<'_, '_> {
     /// Returns the position up to which the local database has merged the standby group's shared database.
-    pub(crate) fn position(&mut self) -> Result<Option<Position>, HistoryError> {
+    pub(crate) fn merged_position(&mut self) -> Result<Option<Position>, HistoryError> {
         self.0.get(HistoryTable::Binding, MEMBERSHIP)?.map(|bytes| Position::decode(&bytes)).transpose()
     }
 
@@ -147,19 +147,19 @@ impl Tables<'_, '_> {
         if rows.is_empty() {
             return Ok(());
         }
-        let next = self.position()?.and_then(|position| fence.record(position, rows));
+        let next = self.merged_position()?.and_then(|position| fence.record(position, rows));
         self.set_position(next.ok_or(HistoryError::Fenced)?)
     }
 
     /// Merges one row of the standby group's shared database into the local one. No stored value is lowered.
-    fn merge(&mut self, row: &SharedRow) -> Result<(), HistoryError> {
+    fn merge_shared_row(&mut self, row: &SharedRow) -> Result<(), HistoryError> {
         match row.key.split_first() {
             Some((&WATERMARKS, share)) => {
-                let (share, shared) = read_watermarks(share, &row.value)?;
+                let (share, shared) = decode_watermarks(share, &row.value)?;
                 let old = self.watermarks(&share)?;
                 // The `armed` flag (share loaded for signing) is not copied: each node of the group loads its
                 // shares itself, and sets their minimum watermarks itself.
-                let merged = old.unwrap_or_default().merged(shared.validator, shared.watermarks);
+                let merged = old.unwrap_or_default().merged_with(shared.validator, shared.watermarks);
                 self.update_watermarks(&share, old, merged)?;
             }
             Some((&STARTED, key)) => {
@@ -192,11 +192,11 @@ pub fn position(db: &HistoryDb) -> Result<Option<Position>, HistoryError> {
 /// The database failed.
 pub fn rows(db: &HistoryDb) -> Result<Vec<SharedRow>, HistoryError> {
     let mut rows: Vec<_> =
-        history::shares(db)?.iter().map(|(share, row)| SharedRow::watermarks(share, row)).collect();
+        history::read_shares(db)?.iter().map(|(share, row)| SharedRow::from_watermarks(share, row)).collect();
     db.visit(HistoryTable::Started, &[], |key, value| {
         decode_last_slot(value).map(|slot| rows.push(SharedRow::from_start(key, slot)))
     })?;
-    rows.extend(brake::read_brakes(db)?.iter().map(Brake::shared_row));
+    rows.extend(brake::read_brakes(db)?.iter().map(Brake::to_shared_row));
     Ok(rows)
 }
 
@@ -232,8 +232,8 @@ pub fn merge(
     rows: &[SharedRow],
 ) -> Result<(), HistoryError> {
     Tables::transact(db, |tables| {
-        tables.bind_chain(chain)?;
-        rows.iter().try_for_each(|row| tables.merge(row))?;
+        tables.store_or_check_chain(chain)?;
+        rows.iter().try_for_each(|row| tables.merge_shared_row(row))?;
         tables.set_position(position)
     })
 }
@@ -251,7 +251,7 @@ pub fn disarm_uncovered(
     resumed: Option<Epoch>,
 ) -> Result<(), HistoryError> {
     let open: BTreeMap<_, _> = incomplete_floors(rows).collect::<Result<_, _>>()?;
-    let shares = history::shares(db)?;
+    let shares = history::read_shares(db)?;
     Tables::transact(db, |tables| {
         for (share, row) in shares {
             let source_floor = open.get(&share).map(|floor| floor.source);

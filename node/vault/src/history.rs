@@ -59,7 +59,7 @@ impl WatermarksRow {
 
     /// Returns this row merged with the same share's data from a backup or a standby group. Watermarks are
     /// only raised, and a validator that is already recorded is kept.
-    pub(crate) fn merged(self, validator: PublicKeyBytes, watermarks: Watermarks) -> Self {
+    pub(crate) fn merged_with(self, validator: PublicKeyBytes, watermarks: Watermarks) -> Self {
         let validator = self.known_validator().unwrap_or(validator);
         Self { armed: self.armed, validator, watermarks: self.watermarks.raised_to(watermarks) }
     }
@@ -191,7 +191,7 @@ impl Tables<'_, '_> {
     }
 
     /// Reads the slot that is stored under `key`.
-    pub(crate) fn slot(&mut self, table: HistoryTable, key: &[u8]) -> Result<Option<Slot>, HistoryError> {
+    pub(crate) fn get_slot(&mut self, table: HistoryTable, key: &[u8]) -> Result<Option<Slot>, HistoryError> {
         self.0.get(table, key)?.map(|bytes| decode_slot(&bytes, table)).transpose()
     }
 
@@ -202,7 +202,7 @@ impl Tables<'_, '_> {
         key: &[u8],
         slot: Slot,
     ) -> Result<(), HistoryError> {
-        if self.slot(table, key)? < Some(slot) {
+        if self.get_slot(table, key)? < Some(slot) {
             self.0.put(table, key, &slot.get().to_le_bytes())?;
         }
         Ok(())
@@ -279,7 +279,7 @@ impl Tables<'_, '_> {
         max_slot: Slot,
     ) -> Result<Option<Slot>, HistoryError> {
         let key = consensus_key(committee, role);
-        if let Some(last) = self.slot(HistoryTable::Started, &key)?
+        if let Some(last) = self.get_slot(HistoryTable::Started, &key)?
             && slot <= last
             && last <= max_slot
         {
@@ -290,7 +290,7 @@ impl Tables<'_, '_> {
     }
 
     /// Stores the genesis validators root if the database has none, and otherwise checks that it matches.
-    pub(crate) fn bind_chain(&mut self, chain: Root) -> Result<(), HistoryError> {
+    pub(crate) fn store_or_check_chain(&mut self, chain: Root) -> Result<(), HistoryError> {
         match self.0.get(HistoryTable::Binding, CHAIN_KEY)? {
             None => Ok(self.0.put(HistoryTable::Binding, CHAIN_KEY, chain.as_slice())?),
             Some(bytes) if bytes == chain.as_slice() => Ok(()),
@@ -300,7 +300,7 @@ impl Tables<'_, '_> {
 
     /// Stores the chain's genesis time, slot length and epoch length. Fails if different values are stored
     /// already.
-    pub(crate) fn bind_clock(&mut self, clock: ChainClock) -> Result<(), HistoryError> {
+    pub(crate) fn store_or_check_clock(&mut self, clock: ChainClock) -> Result<(), HistoryError> {
         match self
             .0
             .get(HistoryTable::Binding, CLOCK_KEY)?
@@ -338,7 +338,7 @@ impl ChainClock {
     const FASTEST: Self = Self { genesis_time: 0, slot_millis: 1_000, slots_per_epoch: 8 };
 
     /// Takes the genesis time, slot length and epoch length from the chain's rules.
-    pub(crate) fn of(chain: &ChainRules) -> Self {
+    pub(crate) fn from_rules(chain: &ChainRules) -> Self {
         Self {
             genesis_time: chain.beacon.genesis.genesis_time,
             slot_millis: chain.network.slot_millis(),
@@ -370,7 +370,7 @@ impl ChainClock {
 }
 
 /// Reads the stored time parameters of the chain, or returns [`ChainClock::FASTEST`] if there are none.
-pub(crate) fn chain_clock(db: &HistoryDb) -> Result<ChainClock, HistoryError> {
+pub(crate) fn read_chain_clock(db: &HistoryDb) -> Result<ChainClock, HistoryError> {
     let stored = db.get(HistoryTable::Binding, CLOCK_KEY)?;
     stored.map_or(Ok(ChainClock::FASTEST), |bytes| ChainClock::decode(&bytes))
 }
@@ -389,12 +389,12 @@ fn decode_chain(bytes: &[u8]) -> Result<Root, HistoryError> {
 }
 
 /// Returns the genesis validators root that the database stores, if any.
-pub(crate) fn bound_chain(db: &HistoryDb) -> Result<Option<Root>, HistoryError> {
+pub(crate) fn read_genesis_root(db: &HistoryDb) -> Result<Option<Root>, HistoryError> {
     db.get(HistoryTable::Binding, CHAIN_KEY)?.map(|bytes| decode_chain(&bytes)).transpose()
 }
 
 /// Returns the recorded attestations of a share, in ascending order of target epoch.
-pub(crate) fn attestations(
+pub(crate) fn read_attestations(
     db: &HistoryDb,
     share: &PublicKeyBytes,
 ) -> Result<Vec<AttestationRecord>, HistoryError> {
@@ -415,7 +415,7 @@ fn decode_record_key(key: &[u8], table: &'static str) -> Result<(u64, Root), His
 }
 
 /// Returns every share in the database with its watermarks.
-pub(crate) fn shares(db: &HistoryDb) -> Result<Vec<(PublicKeyBytes, WatermarksRow)>, HistoryError> {
+pub(crate) fn read_shares(db: &HistoryDb) -> Result<Vec<(PublicKeyBytes, WatermarksRow)>, HistoryError> {
     read_rows(db, HistoryTable::Marks, &[], |key, value| {
         let share = PublicKeyBytes::try_from(key).map_err(|_| HistoryError::Layout { table: "marks" })?;
         Ok((share, WatermarksRow::decode(value)?))

@@ -126,7 +126,7 @@ impl From<store::StoreError> for ImportError {
 /// # Errors
 /// Any [`ImportError`]. The database is unchanged then.
 pub fn import(db: &HistoryDb, document: &Interchange, now: u64) -> Result<usize, ImportError> {
-    history::bound_chain(db)?.ok_or(ImportError::Unbound)?;
+    history::read_genesis_root(db)?.ok_or(ImportError::Unbound)?;
     import_and_bind(db, document, now)
 }
 
@@ -141,17 +141,17 @@ pub fn import_and_bind(db: &HistoryDb, document: &Interchange, now: u64) -> Resu
         return Err(ImportError::Version(version.clone()));
     }
     let found = document.metadata.genesis_validators_root;
-    if let Some(expected) = history::bound_chain(db)?.filter(|expected| *expected != found) {
+    if let Some(expected) = history::read_genesis_root(db)?.filter(|expected| *expected != found) {
         return Err(ImportError::OtherChain { found, expected });
     }
     let mut highest: BTreeMap<PublicKeyBytes, Watermarks> = BTreeMap::new();
     for entry in &document.data {
         let watermarks = highest.entry(entry.pubkey).or_default();
-        *watermarks = watermarks.raised_to(watermarks_of(entry));
+        *watermarks = watermarks.raised_to(highest_watermarks(entry));
     }
-    refuse_future_watermarks(&highest, &history::chain_clock(db)?, now)?;
+    refuse_future_watermarks(&highest, &history::read_chain_clock(db)?, now)?;
     Tables::transact(db, |tables| {
-        tables.bind_chain(found)?;
+        tables.store_or_check_chain(found)?;
         for (share, watermarks) in &highest {
             let old = tables.watermarks(share)?;
             let mut row = old.unwrap_or_default();
@@ -180,7 +180,7 @@ fn refuse_future_watermarks(
 }
 
 /// Returns the highest source epoch, target epoch and block slot of an interchange entry.
-fn watermarks_of(entry: &Entry) -> Watermarks {
+fn highest_watermarks(entry: &Entry) -> Watermarks {
     let attestations = || entry.signed_attestations.iter();
     Watermarks {
         source: attestations().map(|signed| signed.source_epoch).max().unwrap_or_default(),
@@ -194,10 +194,10 @@ fn watermarks_of(entry: &Entry) -> Watermarks {
 /// # Errors
 /// [`ImportError::Unbound`], or a database failure.
 pub fn export(db: &HistoryDb) -> Result<Interchange, ImportError> {
-    let genesis_validators_root = history::bound_chain(db)?.ok_or(ImportError::Unbound)?;
+    let genesis_validators_root = history::read_genesis_root(db)?.ok_or(ImportError::Unbound)?;
     Ok(Interchange::of_watermarks(
         genesis_validators_root,
-        history::shares(db)?.into_iter().map(|(share, row)| (share, row.watermarks)),
+        history::read_shares(db)?.into_iter().map(|(share, row)| (share, row.watermarks)),
     ))
 }
 
@@ -229,7 +229,7 @@ impl Interchange {
 /// # Errors
 /// The database failed.
 pub fn chain(db: &HistoryDb) -> Result<Option<Root>, HistoryError> {
-    history::bound_chain(db)
+    history::read_genesis_root(db)
 }
 
 /// A key share's watermarks and recent attestations, as reported to the operator.
@@ -263,12 +263,12 @@ pub use ShareReport as ShareAccount;
 /// # Errors
 /// The database failed.
 pub fn show(db: &HistoryDb) -> Result<Vec<ShareReport>, HistoryError> {
-    history::shares(db)?.into_iter().map(|(share, row)| report(db, share, &row)).collect()
+    history::read_shares(db)?.into_iter().map(|(share, row)| report(db, share, &row)).collect()
 }
 
 /// Returns a share's watermarks and recorded attestations, and counts the slashable pairs among them.
 fn report(db: &HistoryDb, share: PublicKeyBytes, row: &WatermarksRow) -> Result<ShareReport, HistoryError> {
-    let records = history::attestations(db, &share)?;
+    let records = history::read_attestations(db, &share)?;
     let pair = |record: &AttestationRecord| (record.source, record.target);
     let later = |index: usize| records.iter().skip(index.saturating_add(1));
     let slashable = |(index, record): (usize, &AttestationRecord)| {

@@ -60,7 +60,7 @@ impl KeyRing {
 
     /// Unloads a key share for one validator. Returns `true` if no validator uses the share any more, and
     /// then drops its secret key. If a database failure has disabled the share, the key is dropped later, by
-    /// [`Self::resume`].
+    /// [`Self::reenable_shares`].
     pub(crate) fn unload(&self, signer: Signer) -> bool {
         let mut held = self.write();
         let Some(entry) = held.get_mut(&signer.share) else { return true };
@@ -75,37 +75,37 @@ impl KeyRing {
     }
 
     /// Unloads a share for every validator except `signer.validator`.
-    pub(crate) fn unload_other_validators(&self, signer: Signer) {
+    pub(crate) fn unload_for_other_validators(&self, signer: Signer) {
         if let Some(entry) = self.write().get_mut(&signer.share) {
             entry.validators.retain(|validator| *validator == signer.validator);
         }
     }
 
     /// Returns the secret key of a share that may sign, or the reason why it may not.
-    pub(crate) fn secret(&self, signer: &Signer) -> Result<Arc<SecretKey>, Refused> {
-        self.usable_secret(signer)?.ok_or(Refused::NotArmed)
+    pub(crate) fn secret_key(&self, signer: &Signer) -> Result<Arc<SecretKey>, Refused> {
+        self.secret_key_if_local(signer)?.ok_or(Refused::NotArmed)
     }
 
     /// Checks that a share is loaded and may sign, locally or at the remote signer.
     pub(crate) fn check_can_sign(&self, signer: &Signer) -> Result<(), Refused> {
-        self.usable_secret(signer).map(drop)
+        self.secret_key_if_local(signer).map(drop)
     }
 
     /// Checks that a share may sign, and returns its secret key unless a remote signer holds it.
-    fn usable_secret(&self, signer: &Signer) -> Result<Option<Arc<SecretKey>>, Refused> {
+    fn secret_key_if_local(&self, signer: &Signer) -> Result<Option<Arc<SecretKey>>, Refused> {
         let held = self.read();
         let entry = held.get(&signer.share).ok_or(Refused::NotArmed)?;
         if entry.stopped {
             return Err(Refused::Stopped);
         }
-        if !entry.validators.contains(&signer.validator) || self.floors.awaits_clock(&signer.share) {
+        if !entry.validators.contains(&signer.validator) || self.floors.needs_current_slot(&signer.share) {
             return Err(Refused::NotArmed);
         }
         Ok(entry.secret.clone())
     }
 
-    /// Disables signing for these shares after a database failure, until [`Self::resume`] is called.
-    pub(crate) fn stop(&self, shares: impl IntoIterator<Item = PublicKeyBytes>) {
+    /// Disables signing for these shares after a database failure, until [`Self::reenable_shares`] is called.
+    pub(crate) fn disable_shares(&self, shares: impl IntoIterator<Item = PublicKeyBytes>) {
         let mut held = self.write();
         for share in shares {
             if let Some(entry) = held.get_mut(&share) {
@@ -116,7 +116,7 @@ impl KeyRing {
 
     /// Lets the shares that a database failure disabled sign again, and drops those that were unloaded
     /// meanwhile.
-    pub(crate) fn resume(&self) {
+    pub(crate) fn reenable_shares(&self) {
         self.write().retain(|_, entry| {
             entry.stopped = false;
             !entry.validators.is_empty()
@@ -124,7 +124,7 @@ impl KeyRing {
     }
 
     /// Returns the shares that may not sign because a database write for them has failed.
-    pub(crate) fn stopped(&self) -> Vec<PublicKeyBytes> {
+    pub(crate) fn disabled_shares(&self) -> Vec<PublicKeyBytes> {
         self.read().iter().filter(|(_, held)| held.stopped).map(|(share, _)| *share).collect()
     }
 

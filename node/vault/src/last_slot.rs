@@ -45,7 +45,7 @@ impl Vault {
     ) -> Result<Vec<ConsensusStart>, HistoryError> {
         let _timing = self.start_timing(Awaited::History);
         self.history.transact(|transaction| {
-            let last = Tables(&mut *transaction).slot(HistoryTable::Binding, LAST_SLOT)?;
+            let last = Tables(&mut *transaction).get_slot(HistoryTable::Binding, LAST_SLOT)?;
             if !last.is_some_and(|last| (slot..=slot.saturating_add(max_slots_ahead)).contains(&last)) {
                 transaction.put(HistoryTable::Binding, LAST_SLOT, &slot.get().to_le_bytes())?;
             }

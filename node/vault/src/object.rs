@@ -83,13 +83,13 @@ pub enum Object {
 
 impl Object {
     /// Computes the object's signing root for a duty in the slot `duty`.
-    pub(crate) fn signing_root(&self, duty: Slot, chain: &ChainRules) -> Root {
-        let epoch = chain.network.epoch_of(self.slot().unwrap_or(duty));
-        signing::signing_root(self.root(), chain.beacon.domain(self.domain(), epoch))
+    pub(crate) fn signing_root(&self, duty_slot: Slot, chain: &ChainRules) -> Root {
+        let epoch = chain.network.epoch_of(self.slot_for_fork().unwrap_or(duty_slot));
+        signing::signing_root(self.message_root(), chain.beacon.domain(self.domain_type(), epoch))
     }
 
     /// Returns the SSZ hash tree root of the message.
-    fn root(&self) -> Root {
+    fn message_root(&self) -> Root {
         match self {
             Self::Randao(epoch) => epoch.tree_hash_root(),
             Self::SlotSelection(slot) => slot.tree_hash_root(),
@@ -108,7 +108,7 @@ impl Object {
     }
 
     /// Returns the beacon chain signature domain type of the message.
-    const fn domain(&self) -> BeaconDomainType {
+    const fn domain_type(&self) -> BeaconDomainType {
         match self {
             Self::Randao(_) => BeaconDomainType::Randao,
             Self::SlotSelection(_) => BeaconDomainType::SelectionProof,
@@ -129,7 +129,7 @@ impl Object {
     /// Returns the slot inside the message, if that slot selects the fork for signing. Otherwise the duty's
     /// slot does. For example, proposer preferences are signed ahead of time, with the fork of the proposal's
     /// slot.
-    const fn slot(&self) -> Option<Slot> {
+    const fn slot_for_fork(&self) -> Option<Slot> {
         match self {
             Self::PayloadAttestation(data) => Some(data.slot),
             Self::Preferences(preferences) => Some(preferences.proposal_slot),

@@ -43,7 +43,7 @@ impl OpenFloors {
 
     /// Removes the in-memory minimum watermarks of shares whose final ones are now on disk. An entry that has
     /// changed since the caller read it is kept.
-    pub(crate) fn remove_stored(&self, stored: &[(PublicKeyBytes, Floor)]) {
+    pub(crate) fn remove_finalised(&self, stored: &[(PublicKeyBytes, Floor)]) {
         let mut all = self.lock();
         for (share, floor) in stored {
             if all.get(share) == Some(floor) {
@@ -54,7 +54,7 @@ impl OpenFloors {
 
     /// Returns `true` if the share must not sign yet, because its minimum watermarks cannot be set until the
     /// node is sure of the current slot.
-    pub(crate) fn awaits_clock(&self, share: &PublicKeyBytes) -> bool {
+    pub(crate) fn needs_current_slot(&self, share: &PublicKeyBytes) -> bool {
         self.get(share).is_some_and(|floor| floor.certainty == Certainty::OpenTime)
     }
 
@@ -69,7 +69,7 @@ impl OpenFloors {
     }
 
     /// Returns `watermarks` with the source epoch raised to the share's in-memory minimum, if it has one.
-    pub(crate) fn apply_to(&self, share: &PublicKeyBytes, watermarks: Watermarks) -> Watermarks {
+    pub(crate) fn raise_source(&self, share: &PublicKeyBytes, watermarks: Watermarks) -> Watermarks {
         Watermarks {
             source: watermarks.source.max(self.get(share).map_or(Epoch(0), |floor| floor.source)),
             ..watermarks

@@ -86,7 +86,7 @@ pub struct Permit {
 impl Permit {
     /// Creates the approval to sign `root`. Call it only after the attestation or block is committed to the
     /// slashing protection database.
-    pub(crate) const fn granted(signer: Signer, root: Root) -> Self {
+    pub(crate) const fn grant(signer: Signer, root: Root) -> Self {
         Self { signer, root, remote: None }
     }
 

@@ -13,10 +13,10 @@ use crate::vault::Vault;
 /// Reopens and verifies a failed slashing protection database, then lets the shares that the failure disabled
 /// sign again.
 pub(crate) fn recover(history: &HistoryDb, keys: &KeyRing) -> Result<(), HistoryError> {
-    let (has_failed, stopped) = (history.failure().is_some(), keys.stopped().len());
+    let (has_failed, stopped) = (history.failure().is_some(), keys.disabled_shares().len());
     if has_failed || stopped > 0 {
         history.recover()?;
-        keys.resume();
+        keys.reenable_shares();
         tracing::info!(shares = stopped, "the slashing protection database is writable again");
     }
     Ok(())

@@ -67,7 +67,7 @@ impl Vault {
     ) -> Result<(), ArmError> {
         let remote = self.remote.as_ref().ok_or(ArmError::NoRemote)?;
         let watermarks =
-            self.store_floors(shares.iter().map(|(share, floor)| (share.signer, *floor)), arming)?;
+            self.store_raised_watermarks(shares.iter().map(|(share, floor)| (share.signer, *floor)), arming)?;
         for ((share, _), watermarks) in shares.into_iter().zip(watermarks) {
             let signer = share.signer;
             remote.hold(share, watermarks);
@@ -78,11 +78,11 @@ impl Vault {
 
     /// Runs the local slashing check by calling `record`, which returns an approval (permit) or a refusal for
     /// each request. With a remote signer, also fetches the signatures and attaches them to the permits.
-    /// `are_valid` is `true` if all requests passed the checks that need no database.
+    /// `all_valid` is `true` if all requests passed the checks that need no database.
     pub(crate) fn permit_and_sign_remotely(
         &self,
         requests: impl Iterator<Item = Request>,
-        are_valid: bool,
+        all_valid: bool,
         record: impl FnOnce() -> Vec<Result<Permit, Refused>>,
     ) -> Vec<Result<Permit, Refused>> {
         let Some(remote) = self.remote.as_deref() else { return record() };
@@ -92,9 +92,9 @@ impl Vault {
         // databases in parallel. A node in a standby group must write first: that shows that it is still the
         // active node, and only then may its request reach the signer.
         let (permits, signatures) =
-            if are_valid && self.fence.is_none() && remote.keeps_history() && requests.iter().all(is_new) {
-                let answers = self.timed(Awaited::Remote, || remote.sign(&requests));
-                (record(), self.timed(Awaited::Remote, answers))
+            if all_valid && self.fence.is_none() && remote.keeps_history() && requests.iter().all(is_new) {
+                let answers = self.run_timed(Awaited::Remote, || remote.sign(&requests));
+                (record(), self.run_timed(Awaited::Remote, answers))
             } else {
                 let permits = record();
                 let allowed = requests.into_iter().zip(&permits);

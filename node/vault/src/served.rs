@@ -16,7 +16,7 @@ use crate::history::{self, ChainClock, Tables, Watermarks};
 use crate::keys::{ArmShare, KeyRing};
 use crate::permit::{AttestationRequest, BlockRequest, Permit, Signer};
 use crate::request::{Message, Request};
-use crate::sign::{self, Job, Signed};
+use crate::sign::{self, Signed, SigningJob};
 use crate::vault::Vault;
 
 /// Maximum number of shares in a remote signer's database. Anyone can encrypt a share to the operator's
@@ -28,12 +28,12 @@ pub struct ServedVault {
     history: Arc<HistoryDb>,
     keys: Arc<KeyRing>,
     /// Locked while shares are being loaded, so that concurrent nodes cannot together exceed the share limit.
-    loads: Arc<Mutex<Loads>>,
+    loads: Arc<Mutex<LoadTracker>>,
     fast: Option<FastArithmetic>,
 }
 
 /// Tracks which shares the remote signer has loaded, and how many new ones it still accepts.
-struct Loads {
+struct LoadTracker {
     /// Number of further shares that the database accepts.
     capacity: usize,
     /// Every share that was loaded since the signer started, even if it was unloaded later. The set is
@@ -45,7 +45,7 @@ struct Loads {
 /// depend on forks, so nodes may have different schedules.
 pub struct Session {
     vault: Vault,
-    loads: Arc<Mutex<Loads>>,
+    loads: Arc<Mutex<LoadTracker>>,
 }
 
 impl ServedVault {
@@ -57,8 +57,8 @@ impl ServedVault {
         if group::position(&history)?.is_some() {
             return Err(HistoryError::InGroup);
         }
-        let capacity = limit.saturating_sub(history::shares(&history)?.len());
-        let loads = Arc::new(Mutex::new(Loads { capacity, shares: HashSet::new() }));
+        let capacity = limit.saturating_sub(history::read_shares(&history)?.len());
+        let loads = Arc::new(Mutex::new(LoadTracker { capacity, shares: HashSet::new() }));
         Ok(Self { history: Arc::new(history), keys: Arc::default(), loads, fast: None })
     }
 
@@ -75,8 +75,8 @@ impl ServedVault {
     /// The database is bound to another chain, genesis time or slot length, or it failed.
     pub fn session(&self, chain: Arc<ChainRules>) -> Result<Session, HistoryError> {
         Tables::transact(&self.history, |tables| {
-            tables.bind_chain(chain.beacon.genesis.genesis_validators_root)?;
-            tables.bind_clock(ChainClock::of(&chain))
+            tables.store_or_check_chain(chain.beacon.genesis.genesis_validators_root)?;
+            tables.store_or_check_clock(ChainClock::from_rules(&chain))
         })?;
         let (history, keys) = (Arc::clone(&self.history), Arc::clone(&self.keys));
         Ok(Session {
@@ -103,7 +103,7 @@ impl ServedVault {
     /// Returns the number of shares that may not sign because a database write for them has failed.
     #[must_use]
     pub fn stopped(&self) -> usize {
-        self.keys.stopped().len()
+        self.keys.disabled_shares().len()
     }
 
     /// Returns why the database accepts no writes, if it has failed.
@@ -174,7 +174,7 @@ impl Session {
         // Each share now belongs only to the validator that this request names. The signer cannot verify that
         // validator. This is safe, because watermarks are kept per share and not per validator.
         for signer in &loaded {
-            self.vault.keys.unload_other_validators(*signer);
+            self.vault.keys.unload_for_other_validators(*signer);
             loads.shares.insert(signer.share);
         }
         Ok(loaded)
@@ -201,12 +201,12 @@ impl Session {
                 Message::Block(_) => permitted(blocks.next()),
                 Message::Sync(..) | Message::Object(..) => Ok(message.signing_root(self.chain())),
             };
-            Job {
+            SigningJob {
                 signer,
                 root: root.unwrap_or_default(),
-                secret: root.and_then(|_| self.vault.keys.secret(&signer)),
+                secret: root.and_then(|_| self.vault.keys.secret_key(&signer)),
             }
         };
-        sign::sign(&requests.iter().map(job).collect::<Vec<_>>(), self.vault.fast)
+        sign::sign_jobs(&requests.iter().map(job).collect::<Vec<_>>(), self.vault.fast)
     }
 }

@@ -22,14 +22,14 @@ pub struct Signed {
 
 /// One signature to make: the signing root, and either the share's secret key or the reason why it may not
 /// sign.
-pub(crate) struct Job {
+pub(crate) struct SigningJob {
     pub signer: Signer,
     pub root: Root,
     pub secret: Result<Arc<SecretKey>, Refused>,
 }
 
 /// Returns a signature or a refusal for each job, in order. Jobs with the same root are signed together.
-pub(crate) fn sign(jobs: &[Job], fast: Option<FastArithmetic>) -> Vec<Result<Signed, Refused>> {
+pub(crate) fn sign_jobs(jobs: &[SigningJob], fast: Option<FastArithmetic>) -> Vec<Result<Signed, Refused>> {
     let mut by_root: BTreeMap<Root, Vec<(usize, &SecretKey)>> = BTreeMap::new();
     for (index, job) in jobs.iter().enumerate() {
         if let Ok(secret) = &job.secret {
@@ -48,8 +48,8 @@ pub(crate) fn sign(jobs: &[Job], fast: Option<FastArithmetic>) -> Vec<Result<Sig
         };
         made.extend(group.iter().map(|(index, _)| *index).zip(signatures));
     }
-    let answer = |(index, job): (usize, &Job)| {
-        let Job { signer, root, secret } = job;
+    let answer = |(index, job): (usize, &SigningJob)| {
+        let SigningJob { signer, root, secret } = job;
         secret.as_ref().map_err(|refused| *refused)?;
         let signature = made.get(&index).copied().ok_or(Refused::NotArmed)?;
         Ok(Signed { signer: *signer, root: *root, signature })

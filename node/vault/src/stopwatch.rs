@@ -37,7 +37,7 @@ impl Vault {
     }
 
     /// Runs `work` and reports its duration to the stopwatch.
-    pub(crate) fn timed<T>(&self, awaited: Awaited, work: impl FnOnce() -> T) -> T {
+    pub(crate) fn run_timed<T>(&self, awaited: Awaited, work: impl FnOnce() -> T) -> T {
         let _timing = self.start_timing(awaited);
         work()
     }

@@ -24,7 +24,7 @@ use crate::permit::{AttestationRequest, BlockRequest, Permit, Signer};
 use crate::remote::Remote;
 use crate::request::{Message, Request, SigningRoots};
 use crate::rules::{RuleViolation, Safe};
-use crate::sign::{self, Job, Signed};
+use crate::sign::{self, Signed, SigningJob};
 use crate::stopwatch::{Awaited, Stopwatch};
 
 /// Number of shares at which it becomes faster to scan the whole watermarks table than to read each share's
@@ -90,11 +90,11 @@ impl Vault {
     ) -> Result<Self, HistoryError> {
         let root = chain.beacon.genesis.genesis_validators_root;
         Tables::transact(&history, |tables| {
-            tables.bind_chain(root)?;
-            if fence.is_none() && tables.position()?.is_some() {
+            tables.store_or_check_chain(root)?;
+            if fence.is_none() && tables.merged_position()?.is_some() {
                 return Err(HistoryError::InGroup);
             }
-            tables.set_clock(ChainClock::of(&chain))
+            tables.set_clock(ChainClock::from_rules(&chain))
         })?;
         Ok(Self {
             brakes: Brakes::load(&history)?,
@@ -136,7 +136,7 @@ impl Vault {
             let (source, target) = (data.source.epoch, data.target.epoch);
             self.keys.floors.check_source(&request.signer.share, source)?;
             let root = roots.of(&Message::Attestation(*data));
-            Ok(Checked { signer: request.signer, message: AttestationRecord { source, target, root } })
+            Ok(Prechecked { signer: request.signer, message: AttestationRecord { source, target, root } })
         });
         let checked: Vec<_> = checked.collect();
         let record = || {
@@ -160,7 +160,7 @@ impl Vault {
             if slot > now {
                 return Err(Refused::Future { slot, now });
             }
-            Ok(Checked { signer: request.signer, message: request.header })
+            Ok(Prechecked { signer: request.signer, message: request.header })
         });
         let checked: Vec<_> = checked.collect();
         let record = || {
@@ -189,7 +189,7 @@ impl Vault {
             return permits.into_iter().map(signed).collect();
         }
         let job = |permit: Permit| self.job(permit.signer(), permit.root());
-        sign::sign(&permits.into_iter().map(job).collect::<Vec<_>>(), self.fast)
+        sign::sign_jobs(&permits.into_iter().map(job).collect::<Vec<_>>(), self.fast)
     }
 
     /// Signs the sync committee messages for one slot and head block, in the order of `signers`. They are not
@@ -207,8 +207,8 @@ impl Vault {
             return self.sign_remotely(remote, &typed.collect::<Vec<_>>());
         }
         let root = message.signing_root(&self.chain);
-        let jobs: Vec<Job> = signers.iter().map(|signer| self.job(*signer, root)).collect();
-        sign::sign(&jobs, self.fast)
+        let jobs: Vec<SigningJob> = signers.iter().map(|signer| self.job(*signer, root)).collect();
+        sign::sign_jobs(&jobs, self.fast)
     }
 
     /// Signs messages that are not slashable, in the order of the requests. Refuses a share that a database
@@ -232,7 +232,7 @@ impl Vault {
             }
             job
         };
-        sign::sign(&requests.iter().map(job).collect::<Vec<_>>(), self.fast)
+        sign::sign_jobs(&requests.iter().map(job).collect::<Vec<_>>(), self.fast)
     }
 
     /// Records, in one transaction, that this node starts consensus at `slot` for each committee and role.
@@ -328,14 +328,14 @@ impl Vault {
     /// # Errors
     /// The database failed.
     pub fn watermarks(&self, shares: &[PublicKeyBytes]) -> Result<Vec<Option<Watermarks>>, HistoryError> {
-        let with_floors = |share, row: WatermarksRow| self.keys.floors.apply_to(share, row.watermarks);
+        let with_floors = |share, row: WatermarksRow| self.keys.floors.raise_source(share, row.watermarks);
         if shares.len() < FULL_SCAN_MIN_SHARES {
             return shares
                 .iter()
                 .map(|share| Ok(self.watermarks_row(share)?.map(|row| with_floors(share, row))))
                 .collect();
         }
-        let rows: HashMap<_, _> = history::shares(&self.history)?.into_iter().collect();
+        let rows: HashMap<_, _> = history::read_shares(&self.history)?.into_iter().collect();
         Ok(shares.iter().map(|share| rows.get(share).map(|row| with_floors(share, *row))).collect())
     }
 
@@ -352,7 +352,7 @@ impl Vault {
     /// once [`Vault::recover`] succeeds.
     #[must_use]
     pub fn stopped(&self) -> Vec<PublicKeyBytes> {
-        self.keys.stopped()
+        self.keys.disabled_shares()
     }
 
     /// Returns the number of shares that can sign.
@@ -377,10 +377,10 @@ impl Vault {
     /// (permits) are created only after it is committed.
     fn grant_permits<W>(
         &self,
-        checked: &[Result<Checked<W>, Refused>],
+        checked: &[Result<Prechecked<W>, Refused>],
         check: impl Fn(
             &mut Tables<'_, '_>,
-            &Checked<W>,
+            &Prechecked<W>,
         ) -> Result<(Option<Result<Safe, RuleViolation>>, Root), HistoryError>,
     ) -> Vec<Result<Permit, Refused>> {
         // Skip the transaction if there are no requests: even an empty one would wait for any write in
@@ -390,7 +390,7 @@ impl Vault {
         }
         let _timing = self.start_timing(Awaited::History);
         let recorded = Tables::transact(&self.history, |tables| {
-            let mut decide = |asked: &Result<Checked<W>, Refused>| match asked {
+            let mut decide = |asked: &Result<Prechecked<W>, Refused>| match asked {
                 Err(refused) => Ok(Err(*refused)),
                 Ok(asked) => {
                     let (verdict, root) = check(tables, asked)?;
@@ -405,7 +405,7 @@ impl Vault {
             if let Some(fence) = &self.fence {
                 let mut rows = Vec::new();
                 for (Signer { share, .. }, _) in answers.iter().flatten() {
-                    rows.extend(tables.watermarks(share)?.map(|row| SharedRow::watermarks(share, &row)));
+                    rows.extend(tables.watermarks(share)?.map(|row| SharedRow::from_watermarks(share, &row)));
                 }
                 let _timing = self.start_timing(Awaited::Fence);
                 tables.replicate(&**fence, rows)?;
@@ -415,42 +415,42 @@ impl Vault {
         match recorded {
             // The records are on disk, so signing may now be approved.
             Ok(answers) => {
-                let grant = |(signer, root)| Permit::granted(signer, root);
+                let grant = |(signer, root)| Permit::grant(signer, root);
                 answers.into_iter().map(|answer| answer.map(grant)).collect()
             }
             // The standby group did not confirm the write, but the local database is intact. So the shares
             // are not disabled, and sign again once this node is the group's active node again.
             Err(HistoryError::Fenced) => refuse_all(checked, Refused::Fenced),
-            Err(error) => self.stop_and_refuse(checked, &error),
+            Err(error) => self.disable_shares_and_refuse(checked, &error),
         }
     }
 
     /// Handles a database failure: disables the shares whose requests were being recorded, and refuses every
     /// request.
-    fn stop_and_refuse<W>(
+    fn disable_shares_and_refuse<W>(
         &self,
-        checked: &[Result<Checked<W>, Refused>],
+        checked: &[Result<Prechecked<W>, Refused>],
         error: &HistoryError,
     ) -> Vec<Result<Permit, Refused>> {
         let shares = checked.iter().flatten().map(|asked| asked.signer.share);
-        self.keys.stop(shares.clone());
+        self.keys.disable_shares(shares.clone());
         tracing::error!(%error, shares = shares.count(), "slashing protection database failure: these shares cannot sign until it is writable again");
         refuse_all(checked, Refused::Stopped)
     }
 
     /// Creates the job of signing `root`, with the signer's secret key or the reason why it may not sign.
-    fn job(&self, signer: Signer, root: Root) -> Job {
-        Job { signer, root, secret: self.keys.secret(&signer) }
+    fn job(&self, signer: Signer, root: Root) -> SigningJob {
+        SigningJob { signer, root, secret: self.keys.secret_key(&signer) }
     }
 }
 
 /// Refuses every request with `why`. A request that was refused earlier keeps its reason.
-fn refuse_all<W>(checked: &[Result<Checked<W>, Refused>], why: Refused) -> Vec<Result<Permit, Refused>> {
+fn refuse_all<W>(checked: &[Result<Prechecked<W>, Refused>], why: Refused) -> Vec<Result<Permit, Refused>> {
     checked.iter().map(|asked| Err(*asked.as_ref().err().unwrap_or(&why))).collect()
 }
 
 /// A signing request that has passed the checks that need no database access.
-struct Checked<W> {
+struct Prechecked<W> {
     signer: Signer,
     message: W,
 }

@@ -33,7 +33,7 @@ pub(super) fn member(folder: &Path) -> (Vault, Arc<Shared>) {
 /// What another machine has shared of share `number`.
 fn row(number: u8, armed: bool, source: u64, target: u64) -> SharedRow {
     let watermarks = Watermarks { source: Epoch(source), target: Epoch(target), slot: Slot(target * 32) };
-    SharedRow::watermarks(
+    SharedRow::from_watermarks(
         &signer(number).share,
         &WatermarksRow { armed, validator: signer(number).validator, watermarks },
     )
