@@ -126,20 +126,20 @@ pub(crate) mod tests {
     }
 
     /// Builds the probe that a starting instance of this operator would send under this message id.
-    pub(crate) fn question(id: MessageId, slot: Slot, round: Round) -> Unsigned {
+    pub(crate) fn probe_request(id: MessageId, slot: Slot, round: Round) -> Unsigned {
         Probe { kind: ProbeKind::Question, slot, round }.to_message(id).unwrap()
     }
 
     impl Probe {
         /// Builds this probe again with a new nonce, as another process would send it.
-        pub(crate) fn again(self, id: MessageId) -> Unsigned {
+        pub(crate) fn with_new_nonce(self, id: MessageId) -> Unsigned {
             self.to_message(id).unwrap()
         }
     }
 
     #[test]
     fn probes_of_two_processes_differ() {
-        let [one, other] = [(); 2].map(|()| question(id(), Slot(9), Round(1)).message);
+        let [one, other] = [(); 2].map(|()| probe_request(id(), Slot(9), Round(1)).message);
         assert_ne!(one, other);
         assert_eq!(Probe::parse(&one), Probe::parse(&other));
         let answer = Probe::parse(&one).unwrap().answer();
@@ -150,7 +150,7 @@ pub(crate) mod tests {
     #[test]
     fn an_ordinary_round_change_is_not_a_probe() {
         let change = |edit: fn(&mut QbftMessage)| {
-            let mut message = question(id(), Slot(9), Round(1)).message;
+            let mut message = probe_request(id(), Slot(9), Round(1)).message;
             let mut inner = QbftMessage::from_ssz_bytes(&message.data).unwrap();
             edit(&mut inner);
             message.data = ByteList::new(inner.as_ssz_bytes()).unwrap();

@@ -10,7 +10,7 @@ use validation::SeenState;
 use super::*;
 use crate::committee::routes::Routes;
 use crate::intake::duplicate_search::{DuplicateSearcher, SearchOutcome};
-use crate::intake::probe::tests::question;
+use crate::intake::probe::tests::probe_request;
 use crate::intake::probe::{Probe, ProbeKind};
 use crate::intake::verdicts::VerdictCounters;
 use crate::intake::{GossipIntake, MessageHandler};
@@ -227,7 +227,7 @@ async fn who_is_at_work_answers_a_newcomer_and_goes_on() {
     let intake = intake(&world);
     let detector = world.context.identity.duplicate_detector().clone();
     detector.detect_after(world.slot.saturating_sub(2));
-    let asked = question(world.id().message_id, world.slot, Round(1));
+    let asked = probe_request(world.id().message_id, world.slot, Round(1));
     let asked = made_elsewhere(&world, asked);
     bring(&mut world, &other, &intake, &asked).await;
     assert_eq!(intake.verdicts.refusal_counts(), []);
@@ -236,7 +236,7 @@ async fn who_is_at_work_answers_a_newcomer_and_goes_on() {
     assert!(!detector.has_detected() && delivered(&mut world).is_empty());
 
     // Of two that are at work neither may go on.
-    let answer = made_elsewhere(&world, answer.again(world.id().message_id));
+    let answer = made_elsewhere(&world, answer.with_new_nonce(world.id().message_id));
     bring(&mut world, &other, &intake, &answer).await;
     assert!(detector.has_detected());
 }
@@ -249,7 +249,7 @@ async fn of_two_that_ask_at_once_none_goes_on() {
     let identity = world.context.identity.clone();
     identity.duplicate_detector().detect_after(world.slot.saturating_sub(1));
     identity.duplicate_detector().set_stage(SearchStage::Silent);
-    let asked = || question(world.id().message_id, world.slot, Round(1));
+    let asked = || probe_request(world.id().message_id, world.slot, Round(1));
     let (own, theirs) = (identity.sign(asked()).unwrap(), made_elsewhere(&world, asked()));
     bring(&mut world, &other, &intake, &theirs).await;
     assert!(identity.duplicate_detector().has_detected());
@@ -347,7 +347,7 @@ async fn a_newcomer_ends_at_an_answer() {
         let mut search = searcher.start_search().await;
         while search.search_next_slot().await.1 == SearchOutcome::Inconclusive {}
     });
-    let answer = next_probe(&mut other).await.answer().again(world.id().message_id);
+    let answer = next_probe(&mut other).await.answer().with_new_nonce(world.id().message_id);
     let answer = made_elsewhere(&world, answer).to_wire(SsvFork::Alan).unwrap();
     other.handle.publish(topic(), answer).await.unwrap();
     let detector = world.context.identity.duplicate_detector();
