@@ -81,7 +81,7 @@ struct LedgerState {
     balance: Balance,
     figures: Figures,
     failed_proposals: u64,
-    written_off: written_off::AlertExemptions,
+    alert_exemptions: written_off::AlertExemptions,
     wrong_blocks: BTreeMap<(OperatorId, journal::Flaw), u64>,
     /// Slots and committees whose records have changed since they were last written to the journal.
     unwritten: BTreeSet<(Slot, CommitteeId)>,
@@ -171,7 +171,7 @@ impl Ledger {
         (validator, role): (ValidatorIndex, BeaconRole),
         change: impl FnOnce(&mut DutyRecord),
     ) {
-        if let Some(entry) = self.inner.lock().find(slot, validator, role) {
+        if let Some(entry) = self.inner.lock().entry(slot, validator, role) {
             change(&mut entry.record);
         }
     }
@@ -186,15 +186,15 @@ impl Ledger {
     ) {
         let key = message_times::runner_key(slot, &message.ssv_message.msg_id);
         let mut inner = self.inner.lock();
-        if inner.times_of(key).is_some_and(|noted| noted.times.record_message(message, micros)) {
+        if inner.runner_times(key).is_some_and(|noted| noted.times.record_message(message, micros)) {
             inner.unwritten.insert((slot, committee));
         }
     }
 
     /// Records that this node entered a QBFT round of the duty with this message id.
     pub(crate) fn enter_round(&self, slot: Slot, id: &MessageId, round: Round, span: RoundSpan) {
-        if let Some(noted) = self.inner.lock().times_of(message_times::runner_key(slot, id)) {
-            noted.times.enter(round, span);
+        if let Some(noted) = self.inner.lock().runner_times(message_times::runner_key(slot, id)) {
+            noted.times.enter_round(round, span);
         }
     }
 
@@ -346,7 +346,7 @@ impl Ledger {
 
 impl LedgerState {
     /// Returns the entry of one validator's duty in `slot`.
-    fn find(&mut self, slot: Slot, validator: ValidatorIndex, role: BeaconRole) -> Option<&mut LedgerEntry> {
+    fn entry(&mut self, slot: Slot, validator: ValidatorIndex, role: BeaconRole) -> Option<&mut LedgerEntry> {
         let role = DutyRole::of(role)?;
         let mut entries = self.slots.get_mut(&slot)?.iter_mut();
         entries.find(|entry| entry.record.validator_index == validator && entry.record.role == role)
@@ -354,7 +354,7 @@ impl LedgerState {
 
     /// Returns the message arrival times of a duty runner. Creates an empty set if there is none, unless the
     /// limit on runners is reached.
-    fn times_of(&mut self, key: MessageTimesKey) -> Option<&mut RunnerTimes> {
+    fn runner_times(&mut self, key: MessageTimesKey) -> Option<&mut RunnerTimes> {
         let has_room =
             self.message_times.len() < Ledger::TIMED_MACHINES || self.message_times.contains_key(&key);
         has_room.then(|| self.message_times.entry(key).or_default())
@@ -372,7 +372,7 @@ impl LedgerState {
 
     /// Sets the outcome of one validator's running duty, and updates the totals and metrics.
     fn end(&mut self, slot: Slot, validator: ValidatorIndex, role: BeaconRole, end: End) {
-        let Some(entry) = self.find(slot, validator, role) else { return };
+        let Some(entry) = self.entry(slot, validator, role) else { return };
         if entry.record.outcome != Outcome::Running {
             return;
         }
@@ -388,15 +388,15 @@ impl LedgerState {
                 balance.not_selected = balance.not_selected.saturating_add(1);
             }
         }
-        let write_off = self.written_off.of(&record);
+        let exemption = self.alert_exemptions.for_duty(&record);
         if let (End::Failed(reason), DutyRole::Proposer, Some(_)) = (end, record.role, record.own_operator)
             && reason != FailureReason::CommitteeLeft
-            && write_off.is_none_or(|one| !one.is_acknowledged)
+            && exemption.is_none_or(|one| !one.is_acknowledged)
         {
             self.failed_proposals = self.failed_proposals.saturating_add(1);
             tracing::error!(%slot, %validator, %reason, "proposal failed: `capstan duty {slot}` shows why");
         }
-        self.figures.end_in(&record, write_off.is_some());
+        self.figures.end_in(&record, exemption.is_some());
         if !matches!(end, End::NotSelected) {
             self.add_to_latency_metrics(record);
         }

@@ -69,19 +69,19 @@ impl BlockAttestation {
         if committees.is_some_and(|committees| !is_at_assigned_position(duty, committees)) {
             return BitLookup::Reassigned;
         }
-        let Some(place) = self.committees.iter().position(|index| *index == duty.committee_index) else {
+        let Some(nth) = self.committees.iter().position(|index| *index == duty.committee_index) else {
             return BitLookup::No;
         };
-        let Some(offset) = self.first_bit(place, duty, committees) else { return BitLookup::Unknown };
+        let Some(offset) = self.bit_offset(nth, duty, committees) else { return BitLookup::Unknown };
         match offset.checked_add(duty.validator_committee_index) {
             Some(bit) if self.is_bit_set(bit) => BitLookup::Yes,
             Some(_) | None => BitLookup::No,
         }
     }
 
-    /// Returns where the aggregation bits of the attestation's `place`-th beacon committee begin, or `None`
+    /// Returns where the aggregation bits of the attestation's `nth` beacon committee begin, or `None`
     /// if the committee sizes are unknown or do not add up.
-    fn first_bit(&self, place: usize, duty: &ValidatorDuty, committees: Option<&Committees>) -> Option<u64> {
+    fn bit_offset(&self, nth: usize, duty: &ValidatorDuty, committees: Option<&Committees>) -> Option<u64> {
         let size_of = |index: &CommitteeIndex| {
             if self.committees.len() == 1 {
                 return Some(duty.committee_length);
@@ -93,12 +93,12 @@ impl BlockAttestation {
         };
         let all = sum(&self.committees)?;
         let fits = usize::try_from(all).is_ok_and(|all| all == self.bits.len());
-        if fits { sum(self.committees.get(..place)?) } else { None }
+        if fits { sum(self.committees.get(..nth)?) } else { None }
     }
 
-    /// Returns `true` if the aggregation bit at index `place` is set.
-    fn is_bit_set(&self, place: u64) -> bool {
-        usize::try_from(place).ok().and_then(|place| self.bits.get(place)).copied().unwrap_or_default()
+    /// Returns `true` if the aggregation bit at `index` is set.
+    fn is_bit_set(&self, index: u64) -> bool {
+        usize::try_from(index).ok().and_then(|index| self.bits.get(index)).copied().unwrap_or_default()
     }
 
     /// Returns `true` if the attestation spans several beacon committees, whose sizes are needed to locate a
@@ -130,10 +130,10 @@ pub(crate) struct InclusionVerdict {
 impl InclusionVerdict {
     /// Stores this inclusion result in the duty's record. The block was seen `micros` after the start of the
     /// duty's slot.
-    pub(crate) fn write(self, record: &mut DutyRecord, micros: u64) {
+    pub(crate) fn write_into(self, record: &mut DutyRecord, micros: u64) {
         record.micros.included = self.included.map(|_| micros);
         record.included = self.included;
-        record.warnings.retain(|name| !is_chain_warning(name));
+        record.warnings.retain(|name| !is_inclusion_warning(name));
         record.warnings.extend(self.warnings.iter().map(|warning| warning.name().to_owned()));
     }
 }
@@ -159,7 +159,7 @@ impl InclusionCheck<'_> {
             DutyRole::SyncCommittee => self.check_sync_message(&entry.duty),
             DutyRole::Proposer => self.check_proposal(&entry.duty),
             DutyRole::VoluntaryExit => {
-                self.included_if(self.block.exits.contains(&entry.record.validator_index))
+                self.verdict_if_included(self.block.exits.contains(&entry.record.validator_index))
             }
             DutyRole::Aggregator
             | DutyRole::SyncCommitteeContribution
@@ -196,7 +196,7 @@ impl InclusionCheck<'_> {
             (head == Some(false), Warning::WrongHead),
             (target == Some(false), Warning::WrongTarget),
         ];
-        let included = Inclusion { head, target, source: Some(true), ..inclusion_in(self.block) };
+        let included = Inclusion { head, target, source: Some(true), ..inclusion_for(self.block) };
         let warnings = warnings.into_iter().filter(|(is_so, _)| *is_so).map(|(_, warning)| warning);
         InclusionVerdict { included: Some(included), warnings: warnings.collect() }
     }
@@ -212,23 +212,23 @@ impl InclusionCheck<'_> {
             self.block.slot == duty.slot.next() && duty.validator_sync_committee_indices.iter().all(sat);
         // A sync aggregate is verified against the block's parent, so every included message has the correct
         // head.
-        let included = Inclusion { head: Some(true), ..inclusion_in(self.block) };
+        let included = Inclusion { head: Some(true), ..inclusion_for(self.block) };
         is_in.then(|| InclusionVerdict { included: Some(included), warnings: Vec::new() })
     }
 
     /// Returns an inclusion result if the block is the one that this duty's validator had to propose.
     fn check_proposal(&self, duty: &ValidatorDuty) -> Option<InclusionVerdict> {
-        self.included_if(self.block.slot == duty.slot && self.block.proposer == duty.validator_index)
+        self.verdict_if_included(self.block.slot == duty.slot && self.block.proposer == duty.validator_index)
     }
 
     /// Returns an inclusion result for this block without warnings if `is_in`, otherwise `None`.
-    fn included_if(&self, is_in: bool) -> Option<InclusionVerdict> {
-        is_in.then(|| InclusionVerdict { included: Some(inclusion_in(self.block)), warnings: Vec::new() })
+    fn verdict_if_included(&self, is_in: bool) -> Option<InclusionVerdict> {
+        is_in.then(|| InclusionVerdict { included: Some(inclusion_for(self.block)), warnings: Vec::new() })
     }
 }
 
 /// Returns an inclusion that names `block`, with the correctness of head, target and source left unknown.
-const fn inclusion_in(block: &Block) -> Inclusion {
+const fn inclusion_for(block: &Block) -> Inclusion {
     Inclusion { slot: block.slot, block_root: block.root, head: None, target: None, source: None }
 }
 
@@ -239,7 +239,7 @@ pub(crate) fn revert_inclusions(record: &mut DutyRecord, from: Slot) -> bool {
     if is_gone {
         record.included = None;
         record.micros.included = None;
-        record.warnings.retain(|name| !is_chain_warning(name));
+        record.warnings.retain(|name| !is_inclusion_warning(name));
     }
     is_gone
 }
@@ -263,8 +263,8 @@ pub(crate) fn finalize_record(
     } else if record.outcome != Outcome::Submitted {
         // A duty that was not submitted is not expected on chain, so remove its inclusion warnings. Keep
         // `Reassigned` (a reorg moved the validator's duty), which may explain the failure.
-        record.warnings.retain(|name| !is_chain_warning(name) || name == Warning::Reassigned.name());
-    } else if !record.warnings.iter().any(|name| is_chain_warning(name))
+        record.warnings.retain(|name| !is_inclusion_warning(name) || name == Warning::Reassigned.name());
+    } else if !record.warnings.iter().any(|name| is_inclusion_warning(name))
         && let Some(missing) = not_included_warning(record, window)
     {
         let warning = if has_looked { missing } else { Warning::NotChecked };
@@ -278,7 +278,7 @@ pub(crate) fn finalize_record(
 
 /// Returns `true` if the warning with this name comes from checking blocks. Only such warnings may be
 /// replaced when a later block is checked.
-fn is_chain_warning(name: &str) -> bool {
+fn is_inclusion_warning(name: &str) -> bool {
     Warning::from_name(name).is_none_or(Warning::is_of_chain)
 }
 

@@ -51,10 +51,10 @@ const LOST_AFTER_BLOCKS: usize = 2;
 /// `None`, the check that needs its data is skipped or retried.
 pub(crate) trait BlockSource: Send + Sync + 'static {
     /// Fetches the block with this root.
-    fn block(&self, root: Root) -> impl Future<Output = Option<Block>> + Send;
+    fn fetch_block(&self, root: Root) -> impl Future<Output = Option<Block>> + Send;
 
     /// Fetches the beacon committees of `slot`.
-    fn committees(&self, slot: Slot) -> impl Future<Output = Option<Committees>> + Send;
+    fn fetch_committees(&self, slot: Slot) -> impl Future<Output = Option<Committees>> + Send;
 
     /// Checks whether the block's execution payload pays one of the addresses in `owed_to`.
     fn payout(
@@ -67,7 +67,7 @@ pub(crate) trait BlockSource: Send + Sync + 'static {
 
 impl BlockSource for BeaconNodes {
     /// Fetches the block with this root from the beacon nodes.
-    async fn block(&self, root: Root) -> Option<Block> {
+    async fn fetch_block(&self, root: Root) -> Option<Block> {
         let attestations = self.block_votes(root).await;
         attestations
             .inspect_err(
@@ -78,7 +78,7 @@ impl BlockSource for BeaconNodes {
     }
 
     /// Fetches the beacon committees of `slot` from the beacon nodes.
-    async fn committees(&self, slot: Slot) -> Option<Committees> {
+    async fn fetch_committees(&self, slot: Slot) -> Option<Committees> {
         let committees = BeaconNodes::committees(self, slot).await;
         committees
             .inspect_err(|error| tracing::debug!(%slot, %error, "the beacon committees are not known"))
@@ -224,7 +224,7 @@ impl<B: BlockSource> InclusionTracker<B> {
         // With no known block yet, start from the head alone.
         let depth = if self.window.tip_slot().is_none() { 1 } else { MAX_WALK_BACK_BLOCKS };
         while new.len() < depth && !self.window.contains(wanted) {
-            let Some(block) = self.blocks.block(wanted).await else { break };
+            let Some(block) = self.blocks.fetch_block(wanted).await else { break };
             wanted = block.parent;
             new.push(block);
         }
@@ -243,8 +243,8 @@ impl<B: BlockSource> InclusionTracker<B> {
         let seen = unix_micros();
         self.check_payment(block).await;
         for slot in slots.into_iter().map(Slot) {
-            self.fetch_committees(slot, block).await;
-            let judge = InclusionCheck {
+            self.cache_committees(slot, block).await;
+            let inclusion = InclusionCheck {
                 block,
                 window: &self.window,
                 committees: self.cached_committees(slot),
@@ -252,25 +252,25 @@ impl<B: BlockSource> InclusionTracker<B> {
             };
             let micros = self.clock.micros_into(slot, seen);
             self.ledger.visit_slot(slot, |entry, _| {
-                let verdict = judge.check(entry);
+                let verdict = inclusion.check(entry);
                 let is_new = verdict.is_some();
                 if let Some(verdict) = verdict {
-                    verdict.write(&mut entry.record, micros);
+                    verdict.write_into(&mut entry.record, micros);
                 }
                 is_new
             });
         }
     }
 
-    /// Returns the slots whose duties a block at slot `block` can include: the last two epochs.
-    fn includable_slots(&self, block: Slot) -> RangeInclusive<u64> {
-        let first = block.saturating_sub(self.clock.slots_per_epoch().saturating_mul(2));
-        first.get()..=block.get()
+    /// Returns the slots whose duties a block at `block_slot` can include: the last two epochs.
+    fn includable_slots(&self, block_slot: Slot) -> RangeInclusive<u64> {
+        let first = block_slot.saturating_sub(self.clock.slots_per_epoch().saturating_mul(2));
+        first.get()..=block_slot.get()
     }
 
     /// Fetches the beacon committees of `slot` if they are needed to find one of our attestations in the
     /// block.
-    async fn fetch_committees(&mut self, slot: Slot, block: &Block) {
+    async fn cache_committees(&mut self, slot: Slot, block: &Block) {
         let mut is_needed = block
             .attestations
             .iter()
@@ -278,7 +278,7 @@ impl<B: BlockSource> InclusionTracker<B> {
         is_needed &= self.cached_committees(slot).is_none();
         if is_needed
             && self.ledger.has_unincluded_attestation(slot)
-            && let Some(committees) = self.blocks.committees(slot).await
+            && let Some(committees) = self.blocks.fetch_committees(slot).await
         {
             // Evict the committees that were fetched first, not those of the oldest slot: a late attestation
             // may still need that slot.

@@ -164,9 +164,9 @@ fn millis_until_write(into_slot: u64, slot_millis: u64) -> u64 {
     times.find(|time| *time > into_slot).map_or(0, |time| time.saturating_sub(into_slot))
 }
 
-/// Waits for `pause` to elapse, or returns earlier with a flush request.
-async fn wait_for_flush_request(wakeups: &mut mpsc::Receiver<Wakeup>, pause: Duration) -> Wakeup {
-    let end = Instant::now() + pause;
+/// Waits for `timeout` to elapse, or returns earlier with a flush request.
+async fn wait_for_flush_request(wakeups: &mut mpsc::Receiver<Wakeup>, timeout: Duration) -> Wakeup {
+    let end = Instant::now() + timeout;
     loop {
         match timeout_at(end, wakeups.recv()).await {
             Ok(Some(None)) => {}

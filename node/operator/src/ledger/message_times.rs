@@ -60,8 +60,8 @@ struct RoundTimes {
 impl MessageTimes {
     /// Records a message's arrival time for each signer that has none yet. Returns `true` if any was new.
     pub(crate) fn record_message(&mut self, message: &SignedSsvMessage, micros: u64) -> bool {
-        let Some(step) = DutyStep::of(message) else { return false };
-        let Some(times) = self.times_of(step) else { return false };
+        let Some(step) = DutyStep::from_message(message) else { return false };
+        let Some(times) = self.step_times(step) else { return false };
         let mut is_new = false;
         for operator in &message.operator_ids {
             if times.len() < MAX_OPERATORS && !times.contains_key(operator) {
@@ -73,7 +73,7 @@ impl MessageTimes {
     }
 
     /// Records that this node entered a QBFT round.
-    pub(crate) fn enter(&mut self, round: Round, span: RoundSpan) {
+    pub(crate) fn enter_round(&mut self, round: Round, span: RoundSpan) {
         if let Some(times) = self.round_times(round) {
             times.span.get_or_insert(span);
         }
@@ -87,7 +87,7 @@ impl MessageTimes {
 
     /// Returns the message arrival times of one duty step, such as a round's prepares, or `None` if too many
     /// rounds are recorded.
-    fn times_of(&mut self, step: DutyStep) -> Option<&mut Times> {
+    fn step_times(&mut self, step: DutyStep) -> Option<&mut Times> {
         Some(match step {
             DutyStep::Proposal(round) => &mut self.round_times(round)?.heard.proposals,
             DutyStep::Prepare(round) => &mut self.round_times(round)?.heard.prepares,
@@ -101,7 +101,7 @@ impl MessageTimes {
     /// Copies the message times and the rounds into a duty record.
     pub(crate) fn write_into(&self, record: &mut DutyRecord) {
         let round =
-            record.round.filter(|round| self.rounds.contains_key(round)).or_else(|| self.last_round());
+            record.round.filter(|round| self.rounds.contains_key(round)).or_else(|| self.round_to_report());
         let times = round.and_then(|round| self.rounds.get(&round)).map(|times| times.heard.clone());
         let times = times.unwrap_or_default();
         let others = self
@@ -125,7 +125,7 @@ impl MessageTimes {
     /// Returns the QBFT round to show in the duty's record: the last one that this node entered, or else the
     /// one with the most commits and prepares. The highest round seen would be unreliable, since a single
     /// operator can send a message for any round.
-    fn last_round(&self) -> Option<Round> {
+    fn round_to_report(&self) -> Option<Round> {
         let entered = self.rounds.iter().rev().find(|(_, times)| times.span.is_some());
         let furthest = || {
             self.rounds
@@ -150,7 +150,7 @@ enum DutyStep {
 impl DutyStep {
     /// Returns the duty step that a message belongs to. Reads the type and round at their fixed SSZ offsets,
     /// to avoid decoding the message again.
-    fn of(message: &SignedSsvMessage) -> Option<Self> {
+    fn from_message(message: &SignedSsvMessage) -> Option<Self> {
         let data: &[u8] = &message.ssv_message.data;
         let number = |place: usize| {
             let bytes = data.get(place..place.checked_add(8)?)?;
@@ -295,9 +295,9 @@ mod tests {
     fn without_a_proposal_the_last_round_that_was_entered_is_told() {
         let mut times = MessageTimes::default();
         let span = RoundSpan::new;
-        times.enter(Round(1), span(1, 5));
-        times.enter(Round(2), span(5, 9));
-        times.enter(Round(2), span(6, 9));
+        times.enter_round(Round(1), span(1, 5));
+        times.enter_round(Round(2), span(5, 9));
+        times.enter_round(Round(2), span(6, 9));
         times.record_message(&consensus(QbftMessageType::RoundChange, 3, &[1]), 8);
         let mut record = record(BeaconRole::Attester);
         times.write_into(&mut record);

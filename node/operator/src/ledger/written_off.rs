@@ -27,7 +27,7 @@ pub(super) struct AlertExemptions(HashMap<CommitteeId, AlertExemption>);
 impl AlertExemptions {
     /// Returns the alert exemption that covers this duty, or `None` if its committee has none or was active
     /// again by the duty's slot.
-    pub(super) fn of(&self, record: &DutyRecord) -> Option<AlertExemption> {
+    pub(super) fn for_duty(&self, record: &DutyRecord) -> Option<AlertExemption> {
         self.0
             .get(&record.committee_id)
             .copied()
@@ -39,7 +39,7 @@ impl Ledger {
     /// Sets the inactive committees, whose failed duties raise no alert. Each comes with whether the node
     /// operator has acknowledged that it is inactive.
     pub(crate) fn mute_alerts_for(&self, committees: impl Iterator<Item = (CommitteeId, bool)>, now: Slot) {
-        let AlertExemptions(all) = &mut self.inner.lock().written_off;
+        let AlertExemptions(all) = &mut self.inner.lock().alert_exemptions;
         all.retain(|_, one| one.until.get_or_insert(now).saturating_add(Self::SLOTS) >= now);
         all.extend(
             committees.map(|(id, is_acknowledged)| (id, AlertExemption { until: None, is_acknowledged })),
@@ -71,7 +71,7 @@ mod tests {
             assert_eq!(ended.collect::<Vec<_>>(), [(false, 1), (true, 1)]);
             assert_eq!((ledger.failed_proposals(), ledger.balance().failed), (failed_proposals, 2));
             ledger.mute_alerts_for(std::iter::empty(), Slot(21 + Ledger::SLOTS));
-            assert!(ledger.inner.lock().written_off.0.is_empty());
+            assert!(ledger.inner.lock().alert_exemptions.0.is_empty());
         }
     }
 }

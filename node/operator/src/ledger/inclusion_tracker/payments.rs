@@ -61,9 +61,9 @@ impl<B: BlockSource> InclusionTracker<B> {
 
     /// Retries the fee recipient checks that have no result yet, for blocks that are still canonical.
     pub(super) async fn recheck_payments(&mut self) {
-        for (slot, open) in std::mem::take(&mut self.unchecked) {
-            if self.window.contains(open.root) {
-                self.try_payment_check(slot, open).await;
+        for (slot, payment) in std::mem::take(&mut self.unchecked) {
+            if self.window.contains(payment.root) {
+                self.try_payment_check(slot, payment).await;
             }
         }
     }
@@ -71,22 +71,22 @@ impl<B: BlockSource> InclusionTracker<B> {
     /// Returns `true` if the committee's block in `slot` still awaits its fee recipient check. Writing the
     /// inclusion to the journal is delayed until then, so that a missing payment is written with it.
     pub(super) fn awaits_payment_check(&self, slot: Slot, committee: CommitteeId) -> bool {
-        self.unchecked.get(&slot).is_some_and(|open| open.committee == committee)
+        self.unchecked.get(&slot).is_some_and(|payment| payment.committee == committee)
     }
 
     /// Makes one attempt to check a block's payment. Records a fault if the owner was not paid, and schedules
     /// a retry if the result is not known yet.
-    async fn try_payment_check(&mut self, slot: Slot, open: UncheckedPayment) {
+    async fn try_payment_check(&mut self, slot: Slot, payment: UncheckedPayment) {
         let mut records = self.ledger.of_slot(slot).into_iter().flatten();
-        let Some(record) = records.find(|record| is_proposal_of(record, open.proposer)) else { return };
-        let attempts = open.attempts.saturating_add(1);
-        match self.look_up_payment(&record, open.root).await {
+        let Some(record) = records.find(|record| is_proposal_of(record, payment.proposer)) else { return };
+        let attempts = payment.attempts.saturating_add(1);
+        match self.look_up_payment(&record, payment.root).await {
             PaymentCheck::Nothing => {}
             PaymentCheck::NotKnown if attempts < MAX_ATTEMPTS => {
-                self.unchecked.insert(slot, UncheckedPayment { attempts, ..open });
+                self.unchecked.insert(slot, UncheckedPayment { attempts, ..payment });
             }
             PaymentCheck::NotKnown => tracing::warn!(
-                %slot, validator = %open.proposer,
+                %slot, validator = %payment.proposer,
                 "payment not checked: no beacon node gave the block's payload; look the block up in an explorer"
             ),
             PaymentCheck::Unpaid(paid) => {
@@ -101,7 +101,7 @@ impl<B: BlockSource> InclusionTracker<B> {
                     .or(record.leader)
                     .or(by_turn)
                     .unwrap_or_default();
-                let (committee, validator) = (open.committee, Some(open.proposer));
+                let (committee, validator) = (payment.committee, Some(payment.proposer));
                 self.ledger.record_block_fault(
                     Scope { slot, committee, role: RunnerRole::Proposer, validator },
                     BlockFault { leader, flaw: Flaw::Unpaid, was_signed: true, fee_recipient: Some(paid) },

@@ -33,13 +33,13 @@ struct Shelf {
 }
 
 impl BlockSource for Arc<Shelf> {
-    async fn block(&self, root: Root) -> Option<Block> {
+    async fn fetch_block(&self, root: Root) -> Option<Block> {
         let found = self.blocks.get(&root).cloned();
         self.asked.lock().unwrap().push(format!("block {}", found.as_ref()?.slot));
         found
     }
 
-    async fn committees(&self, slot: Slot) -> Option<Committees> {
+    async fn fetch_committees(&self, slot: Slot) -> Option<Committees> {
         self.asked.lock().unwrap().push(format!("committees {slot}"));
         self.committees.clone()
     }
