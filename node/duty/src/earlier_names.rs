@@ -1,5 +1,10 @@
 //! The earlier names of public items, kept so that code outside this repository still finds them.
 
+use qbft::Controller;
+use types::CommitteeDuty;
+
+use crate::{Refusal, Setup};
+
 pub(crate) mod collector {
     /// Earlier name of [`SignatureId`](crate::collector::SignatureId).
     pub use crate::collector::SignatureId as SignatureSlot;
@@ -42,7 +47,7 @@ impl crate::LocalAttestationData {
     }
 }
 
-impl crate::Setup {
+impl Setup {
     /// Returns the configuration of the duty's QBFT controller. Kept for compatibility: use
     /// [`CommonSetup::qbft_config`](crate::CommonSetup::qbft_config).
     #[doc(hidden)]
@@ -57,5 +62,34 @@ impl crate::runner::RunnerSetup {
     #[doc(hidden)]
     pub fn qbft_config(&self) -> qbft::Config {
         self.common.qbft_config()
+    }
+}
+
+#[doc(hidden)]
+impl crate::Runner {
+    /// Deprecated alias of [`Self::into_previous_duty`], kept for compatibility with earlier releases.
+    pub fn into_past(self) -> crate::runner::PreviousDuty {
+        self.into_previous_duty()
+    }
+}
+
+#[doc(hidden)]
+impl crate::runner::Plan {
+    /// Deprecated alias of [`Self::pre_consensus_type`], kept for compatibility with earlier releases.
+    pub const fn pre_type(&self) -> types::PartialSignatureType {
+        self.pre_consensus_type()
+    }
+}
+
+#[doc(hidden)]
+impl crate::CommitteeRunner {
+    /// Deprecated alias of [`Self::new_reusing`], kept for compatibility with earlier releases.
+    pub fn after(earlier: Controller, setup: Setup, duty: CommitteeDuty) -> Result<Self, Refusal> {
+        Self::new_reusing(earlier, setup, duty)
+    }
+
+    /// Deprecated alias of [`Self::pending_failures`], kept for compatibility with earlier releases.
+    pub fn obstacles(&self) -> impl Iterator<Item = crate::FailureReason> {
+        self.pending_failures()
     }
 }

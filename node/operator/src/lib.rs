@@ -8,10 +8,10 @@
 //! schedule: the duties of each committee in a slot           |
 //!          |  Prepare, Begin                                 |  Message
 //!          v                                                 v
-//! committee: one task, one bounded mailbox, one machine a duty
+//! committee: one task, one bounded mailbox, one runner for each duty
 //!          |  effects
 //!          v
-//! committee/effects: stores, signs, publishes, sets timers and submits, in the order that the machine gave
+//! committee/effects: stores, signs, publishes, sets timers and submits, in the order that the runner gave
 //! ```
 //!
 //! [`Conductor::start`] starts all of these tasks, and its [`Overview`] reports their status. An [`Observer`]
@@ -126,6 +126,11 @@ impl ShareArmer {
 
 #[doc(hidden)]
 impl ClockState {
+    /// Deprecated alias of [`Self::next_state`], kept for compatibility with earlier releases.
+    pub fn after(self, nodes: &[beacon::ClockOffset]) -> Self {
+        self.next_state(nodes)
+    }
+
     /// Earlier name of [`Self::exceeds_gossip_disparity`].
     #[must_use]
     pub fn is_unfit(&self) -> bool {

@@ -78,3 +78,11 @@ pub use state::State;
 /// Earlier name of [`without_unused_full_data`].
 #[doc(hidden)]
 pub use embedding::without_unused_full_data as without_idle_data;
+
+#[doc(hidden)]
+impl Container {
+    /// Deprecated alias of [`Self::identical_messages`], kept for compatibility with earlier releases.
+    pub fn same_content(&self, like: &ProcessingMessage) -> container::UniqueSigners<'_> {
+        self.identical_messages(like)
+    }
+}

@@ -60,6 +60,7 @@
 mod arming;
 mod backup;
 mod brake;
+mod earlier_names;
 mod error;
 mod exits;
 #[cfg(feature = "faulty-disk")]
@@ -105,31 +106,6 @@ pub use self::{
     ConsensusStart as Consensus, HistoryVersion as HistoryMark, PendingSignatures as Answers,
     Watermarks as Marks,
 };
-
-#[doc(hidden)]
-impl Vault {
-    /// Earlier name of [`Self::watermarks`].
-    pub fn marks(&self, shares: &[types::PublicKeyBytes]) -> Result<Vec<Option<Watermarks>>, HistoryError> {
-        self.watermarks(shares)
-    }
-
-    /// Earlier name of [`Self::history_version`].
-    #[must_use]
-    pub fn history_mark(&self) -> HistoryVersion {
-        self.history_version()
-    }
-}
-
-#[doc(hidden)]
-impl interchange::Interchange {
-    /// Earlier name of [`Self::of_watermarks`].
-    pub fn of_marks(
-        genesis_validators_root: types::Root,
-        shares: impl IntoIterator<Item = (types::PublicKeyBytes, Watermarks)>,
-    ) -> Self {
-        Self::of_watermarks(genesis_validators_root, shares)
-    }
-}
 
 #[cfg(test)]
 mod tests;
