@@ -204,7 +204,11 @@ impl Ledger {
     }
 
     /// Fails all running duties of a committee, and returns their slots.
-    pub(crate) fn fail_running(&self, committee: CommitteeId, reason: FailureReason) -> BTreeSet<Slot> {
+    pub(crate) fn fail_running_duties(
+        &self,
+        committee: CommitteeId,
+        reason: FailureReason,
+    ) -> BTreeSet<Slot> {
         let mut inner = self.inner.lock();
         let running = |entry: &&LedgerEntry| {
             entry.record.committee_id == committee && entry.record.outcome == Outcome::Running
@@ -231,7 +235,7 @@ impl Ledger {
     ///
     /// # Errors
     /// [`LogError`] if the journal is not readable.
-    pub(crate) fn records_with_journal(
+    pub(crate) fn records_from_memory_or_journal(
         &self,
         slot: Slot,
         log: &DutyLog,
@@ -274,7 +278,7 @@ impl Ledger {
 
     /// Calls `change` on every duty record of `slot`. Records for which it returns `true` are marked to be
     /// written to the journal again.
-    pub(crate) fn visit_slot(
+    pub(crate) fn update_slot_records(
         &self,
         slot: Slot,
         mut change: impl FnMut(&mut LedgerEntry, &mut Figures) -> bool,

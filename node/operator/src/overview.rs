@@ -353,7 +353,7 @@ impl Overview {
     /// # Errors
     /// [`LogError`] if the journal is not readable.
     pub fn duties(&self, slot: Slot) -> Result<Vec<DutyRecord>, LogError> {
-        self.ledger.records_with_journal(slot, &self.log)
+        self.ledger.records_from_memory_or_journal(slot, &self.log)
     }
 
     /// Returns the duties of a recent slot that were skipped, without a duty record, because their key shares
