@@ -132,7 +132,7 @@ impl DryRunTask {
             let is_wanted = Some(next) > last && self.run.slots.lock().contains(&next);
             // Start collecting the next slot's messages before it begins, because the other operators' clocks
             // may be ahead of ours.
-            let decisions = is_wanted.then(|| self.run.collector.lock().open_slot(next));
+            let decisions = is_wanted.then(|| self.run.collector.lock().start_slot(next));
             let mut begins = std::pin::pin!(clock.try_sleep_until(clock.start_of(next)));
             loop {
                 tokio::select! {
@@ -145,7 +145,7 @@ impl DryRunTask {
                 running.push(Box::pin(self.run_slot(next, decisions)));
                 last = Some(next);
             } else {
-                self.run.collector.lock().close_slot(next);
+                self.run.collector.lock().finish_slot(next);
             }
         }
     }
@@ -164,7 +164,7 @@ impl DryRunTask {
             self.request_block(&state),
             self.check_payload_attestations(&state),
         );
-        let heard = self.run.collector.lock().close_slot(slot);
+        let heard = self.run.collector.lock().finish_slot(slot);
         self.record_undecided_duties(&state, &decided);
         self.compare_attesters(&state, &heard.attesters);
         self.compare_signing_roots(&state, &heard.signing_roots);
@@ -259,8 +259,8 @@ impl DryRunTask {
     }
 
     /// Records the simulated outcome of one duty.
-    fn end_duty(&self, slot: Slot, validator: Option<ValidatorIndex>, role: DutyRole, ending: DutyResult) {
-        self.run.tally.lock().end_duty(slot, validator, role, ending);
+    fn end_duty(&self, slot: Slot, validator: Option<ValidatorIndex>, role: DutyRole, result: DutyResult) {
+        self.run.tally.lock().end_duty(slot, validator, role, result);
     }
 }
 

@@ -26,7 +26,7 @@ pub(super) fn fill_step_times(record: &mut DutyRecord, signers: usize) {
 /// Infers an observed duty's outcome, or returns `None` while a block may still include it. A duty that a
 /// quorum signed counts as submitted even if no block includes it. It then gets a warning that it was not
 /// included, as on an operator's node.
-pub(super) fn infer(record: &DutyRecord, now: Slot, slots_per_epoch: u64) -> Option<End> {
+pub(super) fn infer_outcome(record: &DutyRecord, now: Slot, slots_per_epoch: u64) -> Option<End> {
     let micros = &record.micros;
     if record.included.is_some() || micros.post_quorum.is_some() {
         return Some(End::Submitted);
@@ -84,8 +84,8 @@ mod tests {
             // For other validators of the committee.
             record.heard.post_signatures = heard(commits);
             fill_step_times(&mut record, signers);
-            assert_eq!(infer(&record, Slot(16), 8), None);
-            assert_eq!(infer(&record, Slot(17), 8), Some(End::Failed(reason)));
+            assert_eq!(infer_outcome(&record, Slot(16), 8), None);
+            assert_eq!(infer_outcome(&record, Slot(17), 8), Some(End::Failed(reason)));
         }
     }
 
@@ -93,10 +93,10 @@ mod tests {
     fn a_block_or_a_quorum_of_signatures_shows_that_it_was_done() {
         let included =
             Some(Inclusion { slot: Slot(9), block_root: Root::ZERO, head: None, target: None, source: None });
-        assert_eq!(infer(&DutyRecord { included, ..vote() }, Slot(10), 8), Some(End::Submitted));
+        assert_eq!(infer_outcome(&DutyRecord { included, ..vote() }, Slot(10), 8), Some(End::Submitted));
         let mut record = vote();
         record.heard.post_signatures = heard(3);
         fill_step_times(&mut record, 3);
-        assert_eq!(infer(&record, Slot(9), 8), Some(End::Submitted));
+        assert_eq!(infer_outcome(&record, Slot(9), 8), Some(End::Submitted));
     }
 }

@@ -78,7 +78,7 @@ impl PendingDuties {
                 self.schedule_slot(next);
             }
             if ready_slots > CATCH_UP_SLOTS {
-                self.end_finished(clock.slot());
+                self.end_resolved_duties(clock.slot());
             }
         }
     }
@@ -135,7 +135,7 @@ impl PendingDuties {
     }
 
     /// Ends the duties whose outcome is known in slot `now`.
-    fn end_finished(&self, now: Slot) {
+    fn end_resolved_duties(&self, now: Slot) {
         let Overview { ledger, journal, clock, .. } = &*self.node;
         let slots_per_epoch = clock.slots_per_epoch();
         let slots: BTreeSet<_> =
@@ -155,7 +155,7 @@ impl PendingDuties {
             {
                 self.node.guards.quorums.record_no_decision(record.committee_id, slot);
             }
-            let Some(end) = outcome::infer(&record, now, slots_per_epoch) else { continue };
+            let Some(end) = outcome::infer_outcome(&record, now, slots_per_epoch) else { continue };
             ledger.update_record(slot, (validator, role), |kept| {
                 kept.micros = journal::Micros { included: kept.micros.included, ..record.micros };
                 (kept.round, kept.leader, kept.start_cause) =

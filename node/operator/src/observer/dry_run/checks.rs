@@ -47,12 +47,12 @@ impl DryRunTask {
             }
             return;
         }
-        let Some(duty_role) = beacon_role_of(role).and_then(DutyRole::of) else { return };
+        let Some(duty_role) = beacon_role_for(role).and_then(DutyRole::of) else { return };
         let planned = plan.and_then(|plan| Some((plan, runner_plan(plan, state.slot, &decision)?)));
         let Some((plan, runner_plan)) = planned else {
             return self.end_duty(state.slot, None, duty_role, Err(Failure::not_scheduled()));
         };
-        let tasks = match self.checked_tasks(state, (plan, &runner_plan), &decision) {
+        let tasks = match self.objects_to_sign(state, (plan, &runner_plan), &decision) {
             Ok(tasks) => tasks,
             Err(why) => {
                 let validator = runner_plan.entries().first().filter(|_| !role.is_committee_role());
@@ -67,10 +67,10 @@ impl DryRunTask {
         let mut ended = BTreeSet::new();
         for (task, role) in &tasks {
             if let Some(role) = DutyRole::of(*role).filter(|role| ended.insert((task.validator, *role))) {
-                let ending = self
+                let result = self
                     .simulate_signing(state, task, role)
-                    .and_then(|()| self.check_in_time(state.slot, &decision));
-                self.end_duty(state.slot, Some(task.validator), role, ending);
+                    .and_then(|()| self.check_not_late(state.slot, &decision));
+                self.end_duty(state.slot, Some(task.validator), role, result);
             }
         }
         self.request_aggregates(state, plan, &tasks).await;
@@ -83,41 +83,41 @@ impl DryRunTask {
         let is_gloas = self.node.clock.rules().forks_at(slot).beacon.is_gloas();
         let decided = AnyBeaconVote::decode(&decision.value, is_gloas).map(|vote| vote.beacon);
         let verified = match decided {
-            Some(vote) => self.wait_until_verified([vote.block_root, vote.target.root]).await,
-            // An undecodable value has no blocks to verify. `check_value` refuses it below.
+            Some(vote) => self.wait_until_not_optimistic([vote.block_root, vote.target.root]).await,
+            // An undecodable value has no blocks to verify. `check_beacon_vote` refuses it below.
             None => Ok(()),
         };
-        let view = self.check_slot_guards(slot).and(verified).and_then(|()| own.view.clone());
+        let view = self.check_fork_and_clock(slot).and(verified).and_then(|()| own.view.clone());
         for duty in &plan.committee_duties {
             let Some(role) = DutyRole::of(duty.role) else { continue };
             let (key, is_slashable) = (duty.public_key, role == DutyRole::Attester);
             let sign = || -> DutyResult {
                 let mut view = view.clone()?;
                 if is_slashable {
-                    self.check_slashable_guards(state, &key)?;
+                    self.check_may_sign_slashable(state, &key)?;
                     view.watermarks
                         .extend(self.watermarks.lock().get(&key).and_then(|watermarks| watermarks.vote));
                 }
-                check_value(&view, &decision.value)?;
+                check_beacon_vote(&view, &decision.value)?;
                 if let Some(vote) = decided.filter(|_| is_slashable) {
                     let watermark = Watermark { source: vote.source.epoch, target: vote.target.epoch };
                     self.watermarks.lock().entry(key).or_default().vote = Some(watermark);
                 }
                 own.in_time.clone()?;
-                self.check_in_time(slot, decision)
+                self.check_not_late(slot, decision)
             };
             self.end_duty(slot, Some(duty.validator_index), role, sign());
         }
     }
 
     /// Checks a decided block, aggregate or contribution, and returns the objects that would be signed.
-    fn checked_tasks(
+    fn objects_to_sign(
         &self,
         state: &SlotState,
         (plan, runner_plan): (&Plan, &RunnerPlan),
         decision: &Decision,
     ) -> Result<Vec<(ShareTask, BeaconRole)>, Failure> {
-        self.check_slot_guards(state.slot)?;
+        self.check_fork_and_clock(state.slot)?;
         let factory = RunnerFactory {
             rules: self.node.clock.rules(),
             own: self.run.operator,
@@ -147,7 +147,7 @@ impl DryRunTask {
             return Err(Failure::safety_refusal(FailureReason::HeadUnverified));
         }
         if role == DutyRole::Proposer {
-            self.check_slashable_guards(state, &task.public_key)?;
+            self.check_may_sign_slashable(state, &task.public_key)?;
             self.watermarks.lock().entry(task.public_key).or_default().block = Some(state.slot);
         }
         Ok(())
@@ -155,7 +155,7 @@ impl DryRunTask {
 
     /// Applies the safety checks that stop all duties of a slot: they fail on an unknown fork, or if our
     /// clock is ahead of the chain.
-    pub(super) fn check_slot_guards(&self, slot: Slot) -> DutyResult {
+    pub(super) fn check_fork_and_clock(&self, slot: Slot) -> DutyResult {
         let rules = self.node.clock.rules();
         let forks = self.beacon.fork_notices();
         if let Some(fork) = forks.iter().find(|fork| fork.forbids(rules.network.epoch_of(slot))) {
@@ -174,7 +174,7 @@ impl DryRunTask {
 
     /// Applies the safety checks for attestations and blocks. They fail if the validator was registered too
     /// recently, or if our copy of the SSV registry is too old.
-    fn check_slashable_guards(&self, state: &SlotState, validator: &PublicKeyBytes) -> DutyResult {
+    fn check_may_sign_slashable(&self, state: &SlotState, validator: &PublicKeyBytes) -> DutyResult {
         let rules = self.node.clock.rules();
         if !is_past_waiting_period(&state.directory, rules, validator, rules.network.epoch_of(state.slot)) {
             let detail = "the validator was registered or reactivated in this or the previous epoch, and may have had other operators";
@@ -188,7 +188,7 @@ impl DryRunTask {
 
     /// Waits until an attestation's head and target blocks are no longer optimistic. Gives up after the same
     /// timeout as the real signer.
-    async fn wait_until_verified(&self, blocks: [Root; 2]) -> DutyResult {
+    async fn wait_until_not_optimistic(&self, blocks: [Root; 2]) -> DutyResult {
         let pause = Duration::from_millis(self.node.clock.slot_millis() / VERIFICATION_POLLS_PER_SLOT);
         for _ in 0..MAX_VERIFICATION_POLLS {
             if !blocks.iter().any(|block| self.beacon.is_unverified(*block)) {
@@ -210,7 +210,7 @@ impl DryRunTask {
     }
 
     /// Fails as late if the decision reached this node after its QBFT round had ended.
-    fn check_in_time(&self, slot: Slot, Decision { id, round, millis, .. }: &Decision) -> DutyResult {
+    fn check_not_late(&self, slot: Slot, Decision { id, round, millis, .. }: &Decision) -> DutyResult {
         let end = self.round_end_ms(slot, id.role(), *round);
         if *millis <= end {
             return Ok(());
@@ -233,8 +233,8 @@ impl DryRunTask {
                 |duty: &ValidatorDuty, role, ours: Root, difference: &dyn Fn(Root) -> Difference| {
                     if let Some(theirs) = signing_roots.get(&(duty.validator_index, role)) {
                         let difference = (*theirs != ours).then(|| difference(*theirs));
-                        let ending = check_difference(difference, plan.follows_gas_limit);
-                        self.end_duty(state.slot, Some(duty.validator_index), role, ending);
+                        let result = check_same_message(difference, plan.follows_gas_limit);
+                        self.end_duty(state.slot, Some(duty.validator_index), role, result);
                     }
                 };
             for (duty, ours) in &plan.registrations {
@@ -255,13 +255,13 @@ impl DryRunTask {
 }
 
 /// Checks a decided beacon vote against our own attestation data and slashing protection watermarks.
-fn check_value(view: &LocalAttestationData, value: &[u8]) -> DutyResult {
-    BeaconVoteCheck::new(view).check(value).map_err(|refusal| Failure::value_refused(refusal.reason))
+fn check_beacon_vote(data: &LocalAttestationData, value: &[u8]) -> DutyResult {
+    BeaconVoteCheck::new(data).check(value).map_err(|refusal| Failure::value_refused(refusal.reason))
 }
 
 /// Fails if the operator's production node signed a different registration or preference than we would. A
 /// different gas limit alone passes if we have none configured, since we would adopt the committee's.
-fn check_difference(difference: Option<Difference>, follows_gas_limit: bool) -> DutyResult {
+fn check_same_message(difference: Option<Difference>, follows_gas_limit: bool) -> DutyResult {
     match difference {
         None => Ok(()),
         Some(Difference { gas_limit: Some(_), fee_recipient: None, timestamp: None })
@@ -279,7 +279,7 @@ fn check_difference(difference: Option<Difference>, follows_gas_limit: bool) -> 
 
 /// Maps the runner role of a proposal, aggregation or contribution to its beacon role, and other roles to
 /// `None`. `AggregatorCommittee` maps to `Aggregator`, although its value may also hold contributions.
-fn beacon_role_of(role: RunnerRole) -> Option<BeaconRole> {
+fn beacon_role_for(role: RunnerRole) -> Option<BeaconRole> {
     let roles = [
         (RunnerRole::Proposer, BeaconRole::Proposer),
         (RunnerRole::Aggregator, BeaconRole::Aggregator),
@@ -297,7 +297,7 @@ fn runner_plan(plan: &Plan, slot: Slot, decision: &Decision) -> Option<RunnerPla
         let duty = AggregatorCommitteeDuty { slot, validator_duties: plan.candidates.clone() };
         return (!plan.candidates.is_empty()).then_some(RunnerPlan::AggregatorCommittee(duty));
     }
-    let (role, key) = (beacon_role_of(runner)?, decision.id.validator_key());
+    let (role, key) = (beacon_role_for(runner)?, decision.id.validator_key());
     let mut duties = plan.proposals.iter().chain(&plan.candidates);
     let duty = duties.find(|duty| duty.role == role && duty.public_key == key)?.clone();
     Some(if role == BeaconRole::Proposer {

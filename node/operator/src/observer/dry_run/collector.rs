@@ -36,7 +36,7 @@ pub(super) type SigningRoots = BTreeMap<(ValidatorIndex, DutyRole), Root>;
 
 /// What the operator's production node, which runs alongside the dry run, signed in one slot.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct RunningNodeSignatures {
+pub(super) struct ProductionSignatures {
     pub attesters: BTreeSet<ValidatorIndex>,
     pub signing_roots: SigningRoots,
 }
@@ -50,7 +50,7 @@ struct ObservedInstance {
 }
 
 /// The messages collected for a slot that is being simulated.
-struct OpenSlot {
+struct SlotMessages {
     instances: BTreeMap<MessageId, ObservedInstance>,
     bytes: usize,
     attesters: BTreeSet<ValidatorIndex>,
@@ -61,7 +61,7 @@ struct OpenSlot {
 /// signed.
 pub(super) struct DecisionCollector {
     operator: OperatorId,
-    slots: BTreeMap<Slot, OpenSlot>,
+    slots: BTreeMap<Slot, SlotMessages>,
     /// The roots of the registrations and proposer preferences that the operator signed. Kept outside
     /// `slots`, because proposer preferences arrive up to two epochs before their slot.
     signing_roots: BTreeMap<(Slot, ValidatorIndex, DutyRole), Root>,
@@ -78,25 +78,25 @@ impl DecisionCollector {
         self.dropped
     }
 
-    /// Starts collecting the decided values of `slot`, until [`Self::close_slot`] is called.
-    pub(super) fn open_slot(&mut self, slot: Slot) -> mpsc::Receiver<Decision> {
+    /// Starts collecting the decided values of `slot`, until [`Self::finish_slot`] is called.
+    pub(super) fn start_slot(&mut self, slot: Slot) -> mpsc::Receiver<Decision> {
         let (decisions, receiver) = mpsc::channel(MAX_DECISIONS);
         self.slots.insert(
             slot,
-            OpenSlot { instances: BTreeMap::new(), bytes: 0, attesters: BTreeSet::new(), decisions },
+            SlotMessages { instances: BTreeMap::new(), bytes: 0, attesters: BTreeSet::new(), decisions },
         );
         receiver
     }
 
     /// Stops collecting messages for `slot`, and returns what the operator's production node signed in it.
-    pub(super) fn close_slot(&mut self, slot: Slot) -> RunningNodeSignatures {
+    pub(super) fn finish_slot(&mut self, slot: Slot) -> ProductionSignatures {
         let attesters = self.slots.remove(&slot).map(|open| open.attesters).unwrap_or_default();
         let of_slot = self.signing_roots.iter().filter(|((of, ..), _)| *of == slot);
         let signing_roots =
             of_slot.map(|((_, validator, role), root)| ((*validator, *role), *root)).collect();
         let first_open = self.slots.keys().next().map_or(slot.next(), |first| slot.next().min(*first));
         self.signing_roots.retain(|(of, ..), _| *of >= first_open && *of != slot);
-        RunningNodeSignatures { attesters, signing_roots }
+        ProductionSignatures { attesters, signing_roots }
     }
 
     /// Collects the value, commit or partial signatures of a verified message, and emits a decision once
@@ -112,7 +112,7 @@ impl DecisionCollector {
             Content::Consensus(step) => step,
             Content::PartialSignatures(bundle) => {
                 if message.operator_ids.contains(&self.operator) {
-                    self.on_running_node_signatures(id.role(), bundle);
+                    self.record_production_signatures(id.role(), bundle);
                 }
                 return;
             }
@@ -152,7 +152,7 @@ impl DecisionCollector {
     }
 
     /// Records the validators and signing roots in partial signatures sent by the operator's production node.
-    fn on_running_node_signatures(&mut self, role: RunnerRole, bundle: &PartialSignatureMessages) {
+    fn record_production_signatures(&mut self, role: RunnerRole, bundle: &PartialSignatureMessages) {
         let stated = if bundle.msg_type == PartialSignatureType::ValidatorRegistration {
             DutyRole::ValidatorRegistration
         } else if bundle.msg_type == PartialSignatureType::ProposerPreferences {

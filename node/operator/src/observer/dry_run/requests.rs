@@ -140,8 +140,8 @@ impl DryRunTask {
         let due = clock.rules().network.payload_votes_due_millis();
         clock.sleep_until(clock.start_of(slot).saturating_add(due)).await;
         let ask = Box::pin(self.beacon.payload_attestation_data(slot));
-        let ending = match self.timed_request(Question::Payload, ask).await {
-            Ok(Some(_)) if clock.slot() == slot => self.check_slot_guards(slot),
+        let result = match self.timed_request(Question::Payload, ask).await {
+            Ok(Some(_)) if clock.slot() == slot => self.check_fork_and_clock(slot),
             Ok(Some(_)) => {
                 Err(Failure::new(Outcome::Late, "beacon_node_slow", "the answer came after the slot"))
             }
@@ -149,7 +149,7 @@ impl DryRunTask {
             Err(failure) => Err(Failure::new(Outcome::Missed, FailureReason::NoOwnValue.name(), failure)),
         };
         for duty in state.plans.values().flat_map(|plan| &plan.payload_attestations) {
-            self.end_duty(slot, Some(duty.validator_index), DutyRole::PayloadAttester, ending.clone());
+            self.end_duty(slot, Some(duty.validator_index), DutyRole::PayloadAttester, result.clone());
         }
     }
 
@@ -177,15 +177,15 @@ impl DryRunTask {
     /// Awaits a beacon node request, and records its response time or error in the dry run's results.
     async fn timed_request<T>(
         &self,
-        question: Question,
-        asking: impl Future<Output = Result<T, BeaconError>>,
+        kind: Question,
+        request: impl Future<Output = Result<T, BeaconError>>,
     ) -> Result<T, String> {
         let began = Instant::now();
-        let answer = asking.await.map_err(|error| error.to_string());
+        let answer = request.await.map_err(|error| error.to_string());
         self.run
             .tally
             .lock()
-            .record_response(question, answer.as_ref().map(|_| began.elapsed()).map_err(String::as_str));
+            .record_response(kind, answer.as_ref().map(|_| began.elapsed()).map_err(String::as_str));
         answer
     }
 }
@@ -204,11 +204,11 @@ fn aggregate_request(task: &ShareTask, plan: &Plan) -> Option<AggregateRequest> 
     let mut candidates = plan.candidates.iter();
     let duty = candidates
         .find(|duty| duty.role == BeaconRole::Aggregator && duty.validator_index == task.validator)?;
-    Some(AggregateRequest::Aggregate(attestation_data_of(aggregate).tree_hash_root(), duty.committee_index))
+    Some(AggregateRequest::Aggregate(attestation_data_in(aggregate).tree_hash_root(), duty.committee_index))
 }
 
 /// Returns the attestation data of an aggregate of any fork.
-fn attestation_data_of(aggregate: &AggregateObject) -> AttestationData {
+fn attestation_data_in(aggregate: &AggregateObject) -> AttestationData {
     match aggregate {
         AggregateObject::Phase0(one) => one.aggregate.data,
         AggregateObject::Electra(any) => match &**any {

@@ -152,12 +152,12 @@ impl Tally {
         slot: Slot,
         validator: Option<ValidatorIndex>,
         role: DutyRole,
-        ending: DutyResult,
+        result: DutyResult,
     ) {
-        let outcome = ending.as_ref().err().map_or(Outcome::Done, |why| why.outcome);
+        let outcome = result.as_ref().err().map_or(Outcome::Done, |why| why.outcome);
         let count = self.duties.entry((role, outcome)).or_default();
         *count = count.saturating_add(1);
-        if let Err(Failure { reason, detail, .. }) = ending {
+        if let Err(Failure { reason, detail, .. }) = result {
             let first =
                 || Cause { count: 0, slot, validator, detail: printable(&detail, " ", MAX_DETAIL_CHARS) };
             let cause = self.causes.entry((role, outcome, reason)).or_insert_with(first);
@@ -166,10 +166,10 @@ impl Tally {
     }
 
     /// Records the response time or the error of one beacon node request.
-    pub(super) fn record_response(&mut self, question: Question, answer: Result<Duration, &str>) {
-        let answers = self.questions.entry(question).or_default();
+    pub(super) fn record_response(&mut self, kind: Question, response: Result<Duration, &str>) {
+        let answers = self.questions.entry(kind).or_default();
         answers.asked = answers.asked.saturating_add(1);
-        match answer {
+        match response {
             Ok(took) => answers.slowest = answers.slowest.max(took),
             Err(failure) => {
                 answers.failed = answers.failed.saturating_add(1);

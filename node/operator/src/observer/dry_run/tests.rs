@@ -85,7 +85,7 @@ fn bundle(msg_type: PartialSignatureType, slot: Slot, validator: u64) -> Content
 #[test]
 fn a_decision_is_the_commits_of_a_quorum_in_one_round_with_their_value_and_is_told_once() {
     let mut collector = DecisionCollector::new(OperatorId(1));
-    let mut decisions = collector.open_slot(SLOT);
+    let mut decisions = collector.start_slot(SLOT);
     let mut say = |signers: &[u64], kind, round, about: &[u8], value: &[u8]| {
         receive(&mut collector, RunnerRole::Committee, signers, &step(kind, round, about), value);
         decisions.try_recv().ok().map(|decision| (decision.round, decision.value))
@@ -104,7 +104,7 @@ fn a_decision_is_the_commits_of_a_quorum_in_one_round_with_their_value_and_is_to
 #[test]
 fn values_beyond_the_bound_of_a_slot_are_dropped_and_counted() {
     let mut collector = DecisionCollector::new(OperatorId(1));
-    let _decisions = collector.open_slot(SLOT);
+    let _decisions = collector.start_slot(SLOT);
     for round in 1..=9 {
         let value = vec![round; 4 << 20];
         let proposal = step(QbftMessageType::Proposal, round.into(), &value);
@@ -116,17 +116,17 @@ fn values_beyond_the_bound_of_a_slot_are_dropped_and_counted() {
 #[test]
 fn only_the_running_nodes_signatures_are_kept_and_preferences_wait_for_their_slot() {
     let (mut collector, later) = (DecisionCollector::new(OperatorId(1)), SLOT.saturating_add(8));
-    let _decisions = collector.open_slot(SLOT);
+    let _decisions = collector.start_slot(SLOT);
     let (post, preferences) =
         (PartialSignatureType::PostConsensus, PartialSignatureType::ProposerPreferences);
     receive(&mut collector, RunnerRole::Committee, &[1], &bundle(post, SLOT, 7), b"");
     receive(&mut collector, RunnerRole::Committee, &[2], &bundle(post, SLOT, 8), b"");
     receive(&mut collector, RunnerRole::Proposer, &[1], &bundle(post, SLOT, 9), b"");
     receive(&mut collector, RunnerRole::ProposerPreferences, &[1], &bundle(preferences, later, 7), b"");
-    let heard = collector.close_slot(SLOT);
+    let heard = collector.finish_slot(SLOT);
     assert_eq!((heard.attesters, heard.signing_roots.len()), (BTreeSet::from([VALIDATOR]), 0));
-    assert_eq!(collector.close_slot(later).signing_roots.len(), 1);
-    assert_eq!(collector.close_slot(later).signing_roots.len(), 0);
+    assert_eq!(collector.finish_slot(later).signing_roots.len(), 1);
+    assert_eq!(collector.finish_slot(later).signing_roots.len(), 0);
 }
 
 struct World {
