@@ -56,7 +56,7 @@ use types::CommitteeId;
 
 use crate::committee::gas_limit::follow::GasLimitAdoption;
 use crate::committee::mailbox::MAILBOX_CAPACITY;
-use crate::committee::messages::broadcast::Sent;
+use crate::committee::messages::broadcast::SignedMessages;
 use crate::committee::messages::early::EarlyMessages;
 
 pub(crate) use context::Context;
@@ -117,7 +117,7 @@ impl Committee {
         loop {
             tokio::select! {
                 biased;
-                Some(sent) = self.interpreter.outbox.send() => self.receive_sent(sent).await,
+                Some(sent) = self.interpreter.outbox.send_next_group() => self.receive_sent(sent).await,
                 count = events.recv_many(&mut batch, EVENT_BATCH_SIZE) => if count == 0 { break },
             }
             if batch.iter().any(|event| matches!(event, CommitteeEvent::Leave)) {
@@ -139,7 +139,7 @@ impl Committee {
 
     /// Feeds the messages that this node has just sent to its own duty runners, which count them towards a
     /// quorum like any other operator's.
-    async fn receive_sent(&mut self, sent: Sent) {
+    async fn receive_sent(&mut self, sent: SignedMessages) {
         for (id, message) in sent {
             self.feed(id, Input::Message(message)).await;
         }

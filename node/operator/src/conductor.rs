@@ -297,7 +297,7 @@ fn start_context(
     let (aggregates, contributions, registering) = start_submission_batchers(beacon, slot_millis);
     let batch_delay = batching_delay(slot_millis);
     let worker = RecombineWorker::new(pool.clone());
-    let batch_waits = BatchWaits::of(slot_millis);
+    let batch_waits = BatchWaits::new(slot_millis);
     let recombiner = Recombiner::start(worker.clone(), batch_delay);
     let batches = AttestationBatches::start(batch_waits, Arc::clone(clock), &signer, worker, beacon.clone());
     let earlier = read_preference_records(log, &clock.rules().network, clock.slot());

@@ -52,7 +52,7 @@ impl Interpreter {
                 let max_wait = Duration::from_millis(deadline.saturating_sub(unix_millis()));
                 // If our attestations are not submitted in time, go on without them: the aggregates then
                 // contain only other validators' attestations.
-                let _ = timeout(max_wait, decided.wait_until_ended(slot)).await;
+                let _ = timeout(max_wait, decided.wait_until_finished(slot)).await;
             }
             let note = |error: &str| context.note_beacon_error(scope, error);
             let request = Box::pin(wanted.fetch(&context, decided.get(slot), &note));

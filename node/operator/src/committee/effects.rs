@@ -89,7 +89,7 @@ impl Interpreter {
         match effect {
             Effect::BeginConsensus => {
                 if id.role() == RunnerRole::Committee {
-                    self.announce_committee_duty(run);
+                    self.mark_attestations_in_progress(run);
                 }
                 if std::mem::take(&mut run.duty.is_start_recorded) {
                     return Followup::Input(Input::ConsensusPermitted(true));
@@ -104,13 +104,13 @@ impl Interpreter {
             }
             Effect::ArmTimer { round } => {
                 self.outbox.drop_rounds_before(id, round);
-                self.arm_round_timer(run, round);
+                self.start_round_timer(run, round);
             }
             Effect::Broadcast(message) => {
                 if id.role() == RunnerRole::VoluntaryExit {
                     self.exits.note_sent(id, message.clone());
                 }
-                let message = Outgoing::of(run, message, origin.is_deferrable);
+                let message = Outgoing::new(run, message, origin.is_deferrable);
                 if origin.is_deferrable || Priority::of(id.role()) == Priority::Later {
                     self.outbox.push(message);
                 } else {

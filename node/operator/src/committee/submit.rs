@@ -118,7 +118,7 @@ async fn submit_objects(
                 }
                 preferences.push(signed);
             }
-            ShareObject::RequestAuth(message) => context.keep_auth(validator, &message.sign(signature)),
+            ShareObject::RequestAuth(message) => context.store_auth(validator, &message.sign(signature)),
             ShareObject::Exit(message) => submit_exit(context, slot, &message.sign(signature)).await?,
             // These are never submitted here: they only become part of a block, a payload or an aggregate.
             ShareObject::Randao(_)

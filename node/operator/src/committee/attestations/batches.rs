@@ -38,7 +38,7 @@ impl BatchWaits {
     /// missing committee, and in total at most 150 ms for signing, 250 ms for recombining and 50 ms for
     /// submitting. Signing waits less than recombining because the other operators wait for our partial
     /// signatures.
-    pub(crate) fn of(slot_millis: u64) -> Self {
+    pub(crate) fn new(slot_millis: u64) -> Self {
         let part = |part: u32| Duration::from_millis(slot_millis) / part;
         let at_most = |longest| MaxWait { per_missing: part(300), total: part(longest) };
         Self { signing: at_most(80), recombining: at_most(48), submitting: at_most(240) }
@@ -136,8 +136,8 @@ fn split_by_root(batch: Vec<RecombineRequest>) -> Vec<Vec<RecombineRequest>> {
 impl Interpreter {
     /// Marks a committee's attestations as in progress. The committee's aggregation duties and queued
     /// outgoing messages then wait for them, and the shared signing and recombination batches may wait too.
-    pub(crate) fn announce_committee_duty(&self, run: &mut Run) {
-        self.decided.begin(run.id.slot);
+    pub(crate) fn mark_attestations_in_progress(&self, run: &mut Run) {
+        self.decided.mark_in_progress(run.id.slot);
         if run.duty.rank == Rank::Established {
             run.reservations = self.context.batches.reserve(run.id.slot);
         }

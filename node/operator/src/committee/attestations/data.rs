@@ -120,7 +120,7 @@ impl AttestationDataCache {
         loop {
             let error = match self.beacon.attestation_data(slot, CommitteeIndex(0), head_source).await {
                 Ok(answer) => {
-                    self.remember(answer.data);
+                    self.store_if_newest(answer.data);
                     return Ok(answer.data);
                 }
                 Err(error) => error,
@@ -146,7 +146,7 @@ impl AttestationDataCache {
 
     /// Stores `data` as the latest attestation data, unless newer data are stored. Stored data of a future
     /// slot are always replaced: they were fetched while the clock was wrongly ahead.
-    fn remember(&self, data: AttestationData) {
+    fn store_if_newest(&self, data: AttestationData) {
         let is_replaced = |last: &AttestationData| last.slot < data.slot || last.slot > self.clock.slot();
         if self.last.load().as_deref().is_none_or(is_replaced) {
             self.last.store(Some(Arc::new(data)));

@@ -60,7 +60,7 @@ impl DecidedAttestations {
     }
 
     /// Marks the attestations of `slot` as in progress.
-    pub(crate) fn begin(&self, slot: Slot) {
+    pub(crate) fn mark_in_progress(&self, slot: Slot) {
         self.in_flight.send_modify(|slots| {
             slots.insert(slot, Instant::now());
             while slots.len() > MAX_SLOTS {
@@ -70,7 +70,7 @@ impl DecidedAttestations {
     }
 
     /// Marks the attestations of `slot` as finished: they were submitted, or their duty has ended.
-    pub(crate) fn end(&self, slot: Slot) {
+    pub(crate) fn mark_finished(&self, slot: Slot) {
         if let Some(decided) = self.by_slot.lock().get_mut(&slot) {
             decided.ended.get_or_insert_with(Instant::now);
         }
@@ -78,21 +78,21 @@ impl DecidedAttestations {
     }
 
     /// Waits until the attestations of `slot` are no longer in progress.
-    pub(crate) async fn wait_until_ended(&self, slot: Slot) {
+    pub(crate) async fn wait_until_finished(&self, slot: Slot) {
         // `wait_for` fails only if the sender is dropped, and `self` holds the sender.
         let _ = self.in_flight.subscribe().wait_for(|slots| !slots.contains_key(&slot)).await;
     }
 
     /// Lets attestations go first: waits while the newest slot's attestations are in progress, but no later
-    /// than `longest` after they began.
-    pub(crate) async fn yield_to_attestations(&self, longest: Duration) {
+    /// than `max_wait` after they began.
+    pub(crate) async fn yield_to_attestations(&self, max_wait: Duration) {
         let newest = self.in_flight.borrow().last_key_value().map(|(slot, began)| (*slot, began.elapsed()));
         if let Some((slot, age)) = newest
-            && let Some(rest) = longest.checked_sub(age)
+            && let Some(rest) = max_wait.checked_sub(age)
         {
             // Stop waiting at the limit. Attestations that take longer are delayed by something other than
             // the CPU, so pausing other work would not help them.
-            let _ = timeout(rest, self.wait_until_ended(slot)).await;
+            let _ = timeout(rest, self.wait_until_finished(slot)).await;
         }
     }
 
@@ -115,13 +115,14 @@ mod tests {
     #[tokio::test]
     async fn aggregators_wait_for_attestations_in_progress_and_for_no_others() {
         let votes = DecidedAttestations::default();
-        assert_eq!(votes.wait_until_ended(Slot(1)).now_or_never(), Some(()), "nobody votes");
-        votes.begin(Slot(1));
-        assert_eq!(votes.wait_until_ended(Slot(2)).now_or_never(), Some(()));
-        assert_eq!(votes.wait_until_ended(Slot(1)).now_or_never(), None);
-        let (waited, ()) = tokio::join!(votes.wait_until_ended(Slot(1)), async { votes.end(Slot(1)) });
+        assert_eq!(votes.wait_until_finished(Slot(1)).now_or_never(), Some(()), "nobody votes");
+        votes.mark_in_progress(Slot(1));
+        assert_eq!(votes.wait_until_finished(Slot(2)).now_or_never(), Some(()));
+        assert_eq!(votes.wait_until_finished(Slot(1)).now_or_never(), None);
+        let (waited, ()) =
+            tokio::join!(votes.wait_until_finished(Slot(1)), async { votes.mark_finished(Slot(1)) });
         assert_eq!(waited, ());
-        (1..100).for_each(|slot| votes.begin(Slot(slot)));
+        (1..100).for_each(|slot| votes.mark_in_progress(Slot(slot)));
         assert_eq!(votes.in_flight.borrow().len(), MAX_SLOTS);
     }
 
@@ -129,7 +130,7 @@ mod tests {
     async fn other_duties_yield_to_attestations_until_they_end_and_for_a_bounded_time() {
         let (votes, hour) = (DecidedAttestations::default(), Duration::from_secs(3_600));
         assert_eq!(votes.yield_to_attestations(hour).now_or_never(), Some(()), "nobody votes");
-        votes.begin(Slot(1));
+        votes.mark_in_progress(Slot(1));
         assert_eq!(votes.yield_to_attestations(hour).now_or_never(), None);
         votes.yield_to_attestations(Duration::from_millis(1)).await;
         assert_eq!(
@@ -137,7 +138,7 @@ mod tests {
             Some(()),
             "a stuck vote holds up nobody"
         );
-        votes.begin(Slot(2));
-        tokio::join!(votes.yield_to_attestations(hour), async { votes.end(Slot(2)) });
+        votes.mark_in_progress(Slot(2));
+        tokio::join!(votes.yield_to_attestations(hour), async { votes.mark_finished(Slot(2)) });
     }
 }

@@ -55,7 +55,7 @@ impl Interpreter {
                 context.ledger.update_record(slot, duty, |record| record.note_answer(error));
             });
             if has_attestations {
-                decided.end(id.slot);
+                decided.mark_finished(id.slot);
             }
             for (objects, result) in results {
                 mailbox.answer(id, Input::CommitteeDutySubmitted { objects, result }).await;

@@ -35,7 +35,7 @@ pub enum Objection {
 
 impl Objection {
     /// Returns the kind of block fault (parent or fee recipient) that is stored in the duty's record.
-    pub(crate) const fn flaw(self) -> Flaw {
+    pub(crate) const fn to_flaw(self) -> Flaw {
         match self {
             Self::OldParent | Self::UnknownParent => Flaw::Parent,
             Self::Payee => Flaw::FeeRecipient,
@@ -53,7 +53,7 @@ pub(crate) struct BlockSummary {
 
 impl BlockSummary {
     /// Reads the parent and fee recipient from a block and, if it is self-built, from its payload.
-    pub(crate) fn of(block: &AnyProposedBlock, payload: Option<&OwnPayload>) -> Self {
+    pub(crate) fn from_block(block: &AnyProposedBlock, payload: Option<&OwnPayload>) -> Self {
         let facts = PayloadFacts::with_payload(block, payload);
         // Before Gloas, a blinded block may come from a builder, which names itself as fee recipient and pays
         // the proposer in a transaction. So a blinded block's fee recipient proves nothing, unless it is the
@@ -64,16 +64,16 @@ impl BlockSummary {
 
     /// Reads the parent and fee recipient of a block that our beacon node returned. Returns `None` if
     /// `fetched` contains aggregates instead.
-    pub(crate) fn of_fetched(fetched: &Fetched) -> Option<Self> {
+    pub(crate) fn from_fetched(fetched: &Fetched) -> Option<Self> {
         match fetched {
-            Fetched::Block(block) => Some(Self::of(block, None)),
-            Fetched::SelfBuilt(block, payload) => Some(Self::of(block, Some(payload))),
+            Fetched::Block(block) => Some(Self::from_block(block, None)),
+            Fetched::SelfBuilt(block, payload) => Some(Self::from_block(block, Some(payload))),
             Fetched::Aggregates { .. } => None,
         }
     }
 
     /// Returns the block's fee recipient if it is not in `owed_to`. An empty list accepts every recipient.
-    pub(crate) fn unexpected_payee(self, owed_to: &[Address]) -> Option<Address> {
+    pub(crate) fn wrong_fee_recipient(self, owed_to: &[Address]) -> Option<Address> {
         self.payee.filter(|payee| !owed_to.is_empty() && !owed_to.contains(payee))
     }
 }
@@ -114,11 +114,11 @@ impl Context {
         &self,
         parent: Root,
         members: &[OperatorId],
-        votes: &DecidedAttestations,
+        decided: &DecidedAttestations,
     ) -> bool {
         let Some(newest) = TimeEvidence::of(&self.beacon.status()).newest_block else { return false };
         let network = &self.clock.rules().network;
-        let beyond = votes.heads().into_iter().filter(|(slot, head)| *slot > newest && *head != parent);
+        let beyond = decided.heads().into_iter().filter(|(slot, head)| *slot > newest && *head != parent);
         let leaders: BTreeSet<_> = beyond
             .filter_map(|(slot, _)| types::leader(network.fork_at(slot), members, slot, Round::FIRST))
             .collect();
@@ -140,16 +140,16 @@ mod tests {
         };
         let (full, owner) = (decode(FULL), [Address::repeat_byte(9)]);
         let named = full.fee_recipient();
-        assert_eq!(BlockSummary::of(&full, None).unexpected_payee(&owner), Some(named));
-        assert_eq!(BlockSummary::of(&full, None).unexpected_payee(&[owner[0], named]), None);
-        assert_eq!(BlockSummary::of(&full, None).unexpected_payee(&[]), None);
-        assert_eq!(BlockSummary::of(&full.to_blinded(), None).unexpected_payee(&owner), None);
+        assert_eq!(BlockSummary::from_block(&full, None).wrong_fee_recipient(&owner), Some(named));
+        assert_eq!(BlockSummary::from_block(&full, None).wrong_fee_recipient(&[owner[0], named]), None);
+        assert_eq!(BlockSummary::from_block(&full, None).wrong_fee_recipient(&[]), None);
+        assert_eq!(BlockSummary::from_block(&full.to_blinded(), None).wrong_fee_recipient(&owner), None);
 
         let (mut burnt, at) =
             (FULL.to_vec(), FULL.windows(20).position(|bytes| bytes == named.as_slice()).unwrap());
         burnt[at..at + 20].fill(0);
         assert_eq!(
-            BlockSummary::of(&decode(&burnt).to_blinded(), None).unexpected_payee(&owner),
+            BlockSummary::from_block(&decode(&burnt).to_blinded(), None).wrong_fee_recipient(&owner),
             Some(Address::ZERO)
         );
     }

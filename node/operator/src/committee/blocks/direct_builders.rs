@@ -28,7 +28,7 @@ pub(crate) struct BuilderAuthorisations(Mutex<ByProposal>);
 
 impl BuilderAuthorisations {
     /// Stores an authorisation unless it is already known, and drops those of slots before `now`.
-    fn keep(&self, now: Slot, validator: ValidatorIndex, auth: &SignedBuilderRequestAuth) {
+    fn store(&self, now: Slot, validator: ValidatorIndex, auth: &SignedBuilderRequestAuth) {
         let mut held = self.0.lock();
         held.retain(|(slot, _), _| *slot >= now);
         let of_proposal = held.entry((auth.message.slot, validator)).or_default();
@@ -38,7 +38,7 @@ impl BuilderAuthorisations {
     }
 
     /// Returns the builder configuration for a block request. Builders without an authorisation are skipped.
-    fn config(&self, settings: &Proposals, slot: Slot, validator: ValidatorIndex) -> BuilderConfig {
+    fn builder_config(&self, settings: &Proposals, slot: Slot, validator: ValidatorIndex) -> BuilderConfig {
         let held = self.0.lock().get(&(slot, validator)).cloned().unwrap_or_default();
         let mut builders = Vec::new();
         for builder in &settings.builders {
@@ -67,14 +67,14 @@ impl Context {
     pub(crate) fn builders_for(&self, Scope { slot, validator, .. }: Scope) -> BuilderConfig {
         let proposer = validator.filter(|_| self.clock.rules().forks_at(slot).beacon.is_gloas());
         proposer
-            .map(|proposer| self.authorisations.config(&self.proposals, slot, proposer))
+            .map(|proposer| self.authorisations.builder_config(&self.proposals, slot, proposer))
             .unwrap_or_default()
     }
 
     /// Stores a signed builder authorisation for the block request, and sends the proposer's preferences to
     /// the matching builders in advance. The builders are asked for a bid even if that sending fails.
-    pub(crate) fn keep_auth(&self, validator: ValidatorIndex, auth: &SignedBuilderRequestAuth) {
-        self.authorisations.keep(self.clock.slot(), validator, auth);
+    pub(crate) fn store_auth(&self, validator: ValidatorIndex, auth: &SignedBuilderRequestAuth) {
+        self.authorisations.store(self.clock.slot(), validator, auth);
         let (directory, slot) = (self.directory.load_full(), auth.message.slot);
         let is_proposer = |key: &_| self.statuses.get(key).is_some_and(|known| known.index == validator);
         let Some(proposer_pubkey) = directory.own_validators().map(|own| own.public_key).find(is_proposer)
@@ -142,14 +142,14 @@ mod tests {
         let settings = Proposals { min_bid: 5, builder_boost_factor: 90, builders, ..Proposals::default() };
         assert_eq!(settings.auth_data().len(), 2, "peers count a repeated root as an offence");
         let (held, proposer) = (BuilderAuthorisations::default(), ValidatorIndex(7));
-        held.keep(Slot(3), proposer, &auth(1, 9));
-        held.keep(Slot(3), proposer, &auth(2, 10));
-        held.keep(Slot(3), ValidatorIndex(8), &auth(2, 9));
-        let config = held.config(&settings, Slot(9), proposer);
+        held.store(Slot(3), proposer, &auth(1, 9));
+        held.store(Slot(3), proposer, &auth(2, 10));
+        held.store(Slot(3), ValidatorIndex(8), &auth(2, 9));
+        let config = held.builder_config(&settings, Slot(9), proposer);
         let terms: Vec<_> =
             config.builders.iter().map(|one| (one.url.as_str(), one.min_bid, one.boost)).collect();
         assert_eq!((config.min_bid, terms), (5, vec![("a", 5, 90), ("c", 0, 120)]));
-        held.keep(Slot(10), proposer, &auth(2, 10));
+        held.store(Slot(10), proposer, &auth(2, 10));
         assert_eq!(
             held.0.lock().values().flatten().count(),
             1,

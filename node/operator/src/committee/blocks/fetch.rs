@@ -46,7 +46,7 @@ impl Interpreter {
             let on_retry = || mailbox.try_send(CommitteeEvent::BlockRequestedAgain(id));
             let fetch =
                 BlockFetch { context: &context, scope, slot, randao, is_decided: &is_decided, note: &note };
-            Some(Input::Fetched(fetch.fetch_checking_payee(own.as_deref(), &is_only_leader, on_retry).await))
+            Some(Input::Fetched(fetch.fetch_and_check_block(own.as_deref(), &is_only_leader, on_retry).await))
         });
     }
 }
@@ -66,7 +66,7 @@ impl BlockFetch<'_> {
     /// Fetches a block for the validator `own`, and checks its fee recipient. If that is wrong and time
     /// allows, this calls `on_retry`, sends the right recipient to the beacon nodes again, and requests a
     /// second block.
-    async fn fetch_checking_payee(
+    async fn fetch_and_check_block(
         &self,
         own: Option<&OwnValidator>,
         is_only_leader: &AtomicBool,
@@ -74,10 +74,10 @@ impl BlockFetch<'_> {
     ) -> Option<Fetched> {
         let Self { context, scope, slot, .. } = *self;
         let (rules, began) = (context.clock.rules(), context.millis_into_slot(slot));
-        let first = self.best_block(own.map(|own| own.fee_recipient)).await?;
+        let first = self.fetch_best_block(own.map(|own| own.fee_recipient)).await?;
         let (Some(own), Some(validator)) = (own, scope.validator) else { return Some(first) };
-        let paid = BlockSummary::of_fetched(&first)
-            .and_then(|block| block.unexpected_payee(&context.accepted_fee_recipients(own, slot)));
+        let paid = BlockSummary::from_fetched(&first)
+            .and_then(|block| block.wrong_fee_recipient(&context.accepted_fee_recipients(own, slot)));
         let Some(paid) = paid else { return Some(first) };
         context.guards.report_wrong_recipient(own, slot, paid);
         context.note_warning(scope, Warning::OtherFeeRecipient);
@@ -107,14 +107,14 @@ impl BlockFetch<'_> {
             // request.
             let _ = timeout(Duration::from_millis(times.hops(2)), context.remind(&recipients, &preferences))
                 .await;
-            self.best_block(Some(own.fee_recipient)).await
+            self.fetch_best_block(Some(own.fee_recipient)).await
         };
         timeout(Duration::from_millis(left), second).await.ok().flatten().or(Some(first))
     }
 
     /// Requests a block from our beacon nodes and returns the best. Returns `None` if none arrived in time,
     /// or if the committee decided first.
-    pub(crate) async fn best_block(&self, fee_recipient: Option<Address>) -> Option<Fetched> {
+    pub(crate) async fn fetch_best_block(&self, fee_recipient: Option<Address>) -> Option<Fetched> {
         let Self { context, scope, slot, randao, is_decided, note } = *self;
         let (clock, settings) = (&context.clock, &context.proposals);
         let (start, rules) = (clock.start_of(slot), clock.rules());
@@ -126,7 +126,7 @@ impl BlockFetch<'_> {
             let elapsed = unix_millis().saturating_sub(start);
             let request = BlockRequest {
                 graffiti: settings.graffiti,
-                boost: settings.boost(),
+                boost: settings.boost_factor(),
                 builders: context.builders_for(scope),
                 fee_recipient,
                 wait: Duration::from_millis(times.best_block_wait_millis(elapsed)),

@@ -197,10 +197,10 @@ impl FirstRound<'_> {
             || (self.now < self.times.round && !self.silent.contains(&operator))
     }
 
-    /// Counts the operators that take part in this proposal, or still may, and for which `holds` returns
+    /// Counts the operators that take part in this proposal, or still may, and for which `predicate` returns
     /// `true`.
-    fn count_present(&self, holds: impl Fn(OperatorId) -> bool) -> usize {
-        self.members.iter().filter(|one| self.is_present(**one) && holds(**one)).count()
+    fn count_present(&self, predicate: impl Fn(OperatorId) -> bool) -> usize {
+        self.members.iter().filter(|one| self.is_present(**one) && predicate(**one)).count()
     }
 
     /// Returns the quorum sizes of the committee.

@@ -34,12 +34,12 @@ pub(crate) async fn publish_block(
         was_unanswered.store(answer.as_ref().is_err_and(is_unanswered), Ordering::Relaxed);
         answer
     };
-    let knows = || async {
+    let is_known = || async {
         let may_retry = count_poll_for_retry(&polls) && was_unanswered.load(Ordering::Relaxed);
         context.beacon.block_votes(root).await.is_ok() || may_retry && publish().await.is_ok()
     };
     let wait = || wait_for_next_poll(&context.clock, slot);
-    publish_or_confirm(publish(), knows, wait).await?;
+    publish_or_confirm(publish(), is_known, wait).await?;
     tracing::info!(%slot, %validator, %root, blinded = proposal.is_blinded(), "block published");
     Ok(Refused::new())
 }
@@ -58,16 +58,16 @@ async fn wait_for_next_poll(clock: &SlotClock, slot: Slot) -> bool {
 }
 
 /// Publishes a block or payload, and if that fails, checks whether a beacon node has it anyway. The check
-/// `knows` is repeated for as long as `wait` returns `true`.
+/// `is_known` is repeated for as long as `wait` returns `true`.
 async fn publish_or_confirm<E: fmt::Display, K: Future<Output = bool>, W: Future<Output = bool>>(
     publish: impl Future<Output = Result<(), E>>,
-    knows: impl Fn() -> K,
+    is_known: impl Fn() -> K,
     wait: impl Fn() -> W,
 ) -> Result<(), E> {
     let Err(error) = publish.await else { return Ok(()) };
     tracing::debug!(%error, "the beacon nodes did not accept the block; checking whether another operator published it");
     loop {
-        if knows().await {
+        if is_known().await {
             return Ok(());
         }
         if !wait().await {
@@ -87,13 +87,13 @@ pub(crate) async fn publish_payload(
     // Retry, because a beacon node accepts the payload only once it has the block. The intervals grow,
     // because a payload may be several megabytes.
     let polls = AtomicU32::new(0);
-    let knows = || async {
+    let is_known = || async {
         let may_retry = count_poll_for_retry(&polls);
         context.beacon.has_payload(root).await
             || may_retry && context.beacon.publish_payload(contents.clone()).await.is_ok()
     };
     let wait = || wait_for_next_poll(&context.clock, slot);
-    publish_or_confirm(context.beacon.publish_payload(contents.clone()), knows, wait).await?;
+    publish_or_confirm(context.beacon.publish_payload(contents.clone()), is_known, wait).await?;
     tracing::info!(%slot, %root, "payload published");
     Ok(Refused::new())
 }
@@ -109,11 +109,11 @@ mod tests {
     /// `known`, where there is time for `looks`; and how often it was looked.
     async fn end_of(answer: Result<(), &'static str>, known: u32, polls: u32) -> (bool, u32) {
         let count = Cell::new(0);
-        let knows = || {
+        let is_known = || {
             count.set(count.get() + 1);
             ready(count.get() >= known)
         };
-        let is_published = publish_or_confirm(ready(answer), knows, || ready(count.get() < polls)).await;
+        let is_published = publish_or_confirm(ready(answer), is_known, || ready(count.get() < polls)).await;
         assert!(is_published.is_ok() || is_published == answer);
         (is_published.is_ok(), count.get())
     }

@@ -5,7 +5,7 @@ use journal::{DutyRecord, Offer, Origin, Wei};
 use types::Root;
 
 /// Returns where a block was built, as stored in the duty's record: by a builder or locally.
-const fn origin(is_builders: bool) -> Origin {
+const fn block_origin(is_builders: bool) -> Origin {
     if is_builders { Origin::Builder } else { Origin::Local }
 }
 
@@ -14,7 +14,7 @@ pub(crate) fn note_offers(record: &mut DutyRecord, offers: &[BlockOffer]) {
     let kept = |offer: &BlockOffer| Offer {
         beacon_node: offer.node.to_string(),
         payload_hash: offer.facts.hash,
-        origin: origin(offer.is_builders),
+        origin: block_origin(offer.is_builders),
         value_wei: offer.payload_wei.map(Wei),
         consensus_value_wei: offer.consensus_wei.map(Wei),
     };
@@ -26,7 +26,7 @@ pub(crate) fn note_signed_block(record: &mut DutyRecord, root: Root, facts: Payl
     let block = record.block.get_or_insert_default();
     block.root = Some(root);
     block.fee_recipient = facts.fee_recipient;
-    block.origin = facts.is_builders.map(origin);
+    block.origin = facts.is_builders.map(block_origin);
     block.value_wei = facts.bid_wei.map(Wei);
     block.value_from_offers(facts.hash);
 }

@@ -46,7 +46,7 @@ impl BlockRequestTimes {
         // An operator without an MEV relay gets its block quickly and starts its round timer then. It leaves
         // the round when that timer expires, so the leader must propose within one round's length.
         let round = rules.timeouts.proposer_ms;
-        let max_wait = if settings.boost() == LOCAL {
+        let max_wait = if settings.boost_factor() == LOCAL {
             building / 2
         } else {
             round.saturating_sub(round / CONSENSUS_ROUND_DIVISOR)

@@ -93,7 +93,7 @@ impl Default for Proposals {
 
 impl Proposals {
     /// Returns the builder boost factor for block requests, which is 0 if builders are disabled.
-    pub(crate) const fn boost(&self) -> u64 {
+    pub(crate) const fn boost_factor(&self) -> u64 {
         if self.builder { self.builder_boost_factor } else { LOCAL }
     }
 
@@ -144,7 +144,7 @@ mod tests {
     #[test]
     fn without_builders_nobody_waits_for_one() {
         let proposals = Proposals { builder: false, ..Proposals::default() };
-        assert_eq!((proposals.boost(), Proposals::default().boost()), (LOCAL, 100));
+        assert_eq!((proposals.boost_factor(), Proposals::default().boost_factor()), (LOCAL, 100));
         assert!(proposals.graffiti.starts_with(b"capstan\0"));
     }
 }

@@ -105,11 +105,11 @@ impl BlockWatch {
 
     /// Returns the input if the runner may have it now. If it carries a first-round block that fails its
     /// checks, stores it and returns `None`.
-    pub(crate) fn filter_input(&mut self, input: Input, votes: &DecidedAttestations) -> Option<Input> {
+    pub(crate) fn filter_input(&mut self, input: Input, decided: &DecidedAttestations) -> Option<Input> {
         let objection = if let Input::Message(message) = &input {
             self.note_message(message)
         } else if let Input::Fetched(Some(fetched)) = &input {
-            BlockSummary::of_fetched(fetched).and_then(|claims| self.check_our_block(claims, votes))
+            BlockSummary::from_fetched(fetched).and_then(|claims| self.check_our_block(claims, decided))
         } else {
             None
         };
@@ -156,7 +156,7 @@ impl BlockWatch {
             own: context.identity.id,
             leader: self.leader(Round::FIRST),
             next_leader: self.leader(Round::FIRST.next()),
-            silent: leaders.as_ref().map_or(&[], SlotLeaders::silent),
+            silent: leaders.as_ref().map_or(&[], SlotLeaders::silent_operators),
             heard: &self.heard,
             own_block: self.own_block,
             held: self.held.as_ref().map(|(held, _)| *held),
@@ -209,7 +209,7 @@ impl BlockWatch {
             };
             if let Some(objection) = objection.filter(is_proven) {
                 let fault =
-                    BlockFault { leader, flaw: objection.flaw(), was_signed, fee_recipient: claims.payee };
+                    BlockFault { leader, flaw: objection.to_flaw(), was_signed, fee_recipient: claims.payee };
                 ledger.record_block_fault(self.scope, fault);
             }
         }
@@ -265,9 +265,9 @@ impl BlockWatch {
         let (context, slot) = (&self.context, self.scope.slot);
         let data = ProposerConsensusData::from_ssz_bytes(value).ok()?;
         let block = data.block(context.clock.rules().network.preset).ok()?;
-        let claims = BlockSummary::of(&block, None);
+        let claims = BlockSummary::from_block(&block, None);
         let owed_to = context.enforceable_fee_recipients(&self.validator, slot);
-        let payee = claims.unexpected_payee(&owed_to).map(|_| Objection::Payee);
+        let payee = claims.wrong_fee_recipient(&owed_to).map(|_| Objection::Payee);
         let objection = match context.parent_objection(claims.parent, slot) {
             Some(Objection::OldParent) => Some(Objection::OldParent),
             parent => payee.or(parent),
@@ -280,14 +280,14 @@ impl BlockWatch {
 
     /// Checks our beacon node's block and stores the result. Returns what is wrong with the block only if
     /// this operator leads the first round.
-    fn check_our_block(&mut self, claims: BlockSummary, votes: &DecidedAttestations) -> Option<Objection> {
+    fn check_our_block(&mut self, claims: BlockSummary, decided: &DecidedAttestations) -> Option<Objection> {
         let (context, slot) = (&self.context, self.scope.slot);
-        let objection = if context.has_stalled_at(claims.parent, &self.committee.members, votes) {
+        let objection = if context.has_stalled_at(claims.parent, &self.committee.members, decided) {
             tracing::warn!(%slot, parent = %claims.parent, "beacon node stalled: it lacks the blocks that the committee attests to; check its peers, or add another to beacon.urls");
             Some(Objection::OldParent)
         } else {
             let accepted = context.accepted_fee_recipients(&self.validator, slot);
-            claims.unexpected_payee(&accepted).map(|_| Objection::Payee)
+            claims.wrong_fee_recipient(&accepted).map(|_| Objection::Payee)
         };
         self.own_block = match objection {
             None => OwnBlock::Sound,

@@ -100,7 +100,7 @@ impl SlotLeaders {
     }
 
     /// Returns the other operators that have been silent for many slots.
-    pub(crate) fn silent(&self) -> &[OperatorId] {
+    pub(crate) fn silent_operators(&self) -> &[OperatorId] {
         &self.silent
     }
 

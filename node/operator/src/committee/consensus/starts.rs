@@ -33,7 +33,7 @@ pub(crate) struct ConsensusKey {
 impl ConsensusKey {
     /// Returns the key of a duty's consensus instance. Duties of single validators are recorded per
     /// validator, because several validators of a committee may aggregate in the same slot.
-    pub(crate) fn of(slot: Slot, committee: CommitteeId, id: &MessageId) -> Self {
+    pub(crate) fn for_duty(slot: Slot, committee: CommitteeId, id: &MessageId) -> Self {
         let role = id.role();
         let record_id = if role.is_committee_role() { committee } else { validator_record_id(committee, id) };
         Self { record_id, role, slot }
@@ -60,7 +60,7 @@ pub(crate) async fn record_consensus_starts(
         duties.into_iter().filter(|(_, duty)| duty.runner.uses_consensus() && duty.id().slot == slot);
     let (keys, duties): (Vec<_>, Vec<_>) = speaking
         .map(|(committee, duty)| {
-            let key = ConsensusKey::of(slot, committee, &duty.id().message_id);
+            let key = ConsensusKey::for_duty(slot, committee, &duty.id().message_id);
             ((key.record_id, key.role), duty)
         })
         .unzip();
@@ -124,7 +124,7 @@ impl Interpreter {
     /// whether it may take part.
     pub(crate) fn record_consensus_start(&self, run: &Run) {
         let committee = self.committee;
-        let key = ConsensusKey::of(run.id.slot, committee, &run.id.message_id);
+        let key = ConsensusKey::for_duty(run.id.slot, committee, &run.id.message_id);
         self.spawn_for_input(run.id, |context| async move {
             let may_participate = context.starts.try_join_consensus(key).await;
             if !may_participate && key.role == RunnerRole::Committee {
@@ -146,11 +146,11 @@ mod tests {
         let (committee, domain) = (CommitteeId([3; 32]), DomainType([0, 0, 4, 2]));
         let of = |role, key| {
             let id = MessageId::validator(domain, role, &PublicKeyBytes([key; 48]));
-            ConsensusKey::of(Slot(9), committee, &id).record_id
+            ConsensusKey::for_duty(Slot(9), committee, &id).record_id
         };
         assert_ne!(of(RunnerRole::Aggregator, 1), of(RunnerRole::Aggregator, 2));
         assert_ne!(of(RunnerRole::Proposer, 1), committee);
         let id = MessageId::committee(domain, RunnerRole::Committee, &committee);
-        assert_eq!(ConsensusKey::of(Slot(9), committee, &id).record_id, committee);
+        assert_eq!(ConsensusKey::for_duty(Slot(9), committee, &id).record_id, committee);
     }
 }

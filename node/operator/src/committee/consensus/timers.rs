@@ -44,7 +44,7 @@ impl Interpreter {
 
     /// Starts the timer of a QBFT round in place of the previous one, and adds the round to the duty's
     /// record.
-    pub(crate) fn arm_round_timer(&self, run: &mut Run, round: Round) {
+    pub(crate) fn start_round_timer(&self, run: &mut Run, round: Round) {
         let id = run.id;
         let Some(end) = self.context.clock.rules().round_end(id.slot, id.role(), round) else { return };
         let at = match end {

@@ -30,7 +30,7 @@ impl Committee {
                 Entry::Occupied(mut entry) => entry.get_mut().duty.renew(&run.duty),
             }
         }
-        for (id, message) in self.early.take(slot, |id| self.runs.contains_key(id)) {
+        for (id, message) in self.early.take_for_created_duties(slot, |id| self.runs.contains_key(id)) {
             self.feed(id, Input::Message(message)).await;
         }
     }
@@ -56,7 +56,7 @@ impl Committee {
             if has_gas_votes {
                 self.act_on_gas_votes(id).await;
             }
-        } else if !self.early.keep(id, message, self.context.clock.slot()) {
+        } else if !self.early.buffer(id, message, self.context.clock.slot()) {
             self.context.drops.add(DropReason::TooManyEarly, 1);
         }
     }
@@ -78,7 +78,7 @@ impl Committee {
         }
         // All duties up to this slot have been created, so the messages still buffered for those slots belong
         // to no duty.
-        let _unclaimed = self.early.take(slot, |_| false);
+        let _unclaimed = self.early.take_for_created_duties(slot, |_| false);
         self.early.drop_before(slot.saturating_sub(rules.slots_per_epoch()));
         self.resend_due_exit();
     }
@@ -89,7 +89,7 @@ impl Committee {
             run.record_proposed_blocks();
             self.context.drops.add(DropReason::TooManyWaiting, run.duty.runner.dropped_messages());
             if id.role() == RunnerRole::Committee {
-                self.interpreter.decided.end(id.slot);
+                self.interpreter.decided.mark_finished(id.slot);
             }
             self.early.note_ended(id);
             self.context.journal.write(id.slot, self.id);

@@ -85,7 +85,7 @@ impl Assignment {
             runner.renew(newer);
         }
         if let (Some(poll), Some(newer)) = (&mut self.gas_votes, &newer.gas_votes) {
-            poll.renew(newer);
+            poll.restart_after_reorg(newer);
         }
     }
 }
@@ -241,7 +241,7 @@ impl Run {
             self.reservations = BatchReservations::default();
         }
         if let (Some(poll), Input::Message(message)) = (&mut self.duty.gas_votes, &input) {
-            poll.receive(message);
+            poll.count_vote(message);
         }
         self.duty.runner.step(input)
     }

@@ -29,7 +29,7 @@ pub(crate) enum Draft {
 
 impl Draft {
     /// Returns the signing root that the message would have with this gas limit.
-    pub(crate) fn root_with(&self, gas_limit: u64) -> Root {
+    pub(crate) fn root_with_gas_limit(&self, gas_limit: u64) -> Root {
         match *self {
             Self::Registration(ours, domain) => {
                 signing_root(ValidatorRegistration { gas_limit, ..ours }.tree_hash_root(), domain)
@@ -43,7 +43,7 @@ impl Draft {
 
     /// Returns the signing root of the message with this node's own gas limit.
     fn root(&self) -> Root {
-        self.root_with(match self {
+        self.root_with_gas_limit(match self {
             Self::Registration(ours, _) => ours.gas_limit,
             Self::Preferences(ours, _) => ours.target_gas_limit,
         })
@@ -125,14 +125,14 @@ impl GasLimitVotes {
 
     /// Restarts the vote count after a reorg has changed the dependent root of the proposer preferences. The
     /// roots that other operators have signed are kept, because they may have seen the reorg first.
-    pub(crate) fn renew(&mut self, newer: &Self) {
+    pub(crate) fn restart_after_reorg(&mut self, newer: &Self) {
         (self.draft, self.stage) = (newer.draft, VoteStage::Prepared);
         self.searched.clear();
     }
 
     /// Counts the signing root in a partial signature message as its sender's vote. The BLS signature need
     /// not be verified, because the operator's RSA signature already proves who chose that root.
-    pub(crate) fn receive(&mut self, message: &SignedSsvMessage) {
+    pub(crate) fn count_vote(&mut self, message: &SignedSsvMessage) {
         if let [signer] = message.operator_ids.as_slice()
             && message.ssv_message.msg_type == MsgType::PartialSignature
             && let Ok(bundle) = PartialSignatureMessages::from_ssz_bytes(&message.ssv_message.data)
@@ -196,7 +196,7 @@ impl GasLimitVotes {
     /// only one from each operator, whereas they accept several proposer preferences.
     pub(crate) fn adopt_gas_limit(&mut self, gas_limit: u64) -> bool {
         // Ignore an outdated result: a reorg may have changed our message during the search.
-        if !self.searched.contains(&self.draft.root_with(gas_limit)) {
+        if !self.searched.contains(&self.draft.root_with_gas_limit(gas_limit)) {
             return false;
         }
         self.change_stage(VoteStage::Waiting, VoteStage::Closed)
@@ -251,7 +251,7 @@ mod tests {
     #[test]
     fn it_takes_one_more_than_may_lie_and_neither_we_nor_non_members_count() {
         for (size, faulty) in [(4, 1), (7, 2), (10, 3), (13, 4)] {
-            let (mut poll, root) = (begun(registration(), size), registration().root_with(OTHER));
+            let (mut poll, root) = (begun(registration(), size), registration().root_with_gas_limit(OTHER));
             assert_eq!(sign(&mut poll, (1..=1 + faulty).chain([2, 99]), root), None);
             assert!(!poll.adopt_gas_limit(OTHER));
             assert_eq!(sign(&mut poll, [size], root), Some(GasVoteAction::Search(root)));
@@ -273,19 +273,19 @@ mod tests {
         for (draft, is_signed_anew) in [(registration(), false), (preferences(1), true)] {
             let mut poll = begun(draft, 7);
             assert!(poll.stop_waiting());
-            let root = draft.root_with(OTHER);
+            let root = draft.root_with_gas_limit(OTHER);
             assert_eq!(sign(&mut poll, 2..=4, root), Some(GasVoteAction::Search(root)));
             assert_eq!(poll.adopt_gas_limit(OTHER), is_signed_anew);
-            assert_eq!(sign(&mut poll, 5..=7, draft.root_with(45_000_000)), None);
+            assert_eq!(sign(&mut poll, 5..=7, draft.root_with_gas_limit(45_000_000)), None);
         }
     }
 
     #[test]
     fn what_was_signed_for_another_block_counts_when_we_see_that_block() {
-        let (mut poll, root) = (begun(preferences(1), 4), preferences(2).root_with(OTHER));
+        let (mut poll, root) = (begun(preferences(1), 4), preferences(2).root_with_gas_limit(OTHER));
         assert_eq!(sign(&mut poll, [2, 3], root), Some(GasVoteAction::Search(root)));
         assert!(!poll.adopt_gas_limit(OTHER));
-        poll.renew(&begun(preferences(2), 4));
+        poll.restart_after_reorg(&begun(preferences(2), 4));
         assert!(poll.take_next_action().is_none() && poll.begin());
         assert_eq!(poll.take_next_action(), Some(GasVoteAction::Search(root)));
         assert!(poll.adopt_gas_limit(OTHER));

@@ -41,7 +41,7 @@ impl GasLimitSearch {
     pub(crate) async fn find(&self, context: &Context, draft: Draft, root: Root, rank: Rank) -> Option<u64> {
         let mut history = self.0.lock().await;
         let (rules, now) = (context.clock.rules(), context.clock.slot());
-        let fits = move |gas_limit: &u64| draft.root_with(*gas_limit) == root;
+        let fits = move |gas_limit: &u64| draft.root_with_gas_limit(*gas_limit) == root;
         let recommended = rules.beacon.gas_limits.at(rules.network.epoch_of(now));
         let powers = (24..30).map(|bits| 1 << bits);
         let mut found =

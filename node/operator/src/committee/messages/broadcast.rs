@@ -32,7 +32,7 @@ pub(crate) struct Outgoing {
 
 impl Outgoing {
     /// Creates an outgoing message for the duty `run`. `can_wait` marks it as not urgent.
-    pub(crate) const fn of(run: &Run, message: qbft::Unsigned, can_wait: bool) -> Self {
+    pub(crate) const fn new(run: &Run, message: qbft::Unsigned, can_wait: bool) -> Self {
         Self { id: run.id, scope: run.scope, message, can_wait, rank: run.duty.rank }
     }
 
@@ -50,7 +50,7 @@ impl Outgoing {
 }
 
 /// Our signed messages, to be fed back to their runners, which count them like any other operator's.
-pub(crate) type Sent = Vec<(RunId, SignedSsvMessage)>;
+pub(crate) type SignedMessages = Vec<(RunId, SignedSsvMessage)>;
 
 /// Signs and publishes the SSV messages of one committee.
 #[derive(Clone)]
@@ -66,7 +66,7 @@ impl Broadcaster {
 
     /// Signs messages and publishes them with one request to the network. Returns all messages that were
     /// signed, even if publishing failed. Only the published ones are recorded as sent.
-    pub(crate) async fn broadcast(&self, all: Vec<Outgoing>, priority: Priority) -> Sent {
+    pub(crate) async fn broadcast(&self, all: Vec<Outgoing>, priority: Priority) -> SignedMessages {
         let (can_wait, ledger) = (all.iter().all(|one| one.can_wait), &self.context.ledger);
         let (mut all, mut sent) = (all.into_iter().peekable(), Vec::new());
         while all.peek().is_some() {

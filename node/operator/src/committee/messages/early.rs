@@ -50,12 +50,12 @@ struct MessageQueue {
 
 impl MessageQueue {
     /// Creates an empty queue in which each operator's messages are limited by `quota`.
-    const fn of(quota: Quota) -> Self {
+    const fn with_quota(quota: Quota) -> Self {
         Self { messages: VecDeque::new(), quotas: Quotas::of(quota) }
     }
 
     /// Appends a message, or returns `false` if its sender's quota is full.
-    fn keep(&mut self, id: RunId, message: SignedSsvMessage) -> bool {
+    fn try_push(&mut self, id: RunId, message: SignedSsvMessage) -> bool {
         let has_room = self.quotas.take(&message);
         if has_room {
             self.messages.push_back((id, message));
@@ -84,8 +84,8 @@ impl MessageQueue {
 impl Default for EarlyMessages {
     fn default() -> Self {
         Self {
-            messages: MessageQueue::of(QUOTA),
-            contract_triggered: MessageQueue::of(EVENT_QUOTA),
+            messages: MessageQueue::with_quota(QUOTA),
+            contract_triggered: MessageQueue::with_quota(EVENT_QUOTA),
             prepared: None,
             ended: BTreeSet::new(),
         }
@@ -95,7 +95,7 @@ impl Default for EarlyMessages {
 impl EarlyMessages {
     /// Buffers a message until its duty is created. Returns `false` if this or an older message was dropped
     /// for lack of room. A message that no duty will ever need is discarded, and the result is `true`.
-    pub(crate) fn keep(&mut self, id: RunId, message: SignedSsvMessage, now: Slot) -> bool {
+    pub(crate) fn buffer(&mut self, id: RunId, message: SignedSsvMessage, now: Slot) -> bool {
         let is_useless = if is_contract_triggered(&id) {
             self.ended.contains(&id)
         } else {
@@ -108,11 +108,11 @@ impl EarlyMessages {
             return true;
         }
         if !is_contract_triggered(&id) {
-            return self.messages.keep(id, message);
+            return self.messages.try_push(id, message);
         }
-        if !self.contract_triggered.keep(id, message.clone()) {
+        if !self.contract_triggered.try_push(id, message.clone()) {
             self.contract_triggered.drop_oldest_from_same_sender(&message);
-            self.contract_triggered.keep(id, message);
+            self.contract_triggered.try_push(id, message);
             return false;
         }
         true
@@ -120,7 +120,7 @@ impl EarlyMessages {
 
     /// Records that the duties of `slot` have been created. Removes and returns the buffered messages of the
     /// duties for which `is_prepared` returns `true`.
-    pub(crate) fn take(
+    pub(crate) fn take_for_created_duties(
         &mut self,
         slot: Slot,
         is_prepared: impl Fn(&RunId) -> bool,
@@ -190,7 +190,7 @@ mod tests {
     }
 
     fn keep(early: &mut EarlyMessages, id: RunId) {
-        assert!(early.keep(id, message(id), Slot(9)));
+        assert!(early.buffer(id, message(id), Slot(9)));
     }
 
     #[test]
@@ -199,21 +199,21 @@ mod tests {
         let (ours, other) = (id(10, RunnerRole::Proposer, 1), id(10, RunnerRole::Proposer, 2));
         let later = id(11, RunnerRole::Proposer, 1);
         [ours, other, later, ours].into_iter().for_each(|id| keep(&mut early, id));
-        let taken = early.take(Slot(10), |id| *id == ours);
+        let taken = early.take_for_created_duties(Slot(10), |id| *id == ours);
         assert_eq!(taken.iter().map(|(id, _)| *id).collect::<Vec<_>>(), [ours, ours]);
         assert_eq!(early.len(), 1);
         keep(&mut early, other);
         assert_eq!(early.len(), 1, "its slot is prepared, and it is not ours");
-        assert_eq!(early.take(Slot(11), |id| *id == later).len(), 1);
+        assert_eq!(early.take_for_created_duties(Slot(11), |id| *id == later).len(), 1);
     }
 
     #[test]
     fn messages_are_held_after_a_clock_that_was_ahead_is_corrected() {
         let mut early = EarlyMessages::default();
-        early.take(Slot(900), |_| false);
+        early.take_for_created_duties(Slot(900), |_| false);
         let duty = id(10, RunnerRole::Proposer, 1);
         keep(&mut early, duty);
-        assert_eq!(early.take(Slot(10), |id| *id == duty).len(), 1);
+        assert_eq!(early.take_for_created_duties(Slot(10), |id| *id == duty).len(), 1);
         keep(&mut early, duty);
         assert_eq!(early.len(), 0, "its slot is prepared now");
     }
@@ -222,10 +222,10 @@ mod tests {
     fn what_follows_from_an_event_waits_for_it_until_it_is_over() {
         let mut early = EarlyMessages::default();
         let exit = id(7, RunnerRole::VoluntaryExit, 1);
-        early.take(Slot(9), |_| false);
+        early.take_for_created_duties(Slot(9), |_| false);
         keep(&mut early, exit);
-        assert!(early.take(Slot(10), |_| false).is_empty());
-        assert_eq!(early.take(Slot(11), |id| *id == exit).len(), 1);
+        assert!(early.take_for_created_duties(Slot(10), |_| false).is_empty());
+        assert_eq!(early.take_for_created_duties(Slot(11), |id| *id == exit).len(), 1);
         early.note_ended(exit);
         keep(&mut early, exit);
         assert_eq!(early.len(), 0);
@@ -238,23 +238,27 @@ mod tests {
     fn registrations_that_are_not_ours_keep_nobody_else_out() {
         let mut early = EarlyMessages::default();
         let others = id(9, RunnerRole::ValidatorRegistration, 0);
-        assert!(early.keep(others, message_of(2, others, 1), Slot(9)));
+        assert!(early.buffer(others, message_of(2, others, 1), Slot(9)));
         let newest = EVENT_QUOTA.messages + 9;
         for number in 0..=newest {
             let id = id(9, RunnerRole::ValidatorRegistration, number);
             assert_eq!(
-                early.keep(id, message(id), Slot(9)),
+                early.buffer(id, message(id), Slot(9)),
                 number < EVENT_QUOTA.messages,
                 "a drop is told of"
             );
         }
         assert_eq!(early.len(), EVENT_QUOTA.messages + 1);
         let duty = id(10, RunnerRole::Proposer, 1);
-        assert!((0..QUOTA.messages).all(|_| early.keep(duty, message(duty), Slot(9))));
-        assert!(!early.keep(duty, message(duty), Slot(9)));
+        assert!((0..QUOTA.messages).all(|_| early.buffer(duty, message(duty), Slot(9))));
+        assert!(!early.buffer(duty, message(duty), Slot(9)));
         let newest = id(9, RunnerRole::ValidatorRegistration, newest);
-        assert_eq!(early.take(Slot(9), |id| *id == newest).len(), 1, "the oldest left");
-        assert_eq!(early.take(Slot(9), |id| *id == others).len(), 1, "of who had too many");
+        assert_eq!(early.take_for_created_duties(Slot(9), |id| *id == newest).len(), 1, "the oldest left");
+        assert_eq!(
+            early.take_for_created_duties(Slot(9), |id| *id == others).len(),
+            1,
+            "of who had too many"
+        );
     }
 
     #[test]
@@ -262,11 +266,14 @@ mod tests {
         let mut early = EarlyMessages::default();
         let duty = id(10, RunnerRole::AggregatorCommittee, 1);
         let bundle = 700_000;
-        assert!(early.keep(duty, message_of(1, duty, bundle), Slot(9)));
-        assert!(!early.keep(duty, message_of(1, duty, bundle), Slot(9)));
-        assert!(early.keep(duty, message_of(2, duty, bundle), Slot(9)));
-        assert_eq!(early.take(Slot(10), |id| *id == duty).len(), 2);
+        assert!(early.buffer(duty, message_of(1, duty, bundle), Slot(9)));
+        assert!(!early.buffer(duty, message_of(1, duty, bundle), Slot(9)));
+        assert!(early.buffer(duty, message_of(2, duty, bundle), Slot(9)));
+        assert_eq!(early.take_for_created_duties(Slot(10), |id| *id == duty).len(), 2);
         let next = id(11, RunnerRole::AggregatorCommittee, 1);
-        assert!(early.keep(next, message_of(1, next, bundle), Slot(10)), "what was taken has left its place");
+        assert!(
+            early.buffer(next, message_of(1, next, bundle), Slot(10)),
+            "what was taken has left its place"
+        );
     }
 }

@@ -44,7 +44,7 @@ pub(crate) struct Outbox {
     queues: [VecDeque<Outgoing>; 4],
     /// The task that signs and publishes the current group of messages (a burst). Only one runs at a time,
     /// which keeps the messages in order.
-    sending: Option<JoinHandle<Sent>>,
+    sending: Option<JoinHandle<SignedMessages>>,
 }
 
 impl Outbox {
@@ -99,13 +99,13 @@ impl Outbox {
 
     /// Signs and publishes the next group of queued messages, or waits for the group in progress. Returns
     /// `None` if there is nothing to send. This method is cancel safe.
-    pub(crate) async fn send(&mut self) -> Option<Sent> {
+    pub(crate) async fn send_next_group(&mut self) -> Option<SignedMessages> {
         if self.sending.is_none() && !self.queues.iter().all(VecDeque::is_empty) {
             // Let attestations go first: each message is also work for our peers, which attest at the same
             // time. Meanwhile the messages stay queued, where they can still be dropped as obsolete.
             let slot_millis = self.context.clock.rules().network.slot_millis();
             self.decided.yield_to_attestations(Duration::from_millis(slot_millis / YIELD_SLOT_DIVISOR)).await;
-            let (burst, broadcaster) = (self.next_burst(), self.broadcaster.clone());
+            let (burst, broadcaster) = (self.take_next_group(), self.broadcaster.clone());
             self.sending = (!burst.is_empty())
                 .then(|| tokio::spawn(async move { broadcaster.broadcast(burst, Priority::Later).await }));
         }
@@ -117,7 +117,7 @@ impl Outbox {
     /// Takes the next group of messages to send from the first non-empty queue, after dropping the messages
     /// of expired duties. A group is published only when all of it is signed. So groups are small, except for
     /// the non-urgent messages of top-priority validators.
-    fn next_burst(&mut self) -> Vec<Outgoing> {
+    fn take_next_group(&mut self) -> Vec<Outgoing> {
         let (rules, now) = (&self.context.clock.rules().network, self.context.clock.slot());
         for queue in &mut self.queues {
             drop_stale(queue, &self.context, |one| is_over(rules, one.id.role(), one.id.slot, now));

@@ -75,7 +75,7 @@ impl UnfinishedExits {
 
     /// Returns the exit message that should be resent next, if any is due. Also forgets the exits that are
     /// complete or no longer wanted.
-    pub(crate) fn next_due(&mut self, is_wanted: impl Fn(&RunId) -> bool) -> Option<(RunId, Unsigned)> {
+    pub(crate) fn next_resend(&mut self, is_wanted: impl Fn(&RunId) -> bool) -> Option<(RunId, Unsigned)> {
         self.waiting.retain(|id, _| is_wanted(id) && !self.complete.contains(id));
         self.complete.retain(is_wanted);
         let due_at = |exit: &UnfinishedExit| Instant::min(exit.last + PAUSE, exit.sent + OVERDUE);
@@ -93,12 +93,12 @@ impl Committee {
             let request = vault::PendingExit { slot: id.slot, validator: id.message_id.validator_key() };
             self.runs.contains_key(id) && self.context.exits.is_pending(request)
         };
-        if let Some((id, message)) = self.interpreter.exits.next_due(is_wanted)
+        if let Some((id, message)) = self.interpreter.exits.next_resend(is_wanted)
             && self.context.exits.try_claim_resend()
         {
             self.interpreter.exits.note_sent(id, message.clone());
             if let Some(run) = self.runs.get(&id) {
-                self.interpreter.outbox.push(Outgoing::of(run, message, true));
+                self.interpreter.outbox.push(Outgoing::new(run, message, true));
             }
         }
     }

@@ -64,7 +64,7 @@ async fn an_answer_from_before_our_attestations_is_not_shared() {
     };
     given(1).await;
     run(&mut world).await;
-    world.committee.interpreter.decided.end(slot);
+    world.committee.interpreter.decided.mark_finished(slot);
     given(2).await;
 
     let decided = world.committee.interpreter.decided.get(slot);

@@ -31,7 +31,7 @@ fn others(world: &World) -> Vec<OperatorId> {
 /// These operators sign what we would, but with this gas limit.
 async fn hear(world: &mut World, run: RunId, signers: &[OperatorId], gas_limit: u64) {
     let signing_root =
-        world.committee.runs[&run].duty.gas_votes.as_ref().unwrap().draft().root_with(gas_limit);
+        world.committee.runs[&run].duty.gas_votes.as_ref().unwrap().draft().root_with_gas_limit(gas_limit);
     let msg_type = if run.role() == RunnerRole::ValidatorRegistration {
         PartialSignatureType::ValidatorRegistration
     } else {
@@ -86,7 +86,9 @@ async fn an_unusual_gas_limit_is_found_and_a_search_in_vain_is_not_repeated_at_o
     let run = register(&mut world, 0).await;
     let draft = world.committee.runs[&run].duty.gas_votes.as_ref().unwrap().draft();
     let search = crate::committee::gas_limit::search::GasLimitSearch::default();
-    let find = |gas_limit| search.find(&world.context, draft, draft.root_with(gas_limit), Default::default());
+    let find = |gas_limit| {
+        search.find(&world.context, draft, draft.root_with_gas_limit(gas_limit), Default::default())
+    };
     for gas_limit in [1 << 25, 1_000_000_000, 42_500_000, 12_340_000] {
         assert_eq!(find(gas_limit).await, Some(gas_limit));
     }

@@ -68,7 +68,7 @@ async fn a_failed_request_is_repeated_until_the_decision() {
             is_decided: &is_decided,
             note: &note,
         };
-        assert!(fetch.best_block(None).await.is_none());
+        assert!(fetch.fetch_best_block(None).await.is_none());
         if is_decided.load(Ordering::Relaxed) {
             break;
         }
@@ -100,7 +100,7 @@ async fn a_refusal_after_the_decision_is_not_recorded() {
             is_decided: &is_decided,
             note: &note,
         };
-        assert!(fetch.best_block(None).await.is_none());
+        assert!(fetch.fetch_best_block(None).await.is_none());
         if is_decided.load(Ordering::Relaxed) {
             return;
         }

@@ -286,7 +286,7 @@ async fn a_newcomers_attestation_does_not_queue_behind_other_duties() {
     let CommitteeEvent::Message { message, .. } = said else { panic!("it is a message") };
     let message = qbft::Unsigned { message: message.ssv_message, full_data: qbft::Value::empty() };
     let broadcaster = Broadcaster::new(joined.theirs, Arc::clone(&world.context));
-    let sending = broadcaster.broadcast(vec![Outgoing::of(&run, message, false)], Priority::First);
+    let sending = broadcaster.broadcast(vec![Outgoing::new(&run, message, false)], Priority::First);
     let sent = tokio::time::timeout(Duration::from_secs(20), sending).await;
     assert_eq!(sent.ok().map(|sent| sent.len()), Some(1));
 }

@@ -535,7 +535,7 @@ impl Committee {
     }
 
     async fn empty_outbox(&mut self) {
-        while let Some(sent) = self.interpreter.outbox.send().await {
+        while let Some(sent) = self.interpreter.outbox.send_next_group().await {
             self.receive_sent(sent).await;
         }
     }

@@ -110,7 +110,7 @@ fn queue_as(world: &mut World, round: Option<u64>, can_wait: bool) {
         None => message.msg_type = MsgType::PartialSignature,
     }
     let message = qbft::Unsigned { message, full_data: ByteList::empty() };
-    world.committee.interpreter.outbox.push(Outgoing::of(&world.committee.runs[&id], message, can_wait));
+    world.committee.interpreter.outbox.push(Outgoing::new(&world.committee.runs[&id], message, can_wait));
 }
 
 fn warnings(world: &World) -> Vec<String> {
@@ -127,7 +127,7 @@ async fn prepared() -> World {
 
 /// The rounds of the messages that the outbox sends next.
 async fn next_burst(world: &mut World) -> Vec<Option<u64>> {
-    let sent = world.committee.interpreter.outbox.send().await.unwrap_or_default();
+    let sent = world.committee.interpreter.outbox.send_next_group().await.unwrap_or_default();
     let round = |message: SsvMessage| {
         let is_consensus = message.msg_type == MsgType::Consensus;
         is_consensus.then(|| QbftMessage::from_ssz_bytes(&message.data).unwrap().round.get())
@@ -167,8 +167,11 @@ async fn waiting_messages_of_a_duty_that_was_cancelled_are_not_signed() {
     for end in ends {
         let mut world = prepared().await;
         queue(&mut world, None);
-        world.committee.interpreter.decided.begin(world.slot);
-        assert!(world.committee.interpreter.outbox.send().now_or_never().is_none(), "it gives way");
+        world.committee.interpreter.decided.mark_in_progress(world.slot);
+        assert!(
+            world.committee.interpreter.outbox.send_next_group().now_or_never().is_none(),
+            "it gives way"
+        );
         let end = end(&world);
         world.committee.handle(end).await;
         assert_eq!(next_burst(&mut world).await, []);
@@ -185,7 +188,7 @@ async fn a_full_outbox_drops_its_oldest_and_says_so() {
     let message = SsvMessage { msg_type: MsgType::PartialSignature, ..message.ssv_message };
     let message = qbft::Unsigned { message, full_data: ByteList::empty() };
     let push = |world: &mut World| {
-        let outgoing = Outgoing::of(&world.committee.runs[&id], message.clone(), false);
+        let outgoing = Outgoing::new(&world.committee.runs[&id], message.clone(), false);
         world.committee.interpreter.outbox.push(outgoing);
     };
     (1..QUEUE_CAPACITY).for_each(|_| push(&mut world));

@@ -131,7 +131,7 @@ async fn a_registration_is_published_at_the_end_of_its_batch_of_events() {
     let signed = world.inbox.recv().await.unwrap();
     world.committee.handle(signed).await;
 
-    let burst = world.committee.interpreter.outbox.send().await;
+    let burst = world.committee.interpreter.outbox.send_next_group().await;
     assert_eq!(burst.unwrap().len(), 1);
     let published = peer.before_sentinels(&world).await;
     assert_eq!(published.iter().map(|one| one.ssv_message.msg_id).collect::<Vec<_>>(), [run.message_id]);
