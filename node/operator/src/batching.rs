@@ -17,7 +17,7 @@ const MAX_BATCH_SIZE: usize = 256;
 
 /// Collects the next batch: waits for a first request, then adds the requests that arrive within `window`.
 /// Returns `None` when all senders are dropped.
-async fn next_batch<T>(requests: &mut mpsc::Receiver<T>, window: Duration) -> Option<Vec<T>> {
+async fn collect_batch<T>(requests: &mut mpsc::Receiver<T>, window: Duration) -> Option<Vec<T>> {
     let mut batch = vec![requests.recv().await?];
     tokio::time::sleep(window).await;
     while batch.len() < MAX_BATCH_SIZE

@@ -90,7 +90,7 @@ pub(crate) fn spawn(id: CommitteeId, context: Arc<Context>) -> Mailbox {
         let task = tokio::spawn(committee.run(events));
         if task.await.is_err_and(|error| error.is_panic()) {
             tracing::error!(committee = %id, "committee task failed: this is a bug, please report it with the log");
-            context.end_all(id, FailureReason::NodeStopped);
+            context.fail_all_duties(id, FailureReason::NodeStopped);
         }
     });
     mailbox
@@ -117,20 +117,20 @@ impl Committee {
         loop {
             tokio::select! {
                 biased;
-                Some(sent) = self.interpreter.outbox.send_next_group() => self.receive_sent(sent).await,
+                Some(sent) = self.interpreter.outbox.send_next_group() => self.feed_own_messages(sent).await,
                 count = events.recv_many(&mut batch, EVENT_BATCH_SIZE) => if count == 0 { break },
             }
             if batch.iter().any(|event| matches!(event, CommitteeEvent::Leave)) {
                 reason = FailureReason::CommitteeLeft;
             }
-            self.handle_all(batch.drain(..)).await;
+            self.handle_events(batch.drain(..)).await;
         }
         // A duty may have been created after the `Leave` event. It must be recorded as failed too.
-        self.end_all(reason);
+        self.fail_all_duties(reason);
     }
 
     /// Handles the events in order, then logs the duties that failed meanwhile.
-    async fn handle_all(&mut self, events: impl IntoIterator<Item = CommitteeEvent>) {
+    async fn handle_events(&mut self, events: impl IntoIterator<Item = CommitteeEvent>) {
         for event in events {
             self.handle(event).await;
         }
@@ -139,19 +139,19 @@ impl Committee {
 
     /// Feeds the messages that this node has just sent to its own duty runners, which count them towards a
     /// quorum like any other operator's.
-    async fn receive_sent(&mut self, sent: SignedMessages) {
+    async fn feed_own_messages(&mut self, sent: SignedMessages) {
         for (id, message) in sent {
-            self.feed(id, Input::Message(message)).await;
+            self.feed_input(id, Input::Message(message)).await;
         }
     }
 
     /// Handles one event from the committee's mailbox.
     async fn handle(&mut self, event: CommitteeEvent) {
         match event {
-            CommitteeEvent::Prepare { slot, duties } => self.prepare(slot, duties).await,
+            CommitteeEvent::Prepare { slot, duties } => self.prepare_duties(slot, duties).await,
             CommitteeEvent::Begin(ids, start) => {
                 for id in ids {
-                    self.begin(id, start).await;
+                    self.begin_duty(id, start).await;
                 }
             }
             CommitteeEvent::Message { id, message } => {
@@ -167,25 +167,25 @@ impl Committee {
             }
             CommitteeEvent::RecheckBlock(id) => {
                 self.runs.entry(id).and_modify(|run| run.is_recheck_pending = false);
-                self.advance(id, None, Origin::default()).await;
+                self.drive_runner(id, None, Origin::default()).await;
             }
             CommitteeEvent::BlockRequestedAgain(id) => {
                 if let Some(watch) = self.runs.get_mut(&id).and_then(|run| run.block_watch.as_mut()) {
                     watch.note_first_block_built();
                 }
             }
-            CommitteeEvent::Answer { id, input } => self.feed(id, input).await,
+            CommitteeEvent::Answer { id, input } => self.feed_input(id, input).await,
             CommitteeEvent::BatchRecombined { id, input, reservation } => {
                 let origin = Origin { submit_reservation: Some(&reservation), ..Origin::default() };
-                self.advance(id, Some(input), origin).await;
+                self.drive_runner(id, Some(input), origin).await;
             }
             CommitteeEvent::GasLimit { id, event } => self.handle_gas_limit_event(id, event).await,
-            CommitteeEvent::Tick { slot } => self.tick(slot).await,
+            CommitteeEvent::Tick { slot } => self.handle_slot_tick(slot).await,
             CommitteeEvent::Done(id) => {
                 self.interpreter.outbox.drop_duty(id);
                 self.remove_run(id);
             }
-            CommitteeEvent::Leave => self.end_all(FailureReason::CommitteeLeft),
+            CommitteeEvent::Leave => self.fail_all_duties(FailureReason::CommitteeLeft),
         }
     }
 }

@@ -210,17 +210,17 @@ impl Conductor {
         tasks.start("schedule", schedule.run());
         tasks.start("reminders", reminders.run());
         tasks.start("inclusion tracker", overview.track_inclusions(&parts.beacon, heads));
-        tasks.start("monitors", overview.monitors(&parts.beacon).run());
+        tasks.start("monitors", overview.create_monitors(&parts.beacon).run());
         tasks.start("exits", Arc::clone(&context.exits).run(parts.exits));
         tasks.start("checkup", Arc::clone(&overview).run_slot_checks(Arc::clone(&context), used));
-        tasks.start("lag", overview.measure_lag(parts.pool));
+        tasks.start("lag", overview.cpu_lag_task(parts.pool));
         Ok(Self { context, overview, tasks })
     }
 
     /// Waits until one of the tasks ends, and returns its name. A task ends only because of a bug, or because
     /// the service that feeds it has stopped.
     pub async fn ended(&self) -> &'static str {
-        self.tasks.ended().await
+        self.tasks.wait_for_failure().await
     }
 
     /// Stops the tasks and flushes the pending duty records to the journal.
@@ -382,7 +382,7 @@ impl Overview {
     }
 
     /// Returns the task that checks the clock, the registry, our validators and our committees once per slot.
-    pub(crate) fn monitors(&self, beacon: &BeaconNodes) -> Monitors {
+    pub(crate) fn create_monitors(&self, beacon: &BeaconNodes) -> Monitors {
         let signer = self.signing.as_ref().map(|context| context.signer.clone());
         Monitors {
             clock: Arc::clone(&self.clock),
@@ -397,7 +397,7 @@ impl Overview {
     }
 
     /// Returns the task that measures CPU lag: how long a job waits before it gets to run.
-    pub(crate) fn measure_lag(&self, pool: CryptoPool) -> impl Future<Output = ()> + use<> {
+    pub(crate) fn cpu_lag_task(&self, pool: CryptoPool) -> impl Future<Output = ()> + use<> {
         let slot_millis = self.clock.slot_millis();
         lag::monitor(Arc::clone(&self.guards), pool, self.journal.clone(), slot_millis)
     }

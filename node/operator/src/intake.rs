@@ -178,7 +178,7 @@ impl GossipIntake {
                 return;
             }
         }
-        if !self.routes.mailbox(committee, &self.context).offer(id, candidate.message) {
+        if !self.routes.get_or_spawn(committee, &self.context).try_send_message(id, candidate.message) {
             self.context.drops.add(DropReason::MailboxFull, 1);
         }
     }

@@ -117,7 +117,7 @@ impl Observer {
         tasks.start("registry follower", follower);
         tasks.start("duty fetcher", fetcher.run());
         tasks.start("beacon listener", head_events.run(beacon.subscribe()));
-        tasks.start("lag", node.measure_lag(pool.clone()));
+        tasks.start("lag", node.cpu_lag_task(pool.clone()));
         tasks.start("gossip intake", handle_gossip(listener, pool, network, events));
         if let Some(dry_run) = dry_run {
             let task = DryRunTask::new(dry_run, Arc::clone(&node), beacon.clone(), heads.clone());
@@ -125,13 +125,13 @@ impl Observer {
         }
         tasks.start("schedule", pending.run(beacon.clone()));
         tasks.start("inclusion tracker", node.track_inclusions(&beacon, heads));
-        tasks.start("monitors", node.monitors(&beacon).run());
+        tasks.start("monitors", node.create_monitors(&beacon).run());
         Ok(Self { overview: node, tasks })
     }
 
     /// Waits until one of the tasks ends, and returns its name. No task ends in normal operation.
     pub async fn ended(&self) -> &'static str {
-        self.tasks.ended().await
+        self.tasks.wait_for_failure().await
     }
 
     /// Stops the tasks and flushes the pending duty records to the journal.

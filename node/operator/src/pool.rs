@@ -36,7 +36,7 @@ const PRIORITIES: usize = 4;
 impl Priority {
     /// Returns the crypto pool priority of a duty role. Attestations and blocks go first because they earn
     /// rewards, whereas a missed aggregate costs its validator nothing.
-    pub(crate) const fn of(role: RunnerRole) -> Self {
+    pub(crate) const fn for_role(role: RunnerRole) -> Self {
         match role {
             RunnerRole::Committee | RunnerRole::Proposer | RunnerRole::PayloadAttester => Self::First,
             RunnerRole::Aggregator
@@ -202,7 +202,7 @@ mod tests {
         threads.spawn(Priority::First, move || stalled.recv().unwrap_or_default());
         for role in [RunnerRole::Aggregator, RunnerRole::SyncCommitteeContribution, RunnerRole::Committee] {
             let done = done.clone();
-            threads.spawn(Priority::of(role), move || done.send(role).unwrap());
+            threads.spawn(Priority::for_role(role), move || done.send(role).unwrap());
         }
         drop((stall, done));
         let expected = [RunnerRole::Committee, RunnerRole::Aggregator, RunnerRole::SyncCommitteeContribution];

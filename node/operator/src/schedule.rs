@@ -189,7 +189,7 @@ impl Schedule {
             if !self.used.contains(slot) {
                 self.run_slot(slot).await;
             } else {
-                self.routes.tick(slot).await;
+                self.routes.send_slot_tick(slot).await;
             }
             next = slot.next();
         }
@@ -200,7 +200,7 @@ impl Schedule {
         let prepared = self.prepare(slot).await;
         self.send_registrations(slot);
         self.begin_committee_duties(slot, prepared).await;
-        self.routes.tick(slot).await;
+        self.routes.send_slot_tick(slot).await;
         self.send_late_preferences(slot).await;
     }
 
@@ -363,10 +363,10 @@ impl Schedule {
                 continue;
             }
             self.open_records(id, &entries);
-            let mailbox = self.routes.mailbox(id, &self.context);
+            let mailbox = self.routes.get_or_spawn(id, &self.context);
             mailbox.send(CommitteeEvent::Prepare { slot, duties }).await;
             if !begin.is_empty() {
-                staggered_start::begin(&mailbox, begin, self.context.clock.slot_millis()).await;
+                staggered_start::begin_duties(&mailbox, begin, self.context.clock.slot_millis()).await;
             }
             prepared.extend(waits.map(|(id, rank)| PreparedCommitteeDuty { mailbox, id, rank }));
         }
@@ -550,7 +550,7 @@ impl Schedule {
         prepared.sort_by_key(|duty| duty.rank);
         let established = prepared.iter().filter(|duty| duty.rank == Rank::Established);
         let committees = established.map(|duty| duty.id.message_id.committee_id()).collect();
-        precedence.begin(slot, committees, network.slot_millis());
+        precedence.begin_attesting(slot, committees, network.slot_millis());
         for PreparedCommitteeDuty { mailbox, id, rank } in prepared {
             if rank != Rank::Established {
                 precedence.yield_to_attestations().await;

@@ -29,7 +29,7 @@ impl Tasks {
     }
 
     /// Waits until a task ends unexpectedly, and returns the name of the first one that did.
-    pub(crate) async fn ended(&self) -> &'static str {
+    pub(crate) async fn wait_for_failure(&self) -> &'static str {
         let mut ended = self.ended.subscribe();
         if let Ok(name) = ended.wait_for(Option::is_some).await
             && let Some(name) = *name
@@ -54,11 +54,11 @@ mod tests {
     async fn a_task_that_fails_or_ends_is_told() {
         let mut tasks = Tasks::default();
         tasks.start("lives", std::future::pending());
-        assert!(tasks.ended().now_or_never().is_none());
+        assert!(tasks.wait_for_failure().now_or_never().is_none());
         tasks.start("fails", async { panic!("a defect") });
-        assert_eq!(tasks.ended().await, "fails");
+        assert_eq!(tasks.wait_for_failure().await, "fails");
         tasks.start("ends", async {});
-        assert_eq!(tasks.ended().await, "fails", "the first is told");
+        assert_eq!(tasks.wait_for_failure().await, "fails", "the first is told");
     }
 
     #[tokio::test]
@@ -71,6 +71,6 @@ mod tests {
         });
         tasks.stop();
         assert!((&mut dropped).await.is_err(), "it is gone");
-        assert!(tasks.ended().now_or_never().is_none());
+        assert!(tasks.wait_for_failure().now_or_never().is_none());
     }
 }

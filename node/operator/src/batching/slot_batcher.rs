@@ -118,7 +118,7 @@ impl<Q: Send + 'static, A: Send + 'static> SlotBatcher<Q, A> {
 
     /// Adds a request to its slot's batch, releases its `reservation`, and awaits the answer. Returns `None`
     /// during shutdown, or if the batch produced no answer for it.
-    pub(crate) async fn ask(&self, slot: Slot, request: Q, reservation: Option<Reservation>) -> Option<A> {
+    pub(crate) async fn call(&self, slot: Slot, request: Q, reservation: Option<Reservation>) -> Option<A> {
         let (responder, answered) = oneshot::channel();
         self.requests.send((slot, (request, responder))).await.ok()?;
         // Release the reservation only after queueing the request, or the batch could start without it.
@@ -230,7 +230,7 @@ mod tests {
             let (batcher, expected, time) = (&batcher, expect(), *time);
             async move {
                 sleep(millis(time)).await;
-                assert_eq!(batcher.ask(SLOT, time, Some(expected)).await, Some(time));
+                assert_eq!(batcher.call(SLOT, time, Some(expected)).await, Some(time));
             }
         };
         join_all(times.iter().map(ask)).await;
@@ -272,12 +272,12 @@ mod tests {
             SlotBatcher::start(MAX_WAIT, |batch| answer_in_order(batch, std::future::ready::<Vec<u8>>));
         let start = Instant::now();
         let expected = batcher.reservations().reserve(SLOT, start + millis(FAR));
-        assert_eq!((batcher.ask(SLOT.next(), 1, None).await, start.elapsed()), (Some(1), millis(0)));
+        assert_eq!((batcher.call(SLOT.next(), 1, None).await, start.elapsed()), (Some(1), millis(0)));
         let leave = async {
             sleep(millis(5)).await;
             drop(expected);
         };
-        let (answer, ()) = tokio::join!(batcher.ask(SLOT, 2, None), leave);
+        let (answer, ()) = tokio::join!(batcher.call(SLOT, 2, None), leave);
         assert_eq!((answer, start.elapsed()), (Some(2), millis(5)));
         assert!(batcher.reservations().0.by_slot.lock().is_empty());
     }

@@ -13,7 +13,7 @@ use tokio::sync::{mpsc, oneshot};
 use types::BeaconFork;
 
 use super::slot_batcher::PendingRequest;
-use super::{QUEUE_CAPACITY, next_batch};
+use super::{QUEUE_CAPACITY, collect_batch};
 
 /// How many times [`with_retries`] repeats a failed request.
 const RETRIES: usize = 2;
@@ -43,7 +43,7 @@ impl<T: Send + 'static> BatchSubmitter<T> {
     {
         let (sender, mut requests) = mpsc::channel::<Request<T>>(QUEUE_CAPACITY);
         tokio::spawn(async move {
-            while let Some(batch) = next_batch(&mut requests, window).await {
+            while let Some(batch) = collect_batch(&mut requests, window).await {
                 let mut by_fork = BTreeMap::<_, (Vec<T>, Vec<Responder>)>::new();
                 for ((fork, objects), responder) in batch {
                     let (all, responders) = by_fork.entry(fork).or_default();

@@ -40,7 +40,7 @@ impl Interpreter {
     pub(crate) fn fetch_aggregates(&self, run: &Run, wanted: WantedAggregates) {
         let Run { id, scope, .. } = *run;
         let decided = Arc::clone(&self.decided);
-        self.spawn_for_input(id, |context| async move {
+        self.spawn_input_task(id, |context| async move {
             let (clock, slot) = (&context.clock, wanted.slot);
             let due =
                 clock.start_of(slot).saturating_add(deadlines::due_millis(clock.rules(), id.role(), slot));

@@ -109,7 +109,7 @@ impl Context {
             let _turn = self.precedence.acquire(rank).await;
             self.signer.sign_batch(vec![job], rank.priority(Priority::Later)).await.pop().unwrap_or_default()
         } else if can_wait {
-            self.signing.ask(job).await.unwrap_or_default()
+            self.signing.call(job).await.unwrap_or_default()
         } else {
             self.signer.sign_objects(job).await
         }
@@ -124,7 +124,7 @@ impl Context {
 
     /// Records all unfinished duties of a committee as failed, and writes their records to disk. Called when
     /// the committee's task ends.
-    pub(crate) fn end_all(&self, committee: CommitteeId, reason: FailureReason) {
+    pub(crate) fn fail_all_duties(&self, committee: CommitteeId, reason: FailureReason) {
         for slot in self.ledger.fail_running_duties(committee, reason) {
             self.journal.write(slot, committee);
         }

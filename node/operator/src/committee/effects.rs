@@ -1,6 +1,6 @@
 //! Carries out the effects of the duty runners, in the order in which a runner emitted them.
 //!
-//! [`Interpreter::carry_out`] is the only place that matches on an [`Effect`]. The methods that it calls are
+//! [`Interpreter::run_effect`] is the only place that matches on an [`Effect`]. The methods that it calls are
 //! in the modules for blocks, attestations, signing and so on.
 //!
 //! Messages of attestations, payload attestations and blocks are signed with the operator key and published
@@ -57,7 +57,7 @@ pub(crate) struct Origin<'a> {
     pub data: DataStatus,
 }
 
-/// What the caller of [`Interpreter::carry_out`] has to handle after an effect.
+/// What the caller of [`Interpreter::run_effect`] has to handle after an effect.
 pub(crate) enum Followup {
     Nothing,
     /// The effect has an immediate result, to be fed to the runner.
@@ -84,7 +84,7 @@ impl Interpreter {
     }
 
     /// Carries out one effect of `run`, and records it in the duty ledger.
-    pub(crate) async fn carry_out(&mut self, run: &mut Run, effect: Effect, origin: Origin<'_>) -> Followup {
+    pub(crate) async fn run_effect(&mut self, run: &mut Run, effect: Effect, origin: Origin<'_>) -> Followup {
         let id = run.id;
         match effect {
             Effect::BeginConsensus => {
@@ -111,7 +111,7 @@ impl Interpreter {
                     self.exits.note_sent(id, message.clone());
                 }
                 let message = Outgoing::new(run, message, origin.is_deferrable);
-                if origin.is_deferrable || Priority::of(id.role()) == Priority::Later {
+                if origin.is_deferrable || Priority::for_role(id.role()) == Priority::Later {
                     self.outbox.push(message);
                 } else {
                     let sent = self.broadcaster.broadcast(vec![message], Priority::First).await.pop();
@@ -153,7 +153,7 @@ impl Interpreter {
     }
 
     /// Runs `work` in a background task, and sends its result, if any, to the runner of duty `id`.
-    pub(crate) fn spawn_for_input<F>(&self, id: RunId, work: impl FnOnce(Arc<Context>) -> F)
+    pub(crate) fn spawn_input_task<F>(&self, id: RunId, work: impl FnOnce(Arc<Context>) -> F)
     where
         F: Future<Output = Option<Input>> + Send + 'static,
     {
@@ -161,7 +161,7 @@ impl Interpreter {
         let work = work(Arc::clone(&self.context));
         tokio::spawn(async move {
             if let Some(input) = work.await {
-                mailbox.answer(id, input).await;
+                mailbox.send_input(id, input).await;
             }
         });
     }

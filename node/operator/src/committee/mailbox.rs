@@ -91,7 +91,7 @@ impl Mailbox {
 
     /// Queues an SSV message without waiting, after removing any unused `full_data`. Returns `false` if the
     /// mailbox or the sender's quota is full.
-    pub(crate) fn offer(&self, id: RunId, message: SignedSsvMessage) -> bool {
+    pub(crate) fn try_send_message(&self, id: RunId, message: SignedSsvMessage) -> bool {
         let message = qbft::without_unused_full_data(message);
         if self.events.capacity() <= RESERVED {
             return false;
@@ -141,7 +141,7 @@ impl WeakMailbox {
     }
 
     /// Queues the result of an effect as an input for the runner of duty `id`.
-    pub(crate) async fn answer(&self, id: RunId, input: Input) {
+    pub(crate) async fn send_input(&self, id: RunId, input: Input) {
         self.send(CommitteeEvent::Answer { id, input }).await;
     }
 

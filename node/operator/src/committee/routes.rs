@@ -17,7 +17,7 @@ pub(crate) struct Routes(Mutex<HashMap<CommitteeId, Mailbox>>);
 
 impl Routes {
     /// Returns a committee's mailbox. Starts its task if there is none, or if the previous one panicked.
-    pub(crate) fn mailbox(&self, id: CommitteeId, context: &Arc<Context>) -> Mailbox {
+    pub(crate) fn get_or_spawn(&self, id: CommitteeId, context: &Arc<Context>) -> Mailbox {
         let mut routes = self.0.lock();
         if let Some(mailbox) = routes.get(&id).filter(|mailbox| !mailbox.is_closed()) {
             return mailbox.clone();
@@ -28,18 +28,18 @@ impl Routes {
     }
 
     /// Returns a committee's mailbox without starting a task.
-    pub(crate) fn existing(&self, id: CommitteeId) -> Option<Mailbox> {
+    pub(crate) fn existing_mailbox(&self, id: CommitteeId) -> Option<Mailbox> {
         self.0.lock().get(&id).cloned()
     }
 
     /// Registers a test's mailbox for a committee, without starting a task.
     #[cfg(test)]
-    pub(crate) fn put(&self, id: CommitteeId, mailbox: Mailbox) {
+    pub(crate) fn insert_mailbox(&self, id: CommitteeId, mailbox: Mailbox) {
         self.0.lock().insert(id, mailbox);
     }
 
     /// Sends the tick of a new slot to every committee's task.
-    pub(crate) async fn tick(&self, slot: Slot) {
+    pub(crate) async fn send_slot_tick(&self, slot: Slot) {
         let mailboxes: Vec<_> = self.0.lock().values().cloned().collect();
         for mailbox in mailboxes {
             mailbox.send(CommitteeEvent::Tick { slot }).await;

@@ -40,7 +40,7 @@ impl Interpreter {
         let (context, mailbox) = (Arc::clone(&self.context), self.mailbox.clone());
         tokio::spawn(async move {
             for (ids, result) in submit(&context, scope, submission).await {
-                mailbox.answer(id, Input::Submitted { ids, result }).await;
+                mailbox.send_input(id, Input::Submitted { ids, result }).await;
             }
         });
     }

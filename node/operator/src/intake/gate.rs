@@ -86,7 +86,7 @@ impl<P: MessageHandler> Gate<P> {
         let id = claimed_id(data);
         let is_own = id.as_ref().is_some_and(|id| self.handler.is_own(id));
         let rank = id.filter(|_| is_own).map(|id| self.handler.rank(&id)).unwrap_or_default();
-        let usual = id.map_or(Priority::Later, |id| Priority::of(id.role()));
+        let usual = id.map_or(Priority::Later, |id| Priority::for_role(id.role()));
         let lane = match (is_own, rank.priority(usual)) {
             (_, Priority::Unproven) => &self.unproven,
             (_, Priority::Last) => &self.last,

@@ -35,7 +35,7 @@ impl Overview {
         for checks_run in 1_u64.. {
             // By mid-slot the attestations are normally done, and a new epoch's duties have been fetched.
             self.clock.sleep_into_next_slot().await;
-            let hang = context.signer.stalled_write();
+            let hang = context.signer.stalled_write_error();
             if let Some(hang) = hang.as_ref().filter(|_| !was_hanging) {
                 tracing::error!("{hang}: check the disk");
             }

@@ -42,7 +42,7 @@ async fn end_duty(context: &Context, routes: &Routes, (exit, duty): (PendingExit
     context.ledger.end(exit.slot, duty.validator, BeaconRole::VoluntaryExit, end);
     let domain = context.clock.rules().network.domain_at(exit.slot);
     let message_id = MessageId::validator(domain, RunnerRole::VoluntaryExit, &exit.validator);
-    if let Some(mailbox) = routes.existing(duty.committee) {
+    if let Some(mailbox) = routes.existing_mailbox(duty.committee) {
         mailbox.send(CommitteeEvent::Done(RunId { slot: exit.slot, message_id })).await;
     }
 }

@@ -53,7 +53,7 @@ impl FeeRecipientChanges {
     /// them as started. `block` is the last execution block applied to the registry snapshot.
     pub(crate) fn take_due(&mut self, rules: &ChainRules, block: u64, now: Slot) -> BTreeMap<Address, Slot> {
         self.drain_events(rules);
-        let is_over = |slot| deadlines::is_over(&rules.network, RunnerRole::ValidatorRegistration, slot, now);
+        let is_over = |slot| deadlines::expired(&rules.network, RunnerRole::ValidatorRegistration, slot, now);
         self.begun.retain(|_, slot| !is_over(*slot));
         let waiting = std::mem::take(&mut self.waiting);
         let mut due = BTreeMap::new();

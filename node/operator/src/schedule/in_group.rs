@@ -65,7 +65,7 @@ impl Schedule {
                 self.run_slot(slot).await;
             } else {
                 self.stand_by(slot, recent).await;
-                self.routes.tick(slot).await;
+                self.routes.send_slot_tick(slot).await;
             }
         }
     }

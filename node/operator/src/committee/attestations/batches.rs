@@ -83,7 +83,7 @@ impl AttestationBatches {
         let reader = signer.clone();
         let watermarks = SlotBatcher::start(batch_waits.submitting, move |batch| {
             let reader = reader.clone();
-            answer_in_order(batch, move |shares| async move { reader.watermarks(shares).await })
+            answer_in_order(batch, move |shares| async move { reader.read_watermarks(shares).await })
         });
         let signer = signer.clone();
         let signing = SlotBatcher::start(batch_waits.signing, move |batch| {

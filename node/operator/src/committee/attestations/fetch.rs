@@ -49,7 +49,7 @@ impl Interpreter {
             } else {
                 if let Some(vote) = context.attestation_data.earlier_beacon_vote(id.slot) {
                     let data = with_watermarks(&context, &shares, id.slot, vote).await;
-                    mailbox.answer(id, Input::EarlierAttestationData(data)).await;
+                    mailbox.send_input(id, Input::EarlierAttestationData(data)).await;
                 }
                 request.await
             };
@@ -59,7 +59,7 @@ impl Interpreter {
                 Some(vote) => Some(with_watermarks(&context, &shares, id.slot, vote).await),
                 None => None,
             };
-            mailbox.answer(id, Input::AttestationData(data)).await;
+            mailbox.send_input(id, Input::AttestationData(data)).await;
         });
     }
 
@@ -67,7 +67,7 @@ impl Interpreter {
     /// of the slot. The runner receives no input if no beacon node answers before the slot ends.
     pub(crate) fn fetch_payload_attestation_data(&self, run: &Run) {
         let scope = run.scope;
-        self.spawn_for_input(run.id, |context| async move {
+        self.spawn_input_task(run.id, |context| async move {
             let (clock, slot) = (&context.clock, scope.slot);
             let due = clock.rules().network.payload_votes_due_millis();
             clock.sleep_until(clock.start_of(slot).saturating_add(due)).await;
@@ -100,6 +100,6 @@ async fn with_watermarks(
     let slot_block = (context.beacon.slot_of(head) == Some(slot)).then_some(head);
     // The watermarks are missing only during shutdown. That is safe, because slashing protection checks them
     // again before anything is signed.
-    let watermarks = context.batches.watermarks.ask(slot, shares.to_vec(), None).await.unwrap_or_default();
+    let watermarks = context.batches.watermarks.call(slot, shares.to_vec(), None).await.unwrap_or_default();
     LocalAttestationData { slot_block, ..LocalAttestationData::new(vote, watermarks) }
 }

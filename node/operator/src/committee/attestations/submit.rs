@@ -45,7 +45,7 @@ impl Interpreter {
             let (slot, objects) = (submission.slot, Arc::<[_]>::from(submission.objects));
             let stopping =
                 BeaconError::Unsendable { call: Call::SubmitAttestations, why: "the node is stopping" };
-            let result = context.batches.submitting.ask(slot, Arc::clone(&objects), reservation).await;
+            let result = context.batches.submitting.call(slot, Arc::clone(&objects), reservation).await;
             let result = result.unwrap_or(Err(stopping));
             if !are_sync_messages(&objects) && result.as_ref().is_err_and(is_unanswered) {
                 tokio::spawn(retry_attestations(Arc::clone(&context), slot, objects));
@@ -58,7 +58,7 @@ impl Interpreter {
                 decided.mark_finished(id.slot);
             }
             for (objects, result) in results {
-                mailbox.answer(id, Input::CommitteeDutySubmitted { objects, result }).await;
+                mailbox.send_input(id, Input::CommitteeDutySubmitted { objects, result }).await;
             }
         });
     }
@@ -132,7 +132,7 @@ async fn retry_attestations(context: Arc<Context>, slot: Slot, objects: Arc<[Sig
     for _ in 0..network.slots_per_epoch() {
         tokio::time::sleep(Duration::from_millis(network.slot_millis())).await;
         let is_replaced = context.identity.own_slots().is_some_and(|own| !own.lease.is_held());
-        if is_replaced || deadlines::is_over(network, RunnerRole::Committee, slot, context.clock.slot()) {
+        if is_replaced || deadlines::expired(network, RunnerRole::Committee, slot, context.clock.slot()) {
             return;
         }
         if !context.beacon.status().is_ready() {

@@ -39,7 +39,7 @@ impl Interpreter {
         let mailbox = self.mailbox.clone();
         let directory = self.context.directory.load();
         let own = run.duty.signers.values().find_map(|signer| directory.own(&signer.validator).cloned());
-        self.spawn_for_input(id, |context| async move {
+        self.spawn_input_task(id, |context| async move {
             let note = |error: &str| context.note_beacon_error(scope, error);
             // A full mailbox drops this event. `BlockWatch` then times the first block by the arrival of the
             // second.

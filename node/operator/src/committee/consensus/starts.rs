@@ -67,7 +67,7 @@ pub(crate) async fn record_consensus_starts(
     if keys.is_empty() && used_reach.is_none() {
         return;
     }
-    for (duty, answer) in duties.into_iter().zip(signer.begin_consensus(keys, slot, used_reach).await) {
+    for (duty, answer) in duties.into_iter().zip(signer.record_starts(keys, slot, used_reach).await) {
         duty.is_start_recorded = answer == ConsensusStart::Started;
     }
 }
@@ -106,7 +106,7 @@ async fn write_batches(signer: Signer, mut requests: mpsc::Receiver<Request>) {
         }
         for (slot, requests) in by_slot {
             let keys = requests.iter().map(|(key, _)| (key.record_id, key.role)).collect();
-            let answers = signer.begin_consensus(keys, slot, None).await;
+            let answers = signer.record_starts(keys, slot, None).await;
             for (place, (key, answer)) in requests.into_iter().enumerate() {
                 let begun = answers.get(place).copied();
                 if let Some(ConsensusStart::AlreadyStarted { last }) = begun {
@@ -125,7 +125,7 @@ impl Interpreter {
     pub(crate) fn record_consensus_start(&self, run: &Run) {
         let committee = self.committee;
         let key = ConsensusKey::for_duty(run.id.slot, committee, &run.id.message_id);
-        self.spawn_for_input(run.id, |context| async move {
+        self.spawn_input_task(run.id, |context| async move {
             let may_participate = context.starts.try_join_consensus(key).await;
             if !may_participate && key.role == RunnerRole::Committee {
                 let refused = End::Failed(FailureReason::SigningRefused);

@@ -72,15 +72,15 @@ impl Committee {
         let (clock, rules) = (&self.context.clock, self.context.clock.rules());
         let is_last = round.next() >= deadlines::cut_off(rules, id.role(), id.slot);
         let Some(run) = self.runs.get_mut(&id).filter(|_| !is_last) else { return };
-        if deadlines::is_over(&rules.network, id.role(), id.slot, clock.slot()) {
+        if deadlines::expired(&rules.network, id.role(), id.slot, clock.slot()) {
             // The duty has expired by the wall clock, but that clock may have jumped ahead by mistake. Check
             // again later, in case it is corrected.
             let delay = Duration::from_millis(rules.network.timeouts.quick_ms);
             self.interpreter.send_after(delay, CommitteeEvent::Timeout { id, round });
         } else if run.block_watch.as_mut().is_some_and(|watch| watch.intercept_timeout()) {
-            self.advance(id, None, Origin::default()).await;
+            self.drive_runner(id, None, Origin::default()).await;
         } else {
-            self.feed(id, Input::Timeout { round }).await;
+            self.feed_input(id, Input::Timeout { round }).await;
         }
     }
 }

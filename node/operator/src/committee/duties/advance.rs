@@ -13,14 +13,14 @@ use crate::committee::{Committee, CommitteeEvent, Interpreter, Origin, Run, RunI
 impl Committee {
     /// Feeds one input to the runner of duty `id`. If the resulting effects have immediate results, feeds
     /// those too.
-    pub(crate) async fn feed(&mut self, id: RunId, input: Input) {
-        self.advance(id, Some(input), Origin::default()).await;
+    pub(crate) async fn feed_input(&mut self, id: RunId, input: Input) {
+        self.drive_runner(id, Some(input), Origin::default()).await;
     }
 
     /// Drives the runner of duty `id` until it is idle, and removes the duty if it has ended. Without an
     /// `input`, this only checks whether to leave a QBFT round, or to pass on a block that was withheld from
     /// QBFT.
-    pub(crate) async fn advance(&mut self, id: RunId, input: Option<Input>, origin: Origin<'_>) {
+    pub(crate) async fn drive_runner(&mut self, id: RunId, input: Option<Input>, origin: Origin<'_>) {
         let Some(run) = self.runs.get_mut(&id) else { return };
         let mut inputs = VecDeque::from_iter(input);
         let mut has_outcome = false;
@@ -33,7 +33,7 @@ impl Committee {
             }
             let origin = Origin { is_deferrable, data: run.data_status(), ..origin };
             for effect in step.effects {
-                match self.interpreter.carry_out(run, effect, origin).await {
+                match self.interpreter.run_effect(run, effect, origin).await {
                     Followup::Nothing => {}
                     Followup::Input(input) => inputs.push_back(input),
                     Followup::Outcome => has_outcome = true,

@@ -31,7 +31,7 @@ const fn lifetime_slots(rules: &NetworkRules, role: RunnerRole) -> Option<u64> {
 }
 
 /// Returns `true` if a duty of `slot` has expired by slot `now`.
-pub(crate) fn is_over(rules: &NetworkRules, role: RunnerRole, slot: Slot, now: Slot) -> bool {
+pub(crate) fn expired(rules: &NetworkRules, role: RunnerRole, slot: Slot, now: Slot) -> bool {
     lifetime_slots(rules, role).is_some_and(|slots| now > slot.saturating_add(slots))
 }
 
@@ -60,7 +60,7 @@ mod tests {
     #[test]
     fn duties_end_when_they_help_nobody() {
         let rules = NetworkRules::builtin("mainnet").unwrap();
-        let over = |role, now| is_over(&rules, role, Slot(100), Slot(now));
+        let over = |role, now| expired(&rules, role, Slot(100), Slot(now));
         assert!(!over(RunnerRole::Proposer, 101) && over(RunnerRole::Proposer, 102));
         assert!(!over(RunnerRole::SyncCommitteeContribution, 100));
         assert!(over(RunnerRole::SyncCommitteeContribution, 101));

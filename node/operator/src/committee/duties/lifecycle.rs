@@ -15,7 +15,7 @@ use crate::drops::DropReason;
 impl Committee {
     /// Creates the state of these duties without starting them, or updates a duty that already exists. Then
     /// feeds them the messages that arrived early.
-    pub(crate) async fn prepare(&mut self, slot: Slot, duties: Vec<Assignment>) {
+    pub(crate) async fn prepare_duties(&mut self, slot: Slot, duties: Vec<Assignment>) {
         for assignment in duties {
             let mut run = Run::new(self.id, assignment);
             if run.id.role() == RunnerRole::Proposer {
@@ -31,19 +31,19 @@ impl Committee {
             }
         }
         for (id, message) in self.early.take_for_created_duties(slot, |id| self.runs.contains_key(id)) {
-            self.feed(id, Input::Message(message)).await;
+            self.feed_input(id, Input::Message(message)).await;
         }
     }
 
     /// Starts a prepared duty.
-    pub(crate) async fn begin(&mut self, id: RunId, start: Start) {
+    pub(crate) async fn begin_duty(&mut self, id: RunId, start: Start) {
         let Some(run) = self.runs.get(&id) else { return };
         self.context.note_start(run.scope, start);
         if run.duty.gas_votes.is_some() {
             self.begin_with_gas_votes(id).await;
         } else {
             let origin = Origin { head_source: start.head_source, ..Origin::default() };
-            self.advance(id, Some(Input::Begin), origin).await;
+            self.drive_runner(id, Some(Input::Begin), origin).await;
         }
     }
 
@@ -52,7 +52,7 @@ impl Committee {
         self.context.ledger.record_message(id.slot, self.id, &message, self.context.micros_since(id.slot));
         self.interpreter.exits.note_received(&id);
         if let Some(has_gas_votes) = self.runs.get(&id).map(|run| run.duty.gas_votes.is_some()) {
-            self.feed(id, Input::Message(message)).await;
+            self.feed_input(id, Input::Message(message)).await;
             if has_gas_votes {
                 self.act_on_gas_votes(id).await;
             }
@@ -63,18 +63,18 @@ impl Committee {
 
     /// Does the work of each new slot: reports late committee duties, gives up expired duties, drops old
     /// early messages, and resends our partial signature of a voluntary exit if one is due.
-    pub(crate) async fn tick(&mut self, slot: Slot) {
+    pub(crate) async fn handle_slot_tick(&mut self, slot: Slot) {
         let rules = Arc::clone(&self.context.clock.rules().network);
         // The slot tick arrives a third into the slot, and may skip slots. So check the duties of all earlier
         // slots.
         for run in self.runs.values_mut().filter(|run| run.id.slot < slot) {
             if let Some(reason) = run.take_delay_reason() {
-                self.context.record_run_result(run, End::Failed(reason));
+                self.context.report_duty_health(run, End::Failed(reason));
             }
         }
-        let is_over = |id: &&RunId| deadlines::is_over(&rules, id.role(), id.slot, slot);
+        let is_over = |id: &&RunId| deadlines::expired(&rules, id.role(), id.slot, slot);
         for id in self.runs.keys().filter(is_over).copied().collect::<Vec<_>>() {
-            self.feed(id, Input::GiveUp).await;
+            self.feed_input(id, Input::GiveUp).await;
         }
         // All duties up to this slot have been created, so the messages still buffered for those slots belong
         // to no duty.
@@ -98,7 +98,7 @@ impl Committee {
 
     /// Ends all duties as failed with `reason`. The runners are not asked for a failure reason: they would
     /// name what they were waiting for, and so wrongly blame other operators or the beacon nodes.
-    pub(crate) fn end_all(&mut self, reason: FailureReason) {
+    pub(crate) fn fail_all_duties(&mut self, reason: FailureReason) {
         self.interpreter.outbox.clear();
         let count = self.runs.len();
         if count > 0 {
@@ -108,6 +108,6 @@ impl Committee {
             self.context.drops.add(DropReason::TooManyWaiting, run.duty.runner.dropped_messages());
             self.early.note_ended(id);
         }
-        self.context.end_all(self.id, reason);
+        self.context.fail_all_duties(self.id, reason);
     }
 }

@@ -39,15 +39,14 @@ impl Context {
     /// Reports a committee duty's result to the node's health checks. A failure of low-priority validators
     /// (of new or failing clusters, for example) is not reported while other duties succeed, because any
     /// owner can cause such a failure.
-    pub(crate) fn record_run_result(&self, run: &Run, end: End) {
+    pub(crate) fn report_duty_health(&self, run: &Run, end: End) {
         let (slot, committee) = (run.id.slot, run.scope.committee);
         if let End::Failed(reason @ (FailureReason::NoProposal | FailureReason::NotDecided)) = end
             && !self.attribute_failure(reason, slot, committee).is_own
         {
             self.guards.quorums.record_no_decision(committee, slot);
         }
-        let counts =
-            || self.counts_as_node_failure(run.duty.rank, slot) && !run.is_submitted_with_lower_ranks();
+        let counts = || self.counts_as_node_failure(run.duty.rank, slot) && !run.may_be_partly_submitted();
         if end == End::Submitted || counts() {
             self.record_committee_duty_result(slot, committee, end);
         }
@@ -131,7 +130,8 @@ impl Context {
         let lacks_quorum = !reason.is_own() && missing.len() > tolerated;
         let slow = self.slow_dependency(reason, slot, Some(&record), lacks_quorum);
         let since_the_slot = Duration::from_micros(self.micros_since(slot));
-        if reason.is_own() || slow.is_some() || (!lacks_quorum && self.signer.was_slow(since_the_slot)) {
+        if reason.is_own() || slow.is_some() || (!lacks_quorum && self.signer.had_slow_write(since_the_slot))
+        {
             return Failure { slow, ..Failure::own(reason) };
         }
         Failure { is_own: false, missing, ..Failure::own(reason) }
@@ -190,9 +190,9 @@ impl Interpreter {
                 self.failed.add(slot, run.id.role(), reason, validator);
             }
         }
-        if run.claim_first_report(end) {
-            self.context.precedence.end(slot, self.committee);
-            self.context.record_run_result(run, end);
+        if run.try_mark_reported(end) {
+            self.context.precedence.end_attesting(slot, self.committee);
+            self.context.report_duty_health(run, end);
         }
     }
 }

@@ -35,18 +35,18 @@ struct AttestingCommittees {
 #[derive(Default)]
 pub(crate) struct SigningPrecedence {
     attesting: watch::Sender<Option<AttestingCommittees>>,
-    for_attestations: RankPermits,
-    for_other_duties: RankPermits,
+    for_attestations: RankSemaphores,
+    for_other_duties: RankSemaphores,
 }
 
 /// Semaphores that limit the concurrent signing jobs of low-priority validators, one for each low priority
 /// level.
-struct RankPermits {
+struct RankSemaphores {
     unproven: Semaphore,
     last: Semaphore,
 }
 
-impl Default for RankPermits {
+impl Default for RankSemaphores {
     fn default() -> Self {
         Self { unproven: Semaphore::new(MAX_CONCURRENT_JOBS), last: Semaphore::new(MAX_CONCURRENT_JOBS) }
     }
@@ -55,13 +55,13 @@ impl Default for RankPermits {
 impl SigningPrecedence {
     /// Records that these top-priority committees begin to attest, so that low-priority signing jobs wait for
     /// them.
-    pub(crate) fn begin(&self, slot: Slot, committees: BTreeSet<CommitteeId>, slot_millis: u64) {
+    pub(crate) fn begin_attesting(&self, slot: Slot, committees: BTreeSet<CommitteeId>, slot_millis: u64) {
         let until = Instant::now() + Duration::from_millis(slot_millis) / YIELD_SLOT_DIVISOR;
         self.attesting.send_replace(Some(AttestingCommittees { slot, committees, until }));
     }
 
     /// Records that a committee's attestations were submitted or have failed.
-    pub(crate) fn end(&self, slot: Slot, committee: CommitteeId) {
+    pub(crate) fn end_attesting(&self, slot: Slot, committee: CommitteeId) {
         self.attesting.send_if_modified(|attesting| {
             let attesting = attesting.as_mut().filter(|attesting| attesting.slot == slot);
             attesting.is_some_and(|attesting| {
@@ -100,7 +100,7 @@ impl SigningPrecedence {
 
     /// Acquires the semaphore of this priority level, then waits for the attestations of top-priority
     /// committees. Returns `None` at once for a top-priority job.
-    async fn acquire_from<'a>(&self, permits: &'a RankPermits, rank: Rank) -> Option<SemaphorePermit<'a>> {
+    async fn acquire_from<'a>(&self, permits: &'a RankSemaphores, rank: Rank) -> Option<SemaphorePermit<'a>> {
         let permits = match rank {
             Rank::Established => return None,
             Rank::Unproven => &permits.unproven,
@@ -121,7 +121,7 @@ mod tests {
 
     fn while_two_attest() -> SigningPrecedence {
         let precedence = SigningPrecedence::default();
-        precedence.begin(Slot(5), [committee(1), committee(2)].into(), 12_000);
+        precedence.begin_attesting(Slot(5), [committee(1), committee(2)].into(), 12_000);
         precedence
     }
 
@@ -132,7 +132,7 @@ mod tests {
         assert!(precedence.acquire(Rank::Established).now_or_never().is_some());
         for (slot, number) in [(5, 1), (4, 2), (5, 2)] {
             assert!(futures::poll!(&mut waiting).is_pending());
-            precedence.end(Slot(slot), committee(number));
+            precedence.end_attesting(Slot(slot), committee(number));
         }
         assert!(futures::poll!(&mut waiting).is_ready());
     }

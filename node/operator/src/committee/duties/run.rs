@@ -191,7 +191,7 @@ impl Run {
 
     /// Marks a committee duty's success or failure as reported to the health checks. Returns `true` only for
     /// the first success and the first failure among its validators.
-    pub(crate) fn claim_first_report(&mut self, end: End) -> bool {
+    pub(crate) fn try_mark_reported(&mut self, end: End) -> bool {
         // Ignore the signing pause that follows a slashing of one owner's validator. It says nothing about
         // this node's health, and must not hide other validators' failures.
         if end == End::Failed(FailureReason::SlashingBrake) {
@@ -204,7 +204,7 @@ impl Run {
 
     /// Returns `true` if this committee duty has succeeded for some validator, and also has low-priority
     /// validators for which it may still fail.
-    pub(crate) fn is_submitted_with_lower_ranks(&self) -> bool {
+    pub(crate) fn may_be_partly_submitted(&self) -> bool {
         self.reported.submission && !self.duty.lower_ranked.is_empty()
     }
 
@@ -217,7 +217,7 @@ impl Run {
         let data = self.data_status();
         let reason = obstacles.map(|reason| data.root_cause(reason)).max_by_key(|reason| reason.is_own())?;
         let is_first_local = reason.is_own() && !std::mem::replace(&mut self.reported.local_cause, true);
-        (self.claim_first_report(End::Failed(reason)) || is_first_local).then_some(reason)
+        (self.try_mark_reported(End::Failed(reason)) || is_first_local).then_some(reason)
     }
 
     /// Returns whether the duty's attestation data arrived in time, late, or not yet.

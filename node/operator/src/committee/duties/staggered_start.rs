@@ -21,7 +21,7 @@ pub(crate) const fn is_contract_triggered(id: &RunId) -> bool {
 
 /// Starts a committee's duties, and spreads registrations and exits over time. Their first batch and all
 /// other duties start at once. A background task starts the remaining batches.
-pub(crate) async fn begin(mailbox: &Mailbox, duties: Vec<RunId>, slot_millis: u64) {
+pub(crate) async fn begin_duties(mailbox: &Mailbox, duties: Vec<RunId>, slot_millis: u64) {
     let (following, mut at_once): (Vec<_>, Vec<_>) = duties.into_iter().partition(is_contract_triggered);
     let (first, rest) = following.split_at(following.len().min(BATCH_SIZE));
     at_once.extend(first);
@@ -64,7 +64,7 @@ mod tests {
             (0..COUNT).map(|number| id(RunnerRole::ValidatorRegistration, number)).collect();
         let block = id(RunnerRole::Proposer, 0);
         duties.push(block);
-        begin(&mailbox, duties.clone(), BATCHES_PER_SLOT).await;
+        begin_duties(&mailbox, duties.clone(), BATCHES_PER_SLOT).await;
         drop(mailbox);
         let (mut begun, mut batches) = (Vec::new(), 0);
         while let Some(CommitteeEvent::Begin(ids, _)) = events.recv().await {

@@ -48,7 +48,7 @@ impl Committee {
             let timer = Timer(self.interpreter.send_after(self.max_gas_limit_wait(id), expired));
             self.runs.entry(id).and_modify(|run| run.timer = Some(timer));
         } else {
-            self.feed(id, Input::Begin).await;
+            self.feed_input(id, Input::Begin).await;
         }
         self.act_on_gas_votes(id).await;
     }
@@ -111,7 +111,7 @@ impl Committee {
                     && let Some(run) = self.runs.get_mut(&id)
                 {
                     run.duty.runner.set_gas_limit(gas_limit);
-                    self.feed(id, Input::Begin).await;
+                    self.feed_input(id, Input::Begin).await;
                 }
             }
         }
@@ -123,6 +123,6 @@ impl Committee {
         if let Some(before) = self.gas.last.take() {
             tracing::info!(committee = %self.id, before, "reverting to the default gas limit: too few operators sign another value");
         }
-        self.feed(id, Input::Begin).await;
+        self.feed_input(id, Input::Begin).await;
     }
 }

@@ -61,14 +61,14 @@ impl Interpreter {
         let id = run.id;
         let is_established = rank == Rank::Established;
         let can_wait = is_established && can_wait(id.role(), stage);
-        let priority = rank.priority(Priority::of(id.role()));
+        let priority = rank.priority(Priority::for_role(id.role()));
         let reservation = run.reservations.recombining.take_if(|_| is_established);
         let is_shared =
             is_established && id.role() == RunnerRole::Committee && id.slot >= self.isolated_until;
         for tasks in batches {
             let job = RecombineJob { committee: self.committee, keys: Arc::clone(&run.duty.keys), tasks };
             if !is_shared {
-                self.spawn_for_input(id, |context| async move {
+                self.spawn_input_task(id, |context| async move {
                     let results = context.recombiner.recombine(job, can_wait, priority).await?;
                     Some(Input::Recombined { stage, results })
                 });
@@ -77,7 +77,7 @@ impl Interpreter {
             let (context, mailbox) = (Arc::clone(&self.context), self.mailbox.clone());
             let reservation = reservation.clone();
             tokio::spawn(async move {
-                let answer = context.batches.recombining.ask(id.slot, (id.slot, job), reservation).await;
+                let answer = context.batches.recombining.call(id.slot, (id.slot, job), reservation).await;
                 if let Some((results, reservation)) = answer {
                     let input = Input::Recombined { stage, results };
                     mailbox.send(CommitteeEvent::BatchRecombined { id, input, reservation }).await;

@@ -50,7 +50,7 @@ impl Recombiner {
         priority: Priority,
     ) -> Option<Vec<Recombined>> {
         if can_wait {
-            self.batcher.ask(parts).await
+            self.batcher.call(parts).await
         } else {
             self.worker.recombine(vec![parts], priority).await?.pop()
         }

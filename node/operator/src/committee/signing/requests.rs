@@ -23,7 +23,7 @@ impl Interpreter {
         let Run { id: RunId { slot, .. }, scope, duty: Assignment { rank, .. }, .. } = *run;
         let signers = Arc::clone(&run.duty.signers);
         let mut reservation = run.reservations.signing.take();
-        self.spawn_for_input(run.id, |context| async move {
+        self.spawn_input_task(run.id, |context| async move {
             if context.signer.has_optimistic_block(&request) {
                 // Leave the shared batch, so that other committees do not wait while the execution client
                 // verifies our head block.
@@ -32,7 +32,7 @@ impl Interpreter {
             }
             let began = Instant::now();
             let job = (signers, request);
-            let signed = context.batches.signing.ask(slot, job, reservation).await.unwrap_or_default();
+            let signed = context.batches.signing.call(slot, job, reservation).await.unwrap_or_default();
             context.note_signing_times(scope, began.elapsed());
             // Report a refusal to sign as a failure, even if the other operators complete the duty. Without
             // our signature, the committee tolerates one fault fewer.
@@ -43,7 +43,7 @@ impl Interpreter {
                 context.record_committee_duty_result(slot, scope.committee, End::Failed(withheld.reason()));
             }
             for one in &signed {
-                note_withheld(&context, slot, (one.validator, one.role), &one.signature);
+                note_refusal(&context, slot, (one.validator, one.role), &one.signature);
             }
             Some(Input::CommitteeDutySigned(signed))
         });
@@ -54,7 +54,7 @@ impl Interpreter {
         let Run { id, scope, duty: Assignment { rank, .. }, .. } = *run;
         let (signers, mailbox) = (Arc::clone(&run.duty.signers), self.mailbox.clone());
         let is_sign_only = run.duty.runner.is_sign_only();
-        self.spawn_for_input(id, |context| async move {
+        self.spawn_input_task(id, |context| async move {
             let stage = request.stage;
             let can_wait = can_wait(id.role(), stage);
             let duties: Vec<_> =
@@ -72,7 +72,7 @@ impl Interpreter {
             }
             for ((validator, role), signature) in duties.into_iter().zip(&signatures) {
                 if let Some(role) = role {
-                    note_withheld(&context, id.slot, (validator, role), signature);
+                    note_refusal(&context, id.slot, (validator, role), signature);
                 }
             }
             Some(match objects {
@@ -85,7 +85,7 @@ impl Interpreter {
 
 /// Adds a warning to a validator duty's record if this node refused to make its partial signature. Only some
 /// reasons for a refusal have a warning.
-fn note_withheld(context: &Context, slot: Slot, duty: (ValidatorIndex, BeaconRole), signature: &SignResult) {
+fn note_refusal(context: &Context, slot: Slot, duty: (ValidatorIndex, BeaconRole), signature: &SignResult) {
     if let Some(warning) = signature.err().and_then(Withheld::warning) {
         context.ledger.update_record(slot, duty, |record| add_warning(record, warning));
     }

@@ -98,7 +98,7 @@ impl Signer {
     }
 
     /// Returns `true` if signing is paused for this validator's owner after a slashing (the slashing brake).
-    fn is_braked(&self, validator: &PublicKeyBytes) -> bool {
+    fn is_owner_paused(&self, validator: &PublicKeyBytes) -> bool {
         self.directory.load().own(validator).is_some_and(|own| self.vault.is_braked(own.owner))
     }
 
@@ -127,7 +127,7 @@ impl Signer {
     }
 
     /// Returns `true` if our beacon nodes know this block only optimistically.
-    fn is_unverified(&self, head: Root) -> bool {
+    fn is_optimistic(&self, head: Root) -> bool {
         self.beacon.as_ref().is_some_and(|beacon| beacon.is_unverified(head))
     }
 
@@ -166,12 +166,12 @@ impl Signer {
 
     /// Returns why the slashing protection database cannot be written at the moment, or `None` if it works.
     pub(crate) fn database_failure(&self) -> Option<String> {
-        self.vault.failure().or_else(|| self.stalled_write())
+        self.vault.failure().or_else(|| self.stalled_write_error())
     }
 
     /// Returns an error message if a write to the slashing protection database has been running for more than
     /// a slot. This detects a hung disk, which reports no error itself.
-    pub(crate) fn stalled_write(&self) -> Option<String> {
+    pub(crate) fn stalled_write_error(&self) -> Option<String> {
         let waited = self
             .waits
             .oldest_excluding(&self.times.etcd)
@@ -183,7 +183,7 @@ impl Signer {
 
     /// Returns `true` if a recent slashing protection write, with its signing, took long enough to explain a
     /// late duty. Only the last `within` is considered.
-    pub(crate) fn was_slow(&self, within: Duration) -> bool {
+    pub(crate) fn had_slow_write(&self, within: Duration) -> bool {
         self.waits.longest(within)
             > Some(Duration::from_millis(self.clock.rules().network.slot_millis() / SLOW_SLOT_DIVISOR))
     }

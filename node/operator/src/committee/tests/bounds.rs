@@ -35,7 +35,7 @@ fn dropped(world: &World, reason: &str) -> u64 {
 async fn a_flood_of_messages_leaves_room_for_duties_and_answers() {
     let world = World::new().await;
     let offered = |message: SignedSsvMessage| {
-        (0..MAILBOX_CAPACITY).filter(|_| world.mailbox.offer(world.id(), message.clone())).count()
+        (0..MAILBOX_CAPACITY).filter(|_| world.mailbox.try_send_message(world.id(), message.clone())).count()
     };
     for operator in MEMBERS.map(OperatorId) {
         assert_eq!(offered(read(world.prepare_of(operator))), mailbox::QUOTA.messages, "its quota");
@@ -52,9 +52,12 @@ async fn large_messages_of_one_operator_leave_room_for_those_of_others() {
     let mut world = World::new().await;
     let [one, other, ..] = MEMBERS.map(OperatorId);
     let large = |operator| round_change(&world, operator, 1, 5 << 20);
-    let offers = [one, one, other].map(|operator| world.mailbox.offer(world.id(), large(operator)));
+    let offers =
+        [one, one, other].map(|operator| world.mailbox.try_send_message(world.id(), large(operator)));
     assert_eq!(offers, [true, false, true]);
-    assert!((0..10).all(|_| world.mailbox.offer(world.id(), round_change(&world, one, 0, 5 << 20))));
+    assert!(
+        (0..10).all(|_| world.mailbox.try_send_message(world.id(), round_change(&world, one, 0, 5 << 20)))
+    );
     let mut kept = Vec::new();
     while let Ok(letter) = world.inbox.try_recv() {
         let CommitteeEvent::Message { id, message } = letter else { panic!("it is a message") };
@@ -63,7 +66,7 @@ async fn large_messages_of_one_operator_leave_room_for_those_of_others() {
     }
     assert_eq!(kept, [&[5 << 20; 2][..], &[0; 10]].concat(), "full data that mean nothing are left out");
     assert!(
-        world.mailbox.offer(world.id(), round_change(&world, one, 1, 5 << 20)),
+        world.mailbox.try_send_message(world.id(), round_change(&world, one, 1, 5 << 20)),
         "what was read left its place"
     );
 }
@@ -139,9 +142,9 @@ async fn the_duties_of_a_task_that_failed_are_ended() {
     let world = World::new().await;
     let _prepared = world.assignment();
     assert_eq!(world.context.ledger.balance().running, 1);
-    world.context.end_all(CommitteeId([9; 32]), FailureReason::NodeStopped);
+    world.context.fail_all_duties(CommitteeId([9; 32]), FailureReason::NodeStopped);
     assert_eq!(world.context.ledger.balance().running, 1, "another committee");
-    world.context.end_all(id(), FailureReason::NodeStopped);
+    world.context.fail_all_duties(id(), FailureReason::NodeStopped);
     let balance = world.context.ledger.balance();
     assert_eq!((balance.failed, balance.running), (1, 0));
 }
@@ -151,11 +154,11 @@ async fn the_duties_of_a_task_that_failed_are_ended() {
 async fn a_committee_has_one_task() {
     let World { context, inbox, mailbox, .. } = World::new().await;
     let routes = Routes::default();
-    let first = routes.mailbox(id(), &context);
-    assert!(first.events.same_channel(&routes.mailbox(id(), &context).events));
+    let first = routes.get_or_spawn(id(), &context);
+    assert!(first.events.same_channel(&routes.get_or_spawn(id(), &context).events));
 
     drop(inbox);
-    routes.put(id(), mailbox.clone());
-    let again = routes.mailbox(id(), &context);
+    routes.insert_mailbox(id(), mailbox.clone());
+    let again = routes.get_or_spawn(id(), &context);
     assert!(!again.events.same_channel(&mailbox.events) && !again.is_closed());
 }

@@ -56,7 +56,7 @@ async fn it_hides_no_failure_of_another_owner() {
     let run = world.committee.runs.values_mut().next().unwrap();
     assert_eq!(run.take_delay_reason(), None);
     let reasons = [duty::FailureReason::SlashingBrake, duty::FailureReason::SubmissionRefused];
-    assert_eq!(reasons.map(|reason| run.claim_first_report(duty::End::Failed(reason))), [false, true]);
+    assert_eq!(reasons.map(|reason| run.try_mark_reported(duty::End::Failed(reason))), [false, true]);
 }
 
 /// Why each is withheld: the attestation, the sync committee message, the block and the RANDAO reveal of a

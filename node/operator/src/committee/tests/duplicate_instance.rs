@@ -38,7 +38,7 @@ fn intake(world: &World) -> GossipIntake {
     let registry_view = DirectoryView::new(&directory, &statuses);
     context.directory.store(Arc::new(directory));
     let routes = Routes::default();
-    routes.put(id(), world.mailbox.clone());
+    routes.insert_mailbox(id(), world.mailbox.clone());
     GossipIntake {
         context: Arc::clone(context),
         duty_cache: Arc::new(DutyCache::default()),

@@ -39,10 +39,10 @@ async fn a_decision_during_the_delay_leaves_the_beacon_node_alone() {
     // This makes the committee duty a proposal: the interpreter reads the role from the message id.
     run.id.message_id = MessageId::validator(domain, RunnerRole::Proposer, &public(50));
     interpreter
-        .carry_out(run, Effect::Fetch(Fetch::Block { slot, randao_reveal: RANDAO }), Origin::default())
+        .run_effect(run, Effect::Fetch(Fetch::Block { slot, randao_reveal: RANDAO }), Origin::default())
         .await;
     interpreter
-        .carry_out(run, Effect::Reached(Milestone::Decided { round: Round(1) }), Origin::default())
+        .run_effect(run, Effect::Reached(Milestone::Decided { round: Round(1) }), Origin::default())
         .await;
 
     assert!(matches!(world.open_answer().await, Input::Fetched(None)));

@@ -30,7 +30,7 @@ async fn asked_in(world: World) -> (World, Schedule) {
     directory.own.insert(public(50), Arc::new(own_validator(&world)));
     context.directory.store(Arc::new(directory));
     let routes = Arc::new(Routes::default());
-    routes.put(id(), world.mailbox.clone());
+    routes.insert_mailbox(id(), world.mailbox.clone());
     let exit = vault::PendingExit { slot: world.slot, validator: public(50) };
     world.vault.put_exit(exit).unwrap();
     let request = ExitRequest {

@@ -61,7 +61,7 @@ async fn a_lower_ranked_bad_signature_is_verified_apart_and_costs_its_committee_
     let tasks = vec![task(&host, Root::ZERO), task(&lower, Root::repeat_byte(1))];
     let (mut run, interpreter) = (Run::new(id(), duty), &mut world.committee.interpreter);
     interpreter
-        .carry_out(&mut run, Effect::Recombine { stage: duty::Stage::Post, tasks }, Origin::default())
+        .run_effect(&mut run, Effect::Recombine { stage: duty::Stage::Post, tasks }, Origin::default())
         .await;
     for _ in 0..2 {
         let (CommitteeEvent::Answer { input, .. } | CommitteeEvent::BatchRecombined { input, .. }) =
@@ -72,7 +72,7 @@ async fn a_lower_ranked_bad_signature_is_verified_apart_and_costs_its_committee_
         assert!(matches!(&input, Input::Recombined { results, .. } if results.len() == 1));
         interpreter.isolate_on_bad_signature(world.slot, &input, &run.duty.lower_ranked);
     }
-    interpreter.carry_out(&mut run, Effect::BeginConsensus, Origin::default()).await;
+    interpreter.run_effect(&mut run, Effect::BeginConsensus, Origin::default()).await;
     assert!(run.reservations.recombining.is_some(), "it still shares its verification");
 }
 
@@ -234,7 +234,7 @@ async fn the_failures_of_lower_ranks_count_only_while_nothing_is_completed() {
         duty.rank = Rank::Unproven;
         world
             .context
-            .record_run_result(&Run::new(joined.theirs, duty), End::Failed(FailureReason::NoProposal));
+            .report_duty_health(&Run::new(joined.theirs, duty), End::Failed(FailureReason::NoProposal));
         assert_eq!(world.context.guards.results.summarise(world.slot, 8).judged, u64::from(!is_working));
     }
 }
@@ -258,7 +258,7 @@ async fn a_lower_ranked_duty_begins_when_the_established_one_is_through() {
     let mut schedule = schedule(&joined.world, duty_cache);
     let mut inboxes = [id(), joined.theirs].map(|committee| {
         let (sender, inbox) = mpsc::channel(MAILBOX_CAPACITY);
-        schedule.routes.put(committee, Mailbox::new(sender));
+        schedule.routes.insert_mailbox(committee, Mailbox::new(sender));
         inbox
     });
     let votes = schedule.prepare(slot).await;
@@ -268,7 +268,7 @@ async fn a_lower_ranked_duty_begins_when_the_established_one_is_through() {
     let mut beginning = Box::pin(schedule.begin_by_rank(slot, votes, Start::CLOCK));
     assert!((&mut beginning).now_or_never().is_none());
     assert_eq!(letters(), [1, 0]);
-    context.precedence.end(slot, id());
+    context.precedence.end_attesting(slot, id());
     assert!(beginning.now_or_never().is_some());
     assert_eq!(letters(), [0, 1]);
 }
@@ -307,7 +307,7 @@ async fn a_signature_withheld_from_a_lower_rank_says_nothing_of_a_node_that_work
         world
             .committee
             .interpreter
-            .carry_out(&mut run, Effect::SignCommitteeDuty(request), Origin::default())
+            .run_effect(&mut run, Effect::SignCommitteeDuty(request), Origin::default())
             .await;
         world.inbox.recv().await.unwrap();
         let failed = world.context.guards.results.summarise(world.slot, 8).failed_here;

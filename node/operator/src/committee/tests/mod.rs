@@ -365,7 +365,8 @@ impl World {
     }
 
     async fn attestation_data(&self) -> CommitteeEvent {
-        let watermarks = self.context.signer.watermarks(vec![vec![share(self.own).share]]).await.remove(0);
+        let watermarks =
+            self.context.signer.read_watermarks(vec![vec![share(self.own).share]]).await.remove(0);
         let view = LocalAttestationData::with_all_watermarks(self.beacon_vote(), watermarks);
         CommitteeEvent::Answer { id: self.id(), input: Input::AttestationData(Some(view)) }
     }
@@ -530,13 +531,13 @@ impl Witness {
 
 impl Committee {
     async fn open(&mut self, event: CommitteeEvent) {
-        self.handle_all([event]).await;
+        self.handle_events([event]).await;
         self.empty_outbox().await;
     }
 
     async fn empty_outbox(&mut self) {
         while let Some(sent) = self.interpreter.outbox.send_next_group().await {
-            self.receive_sent(sent).await;
+            self.feed_own_messages(sent).await;
         }
     }
 }

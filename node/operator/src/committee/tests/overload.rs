@@ -78,7 +78,7 @@ async fn after_the_first_round(epochs: u64) -> Vec<QbftMessageType> {
         answer(Input::AttestationData(Some(view))),
         CommitteeEvent::Timeout { id: world.id(), round: Round(1) },
     ];
-    world.committee.handle_all(events).await;
+    world.committee.handle_events(events).await;
     let published = peer.before_sentinels(&world).await;
     let kind = |one: &SignedSsvMessage| QbftMessage::from_ssz_bytes(&one.ssv_message.data).unwrap().msg_type;
     published.iter().map(kind).collect()
@@ -143,7 +143,7 @@ async fn waiting_messages_of_a_round_that_is_over_are_not_signed() {
     let Committee { interpreter, runs, .. } = &mut world.committee;
     interpreter.outbox.drop_rounds_before(RunId { slot: id.slot.next(), ..id }, Round(9));
     interpreter
-        .carry_out(runs.get_mut(&id).unwrap(), Effect::ArmTimer { round: Round(2) }, Origin::default())
+        .run_effect(runs.get_mut(&id).unwrap(), Effect::ArmTimer { round: Round(2) }, Origin::default())
         .await;
     assert_eq!(next_burst(&mut world).await, [None, Some(2), Some(3)]);
     assert_eq!(warnings(&world), [Warning::NotPublished.name()]);

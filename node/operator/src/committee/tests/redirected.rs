@@ -35,7 +35,7 @@ async fn a_new_recipient_is_registered_once_the_directory_has_it() {
         exit_epoch: Epoch::FAR_FUTURE,
     }]);
     let routes = Arc::new(Routes::default());
-    routes.put(id(), world.mailbox.clone());
+    routes.insert_mailbox(id(), world.mailbox.clone());
     let (tell, told) = broadcast::channel(1);
     let mut schedule = Schedule {
         context: Arc::clone(&context),

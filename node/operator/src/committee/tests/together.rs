@@ -145,7 +145,9 @@ impl Slate {
             )));
             let begin = CommitteeEvent::Begin(vec![attester.run], Start::CLOCK);
             let view = CommitteeEvent::Answer { id: attester.run, input: view };
-            committee.handle_all([CommitteeEvent::Prepare { slot, duties: vec![duty] }, begin, view]).await;
+            committee
+                .handle_events([CommitteeEvent::Prepare { slot, duties: vec![duty] }, begin, view])
+                .await;
             tokio::spawn(committee.run(inbox));
             mailboxes.push(mailbox);
         }

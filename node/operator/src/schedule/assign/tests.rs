@@ -181,13 +181,13 @@ impl World {
         while let Some((place, id, input)) = self.wire.pop_front() {
             let Some(duty) = self.operators[place].duties.get_mut(&id) else { panic!("whose is this?") };
             for effect in duty.runner.step(input).effects {
-                self.carry_out(place, id, effect).await;
+                self.run_effect(place, id, effect).await;
             }
         }
         self.operators[0].duties.len()
     }
 
-    async fn carry_out(&mut self, place: usize, id: RunId, effect: Effect) {
+    async fn run_effect(&mut self, place: usize, id: RunId, effect: Effect) {
         let operator = &mut self.operators[place];
         let duty = &operator.duties[&id];
         let answer = match effect {

@@ -24,7 +24,7 @@ impl Signer {
             SigningObject::SyncMessage(block) => [block; 2],
         };
         let blocks: BTreeSet<_> = request.tasks.iter().flat_map(blocks).collect();
-        blocks.into_iter().any(|block| self.is_unverified(block))
+        blocks.into_iter().any(|block| self.is_optimistic(block))
     }
 
     /// Waits up to a third of a slot for the request's head and target to be verified. An optimistic beacon
@@ -45,7 +45,7 @@ impl Signer {
     pub(crate) async fn sign_committee_duties(&self, jobs: Vec<AttestationJob>) -> Vec<Vec<Signed>> {
         let (vault, now, _wait) = (Arc::clone(&self.vault), self.horizon().attestations, self.waits.begin());
         let apply_guards = |(signers, request): AttestationJob| {
-            let (request, withheld) = self.apply_attestation_guards(request, &signers);
+            let (request, withheld) = self.apply_safety_checks(request, &signers);
             ((signers, request), withheld)
         };
         let (jobs, mut answers): (Vec<_>, Vec<_>) = jobs.into_iter().map(apply_guards).unzip();
@@ -60,11 +60,11 @@ impl Signer {
 
     /// Applies the safety checks that precede slashing protection, such as doppelganger protection. Returns
     /// the tasks that may be signed now, and a refusal for each of the others.
-    fn apply_attestation_guards(&self, request: SignRequest, signers: &Shares) -> (SignRequest, Vec<Signed>) {
+    fn apply_safety_checks(&self, request: SignRequest, signers: &Shares) -> (SignRequest, Vec<Signed>) {
         let (slot, is_unverified) = (request.slot, self.has_optimistic_block(&request));
         let guard = |validator, source| {
             let signer = signers.get(&validator);
-            if signer.is_some_and(|signer| self.is_braked(&signer.validator)) {
+            if signer.is_some_and(|signer| self.is_owner_paused(&signer.validator)) {
                 Some(Withheld::SlashingBrake)
             } else if is_unverified {
                 Some(Withheld::HeadUnverified)

@@ -50,7 +50,7 @@ impl Signer {
     /// in order. The result is empty if the write failed: then the node must send no consensus message. If
     /// `used_reach` is given, the write also records that this node sends messages in `slot`, like
     /// [`Self::record_slot`].
-    pub(crate) async fn begin_consensus(
+    pub(crate) async fn record_starts(
         &self,
         keys: Vec<(CommitteeId, RunnerRole)>,
         slot: Slot,
@@ -108,7 +108,7 @@ impl Signer {
 
     /// Reads the attestation watermarks of each list of shares, in order. A share without watermarks gets the
     /// highest possible ones, which refuse every attestation.
-    pub(crate) async fn watermarks(&self, lists: Vec<Vec<PublicKeyBytes>>) -> Vec<Vec<Watermark>> {
+    pub(crate) async fn read_watermarks(&self, lists: Vec<Vec<PublicKeyBytes>>) -> Vec<Vec<Watermark>> {
         const CLOSED: Watermark = Watermark { source: Epoch(u64::MAX), target: Epoch(u64::MAX) };
         let share_watermarks = self.share_watermarks(lists.concat()).await;
         let watermark = |share| {

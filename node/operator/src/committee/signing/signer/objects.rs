@@ -35,7 +35,7 @@ impl Signer {
         let (vault, now) = (Arc::clone(&self.vault), self.horizon().blocks);
         let heads =
             requests.iter().flat_map(|(_, request)| &request.tasks).filter_map(|task| task.object.head());
-        let unverified: Vec<_> = heads.filter(|head| self.is_unverified(*head)).collect();
+        let unverified: Vec<_> = heads.filter(|head| self.is_optimistic(*head)).collect();
         let signer = self.clone();
         let mut moved = Vec::new();
         for (signers, request) in &requests {
@@ -46,7 +46,7 @@ impl Signer {
             moved.extend(request.tasks.iter().filter(is_held).map(|task| task.validator));
         }
         let withheld = move |task: &ShareTask, duty: Slot| {
-            if matches!(task.object, ShareObject::Block(_)) && signer.is_braked(&task.public_key) {
+            if matches!(task.object, ShareObject::Block(_)) && signer.is_owner_paused(&task.public_key) {
                 return Some(Withheld::SlashingBrake);
             }
             if task.object.head().is_some_and(|head| unverified.contains(&head)) {
