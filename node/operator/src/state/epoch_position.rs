@@ -59,7 +59,7 @@ impl EpochPosition {
     /// Returns how many validators to request per slot in order to cover all of them in [`PASS_EPOCHS`]
     /// epochs.
     pub(crate) fn batch_size(self, foreign: usize) -> usize {
-        let turns = (0..self.slots).filter(|slot_index| self.is_calm_slot(*slot_index)).count() * PASS_EPOCHS;
+        let turns = (0..self.slots).filter(|index| self.is_calm_slot(*index)).count() * PASS_EPOCHS;
         foreign.div_ceil(turns.max(1)).max(MIN_BATCH_VALIDATORS)
     }
 }
