@@ -47,7 +47,7 @@ use crate::safety::identity::Identity;
 use crate::safety::lag;
 use crate::safety::used_slots::UsedSlots;
 use crate::schedule::Schedule;
-use crate::schedule::begun_preferences::{BegunPreferences, read_preference_records};
+use crate::schedule::begun_preferences::{StartedPreferences, read_preference_records};
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
 use crate::schedule::head_events::HeadEvents;
 use crate::schedule::ranking::Ranking;
@@ -194,7 +194,7 @@ impl Conductor {
             used: used.clone(),
             heads: heads.clone(),
             changes: FeeRecipientChanges::new(parts.recipient_changes),
-            preferences: BegunPreferences::of_records(&earlier),
+            preferences: StartedPreferences::from_records(&earlier),
         };
         let reminders = Reminders { context: Arc::clone(&context), duty_cache: Arc::clone(duty_cache) };
         let wake_fetcher = Arc::clone(&fetcher.wake_fetcher);
@@ -321,7 +321,7 @@ fn start_context(
         batches,
         drops: DropCounters::default(),
         registrations: Registrations::default(),
-        preferences: Preferences::of_records(&earlier),
+        preferences: Preferences::from_records(&earlier),
         authorisations: BuilderAuthorisations::default(),
         aggregates,
         contributions,
@@ -429,7 +429,7 @@ async fn follow_registry(
         }
         ranking.update(&context, clock.slot()).await;
         forks.advance(clock.slot());
-        let subscriptions = Subscriptions::now(&watch);
+        let subscriptions = Subscriptions::current(&watch);
         let is_hidden = matches!(*presence.borrow_and_update(), SearchStage::Hidden { .. });
         if is_hidden {
             // A duplicate instance may be using our peer id, so stay off the network while checking for one.

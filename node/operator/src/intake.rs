@@ -162,7 +162,7 @@ impl GossipIntake {
         let spoken = slot.min(self.context.clock.slot().next());
         self.context.guards.quorums.record_message(&candidate, spoken);
         let id = RunId { slot, message_id: candidate.message.ssv_message.msg_id };
-        let (now, cost) = (self.context.clock.slot(), Cost::of_receiving(validation_time));
+        let (now, cost) = (self.context.clock.slot(), Cost::for_receiving(validation_time));
         self.context.costs.charge_message(now, &self.context.directory.load(), &id.message_id, cost);
         if let Some(own) = self.context.identity.own_slots() {
             if id.role() == RunnerRole::Committee {
@@ -194,7 +194,7 @@ impl MessageHandler for GossipIntake {
 
     /// Returns the processing priority of the cluster or committee that the message id belongs to.
     fn rank(&self, id: &MessageId) -> Rank {
-        self.context.ranks.now().of_message(&self.context.directory.load(), id)
+        self.context.ranks.table().message_rank(&self.context.directory.load(), id)
     }
 
     /// Validates a gossip message, reports the verdict to the network and delivers it to its committee.

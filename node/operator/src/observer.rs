@@ -161,7 +161,7 @@ async fn follow_registry(
         let directory = directories.borrow_and_update().clone();
         let is_new = !Arc::ptr_eq(&node.directory.swap(Arc::clone(&directory)), &directory);
         forks.advance(clock.slot());
-        let wanted = Subscriptions::now(&forks.watch());
+        let wanted = Subscriptions::current(&forks.watch());
         if is_new || joined.as_ref() != Some(&wanted) {
             wake_fetcher.notify_one();
             let done = wanted.join(&network, joined.as_ref(), &directory).await;

@@ -161,7 +161,7 @@ impl Overview {
         let order = self.rank_table();
         let asked = self.statuses.own_indices(&directory, |validator| {
             validator.attests_in(epoch)
-                && order.of_validator(&directory, &validator.public_key) == Rank::Established
+                && order.validator_rank(&directory, &validator.public_key) == Rank::Established
         });
         let (slot, signer) = (self.clock.slot(), self.signing.as_ref().map(|context| &context.signer));
         let (findings, unknown_validators) =
@@ -182,7 +182,7 @@ impl Overview {
             stopped_shares: self.stopped_shares().len(),
             duties_known: !is_untold
                 && (asked.is_empty()
-                    || self.duty_cache.has_attesters(epoch, &asked, Coverage::of(&directory))),
+                    || self.duty_cache.has_attesters(epoch, &asked, Coverage::for_registry(&directory))),
             balance: self.ledger.balance(),
             journal_writes_left_out: self.journal.dropped_writes(),
             refusals: self.verdicts.refusal_counts(),
@@ -231,7 +231,7 @@ impl Overview {
             if watch.uncleared_liveness(validator.index).is_none() {
                 signs = signs || watch.is_safe(validator.index);
             } else if own.joined.is_some()
-                || order.of_cluster((own.committee, own.owner)) != Rank::Established
+                || order.cluster_rank((own.committee, own.owner)) != Rank::Established
             {
                 count = count.saturating_add(1);
             }
@@ -241,7 +241,7 @@ impl Overview {
 
     /// Returns the current queue priority (rank) of each cluster.
     fn rank_table(&self) -> Arc<RankTable> {
-        self.signing.as_ref().map(|context| Arc::clone(&context.ranks.now())).unwrap_or_default()
+        self.signing.as_ref().map(|context| Arc::clone(&context.ranks.table())).unwrap_or_default()
     }
 
     /// Returns the slot that other operators are working on, if our clock is more than a slot behind it. Only
@@ -249,7 +249,7 @@ impl Overview {
     fn committee_ahead(&self, directory: &Directory, now: Slot) -> Option<Slot> {
         let order = self.rank_table();
         self.guards.quorums.slot_of_peers_ahead(directory, now, |committee| {
-            order.of_committee(committee) == Rank::Established
+            order.committee_rank(committee) == Rank::Established
         })
     }
 
@@ -257,7 +257,7 @@ impl Overview {
     /// an observer.
     #[must_use]
     pub fn rank(&self, committee: CommitteeId, owner: Address) -> Option<Rank> {
-        Some(self.signing.as_ref()?.ranks.now().of_cluster((committee, owner)))
+        Some(self.signing.as_ref()?.ranks.table().cluster_rank((committee, owner)))
     }
 
     /// Returns the signatures, messages and CPU time that each owner's duties cost in the last
@@ -320,7 +320,7 @@ impl Overview {
     /// started.
     #[must_use]
     pub fn entered(&self, condition: Condition) -> u64 {
-        self.guards.conditions.entered(condition)
+        self.guards.conditions.times_entered(condition)
     }
 
     /// Returns the beacon chain status of the validators on our subnets.

@@ -35,7 +35,7 @@ use crate::committee::{CommitteeEvent, Mailbox, Start};
 use crate::intake::duplicate_search::{DuplicateSearcher, MAX_MESH_WAIT_SLOTS, SearchOutcome};
 use crate::safety::used_slots::UsedSlots;
 use crate::schedule::assign::{RunnerFactory, SlotAssignments};
-use crate::schedule::begun_preferences::BegunPreferences;
+use crate::schedule::begun_preferences::StartedPreferences;
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
 use crate::schedule::plan::{Plan, PlanInputs};
 use crate::state::directory::Directory;
@@ -54,7 +54,7 @@ pub(crate) struct Schedule {
     pub heads: watch::Receiver<Option<SeenHead>>,
     pub changes: FeeRecipientChanges,
     /// The proposer preferences duties that have already been started for future proposals.
-    pub preferences: BegunPreferences,
+    pub preferences: StartedPreferences,
     /// Searches for a duplicate instance of this operator. `None` if that check is disabled.
     pub searcher: Option<Arc<DuplicateSearcher>>,
     pub used: UsedSlots,
@@ -362,7 +362,7 @@ impl Schedule {
             if duties.is_empty() {
                 continue;
             }
-            self.open_records(id, &entries);
+            self.record_scheduled(id, &entries);
             let mailbox = self.routes.get_or_spawn(id, &self.context);
             mailbox.send(CommitteeEvent::Prepare { slot, duties }).await;
             if !begin.is_empty() {
@@ -376,11 +376,11 @@ impl Schedule {
     /// Gives each duty the scheduling priority ([`Rank`]) of its cluster, and sorts the committees so that
     /// the highest priority comes first.
     fn apply_ranks(&self, assigned: &mut [(CommitteeId, SlotAssignments)], directory: &Directory) {
-        let order = self.context.ranks.now();
+        let order = self.context.ranks.table();
         for (_, SlotAssignments { at_once, committee_duty, .. }) in assigned.iter_mut() {
             at_once.iter_mut().chain(committee_duty).for_each(|duty| duty.assign_rank(&order, directory));
         }
-        assigned.sort_by_key(|(id, _)| order.of_committee(*id));
+        assigned.sort_by_key(|(id, _)| order.committee_rank(*id));
     }
 
     /// Delays the slot's first messages if our clock is ahead. They are sent only once, and peers drop
@@ -403,7 +403,7 @@ impl Schedule {
 
     /// Records `duties` as scheduled in the duty ledger, each under its own slot. That can be a past slot for
     /// a duty triggered by a contract event.
-    fn open_records(&self, committee: CommitteeId, duties: &[ValidatorDuty]) {
+    fn record_scheduled(&self, committee: CommitteeId, duties: &[ValidatorDuty]) {
         let slots: BTreeSet<_> = duties.iter().map(|duty| duty.slot).collect();
         for slot in slots {
             let of_slot: Vec<_> = duties.iter().filter(|duty| duty.slot == slot).cloned().collect();
@@ -530,7 +530,7 @@ impl Schedule {
             head_event_unix_micros: Some(head.first_byte_unix_micros),
             head_source: head.head_source,
         });
-        self.begin_by_rank(slot, prepared, start).await;
+        self.begin_by_priority(slot, prepared, start).await;
         // Even after an early head event, wait until attestations are due before moving on to the next slot.
         if first.is_some() {
             clock_says.await;
@@ -540,7 +540,7 @@ impl Schedule {
     /// Starts the committee duties in order of priority. Clusters with the highest priority
     /// ([`Rank::Established`]) start at once, and the others wait for them to finish, for at most a twelfth
     /// of a slot.
-    pub(crate) async fn begin_by_rank(
+    pub(crate) async fn begin_by_priority(
         &self,
         slot: Slot,
         mut prepared: Vec<PreparedCommitteeDuty>,

@@ -276,7 +276,7 @@ impl DuplicateSearch<'_> {
         }
         let context = &self.searcher.context;
         let forks = ForkLifecycle::new(Arc::clone(&context.clock.rules().network), context.clock.slot());
-        let topics = Subscriptions::now(&forks.watch()).topics(&context.directory.load());
+        let topics = Subscriptions::current(&forks.watch()).topics(&context.directory.load());
         if let Err(error) = self.network.subscribe(topics.keys().copied().collect::<Vec<_>>()).await {
             tracing::error!(%error, "duplicate instance check: cannot subscribe to topics");
         }

@@ -68,7 +68,7 @@ impl Overview {
         } else if !self.duty_cache.has_proposers(epoch) {
             Some("proposer")
         } else {
-            (!self.duty_cache.knows_sync_period(self.clock.sync_period_of(epoch))).then_some("sync committee")
+            (!self.duty_cache.has_sync_period(self.clock.sync_period_of(epoch))).then_some("sync committee")
         }
     }
 

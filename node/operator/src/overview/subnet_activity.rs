@@ -71,7 +71,7 @@ impl Overview {
         };
         let order = self.rank_table();
         let mut due =
-            without_last_ranked(self.guards.quorums.expected_message_slots(now), |c| order.of_committee(c));
+            without_last_ranked(self.guards.quorums.expected_message_slots(now), |c| order.committee_rank(c));
         // No messages are expected from a committee that the node's administrator has acknowledged as not
         // working.
         let (_, committees) = self.committees();

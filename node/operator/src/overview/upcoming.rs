@@ -51,7 +51,7 @@ fn upcoming(
         (network.sync_period_of(current), network.preset.epochs_per_sync_committee_period());
     let start = |period: u64| network.first_slot(Epoch(period.saturating_mul(length)));
     for period in
-        [period, period.saturating_add(1)].into_iter().filter(|period| duties.knows_sync_period(*period))
+        [period, period.saturating_add(1)].into_iter().filter(|period| duties.has_sync_period(*period))
     {
         let own =
             duties.sync_members(period).into_iter().filter(|duty| committee_of(&duty.public_key).is_some());

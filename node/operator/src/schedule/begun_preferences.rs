@@ -15,7 +15,7 @@ use types::{NetworkRules, Root, Slot, ValidatorIndex};
 /// The proposer preferences duties that have been started, by proposal slot and validator. The value is the
 /// dependent root that the duty used, or `None` if it was started before the node restarted.
 #[derive(Debug, Default)]
-pub(crate) struct BegunPreferences(BTreeMap<(Slot, ValidatorIndex), Option<Root>>);
+pub(crate) struct StartedPreferences(BTreeMap<(Slot, ValidatorIndex), Option<Root>>);
 
 /// Reads from the duty journal the records of proposer preferences duties for proposals after `now`. Called
 /// at startup, to learn which ones were started before the restart.
@@ -34,7 +34,7 @@ pub(crate) fn read_preference_records(log: &DutyLog, network: &NetworkRules, now
     all
 }
 
-impl BegunPreferences {
+impl StartedPreferences {
     /// Restores the state from the records returned by [`read_preference_records`].
     pub(crate) fn of_records(records: &[DutyRecord]) -> Self {
         Self(records.iter().map(|record| ((record.slot, record.validator_index), None)).collect())
@@ -72,13 +72,13 @@ mod tests {
         (Root::repeat_byte(root), ProposerDuty { public_key, validator_index, slot: Slot(slot) })
     }
 
-    fn due(preferences: &mut BegunPreferences, now: u64, proposals: Vec<(Root, ProposerDuty)>) -> Vec<u64> {
+    fn due(preferences: &mut StartedPreferences, now: u64, proposals: Vec<(Root, ProposerDuty)>) -> Vec<u64> {
         preferences.unstarted(Slot(now), proposals).iter().map(|(_, duty)| duty.slot.get()).collect()
     }
 
     #[test]
     fn wishes_begin_once_and_anew_when_their_root_changes() {
-        let mut preferences = BegunPreferences::default();
+        let mut preferences = StartedPreferences::default();
         assert_eq!(due(&mut preferences, 10, vec![proposal(1, 20), proposal(1, 21)]), [20, 21]);
         preferences.mark_started(Slot(20), ValidatorIndex(7), Root::repeat_byte(1));
         assert_eq!(due(&mut preferences, 11, vec![proposal(1, 20), proposal(1, 21)]), [21]);
@@ -103,7 +103,7 @@ mod tests {
         log.write(&[record(BeaconRole::ProposerPreferences, 95), record(BeaconRole::Proposer, 94)]).unwrap();
         let network = NetworkRules::builtin("mainnet").unwrap();
         let mut preferences =
-            BegunPreferences::of_records(&read_preference_records(&log, &network, Slot(40)));
+            StartedPreferences::from_records(&read_preference_records(&log, &network, Slot(40)));
         assert_eq!(due(&mut preferences, 41, vec![proposal(1, 94), proposal(1, 95)]), [94]);
         assert_eq!(due(&mut preferences, 42, vec![proposal(2, 95)]), [95], "the chain has changed since");
     }

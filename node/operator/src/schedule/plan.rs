@@ -219,7 +219,7 @@ pub(crate) fn plan_recipient_changes(
     }
     for (own, index) in known.registrants(now) {
         let Some(slot) = changes.get(&own.owner).copied() else { continue };
-        let turn_came = known.registration_age(index, now) <= now.checked_since(slot);
+        let turn_came = known.slots_since_registration(index, now) <= now.checked_since(slot);
         if !turn_came {
             known.add_registration(own, index, slot, now, &mut plans);
         }
@@ -339,7 +339,7 @@ impl PlanInputs<'_> {
     /// do so (`operator/duties/validator_registration.go`).
     fn add_registrations(&self, slot: Slot, plans: &mut Plans) {
         for (own, index) in self.registrants(slot) {
-            if self.registration_age(index, slot) == Some(0) {
+            if self.slots_since_registration(index, slot) == Some(0) {
                 self.add_registration(own, index, slot, slot, plans);
             }
         }
@@ -357,7 +357,7 @@ impl PlanInputs<'_> {
     }
 
     /// Returns the number of slots since the validator's last periodic registration slot.
-    fn registration_age(&self, index: ValidatorIndex, now: Slot) -> Option<u64> {
+    fn slots_since_registration(&self, index: ValidatorIndex, now: Slot) -> Option<u64> {
         let cycle = self.rules.network.slots_per_epoch().saturating_mul(REGISTRATION_EPOCHS);
         let turn = index.get().checked_rem(cycle)?;
         now.get().saturating_add(cycle).saturating_sub(turn).checked_rem(cycle)

@@ -90,10 +90,10 @@ pub(crate) fn preferred_subnets(context: &Context, directory: &Directory, now: S
         return BTreeSet::new();
     }
     let (network, order, statuses) =
-        (&context.clock.rules().network, context.ranks.now(), context.statuses.all());
+        (&context.clock.rules().network, context.ranks.table(), context.statuses.all());
     let (fork, epoch) = (network.fork_at(now), network.epoch_of(now));
     let attesting = directory.running_validators().filter(|own| {
-        order.of_cluster((own.committee, own.owner)) == Rank::Established
+        order.cluster_rank((own.committee, own.owner)) == Rank::Established
             && statuses.get(&own.public_key).is_some_and(|known| known.attests_in(epoch))
     });
     let committees: BTreeSet<_> = attesting.map(|own| own.committee).collect();

@@ -44,7 +44,7 @@ impl Reminders {
                 | self.context.preferences.take_resubmit_flag();
             if is_forgotten || reminded != Some(slot) {
                 reminded = Some(slot);
-                self.spawn_reminders(slot, is_forgotten);
+                self.spawn_resend(slot, is_forgotten);
             }
         }
     }
@@ -52,7 +52,7 @@ impl Reminders {
     /// Resends the fee recipient and proposer preferences for our proposal in the next slot, if there is one.
     /// If `of_all` is set, also resends the preferences of all later proposals. Sends in the background, so
     /// that a hanging beacon node does not delay the next check.
-    fn spawn_reminders(&self, now: Slot, of_all: bool) {
+    fn spawn_resend(&self, now: Slot, of_all: bool) {
         let (context, slot) = (Arc::clone(&self.context), now.next());
         let (directory, epoch) = (context.directory.load(), context.clock.epoch_of(slot));
         let recipient = |duty: beacon::ProposerDuty| {
@@ -65,7 +65,7 @@ impl Reminders {
         preferences
             .retain(|one| one.message.proposal_slot == slot || (of_all && one.message.proposal_slot > slot));
         if !recipients.is_empty() || !preferences.is_empty() {
-            tokio::spawn(async move { context.remind(&recipients, &preferences).await });
+            tokio::spawn(async move { context.resend(&recipients, &preferences).await });
         }
     }
 }

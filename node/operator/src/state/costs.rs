@@ -37,12 +37,12 @@ impl Cost {
     pub const SLOTS: u64 = BUCKET_SLOTS * BUCKETS;
 
     /// Returns the cost of one sent message whose signing took `took`.
-    pub(crate) fn of_sending(took: Duration) -> Self {
+    pub(crate) fn for_sending(took: Duration) -> Self {
         Self { sent: 1, micros: micros(took), ..Self::default() }
     }
 
     /// Returns the cost of one received message whose validation took `took`.
-    pub(crate) fn of_receiving(took: Duration) -> Self {
+    pub(crate) fn for_receiving(took: Duration) -> Self {
         Self { received: 1, micros: micros(took), ..Self::default() }
     }
 
@@ -146,7 +146,7 @@ mod tests {
         let vote = MessageId::committee(domain, RunnerRole::Committee, &committee(1));
         let registration = MessageId::validator(domain, RunnerRole::ValidatorRegistration, &key(1));
         for id in [vote; 4].iter().chain(&[registration; 10]) {
-            costs.charge_message(now, &directory, id, Cost::of_sending(Duration::from_micros(500)));
+            costs.charge_message(now, &directory, id, Cost::for_sending(Duration::from_micros(500)));
         }
         let of = |duties, sent| Cost { duties, sent, micros: 500 * sent, ..Cost::default() };
         assert_eq!(costs.by_owner(now), [(OLD, of(3, 3)), (STRANGER, of(1, 11))].into());

@@ -198,7 +198,7 @@ impl DutyCache {
 
     /// Returns `true` if the proposer duties of `epoch` from which proposer preferences are built are cached
     /// and not stale.
-    pub(crate) fn has_preferences(&self, epoch: Epoch) -> bool {
+    pub(crate) fn has_preference_duties(&self, epoch: Epoch) -> bool {
         self.read().preferences.fresh(epoch).is_some()
     }
 
@@ -216,7 +216,7 @@ impl DutyCache {
     }
 
     /// Stores the proposer duties from which proposer preferences are built.
-    pub(crate) fn put_preferences(&self, epoch: Epoch, duties: ProposerDuties) {
+    pub(crate) fn put_preference_duties(&self, epoch: Epoch, duties: ProposerDuties) {
         self.write().preferences.put(epoch, duties.dependent_root, BTreeSet::new(), duties.duties);
     }
 
@@ -258,7 +258,7 @@ impl DutyCache {
     }
 
     /// Returns `true` if any sync committee duties have been fetched for `period`.
-    pub(crate) fn knows_sync_period(&self, period: u64) -> bool {
+    pub(crate) fn has_sync_period(&self, period: u64) -> bool {
         self.read().periods.contains_key(&period)
     }
 

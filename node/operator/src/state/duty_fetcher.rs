@@ -334,9 +334,9 @@ impl DutyFetcher {
     /// in the epoch before the fork.
     async fn update_preferences(&self, now: Epoch) -> Result<(), BeaconError> {
         for epoch in self.gloas_epochs(now) {
-            if !self.duty_cache.has_preferences(epoch) {
+            if !self.duty_cache.has_preference_duties(epoch) {
                 let duties = self.beacon.proposers_to_prefer(epoch).await?;
-                self.duty_cache.put_preferences(epoch, duties);
+                self.duty_cache.put_preference_duties(epoch, duties);
             }
         }
         Ok(())
@@ -344,7 +344,7 @@ impl DutyFetcher {
 
     /// Returns the rule for whether cached duties cover our validators: exactly, or as a superset.
     fn coverage(&self) -> Coverage {
-        Coverage::of(&self.directory.load())
+        Coverage::for_registry(&self.directory.load())
     }
 
     /// Returns `true` if at least half of `epoch` has passed.

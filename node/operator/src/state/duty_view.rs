@@ -88,7 +88,7 @@ mod tests {
             ProposerDuties { dependent_root: Root::repeat_byte(root), execution_optimistic: false, duties }
         };
         duty_cache.put_proposers(Epoch(2), proposals(1));
-        duty_cache.put_preferences(Epoch(2), proposals(1));
+        duty_cache.put_preference_duties(Epoch(2), proposals(1));
         assert_eq!([tells(5), tells(6)], [DutyKnowledge::Yes, DutyKnowledge::No]);
         let head = Head {
             slot: Slot(50),

@@ -32,26 +32,26 @@ impl EpochPosition {
             epoch,
             slot_index: slot.get().saturating_sub(network.first_slot(epoch).get()),
             slots: network.slots_per_epoch(),
-            is_quiet: unix_millis >= Self::quiet_from(rules, slot),
+            is_quiet: unix_millis >= Self::duties_done_at(rules, slot),
         }
     }
 
     /// Returns the start of the last sixth of `slot`, in Unix milliseconds. All duties of the slot are past
     /// their due time by then: aggregates at two thirds of the slot, and payload attestations at three
     /// quarters.
-    pub(crate) fn quiet_from(rules: &ChainRules, slot: Slot) -> u64 {
+    pub(crate) fn duties_done_at(rules: &ChainRules, slot: Slot) -> u64 {
         rules.slot_start_millis(slot).saturating_add(rules.network.slot_millis().saturating_mul(5) / 6)
     }
 
     /// Returns `true` if this is a good time to request data about other operators' validators.
     pub(crate) fn allows_background_requests(self) -> bool {
-        self.is_quiet && self.is_calm_slot(self.slot_index)
+        self.is_quiet && self.is_off_peak_slot(self.slot_index)
     }
 
     /// Returns `true` if this slot of the epoch is suitable for background requests. The slots around an
     /// epoch's start are not, because beacon nodes are busiest then. Nor is the middle slot, when the next
     /// epoch's duties are fetched.
-    fn is_calm_slot(self, slot_index: u64) -> bool {
+    fn is_off_peak_slot(self, slot_index: u64) -> bool {
         (self.slots.div_ceil(16)..self.slots.saturating_sub(1)).contains(&slot_index)
             && slot_index != self.slots / 2
     }
@@ -59,7 +59,7 @@ impl EpochPosition {
     /// Returns how many validators to request per slot in order to cover all of them in [`PASS_EPOCHS`]
     /// epochs.
     pub(crate) fn batch_size(self, foreign: usize) -> usize {
-        let turns = (0..self.slots).filter(|index| self.is_calm_slot(*index)).count() * PASS_EPOCHS;
+        let turns = (0..self.slots).filter(|index| self.is_off_peak_slot(*index)).count() * PASS_EPOCHS;
         foreign.div_ceil(turns.max(1)).max(MIN_BATCH_VALIDATORS)
     }
 }

@@ -64,7 +64,7 @@ impl ForeignStatusRefresh {
             come = directory.validators.keys().copied().collect();
         }
         come.retain(|key| {
-            self.is_on_our_subnets(key) && !directory.is_running(key) && !statuses.was_asked_for(key)
+            self.is_on_our_subnets(key) && !directory.is_running(key) && !statuses.was_fetched(key)
         });
         self.never_asked.extend(come);
     }

@@ -10,7 +10,7 @@ use types::{Epoch, PublicKeyBytes};
 
 use crate::state::directory::Directory;
 use crate::state::epoch_position::EpochPosition;
-use crate::state::registrations::slot_offset_of;
+use crate::state::registrations::slot_offset_for;
 use crate::state::validator_statuses::Statuses;
 
 /// Validators are refreshed in groups of this size, one group per slot. Groups grow if there would be more of
@@ -42,7 +42,7 @@ impl OwnStatusRefresh {
         let turns =
             u64::try_from(self.0.len().div_ceil(VALIDATORS_PER_GROUP)).unwrap_or(u64::MAX).min(now.slots);
         let has_turn = |key: &PublicKeyBytes| {
-            turns <= 1 || slot_offset_of(key, turns) < Some(now.slot_index + u64::from(now.is_quiet))
+            turns <= 1 || slot_offset_for(key, turns) < Some(now.slot_index + u64::from(now.is_quiet))
         };
         let can_wait = |key: &PublicKeyBytes| {
             directory.has_several_owners && directory.own(key).is_some_and(|own| own.joined.is_some())

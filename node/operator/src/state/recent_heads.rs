@@ -70,7 +70,7 @@ impl RecentHeads {
     }
 
     /// Returns `true` if a head block of `slot` was seen.
-    pub(crate) fn has_block_of(&self, slot: Slot) -> bool {
+    pub(crate) fn has_block_at(&self, slot: Slot) -> bool {
         self.0.lock().iter().any(|head| head.slot == slot)
     }
 

@@ -40,7 +40,7 @@ impl Registrations {
         held.retain(|_, held| wanted(&held.message));
         let turn = slot.get().checked_rem(slots_per_epoch);
         held.iter()
-            .filter(|(key, _)| slot_offset_of(key, slots_per_epoch) == turn)
+            .filter(|(key, _)| slot_offset_for(key, slots_per_epoch) == turn)
             .map(|(_, held)| *held)
             .collect()
     }
@@ -54,7 +54,7 @@ pub(crate) fn is_current(directory: &Directory, registration: &ValidatorRegistra
 
 /// Maps a validator's public key to a slot offset within the epoch. Keys are effectively random, so this
 /// spreads work for many validators evenly over the slots.
-pub(super) fn slot_offset_of(key: &PublicKeyBytes, slots_per_epoch: u64) -> Option<u64> {
+pub(super) fn slot_offset_for(key: &PublicKeyBytes, slots_per_epoch: u64) -> Option<u64> {
     let [.., a, b] = key.0;
     u64::from(u16::from_be_bytes([a, b])).checked_rem(slots_per_epoch)
 }

@@ -209,7 +209,7 @@ fn who_is_not_registered_or_not_heard_any_more_is_forgotten() {
             .insert(key(number), Registered { committee: CommitteeId([9; 32]), liquidated: false });
     }
     node.directory = Arc::new(fewer);
-    let known = |node: &Node| [6, 7, 8, 9].map(|number| node.statuses.was_asked_for(&key(number)));
+    let known = |node: &Node| [6, 7, 8, 9].map(|number| node.statuses.was_fetched(&key(number)));
     node.ask(1, 0);
     assert_eq!(known(&node), [true, true, true, false]);
     node.ask(2, 10);

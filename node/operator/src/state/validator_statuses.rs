@@ -111,7 +111,7 @@ impl ValidatorStatuses {
     }
 
     /// Returns `true` if a beacon node has responded about this validator, whether it was found or not.
-    pub(crate) fn was_asked_for(&self, key: &PublicKeyBytes) -> bool {
+    pub(crate) fn was_fetched(&self, key: &PublicKeyBytes) -> bool {
         self.get(key).is_some() || self.is_absent(key)
     }
 

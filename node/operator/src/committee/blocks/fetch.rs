@@ -105,7 +105,7 @@ impl BlockFetch<'_> {
             let recipients = [(validator, own.fee_recipient)];
             // Limit the wait, so that an unresponsive fallback beacon node cannot delay the second block
             // request.
-            let _ = timeout(Duration::from_millis(times.hops(2)), context.remind(&recipients, &preferences))
+            let _ = timeout(Duration::from_millis(times.hops(2)), context.resend(&recipients, &preferences))
                 .await;
             self.fetch_best_block(Some(own.fee_recipient)).await
         };
@@ -121,7 +121,7 @@ impl BlockFetch<'_> {
         let times = BlockRequestTimes::of(&rules.network, rules.forks_at(slot).beacon, settings);
         clock.sleep_until(start.saturating_add(times.delay)).await;
         // If the chain has a block of this slot, the other operators decided and we missed their messages.
-        let is_wanted = || !is_decided.load(Ordering::Relaxed) && !context.guards.heads.has_block_of(slot);
+        let is_wanted = || !is_decided.load(Ordering::Relaxed) && !context.guards.heads.has_block_at(slot);
         while is_wanted() && unix_millis() < start.saturating_add(rules.network.slot_millis() / 2) {
             let elapsed = unix_millis().saturating_sub(start);
             let request = BlockRequest {

@@ -57,13 +57,13 @@ impl Context {
     /// several owners and has completed a committee duty in the last two epochs.
     pub(crate) fn counts_as_node_failure(&self, rank: Rank, slot: Slot) -> bool {
         let lately = slot.saturating_sub(self.clock.rules().network.slots_per_epoch().saturating_mul(2));
-        rank == Rank::Established || !self.ranks.now().any_succeeded_after(lately)
+        rank == Rank::Established || !self.ranks.table().any_succeeded_after(lately)
     }
 
     /// Returns `true` if a warning about this committee may be logged. Warnings about low-priority
     /// committees, such as new or failing ones, are rate-limited.
     pub(crate) fn may_warn_about(&self, committee: CommitteeId) -> bool {
-        self.ranks.try_claim_warning(self.ranks.now().of_committee(committee))
+        self.ranks.try_claim_warning(self.ranks.table().committee_rank(committee))
     }
 
     /// Reports to the health checks how a committee duty ended, or why it is overdue.

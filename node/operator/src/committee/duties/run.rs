@@ -61,7 +61,7 @@ impl Assignment {
     pub(crate) fn assign_rank(&mut self, order: &RankTable, directory: &Directory) {
         let role = self.id().role();
         let rank_of =
-            |signer: &vault::Signer| order.of_validator(directory, &signer.validator).for_role(role);
+            |signer: &vault::Signer| order.validator_rank(directory, &signer.validator).for_role(role);
         let best = self.signers.values().map(rank_of).min().unwrap_or_default();
         let lower_ranked = self.signers.iter().filter(|(_, signer)| rank_of(signer) > best);
         (self.rank, self.lower_ranked) = (best, lower_ranked.map(|(index, _)| *index).collect());

@@ -83,7 +83,7 @@ impl Committee {
             };
             let (context, mailbox) = (Arc::clone(&self.context), self.interpreter.mailbox.clone());
             let search = self.gas.search.clone();
-            let rank = context.ranks.now().of_committee(self.id);
+            let rank = context.ranks.table().committee_rank(self.id);
             tokio::spawn(async move {
                 if let Some(gas_limit) = search.find(&context, draft, root, rank).await {
                     mailbox

@@ -86,7 +86,7 @@ impl Broadcaster {
     /// Signs SSV messages with the operator key. They are signed at the priority of the committee's best
     /// cluster, because that cluster's messages may be queued behind them.
     async fn sign(&self, all: Vec<Outgoing>, priority: Priority) -> Vec<(RunId, Scope, SignedSsvMessage)> {
-        let of_committee = self.context.ranks.now().of_committee(self.committee);
+        let of_committee = self.context.ranks.table().committee_rank(self.committee);
         let rank = all.iter().map(|one| one.rank).fold(of_committee, Rank::min);
         let precedence = &self.context.precedence;
         let _turn = if priority == Priority::First {
@@ -107,7 +107,7 @@ impl Broadcaster {
         let mut signed = Vec::new();
         let (now, directory) = (self.context.clock.slot(), self.context.directory.load());
         for (id, scope, message, took) in answers.unwrap_or_default() {
-            self.context.costs.charge_message(now, &directory, &id.message_id, Cost::of_sending(took));
+            self.context.costs.charge_message(now, &directory, &id.message_id, Cost::for_sending(took));
             if !self.context.identity.is_local() && id.role() != RunnerRole::ValidatorRegistration {
                 self.context.note_wait(scope, Party::RemoteSigner, took);
             }

@@ -13,7 +13,7 @@ use crate::committee::routes::Routes;
 use crate::committee::submit::submit;
 use crate::ledger::scope::Scope;
 use crate::schedule::Schedule;
-use crate::schedule::begun_preferences::BegunPreferences;
+use crate::schedule::begun_preferences::StartedPreferences;
 use crate::schedule::exits;
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
 use crate::state::duty_cache::DutyCache;
@@ -50,7 +50,7 @@ async fn asked_in(world: World) -> (World, Schedule) {
         routes,
         heads,
         changes,
-        preferences: BegunPreferences::default(),
+        preferences: StartedPreferences::default(),
         searcher: None,
         used: Default::default(),
     };

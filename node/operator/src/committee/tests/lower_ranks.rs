@@ -148,7 +148,7 @@ impl Joined {
     }
 
     fn rank(&self) -> Rank {
-        self.world.context.ranks.now().of_committee(self.theirs)
+        self.world.context.ranks.table().committee_rank(self.theirs)
     }
 
     fn overview(&self) -> Overview {
@@ -265,7 +265,7 @@ async fn a_lower_ranked_duty_begins_when_the_established_one_is_through() {
     let mut letters = || inboxes.each_mut().map(|inbox| std::iter::from_fn(|| inbox.try_recv().ok()).count());
     letters();
     tokio::time::pause();
-    let mut beginning = Box::pin(schedule.begin_by_rank(slot, votes, Start::CLOCK));
+    let mut beginning = Box::pin(schedule.begin_by_priority(slot, votes, Start::CLOCK));
     assert!((&mut beginning).now_or_never().is_none());
     assert_eq!(letters(), [1, 0]);
     context.precedence.end_attesting(slot, id());

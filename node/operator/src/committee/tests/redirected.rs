@@ -9,7 +9,7 @@ use super::registered::own_validator;
 use super::*;
 use crate::committee::routes::Routes;
 use crate::schedule::Schedule;
-use crate::schedule::begun_preferences::BegunPreferences;
+use crate::schedule::begun_preferences::StartedPreferences;
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
 use crate::state::duty_cache::DutyCache;
 
@@ -43,7 +43,7 @@ async fn a_new_recipient_is_registered_once_the_directory_has_it() {
         routes,
         heads: tokio::sync::watch::channel(None).1,
         changes: FeeRecipientChanges::new(told),
-        preferences: BegunPreferences::default(),
+        preferences: StartedPreferences::default(),
         searcher: None,
         used: Default::default(),
     };

@@ -53,7 +53,7 @@ async fn preferences_are_offered_until_they_are_taken_and_again_to_a_node_that_m
     let data_dir = tempfile::tempdir().unwrap();
     let log = DutyLog::open(data_dir.path()).unwrap();
     log.write(&world.context.ledger.of_slot(slot).unwrap()).unwrap();
-    let restarted = Preferences::of_records(&log.of_slot(slot).unwrap());
+    let restarted = Preferences::from_records(&log.of_slot(slot).unwrap());
     assert!(restarted.take_resubmit_flag());
     assert_eq!(
         (restarted.upcoming(slot).len(), restarted.upcoming(slot)),

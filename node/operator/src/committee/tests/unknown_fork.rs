@@ -8,7 +8,7 @@ use super::registered::own_validator;
 use super::*;
 use crate::committee::routes::Routes;
 use crate::schedule::Schedule;
-use crate::schedule::begun_preferences::BegunPreferences;
+use crate::schedule::begun_preferences::StartedPreferences;
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
 use crate::state::duty_cache::DutyCache;
 use crate::state::duty_fetcher::tests::{STRANGER, beacon_node};
@@ -45,7 +45,7 @@ pub(super) fn schedule(world: &World, duty_cache: DutyCache) -> Schedule {
         routes: Arc::new(Routes::default()),
         heads: tokio::sync::watch::channel(None).1,
         changes: FeeRecipientChanges::new(tokio::sync::broadcast::channel(1).1),
-        preferences: BegunPreferences::default(),
+        preferences: StartedPreferences::default(),
         searcher: None,
         used: Default::default(),
     }
@@ -107,7 +107,7 @@ async fn nothing_is_signed_ahead_for_a_fork_that_is_unknown() {
         let slot = network.first_slot(Epoch(epoch));
         let duties = vec![ProposerDuty { public_key: public(50), validator_index: VALIDATOR, slot }];
         let duties = ProposerDuties { dependent_root: Root::ZERO, execution_optimistic: false, duties };
-        duty_cache.put_preferences(Epoch(epoch), duties);
+        duty_cache.put_preference_duties(Epoch(epoch), duties);
         slot
     });
     schedule(&world, duty_cache).prepare(world.slot).await;

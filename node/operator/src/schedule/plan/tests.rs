@@ -235,7 +235,9 @@ fn at_gloas_payloads_are_attested_and_builders_are_told_ahead() {
     let proposal =
         |number, slot| ProposerDuty { public_key: key(number), validator_index: index(number), slot };
     let duties = vec![proposal(7, slot), proposal(7, next), proposal(9, next)];
-    world.duty_cache.put_preferences(epoch, ProposerDuties { dependent_root, execution_optimistic, duties });
+    world
+        .duty_cache
+        .put_preference_duties(epoch, ProposerDuties { dependent_root, execution_optimistic, duties });
     let mut plans = plan_preferences(&world.plan_inputs(), &world.duty_cache.proposals_after(slot));
     let [(duty, preferences)] = &plans.remove(&COMMITTEE).unwrap().preferences[..] else {
         panic!("one proposal to come")

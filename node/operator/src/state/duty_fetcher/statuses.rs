@@ -42,7 +42,7 @@ impl DutyFetcher {
         loop {
             let now = self.position();
             let slot = if now.is_quiet { now.slot.next() } else { now.slot };
-            if self.clock.try_sleep_until(EpochPosition::quiet_from(self.clock.rules(), slot)).await {
+            if self.clock.try_sleep_until(EpochPosition::duties_done_at(self.clock.rules(), slot)).await {
                 due.statuses.notify_one();
                 due.seats.notify_one();
             }

@@ -149,7 +149,7 @@ fn among_several_owners_a_new_validator_is_looked_up_when_the_duties_of_the_slot
         )
     };
     assert_eq!(due(rules.slot_start_millis(types::Slot(5)) + 2_000), [key(0)]);
-    assert!(due(EpochPosition::quiet_from(&rules, types::Slot(5))).contains(&key(1)));
+    assert!(due(EpochPosition::duties_done_at(&rules, types::Slot(5))).contains(&key(1)));
 }
 
 #[tokio::test]

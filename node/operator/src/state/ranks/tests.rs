@@ -61,7 +61,7 @@ impl Node {
         let completed = self.names().into_iter().zip(completed.iter().copied()).collect();
         self.records.score_slot(self.slot, &completed);
         let order = self.order();
-        self.names().into_iter().map(|cluster| order.of_cluster(cluster)).collect()
+        self.names().into_iter().map(|cluster| order.cluster_rank(cluster)).collect()
     }
 }
 
@@ -113,7 +113,7 @@ fn who_joins_a_committee_neither_gets_its_rank_nor_drags_it_down() {
             assert_eq!(node.after(&[true, false]), [Established, rank]);
         }
         let (order, directory, domain) = (node.order(), directory(&node.clusters), DomainType([0; 4]));
-        let of = |id| order.of_message(&directory, &id);
+        let of = |id| order.message_rank(&directory, &id);
         assert_eq!(of(MessageId::committee(domain, RunnerRole::Committee, &committee(1))), Established);
         assert_eq!(of(MessageId::validator(domain, RunnerRole::Aggregator, &key(0))), Established);
         assert_eq!(of(MessageId::validator(domain, RunnerRole::Aggregator, &key(1))), rank);
@@ -142,7 +142,7 @@ fn who_registers_anew_begins_anew_and_leaves_nothing_behind() {
         assert_eq!(node.after(&[true]), [Established, Unproven]);
         assert_eq!(node.records.clusters.len(), 2);
     }
-    assert_eq!(node.order().of_committee(committee(7)), Unproven, "as one without a usable share");
+    assert_eq!(node.order().committee_rank(committee(7)), Unproven, "as one without a usable share");
 }
 
 #[test]
