@@ -84,27 +84,27 @@ impl RankTable {
     }
 
     /// Returns the cluster's scheduling priority.
-    pub(crate) fn of_cluster(&self, cluster: Cluster) -> Rank {
+    pub(crate) fn cluster_rank(&self, cluster: Cluster) -> Rank {
         self.effective_rank(self.clusters.get(&cluster))
     }
 
     /// Returns the committee's scheduling priority, which is the highest among its clusters. It applies to
     /// the work that they share: the committee's task and the messages of its committee duties.
-    pub(crate) fn of_committee(&self, committee: CommitteeId) -> Rank {
+    pub(crate) fn committee_rank(&self, committee: CommitteeId) -> Rank {
         self.effective_rank(self.committees.get(&committee))
     }
 
     /// Returns the scheduling priority of the validator's cluster.
-    pub(crate) fn of_validator(&self, directory: &Directory, key: &PublicKeyBytes) -> Rank {
+    pub(crate) fn validator_rank(&self, directory: &Directory, key: &PublicKeyBytes) -> Rank {
         self.effective_rank(directory.own(key).and_then(|own| self.clusters.get(&(own.committee, own.owner))))
     }
 
     /// Returns the scheduling priority of a message for one of our duties.
-    pub(crate) fn of_message(&self, directory: &Directory, id: &MessageId) -> Rank {
+    pub(crate) fn message_rank(&self, directory: &Directory, id: &MessageId) -> Rank {
         if id.role().is_committee_role() {
-            self.of_committee(id.committee_id())
+            self.committee_rank(id.committee_id())
         } else {
-            self.of_validator(directory, &id.validator_key()).for_role(id.role())
+            self.validator_rank(directory, &id.validator_key()).for_role(id.role())
         }
     }
 
@@ -201,7 +201,7 @@ pub(crate) struct Ranks {
 
 impl Ranks {
     /// Returns the current table of the clusters' scheduling priorities.
-    pub(crate) fn now(&self) -> Guard<Arc<RankTable>> {
+    pub(crate) fn table(&self) -> Guard<Arc<RankTable>> {
         self.order.load()
     }
 
