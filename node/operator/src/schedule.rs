@@ -430,7 +430,7 @@ impl Schedule {
     /// changes. Skips proposals in a fork that this node does not support.
     fn plan_preferences(&mut self, slot: Slot, snapshot: &Snapshot) -> BTreeMap<CommitteeId, Plan> {
         let forks = self.context.beacon.fork_notices();
-        let mut proposals = self.preferences.unstarted(slot, self.duty_cache.proposals_after(slot));
+        let mut proposals = self.preferences.filter_unstarted(slot, self.duty_cache.proposals_after(slot));
         proposals.retain(|(_, duty)| !forks.iter().any(|fork| fork.forbids(self.epoch_of(duty.slot))));
         let plans = plan::plan_preferences(&self.plan_inputs(snapshot), &proposals);
         for (duty, preferences) in plans.values().flat_map(|plan| &plan.preferences) {
@@ -494,7 +494,7 @@ impl Schedule {
         let network = &context.clock.rules().network;
         let ahead = self.epoch_of(slot).saturating_add(REGISTRATION_EPOCHS);
         let directory = context.directory.load_full();
-        let due = context.registrations.to_resend(slot, network.slots_per_epoch(), |message| {
+        let due = context.registrations.due_for_resend(slot, network.slots_per_epoch(), |message| {
             is_current(&directory, message)
                 && known.get(&message.pubkey).is_some_and(|validator| validator.attests_in(ahead))
         });

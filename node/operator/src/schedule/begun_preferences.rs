@@ -36,12 +36,12 @@ pub(crate) fn read_preference_records(log: &DutyLog, network: &NetworkRules, now
 
 impl StartedPreferences {
     /// Restores the state from the records returned by [`read_preference_records`].
-    pub(crate) fn of_records(records: &[DutyRecord]) -> Self {
+    pub(crate) fn from_records(records: &[DutyRecord]) -> Self {
         Self(records.iter().map(|record| ((record.slot, record.validator_index), None)).collect())
     }
 
     /// Filters `proposals` down to those whose preferences have not been started with that dependent root.
-    pub(crate) fn unstarted(
+    pub(crate) fn filter_unstarted(
         &mut self,
         now: Slot,
         mut proposals: Vec<(Root, ProposerDuty)>,
@@ -73,7 +73,7 @@ mod tests {
     }
 
     fn due(preferences: &mut StartedPreferences, now: u64, proposals: Vec<(Root, ProposerDuty)>) -> Vec<u64> {
-        preferences.unstarted(Slot(now), proposals).iter().map(|(_, duty)| duty.slot.get()).collect()
+        preferences.filter_unstarted(Slot(now), proposals).iter().map(|(_, duty)| duty.slot.get()).collect()
     }
 
     #[test]

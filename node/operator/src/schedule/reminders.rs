@@ -50,9 +50,9 @@ impl Reminders {
     }
 
     /// Resends the fee recipient and proposer preferences for our proposal in the next slot, if there is one.
-    /// If `of_all` is set, also resends the preferences of all later proposals. Sends in the background, so
+    /// If `all` is set, also resends the preferences of all later proposals. Sends in the background, so
     /// that a hanging beacon node does not delay the next check.
-    fn spawn_resend(&self, now: Slot, of_all: bool) {
+    fn spawn_resend(&self, now: Slot, all: bool) {
         let (context, slot) = (Arc::clone(&self.context), now.next());
         let (directory, epoch) = (context.directory.load(), context.clock.epoch_of(slot));
         let recipient = |duty: beacon::ProposerDuty| {
@@ -63,7 +63,7 @@ impl Reminders {
             self.duty_cache.proposers(epoch, slot).into_iter().filter_map(recipient).collect();
         let mut preferences = context.preferences.upcoming(now);
         preferences
-            .retain(|one| one.message.proposal_slot == slot || (of_all && one.message.proposal_slot > slot));
+            .retain(|one| one.message.proposal_slot == slot || (all && one.message.proposal_slot > slot));
         if !recipients.is_empty() || !preferences.is_empty() {
             tokio::spawn(async move { context.resend(&recipients, &preferences).await });
         }
@@ -72,7 +72,7 @@ impl Reminders {
 
 impl Context {
     /// Sends these fee recipients and proposer preferences to the beacon nodes.
-    pub(crate) async fn remind(
+    pub(crate) async fn resend(
         &self,
         recipients: &[(ValidatorIndex, Address)],
         preferences: &[SignedProposerPreferences],

@@ -306,7 +306,7 @@ impl Conditions {
     }
 
     /// Returns how many times a validator has entered `condition` since the node started.
-    pub(crate) fn entered(&self, condition: Condition) -> u64 {
+    pub(crate) fn times_entered(&self, condition: Condition) -> u64 {
         self.0.lock().entered.get(&condition).copied().unwrap_or(0)
     }
 

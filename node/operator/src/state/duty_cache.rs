@@ -37,7 +37,7 @@ pub(crate) enum Coverage {
 
 impl Coverage {
     /// Returns [`Self::AtLeast`] if our validators belong to several owners, and [`Self::Exactly`] otherwise.
-    pub(crate) const fn of(directory: &Directory) -> Self {
+    pub(crate) const fn for_registry(directory: &Directory) -> Self {
         if directory.has_several_owners { Self::AtLeast } else { Self::Exactly }
     }
 

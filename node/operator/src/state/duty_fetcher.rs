@@ -77,8 +77,8 @@ enum RequestKind {
 
 impl Wakeups {
     /// Returns the wake-up signal for this kind of request.
-    const fn of(&self, page: RequestKind) -> &Notify {
-        &self.requests[page as usize]
+    const fn signal(&self, kind: RequestKind) -> &Notify {
+        &self.requests[kind as usize]
     }
 
     /// Wakes the request loop of every [`RequestKind`].
@@ -115,7 +115,7 @@ impl DutyFetcher {
         loop {
             let directory = self.directory.load_full();
             if !shown.as_ref().is_some_and(|shown| Arc::ptr_eq(shown, &directory)) {
-                self.update_view();
+                self.update_gossip_view();
                 shown = Some(directory);
             }
             due.statuses.notify_one();
@@ -130,14 +130,14 @@ impl DutyFetcher {
     }
 
     /// Publishes the current registry and validator statuses to gossip validation.
-    fn update_view(&self) {
+    fn update_gossip_view(&self) {
         DirectoryView::update(&self.registry_view, &self.directory, &self.statuses);
     }
 
     /// Waits for the wake-up signal `round`, and returns `true` if it came. If the last request failed,
     /// returns `false` after half a slot without a signal, so that the caller retries. A retry in the next
     /// slot would be too late for a proposal in that slot.
-    async fn next_wakeup(&self, round: &Notify, has_failed: bool) -> bool {
+    async fn wait_for_wakeup(&self, round: &Notify, has_failed: bool) -> bool {
         if has_failed {
             let half = Duration::from_millis(self.clock.slot_millis() / 2);
             return tokio::time::timeout(half, round.notified()).await.is_ok();
@@ -150,7 +150,7 @@ impl DutyFetcher {
     async fn request_loop(&self, due: &Wakeups, page: RequestKind) {
         let (mut sent, mut has_failed) = (LastSent::default(), false);
         loop {
-            let is_round = self.next_wakeup(due.of(page), std::mem::take(&mut has_failed)).await;
+            let is_round = self.wait_for_wakeup(due.signal(page), std::mem::take(&mut has_failed)).await;
             let epoch = self.clock.epoch();
             let done = match page {
                 RequestKind::Attesters => self.update_attesters(epoch).await,
@@ -172,7 +172,7 @@ impl DutyFetcher {
                     has_failed = true;
                 }
                 Ok(()) if matches!(page, RequestKind::Attesters | RequestKind::SyncCommittees) => {
-                    due.of(RequestKind::Subscriptions).notify_one();
+                    due.signal(RequestKind::Subscriptions).notify_one();
                 }
                 Ok(()) | Err(_) => {}
             }
@@ -193,7 +193,7 @@ impl DutyFetcher {
                 || (directory.has_several_owners && (told.0, told.1) == (now.0, now.1) && has_all(&told.2))
         });
         if !is_told {
-            ignore_final_error(self.beacon.prepare_proposers(&now.2).await)?;
+            ignore_rejection(self.beacon.prepare_proposers(&now.2).await)?;
             sent.recipients = Some(now);
         }
         Ok(())
@@ -222,7 +222,7 @@ impl DutyFetcher {
             let slot = self.clock.slot();
             let coming = now.2.iter().filter(|duty| duty.slot >= slot);
             let subscriptions: Vec<_> = coming.map(committee_subscription).collect();
-            ignore_final_error(self.beacon.subscribe_committees(&subscriptions).await)?;
+            ignore_rejection(self.beacon.subscribe_committees(&subscriptions).await)?;
             *sent = Some(now);
         }
         Ok(())
@@ -241,7 +241,7 @@ impl DutyFetcher {
             // that contains one. So subscribe exiting and exited validators in a separate request.
             let (leaving, active): (Vec<_>, Vec<_>) =
                 now.2.iter().cloned().partition(|seat| self.statuses.has_exit_epoch(seat.validator_index));
-            ignore_final_error(self.beacon.subscribe_sync_committees(&active).await)?;
+            ignore_rejection(self.beacon.subscribe_sync_committees(&active).await)?;
             self.beacon
                 .subscribe_sync_committees(&leaving)
                 .await
@@ -413,7 +413,7 @@ impl DutyFetcher {
 
 /// Turns an error into `Ok`, with a warning, if every beacon node rejected the request as invalid. The
 /// request then counts as sent, and is repeated only when its content changes or in the next epoch.
-fn ignore_final_error(told: Result<(), BeaconError>) -> Result<(), BeaconError> {
+fn ignore_rejection(told: Result<(), BeaconError>) -> Result<(), BeaconError> {
     match told {
         Err(error) if error.is_final() => {
             tracing::warn!(%error, "the beacon nodes rejected the duty preparation requests; retrying in the next epoch");

@@ -123,7 +123,7 @@ impl Exits {
     /// ours, loads it from the database as pending.
     pub(crate) async fn on_request(self: &Arc<Self>, request: ExitRequest) {
         let exit = pending_exit(&self.clock, &request);
-        self.requests.lock().announce(exit);
+        self.requests.lock().record_request(exit);
         if request.own {
             self.load_pending(move |vault| Ok(Vec::from_iter(vault.holds_exit(exit)?.then_some(exit)))).await;
         }
@@ -263,7 +263,7 @@ impl Exits {
 
 impl Requests {
     /// Counts an exit request seen on the contract. Evicts the oldest beyond [`MAX_ANNOUNCEMENTS`].
-    fn announce(&mut self, exit: PendingExit) {
+    fn record_request(&mut self, exit: PendingExit) {
         let count = self.announced.entry((exit.slot, exit.validator)).or_default();
         *count = count.saturating_add(1);
         while self.announced.len() > MAX_ANNOUNCEMENTS {

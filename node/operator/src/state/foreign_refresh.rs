@@ -94,14 +94,14 @@ impl ForeignStatusRefresh {
             .filter(|(key, of)| self.on_our_subnets.contains(&of.committee) && !directory.is_running(key));
         let keys: Vec<_> = ahead.by_ref().take(now.batch_size(heard)).map(|(key, _)| *key).collect();
         let last = ahead.next().and(keys.last().copied());
-        statuses.forget(&self.off_our_subnets(&statuses.all(), last));
-        statuses.forget(&self.off_our_subnets(&statuses.absent(), last));
+        statuses.forget(&self.keys_off_our_subnets(&statuses.all(), last));
+        statuses.forget(&self.keys_off_our_subnets(&statuses.absent(), last));
         Some(StatusBatch { keys, turn: Some((now, last)) })
     }
 
     /// Returns the validators in `known` that are no longer on our subnets. Looks only at the range of public
     /// keys that the current batch covers, which ends at `last`.
-    fn off_our_subnets<V: Clone>(
+    fn keys_off_our_subnets<V: Clone>(
         &self,
         known: &SharedMap<PublicKeyBytes, V>,
         last: Option<PublicKeyBytes>,

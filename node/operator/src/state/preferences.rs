@@ -23,7 +23,7 @@ pub(crate) struct Preferences {
 impl Preferences {
     /// Restores the signed proposer preferences from the duty records written before a restart. They are
     /// flagged for resending, since the beacon nodes may have restarted too.
-    pub(crate) fn of_records(records: &[DutyRecord]) -> Self {
+    pub(crate) fn from_records(records: &[DutyRecord]) -> Self {
         let held: Vec<_> =
             records.iter().flat_map(|record| record.signed_preferences.iter().copied()).collect();
         Self { needs_resubmit: AtomicBool::new(!held.is_empty()), held: Mutex::new(held) }

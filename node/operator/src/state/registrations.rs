@@ -30,7 +30,7 @@ impl Registrations {
 
     /// Returns the registrations to resend in `slot`, so that each is sent once per epoch. Drops those that
     /// are no longer `wanted`.
-    pub(crate) fn to_resend(
+    pub(crate) fn due_for_resend(
         &self,
         slot: Slot,
         slots_per_epoch: u64,
@@ -82,7 +82,7 @@ mod tests {
         held.insert(registration(1, 10));
         held.insert(registration(2, 10));
         let sent = |wanted: fn(&ValidatorRegistration) -> bool| {
-            (0..8).flat_map(|slot| held.to_resend(Slot(slot), 8, wanted)).collect::<Vec<_>>()
+            (0..8).flat_map(|slot| held.due_for_resend(Slot(slot), 8, wanted)).collect::<Vec<_>>()
         };
         let all = sent(|_| true);
         assert_eq!(all.len(), 2);
@@ -100,7 +100,7 @@ mod tests {
         held.insert(message.sign(SignatureBytes([1; 96])));
         let sent = |directory: &Directory| {
             let wanted = |message: &ValidatorRegistration| is_current(directory, message);
-            (0..8).flat_map(|slot| held.to_resend(Slot(slot), 8, wanted)).count()
+            (0..8).flat_map(|slot| held.due_for_resend(Slot(slot), 8, wanted)).count()
         };
         assert_eq!(sent(&paying(Address::ZERO)), 1);
         assert_eq!(sent(&paying(Address::repeat_byte(9))), 0, "the owner has changed the recipient");

@@ -23,7 +23,7 @@ pub(crate) struct Subscriptions {
 
 impl Subscriptions {
     /// Returns the subscriptions for the current fork state.
-    pub(crate) fn now(forks: &ForkWatch) -> Self {
+    pub(crate) fn current(forks: &ForkWatch) -> Self {
         let announced = forks.current();
         let others = forks.subscribed().into_iter().filter(|fork| *fork != announced);
         let epoch = forks.rules().epoch_of(forks.slot());

@@ -32,7 +32,7 @@ async fn run_blocking<S: Default + Send + 'static, T: Send + 'static>(
 
 impl DutyFetcher {
     /// Returns the current time's position within its slot and epoch.
-    fn position(&self) -> EpochPosition {
+    fn epoch_position(&self) -> EpochPosition {
         EpochPosition::at(self.clock.rules(), unix_millis())
     }
 
@@ -40,7 +40,7 @@ impl DutyFetcher {
     /// when the slot's duties are done.
     pub(super) async fn wake_at_slot_end(&self, due: &Wakeups) {
         loop {
-            let now = self.position();
+            let now = self.epoch_position();
             let slot = if now.is_quiet { now.slot.next() } else { now.slot };
             if self.clock.try_sleep_until(EpochPosition::duties_done_at(self.clock.rules(), slot)).await {
                 due.statuses.notify_one();
@@ -54,8 +54,8 @@ impl DutyFetcher {
     pub(super) async fn own_status_loop(&self, due: &Wakeups) {
         let (mut refresh, mut has_failed) = (OwnStatusRefresh::default(), false);
         loop {
-            let is_round = self.next_wakeup(&due.statuses, std::mem::take(&mut has_failed)).await;
-            let now = self.position();
+            let is_round = self.wait_for_wakeup(&due.statuses, std::mem::take(&mut has_failed)).await;
+            let now = self.epoch_position();
             if let Err(error) = self.refresh_own_statuses(&mut refresh, now, due).await
                 && is_round
                 && !now.is_quiet
@@ -82,7 +82,7 @@ impl DutyFetcher {
             let is_news = self.statuses.apply_response(keys, &found?);
             refresh.mark_fetched(keys, now.epoch);
             if is_news {
-                self.update_view();
+                self.update_gossip_view();
                 due.wake_requests();
                 due.seats.notify_one();
             }
@@ -95,7 +95,7 @@ impl DutyFetcher {
         let mut foreign = ForeignStatusRefresh::default();
         loop {
             due.foreign.notified().await;
-            let now = self.position();
+            let now = self.epoch_position();
             if let Err(error) = self.refresh_foreign_statuses(&mut foreign, due).await
                 && now.is_quiet
             {
@@ -114,7 +114,7 @@ impl DutyFetcher {
         let mut answer = None;
         loop {
             let (directory, view) = (Arc::clone(&self.directory), Arc::clone(&self.registry_view));
-            let (statuses, now) = (self.statuses.clone(), self.position());
+            let (statuses, now) = (self.statuses.clone(), self.epoch_position());
             let forks = self.clock.rules().network.subscribed_forks(now.slot);
             let work = move |foreign: &mut ForeignStatusRefresh| {
                 let is_news = answer.is_some_and(|(batch, found): (_, Vec<_>)| {
@@ -147,7 +147,7 @@ impl DutyFetcher {
                 // warning on failure.
                 tracing::debug!(%error, "the sync committee positions of other validators are not known yet");
             }
-            let now = self.position();
+            let now = self.epoch_position();
             if now.allows_background_requests()
                 && checked.replace(now.epoch) != Some(now.epoch)
                 && let Err(error) = self.verify_sync_members(now.epoch).await
@@ -181,7 +181,8 @@ impl DutyFetcher {
     /// Sends the sync committee duty requests that `seats` has due, and caches the members that they reveal.
     async fn fetch_sync_members(&self, seats: &mut SyncMembership) -> Result<(), BeaconError> {
         loop {
-            let (rules, now, known) = (Arc::clone(self.clock.rules()), self.position(), self.statuses.all());
+            let (rules, now, known) =
+                (Arc::clone(self.clock.rules()), self.epoch_position(), self.statuses.all());
             let next = run_blocking(seats, move |seats| seats.next_batch(&rules.network, now, &known)).await;
             let Some(question) = next.flatten() else { return Ok(()) };
             let seated = self.beacon.sync_duties(question.epoch, &question.indices).await?;
