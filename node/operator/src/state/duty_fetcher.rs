@@ -39,14 +39,14 @@ pub(crate) struct DutyFetcher {
 /// The last request of one kind that was sent to the beacon nodes: its epoch, the counter
 /// [`BeaconNodes::uninformed`] at the time, and its content. The counter rises whenever a beacon node may
 /// have lost such data, as on a restart. The request is sent again when any of the three changes.
-type Sent<T> = Option<(Epoch, u64, T)>;
+type LastRequest<T> = Option<(Epoch, u64, T)>;
 
 /// The fee recipients and subnet subscriptions that were last sent to the beacon nodes.
 #[derive(Default)]
 struct LastSent {
-    recipients: Sent<Vec<(ValidatorIndex, Address)>>,
-    committees: Sent<Vec<AttesterDuty>>,
-    seats: Sent<Vec<SyncSubscription>>,
+    recipients: LastRequest<Vec<(ValidatorIndex, Address)>>,
+    committees: LastRequest<Vec<AttesterDuty>>,
+    seats: LastRequest<Vec<SyncSubscription>>,
 }
 
 /// One wake-up signal per kind of request, so that a slow or failing request does not delay the other kinds.
@@ -91,26 +91,26 @@ impl DutyFetcher {
     /// Runs forever, updating duties and validator statuses in every slot and whenever `wake_fetcher` is
     /// notified.
     pub(crate) async fn run(self) {
-        let due = Wakeups::default();
+        let wakeups = Wakeups::default();
         tokio::join!(
-            self.trigger_updates(&due),
-            self.wake_at_slot_end(&due),
-            self.own_status_loop(&due),
-            self.foreign_status_loop(&due),
-            self.sync_member_loop(&due),
-            self.request_loop(&due, RequestKind::Attesters),
-            self.request_loop(&due, RequestKind::Proposers),
-            self.request_loop(&due, RequestKind::SyncCommittees),
-            self.request_loop(&due, RequestKind::PayloadVotes),
-            self.request_loop(&due, RequestKind::Preferences),
-            self.request_loop(&due, RequestKind::Recipients),
-            self.request_loop(&due, RequestKind::Subscriptions),
+            self.trigger_updates(&wakeups),
+            self.wake_at_slot_end(&wakeups),
+            self.own_status_loop(&wakeups),
+            self.foreign_status_loop(&wakeups),
+            self.sync_member_loop(&wakeups),
+            self.request_loop(&wakeups, RequestKind::Attesters),
+            self.request_loop(&wakeups, RequestKind::Proposers),
+            self.request_loop(&wakeups, RequestKind::SyncCommittees),
+            self.request_loop(&wakeups, RequestKind::PayloadVotes),
+            self.request_loop(&wakeups, RequestKind::Preferences),
+            self.request_loop(&wakeups, RequestKind::Recipients),
+            self.request_loop(&wakeups, RequestKind::Subscriptions),
         );
     }
 
     /// Wakes the request loops at the start of every slot and whenever `wake_fetcher` is notified. If the
     /// registry has changed, first publishes the new snapshot to gossip validation.
-    async fn trigger_updates(&self, due: &Wakeups) {
+    async fn trigger_updates(&self, wakeups: &Wakeups) {
         let mut shown = None;
         loop {
             let directory = self.directory.load_full();
@@ -118,8 +118,8 @@ impl DutyFetcher {
                 self.update_gossip_view();
                 shown = Some(directory);
             }
-            due.statuses.notify_one();
-            due.wake_requests();
+            wakeups.statuses.notify_one();
+            wakeups.wake_requests();
             let next = self.clock.start_of(self.clock.next_slot());
             tokio::select! {
                 // This sleep also ends when the clock is set back, since `next` could then be hours away.
@@ -134,23 +134,23 @@ impl DutyFetcher {
         DirectoryView::update(&self.registry_view, &self.directory, &self.statuses);
     }
 
-    /// Waits for the wake-up signal `round`, and returns `true` if it came. If the last request failed,
+    /// Waits for the wake-up signal `wakeup`, and returns `true` if it came. If the last request failed,
     /// returns `false` after half a slot without a signal, so that the caller retries. A retry in the next
     /// slot would be too late for a proposal in that slot.
-    async fn wait_for_wakeup(&self, round: &Notify, has_failed: bool) -> bool {
+    async fn wait_for_wakeup(&self, wakeup: &Notify, has_failed: bool) -> bool {
         if has_failed {
             let half = Duration::from_millis(self.clock.slot_millis() / 2);
-            return tokio::time::timeout(half, round.notified()).await.is_ok();
+            return tokio::time::timeout(half, wakeup.notified()).await.is_ok();
         }
-        round.notified().await;
+        wakeup.notified().await;
         true
     }
 
     /// Sends one kind of request whenever it is woken, and retries after a failure.
-    async fn request_loop(&self, due: &Wakeups, page: RequestKind) {
+    async fn request_loop(&self, wakeups: &Wakeups, page: RequestKind) {
         let (mut sent, mut has_failed) = (LastSent::default(), false);
         loop {
-            let is_round = self.wait_for_wakeup(due.signal(page), std::mem::take(&mut has_failed)).await;
+            let was_woken = self.wait_for_wakeup(wakeups.signal(page), std::mem::take(&mut has_failed)).await;
             let epoch = self.clock.epoch();
             let done = match page {
                 RequestKind::Attesters => self.update_attesters(epoch).await,
@@ -167,12 +167,12 @@ impl DutyFetcher {
                 RequestKind::Subscriptions => self.subscribe(epoch, &mut sent).await,
             };
             match done {
-                Err(error) if is_round => {
+                Err(error) if was_woken => {
                     tracing::warn!(?page, %error, "duties could not be updated; retrying");
                     has_failed = true;
                 }
                 Ok(()) if matches!(page, RequestKind::Attesters | RequestKind::SyncCommittees) => {
-                    due.signal(RequestKind::Subscriptions).notify_one();
+                    wakeups.signal(RequestKind::Subscriptions).notify_one();
                 }
                 Ok(()) | Err(_) => {}
             }
@@ -184,7 +184,7 @@ impl DutyFetcher {
     async fn prepare_proposers(&self, epoch: Epoch, sent: &mut LastSent) -> Result<(), BeaconError> {
         let uninformed = *self.beacon.uninformed().borrow();
         let (directory, known) = (self.directory.load_full(), self.statuses.all());
-        let now = (epoch, uninformed, recipients(&directory, &known, epoch));
+        let now = (epoch, uninformed, fee_recipients(&directory, &known, epoch));
         // With several owners, do not resend the list if its only change is that validators were removed.
         // Otherwise one owner could force a resend in every block.
         let has_all = |told: &[_]| now.2.iter().all(|one| told.binary_search(one).is_ok());
@@ -212,7 +212,7 @@ impl DutyFetcher {
     async fn subscribe_committees(
         &self,
         epoch: Epoch,
-        sent: &mut Sent<Vec<AttesterDuty>>,
+        sent: &mut LastRequest<Vec<AttesterDuty>>,
     ) -> Result<(), BeaconError> {
         let uninformed = *self.beacon.uninformed().borrow();
         let epochs = [epoch, epoch.saturating_add(1)];
@@ -233,7 +233,7 @@ impl DutyFetcher {
     async fn subscribe_sync_committees(
         &self,
         epoch: Epoch,
-        sent: &mut Sent<Vec<SyncSubscription>>,
+        sent: &mut LastRequest<Vec<SyncSubscription>>,
     ) -> Result<(), BeaconError> {
         let now = (epoch, *self.beacon.uninformed().borrow(), self.sync_subscriptions(epoch));
         if sent.as_ref() != Some(&now) {
@@ -413,13 +413,13 @@ impl DutyFetcher {
 
 /// Turns an error into `Ok`, with a warning, if every beacon node rejected the request as invalid. The
 /// request then counts as sent, and is repeated only when its content changes or in the next epoch.
-fn ignore_rejection(told: Result<(), BeaconError>) -> Result<(), BeaconError> {
-    match told {
+fn ignore_rejection(result: Result<(), BeaconError>) -> Result<(), BeaconError> {
+    match result {
         Err(error) if error.is_final() => {
             tracing::warn!(%error, "the beacon nodes rejected the duty preparation requests; retrying in the next epoch");
             Ok(())
         }
-        told => told,
+        result => result,
     }
 }
 
@@ -436,7 +436,7 @@ const fn committee_subscription(duty: &AttesterDuty) -> CommitteeSubscription {
 }
 
 /// Returns the fee recipient of each of our active validators, ordered by validator index.
-fn recipients(directory: &Directory, known: &Statuses, epoch: Epoch) -> Vec<(ValidatorIndex, Address)> {
+fn fee_recipients(directory: &Directory, known: &Statuses, epoch: Epoch) -> Vec<(ValidatorIndex, Address)> {
     let recipient = |own: &Arc<OwnValidator>| {
         let validator = known.get(&own.public_key).filter(|validator| validator.attests_in(epoch))?;
         Some((validator.index, own.fee_recipient))

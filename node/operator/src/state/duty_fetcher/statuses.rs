@@ -38,32 +38,32 @@ impl DutyFetcher {
 
     /// Wakes the loops that fetch validator statuses and sync committee members near the end of each slot,
     /// when the slot's duties are done.
-    pub(super) async fn wake_at_slot_end(&self, due: &Wakeups) {
+    pub(super) async fn wake_at_slot_end(&self, wakeups: &Wakeups) {
         loop {
             let now = self.epoch_position();
             let slot = if now.is_quiet { now.slot.next() } else { now.slot };
             if self.clock.try_sleep_until(EpochPosition::duties_done_at(self.clock.rules(), slot)).await {
-                due.statuses.notify_one();
-                due.seats.notify_one();
+                wakeups.statuses.notify_one();
+                wakeups.seats.notify_one();
             }
         }
     }
 
     /// Refreshes the statuses of our validators on every wake-up, forever. Wakes the loop for other
     /// operators' validators after each refresh.
-    pub(super) async fn own_status_loop(&self, due: &Wakeups) {
+    pub(super) async fn own_status_loop(&self, wakeups: &Wakeups) {
         let (mut refresh, mut has_failed) = (OwnStatusRefresh::default(), false);
         loop {
-            let is_round = self.wait_for_wakeup(&due.statuses, std::mem::take(&mut has_failed)).await;
+            let was_woken = self.wait_for_wakeup(&wakeups.statuses, std::mem::take(&mut has_failed)).await;
             let now = self.epoch_position();
-            if let Err(error) = self.refresh_own_statuses(&mut refresh, now, due).await
-                && is_round
+            if let Err(error) = self.refresh_own_statuses(&mut refresh, now, wakeups).await
+                && was_woken
                 && !now.is_quiet
             {
                 tracing::warn!(%error, "some validators could not be looked up; retrying");
                 has_failed = true;
             }
-            due.foreign.notify_one();
+            wakeups.foreign.notify_one();
         }
     }
 
@@ -73,7 +73,7 @@ impl DutyFetcher {
         &self,
         refresh: &mut OwnStatusRefresh,
         now: EpochPosition,
-        due: &Wakeups,
+        wakeups: &Wakeups,
     ) -> Result<(), BeaconError> {
         let keys = refresh.keys_to_fetch(&self.directory.load(), &self.statuses.all(), now);
         for keys in keys.chunks(MAX_BATCH_VALIDATORS) {
@@ -83,20 +83,20 @@ impl DutyFetcher {
             refresh.mark_fetched(keys, now.epoch);
             if is_news {
                 self.update_gossip_view();
-                due.wake_requests();
-                due.seats.notify_one();
+                wakeups.wake_requests();
+                wakeups.seats.notify_one();
             }
         }
         Ok(())
     }
 
     /// Refreshes the statuses of other operators' validators on every wake-up, forever.
-    pub(super) async fn foreign_status_loop(&self, due: &Wakeups) {
+    pub(super) async fn foreign_status_loop(&self, wakeups: &Wakeups) {
         let mut foreign = ForeignStatusRefresh::default();
         loop {
-            due.foreign.notified().await;
+            wakeups.foreign.notified().await;
             let now = self.epoch_position();
-            if let Err(error) = self.refresh_foreign_statuses(&mut foreign, due).await
+            if let Err(error) = self.refresh_foreign_statuses(&mut foreign, wakeups).await
                 && now.is_quiet
             {
                 tracing::warn!(%error, "some validators could not be looked up; retrying");
@@ -109,7 +109,7 @@ impl DutyFetcher {
     async fn refresh_foreign_statuses(
         &self,
         foreign: &mut ForeignStatusRefresh,
-        due: &Wakeups,
+        wakeups: &Wakeups,
     ) -> Result<(), BeaconError> {
         let mut answer = None;
         loop {
@@ -128,7 +128,7 @@ impl DutyFetcher {
             };
             let (is_news, next) = run_blocking(foreign, work).await.unwrap_or_default();
             if is_news {
-                due.seats.notify_one();
+                wakeups.seats.notify_one();
             }
             let Some(batch) = next else { return Ok(()) };
             let found = self.beacon.validators(&batch.keys).await?;
@@ -138,10 +138,10 @@ impl DutyFetcher {
 
     /// Keeps the cached sync committee members on our subnets up to date, forever. Checks them against the
     /// full committee once per epoch.
-    pub(super) async fn sync_member_loop(&self, due: &Wakeups) {
+    pub(super) async fn sync_member_loop(&self, wakeups: &Wakeups) {
         let (mut seats, mut checked) = (SyncMembership::default(), None);
         loop {
-            due.seats.notified().await;
+            wakeups.seats.notified().await;
             if let Err(error) = self.fetch_sync_members(&mut seats).await {
                 // Debug level is enough: our own validators' sync duties are fetched separately, with a
                 // warning on failure.
@@ -184,10 +184,10 @@ impl DutyFetcher {
             let (rules, now, known) =
                 (Arc::clone(self.clock.rules()), self.epoch_position(), self.statuses.all());
             let next = run_blocking(seats, move |seats| seats.next_batch(&rules.network, now, &known)).await;
-            let Some(question) = next.flatten() else { return Ok(()) };
-            let seated = self.beacon.sync_duties(question.epoch, &question.indices).await?;
-            self.duty_cache.add_sync_members(question.period, &seated.duties);
-            seats.mark_fetched(&question, now);
+            let Some(request) = next.flatten() else { return Ok(()) };
+            let seated = self.beacon.sync_duties(request.epoch, &request.indices).await?;
+            self.duty_cache.add_sync_members(request.period, &seated.duties);
+            seats.mark_fetched(&request, now);
         }
     }
 }
