@@ -86,11 +86,11 @@ impl SyncMembership {
     }
 
     /// Records that the request last returned by [`Self::next_batch`] succeeded.
-    pub(crate) fn mark_fetched(&mut self, question: &SyncDutiesRequest, now: EpochPosition) {
-        if let Some(PeriodQueue { open, .. }) = self.periods.get_mut(&question.period) {
-            open.truncate(open.len().saturating_sub(question.indices.len()));
+    pub(crate) fn mark_fetched(&mut self, request: &SyncDutiesRequest, now: EpochPosition) {
+        if let Some(PeriodQueue { open, .. }) = self.periods.get_mut(&request.period) {
+            open.truncate(open.len().saturating_sub(request.indices.len()));
         }
-        if question.epoch > now.epoch {
+        if request.epoch > now.epoch {
             self.last_turn = Some(now.slot);
         }
     }
