@@ -41,11 +41,11 @@ impl Coverage {
         if directory.has_several_owners { Self::AtLeast } else { Self::Exactly }
     }
 
-    /// Returns `true` if duties that were fetched for the validators `has` cover the validators `wanted`.
-    fn is_satisfied(self, has: &IndexSet, wanted: &IndexSet) -> bool {
+    /// Returns `true` if duties that were fetched for the validators `fetched` cover the validators `wanted`.
+    fn is_satisfied(self, fetched: &IndexSet, wanted: &IndexSet) -> bool {
         match self {
-            Self::Exactly => has == wanted,
-            Self::AtLeast => has.is_superset(wanted),
+            Self::Exactly => fetched == wanted,
+            Self::AtLeast => fetched.is_superset(wanted),
         }
     }
 }
@@ -57,7 +57,7 @@ struct EpochEntry<T> {
     is_stale: bool,
     /// The validators for which the duties were fetched. Empty for proposer duties, which are always fetched
     /// for all validators.
-    asked: IndexSet,
+    indices: IndexSet,
     duties: T,
 }
 
@@ -68,10 +68,10 @@ struct EpochEntry<T> {
 struct EpochCache<T>(BTreeMap<Epoch, EpochEntry<T>>);
 
 impl<T> EpochCache<T> {
-    /// Stores the duties of `epoch`, fetched for the validators `asked`. Evicts the farthest epoch if the
+    /// Stores the duties of `epoch`, fetched for the validators `indices`. Evicts the farthest epoch if the
     /// cache is full.
-    fn put(&mut self, epoch: Epoch, dependent_root: Root, asked: IndexSet, duties: T) {
-        self.0.insert(epoch, EpochEntry { dependent_root, is_stale: false, asked, duties });
+    fn put(&mut self, epoch: Epoch, dependent_root: Root, indices: IndexSet, duties: T) {
+        self.0.insert(epoch, EpochEntry { dependent_root, is_stale: false, indices, duties });
         while u64::try_from(self.0.len()).unwrap_or(u64::MAX) > KEPT_EPOCHS {
             drop_farthest(&mut self.0, |other| other.get().abs_diff(epoch.get()));
         }
@@ -107,7 +107,7 @@ fn drop_farthest<K: Ord, T>(cached: &mut BTreeMap<K, T>, distance: impl Fn(&K) -
 /// The cached sync committee duties of one period, with the validators for which they were fetched.
 #[derive(Debug, Default)]
 struct SyncPeriodEntry {
-    asked: IndexSet,
+    indices: IndexSet,
     duties: Vec<SyncDuty>,
 }
 
@@ -133,8 +133,8 @@ pub(crate) struct DutyCache(RwLock<CachedDuties>);
 
 impl DutyCache {
     /// Returns `true` if fresh attester duties of `epoch` are cached for these validators.
-    pub(crate) fn has_attesters(&self, epoch: Epoch, asked: &IndexSet, coverage: Coverage) -> bool {
-        self.read().attesters.fresh(epoch).is_some_and(|page| coverage.is_satisfied(&page.asked, asked))
+    pub(crate) fn has_attesters(&self, epoch: Epoch, indices: &IndexSet, coverage: Coverage) -> bool {
+        self.read().attesters.fresh(epoch).is_some_and(|page| coverage.is_satisfied(&page.indices, indices))
     }
 
     /// Returns `true` if fresh proposer duties of `epoch` are cached.
@@ -143,8 +143,8 @@ impl DutyCache {
     }
 
     /// Returns `true` if the sync committee duties of `period` are cached for these validators.
-    pub(crate) fn has_sync_duties(&self, period: u64, asked: &IndexSet, coverage: Coverage) -> bool {
-        self.read().periods.get(&period).is_some_and(|page| coverage.is_satisfied(&page.asked, asked))
+    pub(crate) fn has_sync_duties(&self, period: u64, indices: &IndexSet, coverage: Coverage) -> bool {
+        self.read().periods.get(&period).is_some_and(|page| coverage.is_satisfied(&page.indices, indices))
     }
 
     /// Marks cached duties as stale if their dependent root differs from the one in the head event `head`,
@@ -183,12 +183,12 @@ impl DutyCache {
     }
 
     /// Stores the attester duties of `epoch`.
-    pub(crate) fn put_attesters(&self, epoch: Epoch, asked: IndexSet, duties: AttesterDuties) {
+    pub(crate) fn put_attesters(&self, epoch: Epoch, indices: IndexSet, duties: AttesterDuties) {
         let mut by_slot = HashMap::<_, Vec<_>>::new();
         for duty in duties.duties {
             by_slot.entry(duty.slot).or_default().push(duty);
         }
-        self.write().attesters.put(epoch, duties.dependent_root, asked, by_slot);
+        self.write().attesters.put(epoch, duties.dependent_root, indices, by_slot);
     }
 
     /// Stores the proposer duties of `epoch`.
@@ -233,13 +233,13 @@ impl DutyCache {
     }
 
     /// Returns `true` if fresh payload attestation (PTC) duties of `epoch` are cached for these validators.
-    pub(crate) fn has_ptc_duties(&self, epoch: Epoch, asked: &IndexSet, coverage: Coverage) -> bool {
-        self.read().payloads.fresh(epoch).is_some_and(|page| coverage.is_satisfied(&page.asked, asked))
+    pub(crate) fn has_ptc_duties(&self, epoch: Epoch, indices: &IndexSet, coverage: Coverage) -> bool {
+        self.read().payloads.fresh(epoch).is_some_and(|page| coverage.is_satisfied(&page.indices, indices))
     }
 
     /// Stores the payload attestation (PTC) duties of `epoch`.
-    pub(crate) fn put_ptc_duties(&self, epoch: Epoch, asked: IndexSet, duties: PtcDuties) {
-        self.write().payloads.put(epoch, duties.dependent_root, asked, duties.duties);
+    pub(crate) fn put_ptc_duties(&self, epoch: Epoch, indices: IndexSet, duties: PtcDuties) {
+        self.write().payloads.put(epoch, duties.dependent_root, indices, duties.duties);
     }
 
     /// Returns the payload attestation (PTC) duties of `slot`.
@@ -263,10 +263,10 @@ impl DutyCache {
     }
 
     /// Stores our validators' sync committee duties of `period`.
-    pub(crate) fn put_sync_duties(&self, period: u64, asked: IndexSet, duties: Vec<SyncDuty>) {
+    pub(crate) fn put_sync_duties(&self, period: u64, indices: IndexSet, duties: Vec<SyncDuty>) {
         self.add_sync_members(period, &duties);
         let mut cached = self.write();
-        cached.periods.insert(period, SyncPeriodEntry { asked, duties });
+        cached.periods.insert(period, SyncPeriodEntry { indices, duties });
         while cached.periods.len() > KEPT_PERIODS {
             drop_farthest(&mut cached.periods, |other| other.abs_diff(period));
         }
@@ -365,9 +365,9 @@ mod tests {
     #[test]
     fn a_page_holds_for_its_validators_and_its_chain_and_stays_until_the_new_one_comes() {
         let duty_cache = DutyCache::default();
-        let asked = BTreeSet::from([ValidatorIndex(8)]);
-        duty_cache.put_attesters(Epoch(1), asked.clone(), duties(1, &[8, 9]));
-        assert!(duty_cache.has_attesters(Epoch(1), &asked, Coverage::Exactly));
+        let indices = BTreeSet::from([ValidatorIndex(8)]);
+        duty_cache.put_attesters(Epoch(1), indices.clone(), duties(1, &[8, 9]));
+        assert!(duty_cache.has_attesters(Epoch(1), &indices, Coverage::Exactly));
         assert!(!duty_cache.has_attesters(
             Epoch(1),
             &BTreeSet::from([ValidatorIndex(8), ValidatorIndex(9)]),
@@ -376,10 +376,10 @@ mod tests {
         assert!(duty_cache.invalidate(Epoch(1), &head(1, 2)).is_empty());
         assert_eq!(duty_cache.invalidate(Epoch(1), &head(2, 2)), BTreeSet::from([Epoch(1)]));
         assert!(duty_cache.invalidate(Epoch(1), &head(2, 2)).is_empty(), "told once");
-        assert!(!duty_cache.has_attesters(Epoch(1), &asked, Coverage::Exactly));
+        assert!(!duty_cache.has_attesters(Epoch(1), &indices, Coverage::Exactly));
         assert_eq!(duty_cache.attesters(Epoch(1), Slot(9)).len(), 1);
-        duty_cache.put_attesters(Epoch(1), asked.clone(), duties(2, &[8]));
-        assert!(duty_cache.has_attesters(Epoch(1), &asked, Coverage::Exactly));
+        duty_cache.put_attesters(Epoch(1), indices.clone(), duties(2, &[8]));
+        assert!(duty_cache.has_attesters(Epoch(1), &indices, Coverage::Exactly));
         assert!(duty_cache.attesters(Epoch(1), Slot(9)).is_empty());
     }
 
