@@ -57,8 +57,8 @@ impl OwnStatusRefresh {
     }
 
     /// Records that the status of these validators was fetched in `epoch`.
-    pub(crate) fn mark_fetched(&mut self, asked: &[PublicKeyBytes], epoch: Epoch) {
-        self.0.extend(asked.iter().map(|key| (*key, epoch)));
+    pub(crate) fn mark_fetched(&mut self, requested: &[PublicKeyBytes], epoch: Epoch) {
+        self.0.extend(requested.iter().map(|key| (*key, epoch)));
     }
 }
 

@@ -115,12 +115,12 @@ impl ValidatorStatuses {
         self.get(key).is_some() || self.is_absent(key)
     }
 
-    /// Stores the response to a status request. Validators in `asked` but not in `found` are recorded as
+    /// Stores the response to a status request. Validators in `requested` but not in `found` are recorded as
     /// absent. Returns `true` if any status changed.
-    pub(crate) fn apply_response(&self, asked: &[PublicKeyBytes], found: &[Validator]) -> bool {
+    pub(crate) fn apply_response(&self, requested: &[PublicKeyBytes], found: &[Validator]) -> bool {
         let answered: HashSet<_> = found.iter().map(|validator| validator.public_key).collect();
-        self.change(|answers| {
-            for key in asked.iter().filter(|key| !answered.contains(*key)) {
+        self.apply_change(|answers| {
+            for key in requested.iter().filter(|key| !answered.contains(*key)) {
                 answers.forget(key);
                 answers.absent.insert(*key, ());
             }
@@ -137,13 +137,13 @@ impl ValidatorStatuses {
     /// Removes these validators from the cache, as if they had never been requested.
     pub(crate) fn forget(&self, keys: &[PublicKeyBytes]) {
         if !keys.is_empty() {
-            self.change(|answers| keys.iter().for_each(|key| answers.forget(key)));
+            self.apply_change(|answers| keys.iter().for_each(|key| answers.forget(key)));
         }
     }
 
     /// Applies `change` to a copy of the statuses and swaps that in, retrying if another update came first.
     /// Returns `true` if any status changed.
-    fn change(&self, change: impl Fn(&mut KnownStatuses)) -> bool {
+    fn apply_change(&self, change: impl Fn(&mut KnownStatuses)) -> bool {
         let mut is_news = false;
         self.answers.rcu(|before| {
             let mut answers = KnownStatuses::clone(before);
