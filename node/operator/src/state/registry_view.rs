@@ -42,7 +42,7 @@ impl ValidatorLookup {
     fn set(&mut self, key: PublicKeyBytes, registered: Option<&Registered>, known: Option<&Validator>) {
         match registered.zip(known) {
             Some((registered, known)) => {
-                self.0.insert(Self::key_hash(&key), (key, *registered, standing(*known)))
+                self.0.insert(Self::key_hash(&key), (key, *registered, to_standing(*known)))
             }
             None => self.0.remove(&Self::key_hash(&key)),
         };
@@ -74,21 +74,21 @@ impl CommitteeIndices {
             return;
         }
         if let Some((committee, index)) = from {
-            self.edit(committee, |indices| {
+            self.edit_indices(committee, |indices| {
                 if let Ok(place) = indices.binary_search(&index) {
                     indices.remove(place);
                 }
             });
         }
         if let Some((committee, index)) = to {
-            self.edit(committee, |indices| {
+            self.edit_indices(committee, |indices| {
                 indices.insert(indices.partition_point(|other| *other < index), index);
             });
         }
     }
 
     /// Applies `edit` to the committee's list of validator indices, and removes the list if it ends up empty.
-    fn edit(&mut self, committee: CommitteeId, edit: impl FnOnce(&mut Vec<ValidatorIndex>)) {
+    fn edit_indices(&mut self, committee: CommitteeId, edit: impl FnOnce(&mut Vec<ValidatorIndex>)) {
         let mut indices = self.0.remove(&committee).unwrap_or_default();
         edit(Arc::make_mut(&mut indices));
         if !indices.is_empty() {
@@ -133,7 +133,7 @@ impl DirectoryView {
 
 /// Converts a validator's beacon chain status to what gossip validation needs: whether it attests, or from
 /// which epoch it will.
-const fn standing(validator: Validator) -> ValidatorStanding {
+const fn to_standing(validator: Validator) -> ValidatorStanding {
     let index = validator.index;
     match validator.status {
         ValidatorStatus::ActiveOngoing | ValidatorStatus::ActiveExiting => {
@@ -168,7 +168,7 @@ impl RegistryView for DirectoryView {
 
     fn validator(&self, key: &PublicKeyBytes) -> Option<ValidatorView<'_>> {
         let (Registered { committee, liquidated }, standing) = self.lookup.get(key).or_else(|| {
-            let standing = self.statuses.get(key).copied().map_or(ValidatorStanding::Unknown, standing);
+            let standing = self.statuses.get(key).copied().map_or(ValidatorStanding::Unknown, to_standing);
             Some((*self.directory.validators.get(key)?, standing))
         })?;
         Some(ValidatorView {
