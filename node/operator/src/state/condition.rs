@@ -292,9 +292,9 @@ impl Conditions {
             let before = seen.last.get(&one.public_key).map(|before| before.cause.condition());
             before != Some(one.cause.condition())
         };
-        let news: Vec<_> = now.values().filter(is_news).chain(&gone).copied().collect();
-        log_changes(&news);
-        for one in &news {
+        let changed: Vec<_> = now.values().filter(is_news).chain(&gone).copied().collect();
+        log_changes(&changed);
+        for one in &changed {
             let entered = seen.entered.entry(one.cause.condition()).or_default();
             *entered = entered.saturating_add(1);
         }
@@ -335,9 +335,9 @@ fn log_slashings(slashed: &[&Assigned]) {
 
 /// Logs the validators whose condition changed: one line for each that is not ready, and one line in total
 /// for all that became ready.
-fn log_changes(news: &[Assigned]) {
+fn log_changes(changed: &[Assigned]) {
     let (ready, others): (Vec<&Assigned>, Vec<&Assigned>) =
-        news.iter().partition(|one| one.cause.condition() == Condition::Ready);
+        changed.iter().partition(|one| one.cause.condition() == Condition::Ready);
     for one in others.iter().take(MAX_LOGGED_VALIDATORS) {
         let (validator, state) = (one.public_key, one.cause.condition().name());
         match one.cause.condition() {
