@@ -54,7 +54,7 @@ impl RunnerFactory<'_> {
         if !plan.committee_duties.is_empty() {
             match self.committee_duty_runner(plan) {
                 Ok(committee_duty) => assigned.committee_duty = Some(committee_duty),
-                Err(refusal) => assigned.refuse(&plan.committee_duties, &refusal),
+                Err(refusal) => assigned.record_refusal(&plan.committee_duties, &refusal),
             }
         }
         match self.rules.network.fork_at(self.slot) {
@@ -91,7 +91,7 @@ impl RunnerFactory<'_> {
             self.add_runner(plan, RunnerPlan::Exit(duty, exit), &mut assigned);
         }
         for duty in &mut assigned.at_once {
-            let poll = self.gas_votes(&duty.runner);
+            let poll = self.gas_limit_votes(&duty.runner);
             duty.gas_votes =
                 if plan.follows_gas_limit { poll } else { poll.and_then(GasLimitVotes::for_fixed_limit) }
                     .map(Box::new);
@@ -101,12 +101,12 @@ impl RunnerFactory<'_> {
 
     /// Returns a tracker that finds out which gas limit the other operators sign in a registration or
     /// proposer preferences duty. Returns `None` for other duties.
-    fn gas_votes(&self, machine: &DutyRunner) -> Option<GasLimitVotes> {
-        let domain = |kind| self.rules.beacon.domain(kind, self.rules.network.epoch_of(machine.slot()));
-        let draft = if let DutyRunner::SignOnly(machine) = machine {
-            Draft::Preferences(*machine.preferences()?, domain(BeaconDomainType::ProposerPreferences))
+    fn gas_limit_votes(&self, runner: &DutyRunner) -> Option<GasLimitVotes> {
+        let domain = |kind| self.rules.beacon.domain(kind, self.rules.network.epoch_of(runner.slot()));
+        let draft = if let DutyRunner::SignOnly(runner) = runner {
+            Draft::Preferences(*runner.preferences()?, domain(BeaconDomainType::ProposerPreferences))
         } else {
-            Draft::Registration(*machine.registration()?, domain(BeaconDomainType::ApplicationBuilder))
+            Draft::Registration(*runner.registration()?, domain(BeaconDomainType::ApplicationBuilder))
         };
         Some(GasLimitVotes::new(draft, self.own, &self.committee.members))
     }
@@ -115,8 +115,8 @@ impl RunnerFactory<'_> {
     fn committee_duty_runner(&self, plan: &Plan) -> Result<Assignment, Refusal> {
         let (keys, signers) = keys_and_signers(plan.committee_duties.iter(), plan);
         let duty = CommitteeDuty { slot: self.slot, validator_duties: plan.committee_duties.clone() };
-        let machine = CommitteeRunner::new(self.committee_duty_setup(Arc::clone(&keys)), duty)?;
-        Ok(Assignment::new(DutyRunner::Committee(Box::new(machine)), keys, signers))
+        let runner = CommitteeRunner::new(self.committee_duty_setup(Arc::clone(&keys)), duty)?;
+        Ok(Assignment::new(DutyRunner::Committee(Box::new(runner)), keys, signers))
     }
 
     /// Builds the runner for `runner_plan` and adds it to `assigned`. If it cannot be built, records its
@@ -131,10 +131,10 @@ impl RunnerFactory<'_> {
         let setup =
             self.runner_setup(runner_plan.role(), runner_plan.slot(), Arc::clone(&keys), highest_block);
         match Runner::new(setup, runner_plan, PreviousDuty::default()) {
-            Ok(machine) => {
-                assigned.at_once.push(Assignment::new(DutyRunner::Other(Box::new(machine)), keys, signers));
+            Ok(runner) => {
+                assigned.at_once.push(Assignment::new(DutyRunner::Other(Box::new(runner)), keys, signers));
             }
-            Err(refusal) => assigned.refuse(&entries, &refusal),
+            Err(refusal) => assigned.record_refusal(&entries, &refusal),
         }
     }
 
@@ -154,17 +154,17 @@ impl RunnerFactory<'_> {
             domain: network.domain_at(duty.slot),
             committee: self.qbft_committee(),
             keys: Arc::clone(&keys),
-            domains: domains(self.rules, network.epoch_of(duty.slot)),
+            domains: domains_for(self.rules, network.epoch_of(duty.slot)),
         };
         let auth = |data| ShareObject::RequestAuth(BuilderRequestAuth { data, slot: duty.slot });
         let auths = plan.auth_data.iter().filter(|_| preferences.is_some()).cloned().map(auth);
         let objects = preferences.map(ShareObject::Preferences).into_iter().chain(auths).collect();
         match SignOnly::new(setup, duty.clone(), objects) {
-            Ok(machine) => {
-                let machine = DutyRunner::SignOnly(Box::new(machine));
-                assigned.at_once.push(Assignment::new(machine, keys, signers));
+            Ok(runner) => {
+                let runner = DutyRunner::SignOnly(Box::new(runner));
+                assigned.at_once.push(Assignment::new(runner, keys, signers));
             }
-            Err(refusal) => assigned.refuse(&[duty], &refusal),
+            Err(refusal) => assigned.record_refusal(&[duty], &refusal),
         }
     }
 
@@ -224,7 +224,7 @@ impl RunnerFactory<'_> {
         let (network, epoch) = (&self.rules.network, self.rules.network.epoch_of(slot));
         RunnerSetup {
             common: self.common_setup(role, slot, keys),
-            domains: domains(self.rules, epoch),
+            domains: domains_for(self.rules, epoch),
             preset: network.preset,
             beacon_fork: self.rules.beacon.fork_at(epoch),
             proposal_form: ProposalForm::Blinded,
@@ -236,14 +236,14 @@ impl RunnerFactory<'_> {
 
 impl SlotAssignments {
     /// Records that no runner could be built for `duties`, for the reason `refusal`.
-    fn refuse(&mut self, duties: &[ValidatorDuty], refusal: &Refusal) {
+    fn record_refusal(&mut self, duties: &[ValidatorDuty], refusal: &Refusal) {
         self.refused.extend(duties.iter().map(|duty| (duty.clone(), refusal.clone())));
     }
 }
 
 /// Returns the fork versions and the genesis validators root from which signing domains in `epoch` are
 /// computed.
-fn domains(rules: &ChainRules, epoch: Epoch) -> Domains {
+fn domains_for(rules: &ChainRules, epoch: Epoch) -> Domains {
     let beacon = &rules.beacon;
     let current = beacon.version_at(epoch);
     Domains {
