@@ -109,13 +109,13 @@ impl Plans {
 }
 
 /// Plans the attestations, sync messages, aggregations, proposals and registrations of `slot`, by committee.
-pub(crate) fn plan(known: &PlanInputs<'_>, slot: Slot) -> BTreeMap<CommitteeId, Plan> {
+pub(crate) fn plan(inputs: &PlanInputs<'_>, slot: Slot) -> BTreeMap<CommitteeId, Plan> {
     let mut plans = Plans::default();
-    known.add_attestations(slot, &mut plans);
-    known.add_sync_messages(slot, &mut plans);
-    known.add_proposals(slot, &mut plans);
-    known.add_registrations(slot, &mut plans);
-    known.add_payload_attestations(slot, &mut plans);
+    inputs.add_attestations(slot, &mut plans);
+    inputs.add_sync_messages(slot, &mut plans);
+    inputs.add_proposals(slot, &mut plans);
+    inputs.add_registrations(slot, &mut plans);
+    inputs.add_payload_attestations(slot, &mut plans);
     plans.0
 }
 
@@ -123,13 +123,13 @@ pub(crate) fn plan(known: &PlanInputs<'_>, slot: Slot) -> BTreeMap<CommitteeId, 
 /// gas limit that applies in the proposal's epoch, because all operators must sign the same gas limit and fee
 /// recipient.
 pub(crate) fn plan_preferences(
-    known: &PlanInputs<'_>,
+    inputs: &PlanInputs<'_>,
     proposals: &[(Root, ProposerDuty)],
 ) -> BTreeMap<CommitteeId, Plan> {
     let mut plans = Plans::default();
     for (dependent_root, duty) in proposals {
-        let epoch = known.epoch_of(duty.slot);
-        let Some(own) = known.own_attester(&duty.public_key, epoch) else {
+        let epoch = inputs.epoch_of(duty.slot);
+        let Some(own) = inputs.own_attester(&duty.public_key, epoch) else {
             continue;
         };
         let preferences = ProposerPreferences {
@@ -137,7 +137,7 @@ pub(crate) fn plan_preferences(
             proposal_slot: duty.slot,
             validator_index: duty.validator_index,
             fee_recipient: own.fee_recipient,
-            target_gas_limit: known.proposals.gas_limit_at(&known.rules.network, epoch),
+            target_gas_limit: inputs.proposals.gas_limit_at(&inputs.rules.network, epoch),
         };
         let entry = ValidatorDuty::without_committee(
             BeaconRole::ProposerPreferences,
@@ -147,8 +147,8 @@ pub(crate) fn plan_preferences(
         );
         let plan = plans.for_validator(own, duty.validator_index);
         plan.preferences.push((entry, preferences));
-        plan.auth_data = known.proposals.auth_data();
-        plan.follows_gas_limit = known.proposals.gas_limit.is_none();
+        plan.auth_data = inputs.proposals.auth_data();
+        plan.follows_gas_limit = inputs.proposals.gas_limit.is_none();
     }
     plans.0
 }
@@ -168,15 +168,15 @@ pub(crate) fn signing_shares(
 
 /// Returns the attestations and proposals of `slot` that are skipped because slashing protection does not let
 /// their key shares sign yet.
-pub(crate) fn withheld_duties(known: &PlanInputs<'_>, slot: Slot) -> Vec<(ValidatorIndex, DutyRole)> {
-    let epoch = known.epoch_of(slot);
-    let share = |key: &PublicKeyBytes| Some(known.own_attester(key, epoch)?.share);
-    let attestations = known.duty_cache.attesters(epoch, slot).into_iter();
+pub(crate) fn withheld_duties(inputs: &PlanInputs<'_>, slot: Slot) -> Vec<(ValidatorIndex, DutyRole)> {
+    let epoch = inputs.epoch_of(slot);
+    let share = |key: &PublicKeyBytes| Some(inputs.own_attester(key, epoch)?.share);
+    let attestations = inputs.duty_cache.attesters(epoch, slot).into_iter();
     let attestations = attestations
-        .filter(|duty| share(&duty.public_key).is_some_and(|share| !(known.may_attest)(share, epoch)));
-    let blocks = known.duty_cache.proposers(epoch, slot).into_iter();
+        .filter(|duty| share(&duty.public_key).is_some_and(|share| !(inputs.may_attest)(share, epoch)));
+    let blocks = inputs.duty_cache.proposers(epoch, slot).into_iter();
     let blocks =
-        blocks.filter(|duty| share(&duty.public_key).is_some_and(|share| !(known.may_propose)(share, slot)));
+        blocks.filter(|duty| share(&duty.public_key).is_some_and(|share| !(inputs.may_propose)(share, slot)));
     let attestations = attestations.map(|duty| (duty.validator_index, DutyRole::Attester));
     attestations.chain(blocks.map(|duty| (duty.validator_index, DutyRole::Proposer))).collect()
 }
@@ -184,19 +184,19 @@ pub(crate) fn withheld_duties(known: &PlanInputs<'_>, slot: Slot) -> Vec<(Valida
 /// Returns each voluntary exit with its committee and a plan for it. These are `None` if the validator is not
 /// ours, or not yet known to the beacon chain.
 pub(crate) fn plan_exits(
-    known: &PlanInputs<'_>,
+    inputs: &PlanInputs<'_>,
     exits: &[PendingExit],
 ) -> Vec<(PendingExit, Option<(CommitteeId, Plan)>)> {
     let plan = |exit: &PendingExit| {
-        let own = known.directory.own(&exit.validator)?;
-        let validator = known.statuses.get(&exit.validator)?;
+        let own = inputs.directory.own(&exit.validator)?;
+        let validator = inputs.statuses.get(&exit.validator)?;
         let duty = ValidatorDuty::without_committee(
             BeaconRole::VoluntaryExit,
             own.public_key,
             validator.index,
             exit.slot,
         );
-        let epoch = known.rules.network.epoch_of(exit.slot);
+        let epoch = inputs.rules.network.epoch_of(exit.slot);
         let message = VoluntaryExit { epoch, validator_index: validator.index };
         let own_validators = HashMap::from([(validator.index, Arc::clone(own))]);
         Some((own.committee, Plan { exits: vec![(duty, message)], own: own_validators, ..Plan::default() }))
@@ -208,7 +208,7 @@ pub(crate) fn plan_exits(
 /// which may be before the current slot `now`. Skips a validator whose periodic registration was due in or
 /// after that duty slot, because peers accept a validator's registrations only in slot order.
 pub(crate) fn plan_recipient_changes(
-    known: &PlanInputs<'_>,
+    inputs: &PlanInputs<'_>,
     changes: &BTreeMap<Address, Slot>,
     now: Slot,
 ) -> BTreeMap<CommitteeId, Plan> {
@@ -217,11 +217,11 @@ pub(crate) fn plan_recipient_changes(
     if changes.is_empty() {
         return plans.0;
     }
-    for (own, index) in known.registrants(now) {
+    for (own, index) in inputs.registrants(now) {
         let Some(slot) = changes.get(&own.owner).copied() else { continue };
-        let turn_came = known.slots_since_registration(index, now) <= now.checked_since(slot);
+        let turn_came = inputs.slots_since_registration(index, now) <= now.checked_since(slot);
         if !turn_came {
-            known.add_registration(own, index, slot, now, &mut plans);
+            inputs.add_registration(own, index, slot, now, &mut plans);
         }
     }
     plans.0
