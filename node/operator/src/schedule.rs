@@ -151,7 +151,7 @@ impl Schedule {
             return Box::pin(self.run_in_group(&own)).await;
         }
         let clock = Arc::clone(&self.context.clock);
-        let (mut first, mut risk) = self.first_slot().await;
+        let (mut first, mut risk) = self.wait_for_first_slot().await;
         let mut next = first;
         let kept = clock.slots_per_epoch().saturating_mul(duty_cache::KEPT_EPOCHS);
         loop {
@@ -161,7 +161,7 @@ impl Schedule {
                     // The clock was set back by several slots. Peers will have ignored our probe for a
                     // duplicate instance, because it named a future slot, so repeat the search.
                     if next.saturating_sub(slot.get()).get() >= MAX_ABSENCE_SLOTS && self.searcher.is_some() {
-                        (first, risk) = self.first_slot().await;
+                        (first, risk) = self.wait_for_first_slot().await;
                         next = first;
                         continue;
                     }
@@ -182,7 +182,7 @@ impl Schedule {
             if self.searcher.is_some() && risk.needs_search(slept, peers, has_committee) {
                 tracing::warn!(%slot, slept, peers, "a duplicate instance of this operator may have started: checking before duties resume");
                 self.fail_slot(slot, Some(SEARCHING)).await;
-                (first, risk) = self.first_slot().await;
+                (first, risk) = self.wait_for_first_slot().await;
                 next = first;
                 continue;
             }
@@ -232,7 +232,7 @@ impl Schedule {
     /// If enabled, the search for a duplicate instance runs first, for a whole slot. While the node has no
     /// peers, the search is repeated, since no duty could succeed anyway. If that lasts more than a few
     /// slots, the skipped duties are recorded as failed.
-    async fn first_slot(&self) -> (Slot, DuplicateRisk) {
+    async fn wait_for_first_slot(&self) -> (Slot, DuplicateRisk) {
         let Some(start) = self.context.clock.now() else { return (Slot(0), DuplicateRisk::default()) };
         let Some(searcher) = &self.searcher else { return (start.next(), DuplicateRisk::default()) };
         let (mut search, mut slots) = (searcher.start_search().await, 0_u64);
@@ -345,7 +345,7 @@ impl Schedule {
         (snapshot, watermarks): (&Snapshot, &ShareWatermarks),
     ) -> Vec<PreparedCommitteeDuty> {
         let mut prepared = Vec::new();
-        let assign = |(id, plan)| (id, self.assign(slot, (id, &plan), snapshot, watermarks));
+        let assign = |(id, plan)| (id, self.build_runners(slot, (id, &plan), snapshot, watermarks));
         let mut assigned: Vec<_> = plans.into_iter().map(assign).collect();
         self.apply_ranks(&mut assigned, &snapshot.directory);
         self.persist_slot_start(slot, &mut assigned).await;
@@ -466,7 +466,7 @@ impl Schedule {
 
     /// Builds the duty runners for the plan of committee `id`. Returns none if the committee is not in the
     /// snapshot.
-    fn assign(
+    fn build_runners(
         &self,
         slot: Slot,
         (id, plan): (CommitteeId, &Plan),
