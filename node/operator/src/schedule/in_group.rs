@@ -15,11 +15,11 @@ use crate::safety::lease::{ClaimedSlots, SlotClaim};
 
 /// How many times per slot a standby instance checks whether it has obtained the group's lease, which makes
 /// it the active instance.
-const LOOKS: u64 = 96;
+const LEASE_POLLS_PER_SLOT: u64 = 96;
 
 /// Returns `true` if the standby group's last claim of a slot is within [`MAX_ABSENCE_SLOTS`] of `slot`. Only
 /// then are the results of the safety checks that the claim carries still trusted.
-fn is_recent(claim: &SlotClaim, slot: Slot) -> bool {
+fn is_claim_recent(claim: &SlotClaim, slot: Slot) -> bool {
     slot.get().abs_diff(claim.slot.get()) <= MAX_ABSENCE_SLOTS
 }
 
@@ -40,7 +40,7 @@ impl Schedule {
             last = Some(slot);
             own.lease.tick();
             let is_held = self.wait_for_lease(own, slot).await;
-            let recent = own.lease.last_claim().filter(|claim| is_recent(claim, slot));
+            let recent = own.lease.last_claim().filter(|claim| is_claim_recent(claim, slot));
             if let Some(digest) = recent.and_then(|claim| claim.cleared) {
                 self.context.guards.watch.inherit_clearance(digest);
             }
@@ -53,7 +53,7 @@ impl Schedule {
                 has_searched || (!is_cut_off && recent.is_some_and(|claim| own.rules_out_duplicate(claim)));
             let has_committee = self.context.directory.load().own_committees().next().is_some();
             if let Some(searcher) = self.searcher.as_ref().filter(|_| is_held && has_committee && !is_alone) {
-                silent = self.run_search(searcher, own).await;
+                silent = self.search_for_duplicate(searcher, own).await;
                 risk = DuplicateRisk::default();
                 continue;
             }
@@ -79,7 +79,7 @@ impl Schedule {
             if !(start..start.saturating_add(slot_millis / 3)).contains(&unix_millis()) {
                 return false;
             }
-            tokio::time::sleep(Duration::from_millis(slot_millis / LOOKS)).await;
+            tokio::time::sleep(Duration::from_millis(slot_millis / LEASE_POLLS_PER_SLOT)).await;
         }
         // The process may have been suspended while it waited, so check that the slot has not passed.
         clock.slot() == slot
@@ -94,7 +94,7 @@ impl Schedule {
     /// Searches for a duplicate instance of this operator outside the standby group. Each probe message needs
     /// a claimed slot, so the search stops if a claim fails. Returns the slot in which the search found no
     /// duplicate, or `None` if it did not get that result.
-    async fn run_search(&self, searcher: &DuplicateSearcher, own: &ClaimedSlots) -> Option<Slot> {
+    async fn search_for_duplicate(&self, searcher: &DuplicateSearcher, own: &ClaimedSlots) -> Option<Slot> {
         let claim_next = || async move {
             let slot = self.context.clock.slot().next();
             own.lease.tick();
