@@ -38,15 +38,15 @@ struct PendingChange {
 
 /// The fee recipient changes that the registry has reported, queued until their registrations are due.
 pub(crate) struct FeeRecipientChanges {
-    told: broadcast::Receiver<RecipientChange>,
+    events: broadcast::Receiver<RecipientChange>,
     waiting: BTreeSet<PendingChange>,
     /// For each owner, the slot of the newest registration duty that was started.
     begun: BTreeMap<Address, Slot>,
 }
 
 impl FeeRecipientChanges {
-    pub(crate) const fn new(told: broadcast::Receiver<RecipientChange>) -> Self {
-        Self { told, waiting: BTreeSet::new(), begun: BTreeMap::new() }
+    pub(crate) const fn new(events: broadcast::Receiver<RecipientChange>) -> Self {
+        Self { events, waiting: BTreeSet::new(), begun: BTreeMap::new() }
     }
 
     /// Returns the owners whose validators must be registered now, each with the duty's slot, and records
@@ -75,7 +75,7 @@ impl FeeRecipientChanges {
     /// Queues the changes that the registry has reported since the last call.
     fn drain_events(&mut self, rules: &ChainRules) {
         loop {
-            match self.told.try_recv() {
+            match self.events.try_recv() {
                 Ok(change) => self.enqueue(rules, &change),
                 Err(TryRecvError::Lagged(lost)) => {
                     tracing::warn!(
@@ -117,8 +117,8 @@ mod tests {
     }
 
     fn changes() -> (ChainRules, broadcast::Sender<RecipientChange>, FeeRecipientChanges) {
-        let (tell, told) = broadcast::channel(4 * MAX_PENDING_CHANGES);
-        (chain(), tell, FeeRecipientChanges::new(told))
+        let (tell, events) = broadcast::channel(4 * MAX_PENDING_CHANGES);
+        (chain(), tell, FeeRecipientChanges::new(events))
     }
 
     #[test]
