@@ -49,9 +49,11 @@ impl Instance {
         Ok(())
     }
 
-    /// Stores a valid commit. If that completes a quorum, the instance is decided. Only commits with
-    /// identical signed bytes count together, because a decided message has one body for all its signatures.
-    /// Two valid commits can differ in fields that are not checked.
+    /// Stores a valid commit, and decides the instance if that completes a quorum.
+    ///
+    /// Only commits with identical signed bytes count towards the same quorum, because all signatures in a
+    /// decided message must cover one message body. Two valid commits for the same value can still differ, in
+    /// fields that validation ignores.
     pub(crate) fn accept_commit(
         &mut self,
         message: &Arc<ProcessingMessage>,

@@ -17,7 +17,8 @@ pub struct Committee {
 }
 
 impl Committee {
-    /// Creates a committee of `members`, which keep the given order. `own` is this node's operator ID.
+    /// Creates a committee of the operators in `members`, in the given order. `own` is this node's operator
+    /// ID.
     #[must_use]
     pub fn new(own: OperatorId, members: Vec<OperatorId>, thresholds: Thresholds) -> Self {
         Self { own, members, thresholds }
@@ -41,13 +42,14 @@ impl Committee {
         self.members.contains(&operator)
     }
 
-    /// Returns `true` if this number of distinct operators is a quorum (2f + 1).
+    /// Returns `true` if `operators`, a count of distinct operators, reaches the quorum of 2f + 1.
     #[must_use]
     pub fn has_quorum(&self, operators: usize) -> bool {
         self.thresholds.has_quorum(operators)
     }
 
-    /// Returns `true` if this number of distinct operators includes at least one honest one (f + 1).
+    /// Returns `true` if `operators` is at least f + 1, so that any set of that many distinct operators
+    /// includes an honest one.
     #[must_use]
     pub fn has_partial_quorum(&self, operators: usize) -> bool {
         self.thresholds.has_partial_quorum(operators)
@@ -69,7 +71,7 @@ pub struct Config {
     pub leader: Arc<dyn Leader>,
     /// Verifies the RSA signatures in justifications and decided messages.
     pub verifier: Arc<dyn VerifySigner>,
-    /// The round at which an instance stops: the network's [`types::rules::RoundTimeouts::cutoff_round`].
+    /// The round at which a QBFT instance gives up; see [`types::rules::RoundTimeouts::cutoff_round`].
     pub cut_off: Round,
     /// The maximum number of instances that a controller keeps; see [`INSTANCE_CAPACITY`].
     pub capacity: usize,
@@ -79,5 +81,6 @@ pub struct Config {
 /// timeout, then 3 with a long one) together last about one epoch.
 pub const CUT_OFF_ROUND: Round = RoundTimeouts::PUBLIC.cutoff_round;
 
-/// The number of QBFT instances to keep: the current duty's, and the previous one's for late messages.
+/// The number of QBFT instances that a controller keeps: one for the current duty, and one for the previous
+/// duty, whose messages may still arrive late.
 pub const INSTANCE_CAPACITY: usize = 2;

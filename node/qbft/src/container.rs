@@ -3,8 +3,8 @@
 //! Only a signer's first message in a round counts: a second one from the same signers is not stored, even if
 //! it differs (ssv-spec `qbft/message_container.go`).
 //!
-//! Bound: a container stores at most [`MAX_MESSAGES`] messages. A committee of 13 sends 195 in 15 rounds, so
-//! only a flood reaches the limit.
+//! A container stores at most [`MAX_MESSAGES`] messages. An honest committee of 13 operators sends at most
+//! 195 messages of one type in 15 rounds, so only a flood of messages reaches the limit.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -23,7 +23,7 @@ pub struct Container {
 }
 
 impl Container {
-    /// Stores the message unless its round already has one from the same signers. Returns `true` if it was
+    /// Stores the message only if it is the first from its signers in its round. Returns `true` if it was
     /// stored.
     pub fn add_first(&mut self, message: Arc<ProcessingMessage>) -> bool {
         let known =
@@ -40,7 +40,7 @@ impl Container {
         true
     }
 
-    /// Returns the messages of one round, in arrival order.
+    /// Returns the messages stored for `round`, in arrival order.
     #[must_use]
     pub fn of_round(&self, round: Round) -> &[Arc<ProcessingMessage>] {
         self.rounds.get(&round).map_or(&[], Vec::as_slice)
@@ -68,15 +68,16 @@ impl Container {
         self.rounds.is_empty()
     }
 
-    /// Returns the largest set of messages for `root` in `round` in which no operator signs twice, measured
-    /// by number of signers. The search is greedy from each starting message, and the first set wins a tie.
+    /// Returns the set of messages for `root` in `round` that has the most signers, with no operator signing
+    /// twice (ssv-spec `LongestUniqueSignersForRoundAndRoot`). The search builds one set greedily from each
+    /// starting message. If several sets have the most signers, the first is returned.
     #[must_use]
     pub fn longest_unique_signers(&self, round: Round, root: Root) -> UniqueSigners<'_> {
         self.largest_subset(round, |message| message.root() == root)
     }
 
-    /// Returns stored messages whose signed bytes equal those of `like`, so that their signatures can be
-    /// aggregated. They are chosen to have the most signers, with no operator signing twice.
+    /// Returns stored messages with the same signed bytes as the message `like`, so that their signatures can
+    /// be aggregated. The returned set has the most signers, with no operator signing twice.
     #[must_use]
     pub fn identical_messages(&self, like: &ProcessingMessage) -> UniqueSigners<'_> {
         self.largest_subset(like.round(), |message| message.signed().ssv_message == like.signed().ssv_message)
@@ -98,7 +99,7 @@ impl Container {
     }
 }
 
-/// A set of QBFT messages in which no operator signs twice.
+/// A set of QBFT messages in which no operator signs twice, together with the operators who signed them.
 #[derive(Debug, Default)]
 pub struct UniqueSigners<'a> {
     /// All signers of the messages.
@@ -108,7 +109,8 @@ pub struct UniqueSigners<'a> {
 }
 
 impl<'a> UniqueSigners<'a> {
-    /// Collects messages in order, skipping any that has a signer who is already in the set.
+    /// Builds the set from `messages` in order, skipping each message that has a signer who is already in the
+    /// set.
     fn from_messages(messages: impl Iterator<Item = &'a ProcessingMessage>) -> Self {
         let mut unique = Self::default();
         for message in messages {

@@ -1,6 +1,7 @@
 //! The QBFT controller: the instances of one duty runner, by height (ssv-spec `qbft/controller.go`).
 //!
-//! Bound: the controller keeps [`Config::capacity`] instances, and evicts the lowest height.
+//! The controller keeps at most [`Config::capacity`] instances. Beyond that, it evicts the instance with the
+//! lowest height.
 //!
 //! Messages are not buffered. The caller must retry those that arrive too early: see the [crate](crate)
 //! documentation.
@@ -28,7 +29,8 @@ impl Controller {
         Self::restore(Arc::new(config), id, Slot(0), Vec::new())
     }
 
-    /// Creates a controller in a given state. `instances` must be sorted by descending height.
+    /// Rebuilds a controller from its current height and its instances. `instances` must be sorted by
+    /// descending height.
     #[must_use]
     pub fn restore(config: Arc<Config>, id: MessageId, height: Slot, instances: Vec<Instance>) -> Self {
         Self { config, id, height, instances }
@@ -40,7 +42,8 @@ impl Controller {
         self.id
     }
 
-    /// Returns the highest height that was started or decided, or 0 if there is none.
+    /// Returns the highest height (slot) at which a QBFT instance has started or decided, or 0 if there is
+    /// none.
     #[must_use]
     pub fn height(&self) -> Slot {
         self.height
@@ -74,7 +77,8 @@ impl Controller {
         }
     }
 
-    /// Starts the instance of `height`, if our input value passes the value check.
+    /// Starts the QBFT instance of `height`, if `value` (the value that we would propose) passes the value
+    /// check.
     fn start_with_value(&mut self, height: Slot, value: Value, check: Arc<dyn ValueCheck>) -> Step {
         if let Err(refusal) = check.check(&value) {
             return Step::refused(refusal.into());
@@ -132,7 +136,8 @@ impl Controller {
         add_publish_decided_effect(instance.step(InstanceInput::Message(Arc::new(message))))
     }
 
-    /// Returns `true` for a commit with a quorum of signers. That the signers are distinct is checked later.
+    /// Returns `true` if the message is a commit with a quorum of signers. Duplicate signers are refused
+    /// later, when the message is validated.
     fn is_decided_message(&self, message: &ProcessingMessage) -> bool {
         message.kind() == QbftMessageType::Commit && self.config.committee.has_quorum(message.signers().len())
     }
@@ -176,7 +181,8 @@ impl Controller {
         self.instances.iter_mut().find(|instance| instance.state.height == height)
     }
 
-    /// Adds an instance in order of height, and evicts the lowest height if the capacity is exceeded.
+    /// Inserts an instance into the list, which is sorted by height. If the list then exceeds its capacity,
+    /// the instance with the lowest height is evicted.
     fn insert_instance(&mut self, instance: Instance) {
         let at = self.instances.partition_point(|other| other.state.height > instance.state.height);
         self.instances.insert(at, instance);
@@ -184,7 +190,7 @@ impl Controller {
     }
 }
 
-/// If this step reached a decision, adds an effect that publishes the decided message. Operators who missed
+/// If the step contains a decision, adds an effect that publishes the decided message. Operators who missed
 /// the commits can then decide too.
 fn add_publish_decided_effect(mut step: Step) -> Step {
     let decided = step.effects.iter().find_map(|effect| match effect {

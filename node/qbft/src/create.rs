@@ -69,7 +69,8 @@ impl Instance {
         self.encode_draft(MessageDraft::new(QbftMessageType::Commit, self.state.round, root))
     }
 
-    /// Creates a round change to `round`, with the prepared value and its prepares if there is one.
+    /// Creates a round change to `round`. If we have prepared a value, the message includes that value and
+    /// the prepares that prove it.
     ///
     /// # Errors
     /// [`Refusal::TooLarge`] if the prepares exceed their size limits.
@@ -103,8 +104,8 @@ impl Instance {
         prepares.into_iter().map(encode_for_embedding).collect()
     }
 
-    /// Completes a draft with the instance's height and identifier, and encodes it as an unsigned SSV
-    /// message.
+    /// Builds an unsigned SSV message from the QBFT fields in `draft` and this instance's height and
+    /// identifier.
     fn encode_draft(&self, draft: MessageDraft) -> Result<Unsigned, Refusal> {
         let message = QbftMessage {
             msg_type: draft.kind,

@@ -23,16 +23,18 @@ pub enum Effect {
     /// Consensus is reached. The message aggregates a quorum of commits, and its full data is the decided
     /// value. Emitted once per height.
     Decided(SignedSsvMessage),
-    /// Publish this decided message, which is already signed, for operators who missed the commits.
+    /// Asks the caller to publish this decided message, so that operators who missed the commits can decide
+    /// too. The message is already signed.
     PublishDecided(SignedSsvMessage),
 }
 
 /// The result of feeding one input to the QBFT state machine.
 ///
-/// The effects must be performed even if the input was refused, because the state may have changed first. For
-/// example, a jump to the cut-off round starts the timer, and is then refused with
-/// [`InstanceStoppedProcessingMessages`](types::RefusalCode::InstanceStoppedProcessingMessages) because no
-/// message may be sent any more.
+/// The caller must perform the effects even if the input was refused, because the state may have changed
+/// before the refusal. For example, moving to the cut-off round (where the instance gives up) starts the
+/// round timer. The input is then refused with
+/// [`InstanceStoppedProcessingMessages`](types::RefusalCode::InstanceStoppedProcessingMessages), because the
+/// instance may no longer send its round change.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[must_use = "effects that are not carried out stop the consensus"]
 pub struct Step {

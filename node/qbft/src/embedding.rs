@@ -1,10 +1,10 @@
-//! Size limits on messages that may later be embedded in justifications, and compact storage of their full
-//! data.
+//! Limits the size of messages that may later be embedded in a justification, and avoids storing duplicate
+//! copies of a QBFT value (full data).
 //!
-//! A round change is embedded in the proposal that it justifies, and a prepare in a round change and then in
-//! a proposal. Embedded messages have size limits that the protocol does not apply to received ones. A larger
-//! message would keep the leader from proposing, or an operator from sending a round change with its prepared
-//! value, so it is refused on arrival.
+//! A proposal embeds the round changes that justify it. Both round changes and proposals embed prepares. The
+//! protocol limits the size of an embedded message, but does not apply that limit when the message is first
+//! received. If we stored a message above the limit, we could later be unable to build our proposal or round
+//! change. So we refuse such a message on arrival.
 
 use std::sync::Arc;
 
@@ -33,8 +33,8 @@ pub(crate) fn check_round_change_size(round_change: &ProcessingMessage) -> Resul
     round_change.prepared_value_proof()?.iter().try_for_each(check_prepare_size)
 }
 
-/// Strips the full data from a round change that has no prepared value. Nobody reads that data, and a sender
-/// could attach megabytes of it.
+/// Strips the full data from a round change that has no prepared value. QBFT never uses the full data of such
+/// a message, and a sender could attach megabytes of it.
 #[must_use]
 pub fn without_unused_full_data(message: SignedSsvMessage) -> SignedSsvMessage {
     if message.full_data.is_empty() {
@@ -49,8 +49,8 @@ pub fn without_unused_full_data(message: SignedSsvMessage) -> SignedSsvMessage {
 }
 
 impl Instance {
-    /// Returns the message in a form that takes less memory to store. Unused full data is stripped, and a
-    /// value that is stored already is shared by reference. Otherwise every round could add a copy of the
+    /// Returns the message with its full data shared with a stored message that has the same value, or
+    /// stripped if QBFT does not use it. This saves memory: otherwise every round could add a copy of the
     /// value for each operator.
     pub(crate) fn deduplicate_full_data(&self, message: Arc<ProcessingMessage>) -> Arc<ProcessingMessage> {
         if message.full_data().is_empty() {
@@ -65,8 +65,8 @@ impl Instance {
         }
     }
 
-    /// Returns the full data of a stored message that has the same root as `message`. It needs no hashing,
-    /// because it was checked against its root before it was stored.
+    /// Returns the full data of a stored message that has the same root as `message`. The data is not hashed
+    /// again, because it was checked against that root before it was stored.
     fn stored_value_for_root(&self, message: &ProcessingMessage) -> Option<Value> {
         let containers = [&self.state.proposals, &self.state.round_changes, &self.state.commits];
         let mut kept = containers.into_iter().flat_map(|all| all.rounds()).flat_map(|(_, messages)| messages);

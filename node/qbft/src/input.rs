@@ -9,13 +9,13 @@ use crate::{ProcessingMessage, Value, ValueCheck};
 /// An event that drives a QBFT [`Controller`](crate::Controller).
 #[derive(Debug, Clone)]
 pub enum Input {
-    /// Starts the instance of this height with our input value.
+    /// Starts the instance of this height with the value that we would propose as leader.
     Start {
         /// The slot of the duty.
         height: Slot,
-        /// Our input value, as encoded full data.
+        /// The value that we would propose as leader, encoded as full data.
         value: Value,
-        /// The value check for our input value and for every proposal.
+        /// The check that our own value, and the value of every proposal, must pass.
         check: Arc<dyn ValueCheck>,
     },
     /// Starts the instance of this height before we have a value to propose. We prepare and commit other
@@ -23,20 +23,21 @@ pub enum Input {
     Join {
         /// The slot of the duty.
         height: Slot,
-        /// The value check for every proposal, and for our input value when it arrives.
+        /// The check that the value of every proposal must pass, as must our own value once it is supplied.
         check: Arc<dyn ValueCheck>,
     },
-    /// Sets our input value after the start, or replaces it with a better one. It affects only future
-    /// proposals.
+    /// Sets or replaces the value that we would propose, after the instance has started. Proposals that we
+    /// have already sent are not affected.
     Value {
         /// The slot of the duty.
         height: Slot,
         /// The value that we would propose, encoded as full data. It must pass the instance's value check.
         value: Value,
     },
-    /// A QBFT message from a peer, or our own looped back. Its outer RSA signatures are already verified.
+    /// A QBFT message from a peer, or one that we broadcast ourselves. The caller has already verified the
+    /// message's own RSA signatures, but not those in its justifications.
     Message(SignedSsvMessage),
-    /// A QBFT message like [`Input::Message`] that the caller has already decoded.
+    /// A QBFT message that the caller has already decoded. It is handled like [`Input::Message`].
     Decoded(ProcessingMessage),
     /// A round timer started by [`Effect::ArmTimer`](crate::Effect::ArmTimer) has expired.
     Timeout {
@@ -50,14 +51,14 @@ pub enum Input {
 /// An event that drives a single QBFT [`Instance`](crate::Instance).
 #[derive(Debug, Clone)]
 pub enum InstanceInput {
-    /// Starts round 1 with our input value.
+    /// Starts round 1 with the value that we would propose as leader.
     Start {
-        /// Our input value, as encoded full data.
+        /// The value that we would propose as leader, encoded as full data.
         value: Value,
     },
-    /// Starts round 1 without an input value.
+    /// Starts round 1 before we have a value to propose.
     Join,
-    /// Sets or replaces our input value after the start.
+    /// Sets or replaces the value that we would propose, after the instance has started.
     Value(Value),
     /// A QBFT message for this instance.
     Message(Arc<ProcessingMessage>),

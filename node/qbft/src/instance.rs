@@ -21,11 +21,11 @@ pub struct Instance {
     pub(crate) state: State,
     pub(crate) start_value: Option<Value>,
     pub(crate) value_check: Arc<dyn ValueCheck>,
-    /// Whether the instance was started without an input value.
+    /// Whether the instance was started before we had a value to propose.
     joined: bool,
     stopped: bool,
-    /// Our state as leader in the latest round that we lead and that has a quorum of round changes: we have
-    /// either proposed, or still owe the proposal.
+    /// Whether we have sent our proposal, for the latest round that we lead and that has a quorum of round
+    /// changes.
     pub(crate) leader_status: Option<LeaderProposalStatus>,
 }
 
@@ -60,7 +60,7 @@ impl Instance {
         Self::new(config, id, height, Arc::new(RefuseAllValues))
     }
 
-    /// Creates an instance in a given state, as if it had processed the inputs that lead to that state.
+    /// Rebuilds an instance from `state`, as if it had processed the inputs that lead to that state.
     #[must_use]
     pub fn restore(
         config: Arc<Config>,
@@ -119,7 +119,7 @@ impl Instance {
         Step::from_result(effects, result)
     }
 
-    /// Starts round 1 with our input value, and proposes it if we are the leader.
+    /// Starts round 1 with `value` as our own value, and proposes it if we are the leader.
     fn start_with_value(&mut self, value: Value, effects: &mut Effects) -> Result<(), Refusal> {
         self.begin_first_round(effects)?;
         let proposal = self.is_leader(Round::FIRST).then(|| self.create_proposal(&value, [], [])).transpose();
@@ -140,8 +140,8 @@ impl Instance {
         Ok(())
     }
 
-    /// Sets our input value for future proposals. If we lead the current round and had no value yet, we
-    /// propose now.
+    /// Sets the value that we propose when we are the leader. If we lead the current round and were waiting
+    /// for a value, we propose it now.
     fn set_start_value(&mut self, value: Value, effects: &mut Effects) -> Result<(), Refusal> {
         let was_waiting = self.is_waiting_for_value();
         let value = self.start_value.insert(value).clone();
@@ -189,13 +189,14 @@ impl Instance {
         }
     }
 
-    /// Returns `false` if the instance is stopped or at the cut-off round. It then neither accepts nor sends
-    /// messages.
+    /// Returns `true` unless the instance is stopped or has reached the cut-off round, at which it gives up.
+    /// In those cases it neither accepts nor sends messages.
     pub(crate) fn can_process_messages(&self) -> bool {
         !self.stopped && self.state.round < self.config.cut_off
     }
 
-    /// Broadcasts a message, or refuses if the instance is stopped or has just reached the cut-off round.
+    /// Asks the caller to broadcast a message. Returns an error instead if the instance is stopped or has
+    /// reached the cut-off round, at which it gives up.
     pub(crate) fn broadcast(&self, message: Unsigned, effects: &mut Effects) -> Result<(), Refusal> {
         if !self.can_process_messages() {
             return Err(RefusalCode::InstanceStoppedProcessingMessages.into());

@@ -2,9 +2,10 @@
 //! needs none. Later rounds need a quorum of round changes, and also a quorum of prepares if one of those
 //! round changes has a prepared value.
 //!
-//! Embedded round changes have no full data, and are checked against the proposal's. So every prepared one
-//! must have the proposed root, not only the highest. This is stricter than the QBFT paper, and is what all
-//! implementations do.
+//! A round change that is embedded in a proposal has no full data, so it is checked against the proposal's
+//! full data. Therefore every round change with a prepared value must have the proposed root, not only the
+//! one with the highest prepared round. This is stricter than the QBFT paper, and is what all implementations
+//! do.
 
 use std::borrow::Borrow;
 
@@ -15,8 +16,8 @@ use crate::{Instance, ProcessingMessage, Refusal};
 use types::message::full_data_root;
 
 impl Instance {
-    /// Checks that `full_data` passes the value check, and that these messages justify proposing it in
-    /// `round`.
+    /// Checks that the proposed value (`full_data`) passes the value check, and that `round_changes` and
+    /// `prepares` justify proposing it in `round`.
     pub(crate) fn check_proposal_justification<M: Borrow<ProcessingMessage>>(
         &self,
         round_changes: &[M],
@@ -40,8 +41,8 @@ impl Instance {
         }
     }
 
-    /// Checks that the proposed value is the highest prepared one, and that a quorum of valid prepares proves
-    /// it.
+    /// Checks that the proposed value matches `highest`, the round change with the highest prepared round,
+    /// and that a quorum of valid prepares from that round (`prepared`) supports the value.
     fn check_highest_prepared(
         &self,
         highest: &ProcessingMessage,
@@ -63,7 +64,8 @@ impl Instance {
     }
 }
 
-/// Returns the round change with the highest prepared round. The first one wins a tie.
+/// Returns the highest prepared round and the first round change that has it, or `None` if no round change
+/// has a prepared value.
 fn highest_prepared<'a>(
     round_changes: impl Iterator<Item = &'a ProcessingMessage>,
 ) -> Option<(Round, &'a ProcessingMessage)> {

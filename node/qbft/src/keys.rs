@@ -1,5 +1,5 @@
-//! The RSA public keys of a committee's operators. They are parsed once, because parsing costs more than
-//! verifying.
+//! The RSA public keys of a committee's operators. Each key is parsed only once, because parsing a key takes
+//! longer than verifying a signature with it.
 
 use crypto::rsa::{OperatorPublicKey, RsaError};
 use types::{CommitteeMember, OperatorId};
@@ -13,7 +13,8 @@ pub struct CommitteeKeys {
 }
 
 impl CommitteeKeys {
-    /// Creates the set from parsed keys. If an operator is listed twice, its first key is used.
+    /// Creates the committee's key set from parsed RSA public keys. If an operator is listed twice, its first
+    /// key is used.
     #[must_use]
     pub fn new(keys: Vec<(OperatorId, OperatorPublicKey)>) -> Self {
         Self { keys }
@@ -33,6 +34,7 @@ impl TryFrom<&CommitteeMember> for CommitteeKeys {
 }
 
 impl VerifySigner for CommitteeKeys {
+    /// Returns `true` if `signer` is in the committee and `signature` is its RSA signature over `digest`.
     fn verify(&self, signer: OperatorId, digest: &[u8; 32], signature: &[u8]) -> bool {
         self.keys
             .iter()

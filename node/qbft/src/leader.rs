@@ -1,7 +1,8 @@
 //! Round-robin selection of the QBFT leader ([`types::leader`]), whose formula depends on the SSV fork.
 //!
-//! A committee whose operators use different formulas cannot decide. So the duty's slot selects the fork, not
-//! the current time, and all operators switch formulas at the same duty.
+//! Operators who use different formulas disagree on the leader, and cannot reach consensus. The fork is
+//! therefore chosen by the duty's slot, not by the current time, so that all operators switch formulas at the
+//! same duty.
 
 use types::{OperatorId, Round, Slot, SsvFork};
 

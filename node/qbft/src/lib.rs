@@ -75,7 +75,7 @@ pub use ports::{Leader, ValueCheck, VerifySigner};
 pub use refusal::{Refusal, ValueRefusal};
 pub use state::State;
 
-/// Earlier name of [`without_unused_full_data`].
+/// Deprecated alias of [`without_unused_full_data`], kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use embedding::without_unused_full_data as without_idle_data;
 

@@ -13,7 +13,8 @@ use crate::Refusal;
 /// A QBFT value as encoded full data. Clones share the bytes, because a block can be megabytes.
 pub type Value = ByteList<MAX_FULL_DATA_LEN>;
 
-/// A signed SSV message together with its decoded QBFT message. The signed form is needed for justifications.
+/// A signed SSV message together with the QBFT message decoded from it, as in ssv-spec. The signed form is
+/// kept so that it can be embedded in justifications.
 #[derive(Clone, PartialEq, Eq)]
 pub struct ProcessingMessage {
     signed: SignedSsvMessage,
@@ -72,8 +73,8 @@ impl ProcessingMessage {
         &self.signed.full_data
     }
 
-    /// Returns a copy of the message with other full data. Its signatures stay valid, as they do not cover
-    /// full data.
+    /// Returns a copy of the message with its full data replaced. The signatures stay valid, because they do
+    /// not cover the full data.
     pub(crate) fn with_full_data(&self, full_data: Value) -> Self {
         let signed = SignedSsvMessage { full_data, ..self.signed.without_full_data() };
         Self { signed, qbft: self.qbft.clone() }
@@ -113,8 +114,8 @@ impl ProcessingMessage {
         decode_all(self.qbft.round_change_justifications())
     }
 
-    /// Decodes the prepares that prove a round change's prepared value. Returns none if it has no prepared
-    /// value.
+    /// Decodes the prepares that prove a round change's prepared value. Returns an empty list if the round
+    /// change has no prepared value.
     pub(crate) fn prepared_value_proof(&self) -> Result<Vec<Self>, Refusal> {
         self.prepared_round().map_or_else(|| Ok(Vec::new()), |_| self.round_change_justification())
     }
@@ -153,7 +154,7 @@ pub struct Unsigned {
 }
 
 impl Unsigned {
-    /// Attaches this operator's signature, which makes the message ready to publish.
+    /// Returns the message with this operator's RSA signature attached, ready to publish.
     #[must_use]
     pub fn signed(self, signer: OperatorId, signature: RsaSignature) -> SignedSsvMessage {
         SignedSsvMessage {

@@ -7,9 +7,9 @@ use types::{OperatorId, Round, Slot};
 
 use crate::ValueRefusal;
 
-/// Decides whether a proposed QBFT value is acceptable. The check is created when an instance starts, with
-/// all the data that it needs (slashing protection watermarks, the current epoch, our attestation data). So
-/// it reads no clock and no disk.
+/// Checks whether a proposed QBFT value is acceptable. The caller creates the check when an instance starts,
+/// with all the data that it needs (slashing protection watermarks, the current epoch, our attestation data).
+/// The check therefore reads neither the clock nor the disk.
 pub trait ValueCheck: Send + Sync {
     /// Checks the encoded full data of a proposal.
     ///
@@ -20,8 +20,8 @@ pub trait ValueCheck: Send + Sync {
 
 /// Verifies the RSA signature of one committee member.
 ///
-/// The caller verifies the outer signatures of received messages. Justifications and decided messages are
-/// verified through this trait, as in ssv-spec.
+/// The caller verifies the signatures of each received message itself. The QBFT instance uses this trait to
+/// verify decided messages and the messages embedded in justifications, as in ssv-spec.
 pub trait VerifySigner: Send + Sync {
     /// Returns `true` if `signature` is the operator's PKCS#1 v1.5 signature over `digest`, the SHA-256 of an
     /// SSZ encoded `SSVMessage`. Returns `false` for an operator whose key is unknown.
@@ -52,11 +52,12 @@ impl fmt::Debug for dyn Leader {
     }
 }
 
-/// A value check that always fails, for an instance that only holds a decided message and was never started
-/// here.
+/// A value check that refuses every value. It is used for an instance that this node never started, and that
+/// only stores a decided message.
 pub(crate) struct RefuseAllValues;
 
 impl ValueCheck for RefuseAllValues {
+    /// Refuses every value, because this node never started the QBFT instance.
     fn check(&self, _: &[u8]) -> Result<(), ValueRefusal> {
         Err(ValueRefusal { code: None, reason: "the instance was not started here" })
     }

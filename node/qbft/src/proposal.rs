@@ -16,8 +16,8 @@ impl Instance {
         if signer != self.leader(message.round()) {
             return Err(RefusalCode::ProposalLeaderInvalid.into());
         }
-        // ssv-spec validates the message's structure a second time here. We skip that, because `on_message` has
-        // validated it already.
+        // ssv-spec validates the message's structure a second time here. We skip that, because `on_message`
+        // has validated it already.
         if !message.full_data_matches_root() {
             return Err(RefusalCode::RootHashInvalid.into());
         }

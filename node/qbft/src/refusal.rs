@@ -1,7 +1,7 @@
 //! Why the QBFT state machine refused an input, or processed only part of it.
 //!
-//! Most refusals have an error code in ssv-spec. The others have their own variant, so that a duty that
-//! failed in consensus can still report why.
+//! Most refusals have an error code in ssv-spec. Each refusal without a code has its own enum variant, so
+//! that a duty that failed in consensus can still report why.
 
 use types::{OverLimit, RefusalCode};
 
@@ -14,19 +14,19 @@ pub enum Refusal {
     /// The proposed value was refused by the value check of the duty.
     #[error("the proposed value is invalid: {0}")]
     Value(#[from] ValueRefusal),
-    /// The inner message is not an SSZ encoded QBFT message.
+    /// The data of the SSV message is not an SSZ encoded QBFT message.
     #[error("the inner message is not a QBFT message")]
     Undecodable,
-    /// A justification is not a signed QBFT message.
+    /// An entry in a justification cannot be decoded as a signed QBFT message.
     #[error("a justification is not a signed QBFT message")]
     JustificationUndecodable,
-    /// A justification that should be a prepare is of another type.
+    /// A message in a justification should be a prepare, but has another type.
     #[error("wrong message type in a justification: expected PREPARE")]
     NotPrepare,
-    /// A justification that should be a round change is of another type.
+    /// A message in a justification should be a round change, but has another type.
     #[error("wrong message type in a justification: expected ROUND-CHANGE")]
     NotRoundChange,
-    /// A round change claims to have prepared in a round above its own.
+    /// A round change's prepared round is higher than the round that it changes to.
     #[error("invalid round change: the prepared round exceeds the message's round")]
     PreparedAboveRound,
     /// A proposal of a prepared value comes without a quorum of prepares.
@@ -90,7 +90,8 @@ pub struct ValueRefusal {
 }
 
 impl ValueRefusal {
-    /// Creates the refusal of a value that breaks an ssv-spec rule, with that rule's error code.
+    /// Creates the error for a value that breaks an ssv-spec rule, from that rule's error code and a
+    /// description.
     #[must_use]
     pub const fn rule(code: RefusalCode, reason: &'static str) -> Self {
         Self { code: Some(code), reason }

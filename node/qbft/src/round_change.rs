@@ -1,5 +1,5 @@
-//! Validates round changes, moves to a higher round when f + 1 operators have, and proposes when we lead a
-//! round that has a quorum of them (ssv-spec `qbft/round_change.go`).
+//! Validates and handles round changes (ssv-spec `qbft/round_change.go`). We move to a higher round once f +
+//! 1 operators have reached it. As the leader of a round, we propose once it has a quorum of round changes.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -40,7 +40,7 @@ impl Instance {
         message.validate()?;
         self.check_single_member(message)?;
         match message.prepared_round() {
-            // Without a prepared round, the root, full data and justification are ignored.
+            // The sender has prepared no value, so the root, full data and justification are not checked.
             None => Ok(()),
             Some(prepared) => self.check_prepare_quorum(message, prepared, round, full_data),
         }
@@ -57,8 +57,8 @@ impl Instance {
         self.check_signatures(message)
     }
 
-    /// Checks that a round change carries a quorum of valid prepares for its value, all from round
-    /// `prepared`.
+    /// Checks that a round change includes a quorum of valid prepares for its value, all from its prepared
+    /// round (`prepared`).
     fn check_prepare_quorum(
         &self,
         message: &ProcessingMessage,
@@ -135,9 +135,11 @@ impl Instance {
     }
 
     /// Returns a value to propose with its justification, if we lead `round` and it has a quorum of round
-    /// changes. We first try to justify a value with all round changes. If that fails, we retry each value
-    /// without the round changes that prepared a different one, so that one faulty operator cannot block our
-    /// proposal.
+    /// changes.
+    ///
+    /// We first try to justify a value with all of the round changes. If that fails, we try each value again,
+    /// leaving out the round changes that prepared a different value. That way one faulty operator cannot
+    /// block our proposal.
     fn find_value_to_propose(&self, round: Round) -> Option<ProposalCandidate> {
         let may_propose =
             round > self.state.round || (round == self.state.round && self.state.accepted_proposal.is_none());
@@ -180,9 +182,11 @@ impl Instance {
         Some(ProposalCandidate { value, round_changes, prepares })
     }
 
-    /// Moves to the highest round that f + 1 operators have reached, and broadcasts our round change. At
-    /// least one of them is honest. Only each operator's highest round change counts. Otherwise an operator
-    /// who sends one for every round could make us advance a single round at a time.
+    /// Moves to the highest round that f + 1 operators (a partial quorum) have reached, and broadcasts our
+    /// round change. Any f + 1 operators include an honest one.
+    ///
+    /// Only each operator's highest round change counts. Otherwise an operator who sends a round change for
+    /// every round could limit us to advancing one round at a time.
     fn jump_to_partial_quorum_round(&mut self, effects: &mut Effects) -> Result<(), Refusal> {
         let mut reached: BTreeMap<OperatorId, Round> = BTreeMap::new();
         for message in self.state.round_changes.above(self.state.round) {

@@ -19,7 +19,7 @@ pub struct State {
     pub last_prepared_round: Round,
     /// The value prepared in `last_prepared_round`.
     pub last_prepared_value: Option<Value>,
-    /// The proposal that prepares and commits of the current round refer to.
+    /// The proposal that we accepted in the current round. Prepares and commits must match its root.
     pub accepted_proposal: Option<Arc<ProcessingMessage>>,
     /// Whether a value has been decided.
     pub decided: bool,
@@ -55,7 +55,8 @@ impl State {
         }
     }
 
-    /// Returns the round and value of the latest quorum of prepares, if there was one.
+    /// Returns the last round in which we saw a quorum of prepares, and the value prepared in it, if there is
+    /// such a round.
     #[must_use]
     pub fn prepared(&self) -> Option<(Round, &Value)> {
         match &self.last_prepared_value {

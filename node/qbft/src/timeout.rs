@@ -6,8 +6,8 @@ use crate::instance::Effects;
 use crate::{Instance, Refusal};
 
 impl Instance {
-    /// Broadcasts a round change, and moves to the next round. The broadcast comes first, so that the round
-    /// change to the cut-off round is still sent before the instance stops.
+    /// Handles a round timeout: broadcasts a round change, and moves to the next round. We broadcast first,
+    /// because the next round may be the cut-off round, in which the instance gives up and sends nothing.
     pub(crate) fn on_timeout(&mut self, effects: &mut Effects) -> Result<(), Refusal> {
         if !self.can_process_messages() {
             return Err(RefusalCode::TimeoutInstance.into());

@@ -23,7 +23,8 @@ impl ConsensusRunner for CommitteeRunner {
         (!self.is_finished()).then_some(&mut self.waiting)
     }
 
-    /// Passes a QBFT message to the committee duty's QBFT controller, and applies the result.
+    /// Passes a QBFT message to the committee duty's QBFT controller, and handles the effects that it
+    /// returns.
     fn on_qbft_message(&mut self, message: ProcessingMessage, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         // A QBFT decided message is buffered until our own instance starts, because we need our beacon node's
         // attestation data to check its value.
@@ -46,8 +47,8 @@ impl ConsensusRunner for CommitteeRunner {
             return Err(RefusalCode::NoRunningDuty.into());
         }
         let Some(decision) = &self.decision else { return Err(RefusalCode::NoDecidedValue.into()) };
-        // These checks can fail only for a duty that a test has restored from a snapshot. Otherwise a decided
-        // value means that the QBFT instance has decided.
+        // The next two checks can fail only for a duty that a test has restored from a snapshot. In a running
+        // node, a decided value is stored only after the QBFT instance has decided.
         if !self.consensus.is_started() {
             return Err(RefusalCode::NoRunningConsensusInstance.into());
         }

@@ -12,8 +12,8 @@ pub struct LocalAttestationData {
     pub vote: AnyBeaconVote,
     /// The slashing protection watermark of each attesting validator's share.
     pub watermarks: Vec<Watermark>,
-    /// The root of the block proposed in the duty's slot, if our beacon node has reported one. Only the value
-    /// check from the Gloas fork on uses it.
+    /// The root of the block proposed in the duty's slot, if our beacon node has reported one. From Gloas on,
+    /// the QBFT value check refuses a beacon vote that marks this block's payload as present.
     pub slot_block: Option<Root>,
 }
 

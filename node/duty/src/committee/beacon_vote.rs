@@ -2,7 +2,8 @@
 
 use types::{BeaconVote, CommitteeIndex, Decode, Encode, GloasBeaconVote};
 
-/// The value that a committee agrees on for attestations and sync committee messages, in any beacon fork.
+/// A beacon vote in either its pre-Gloas or its Gloas form. It is the value that QBFT decides for
+/// attestations and sync committee messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct AnyBeaconVote {
     /// The head block root, and the source and target checkpoints.

@@ -20,10 +20,11 @@ use super::beacon_vote::AnyBeaconVote;
 use crate::refusal::{refuse, refuse_without_code};
 
 impl LocalAttestationData {
-    /// Pairs our beacon vote with the slashing protection watermarks of the attesting shares. If the vote is
-    /// slashable for only some shares, their watermarks are left out, so that the other validators can still
-    /// attest; the vault still refuses to sign with those shares. If the vote is slashable for every share,
-    /// all watermarks are kept, so that the value check fails.
+    /// Combines our beacon vote with the slashing protection watermarks of the attesting shares.
+    ///
+    /// If the vote is slashable for only some shares, their watermarks are left out, so that the other
+    /// validators can still attest. Slashing protection in the vault still refuses to sign with those shares.
+    /// If the vote is slashable for every share, all watermarks are kept, so that the QBFT value check fails.
     #[must_use]
     pub fn new(vote: impl Into<AnyBeaconVote>, watermarks: Vec<Watermark>) -> Self {
         let vote = vote.into();
@@ -59,15 +60,16 @@ impl BeaconVoteCheck {
         Self { own: data.vote, slot_block: data.slot_block, watermarks: data.watermarks.clone() }
     }
 
-    /// Copies the root of the slot's block from `started_with`, the value check with which QBFT started.
-    /// Otherwise a block that arrives during consensus could make us refuse to sign a beacon vote for which
-    /// we have already sent a prepare.
+    /// Keeps the root of this slot's block as it was known when QBFT started, by copying it from the value
+    /// check `started_with`. Otherwise, learning of the block during consensus could make us refuse to sign a
+    /// beacon vote for which we have already sent a prepare.
     pub(super) fn with_slot_block_from(mut self, started_with: Option<&Self>) -> Self {
         self.slot_block = started_with.and_then(|earlier| earlier.slot_block);
         self
     }
 
-    /// Runs the QBFT value check on a beacon vote that is already decoded.
+    /// Checks that a decoded beacon vote is valid, has our beacon node's source and target epochs, and is not
+    /// slashable. This is the QBFT value check without the decoding step.
     ///
     /// # Errors
     /// Returns the refusal for the first rule that the value breaks.

@@ -68,15 +68,15 @@ impl CommitteeRunner {
         self.start_consensus_if_ready(out)
     }
 
-    /// Checks that our beacon vote has a payload status `index` if, and only if, the slot is in Gloas or
-    /// later.
+    /// Checks that our beacon vote has the form of the slot's fork: with a payload status `index` from Gloas
+    /// on, and without one before Gloas.
     fn check_vote_matches_fork(&self, data: &LocalAttestationData) -> Result<(), Refusal> {
         let is_gloas = self.setup.attestation_index.is_in_vote();
         if data.vote.index.is_some() == is_gloas { Ok(()) } else { Err(Refusal::Undecodable) }
     }
 
-    /// Starts QBFT if we have attestation data and have recorded on disk that we take part in this consensus.
-    /// An earlier slot's attestation data is enough, unless we are the leader of round 1.
+    /// Starts QBFT once we have attestation data and our participation in this slot's consensus is recorded
+    /// on disk. Attestation data from an earlier slot is enough, unless we are the leader of round 1.
     pub(super) fn start_consensus_if_ready(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let earlier_data = self.earlier_data.as_ref().filter(|_| !self.leads_first_round());
         let data = self.local_data.as_ref().or(earlier_data);
@@ -112,7 +112,8 @@ impl CommitteeRunner {
         AnyBeaconVote::decode(bytes, self.setup.attestation_index.is_in_vote()).ok_or(Refusal::Undecodable)
     }
 
-    /// Stores the decided beacon vote and the signatures expected for it, and returns our signing request.
+    /// Stores the decided beacon vote and the signatures expected for it. Returns the request to create our
+    /// partial signatures for that vote.
     pub(super) fn store_decision(&mut self, vote: AnyBeaconVote) -> SignRequest {
         let request = self.build_sign_request(&vote);
         let expected = self.expected_signatures(&request);
@@ -149,7 +150,8 @@ impl CommitteeRunner {
         }
     }
 
-    /// Maps each requested signature to the index of its validator's entry in `duty.validator_duties`.
+    /// Returns the ids (validator and signing root) of the signatures in `request`, each mapped to the index
+    /// of its entry in `duty.validator_duties`.
     fn expected_signatures(&self, request: &SignRequest) -> BTreeMap<SignatureId, usize> {
         let id = |task: &SigningTask| SignatureId {
             validator: task.validator,

@@ -73,11 +73,11 @@ pub use setup::{AttestationIndex, Setup};
 #[doc(hidden)]
 pub use crate::earlier_names::committee::*;
 
-/// The state of one validator's attestation or sync committee message that has neither succeeded nor failed
-/// yet.
+/// The progress of one validator's unfinished attestation or sync committee duty. It determines the failure
+/// reason if the duty expires.
 #[derive(Debug, Clone, Copy, Default)]
 struct PendingDuty {
-    /// Why this node did not make its partial signature.
+    /// The reason why this node did not create its partial signature for the validator, if it did not.
     withheld: Option<Withheld>,
     /// Whether a quorum of partial signatures was recombined into a signature that failed verification.
     saw_invalid: bool,
@@ -121,11 +121,11 @@ impl CommitteeRunner {
         Self::new_reusing(earlier, setup, duty)
     }
 
-    /// Creates a runner that reuses the QBFT controller from the committee's earlier slots. If that
-    /// controller has already reached the duty's slot, the runner will refuse to begin.
+    /// Creates a runner that reuses `earlier`, the QBFT controller from the committee's earlier slots. If
+    /// that controller has already reached the duty's slot, the runner will refuse to begin.
     ///
     /// # Errors
-    /// The same as for [`CommitteeRunner::new`].
+    /// Returns the same errors as [`CommitteeRunner::new`].
     pub fn new_reusing(earlier: Controller, setup: Setup, mut duty: CommitteeDuty) -> Result<Self, Refusal> {
         setup.common.retain_known_validators(&mut duty.validator_duties)?;
         duty.validate(setup.common.fork)?;
@@ -197,8 +197,7 @@ impl CommitteeRunner {
         self.run_step(|runner, out| runner.dispatch(input, out))
     }
 
-    /// Calls the handler for this kind of input. An input that only another kind of runner handles is
-    /// ignored.
+    /// Passes the input to its handler. Inputs that apply only to other duty types are ignored.
     fn dispatch(&mut self, input: Input, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         match input {
             Input::Begin => self.begin(out)?,

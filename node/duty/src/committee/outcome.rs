@@ -49,8 +49,8 @@ impl CommitteeRunner {
             return blocked_by;
         }
         match (&self.local_data, &self.decision) {
-            // Missing attestation data is the reason even if QBFT started with an earlier slot's data,
-            // because we never had this slot's data to propose.
+            // We report missing attestation data even if QBFT started with an earlier slot's data, because
+            // our beacon node never gave us this slot's data to propose.
             (None, None) => FailureReason::NoAttestationData,
             (_, None) if self.consensus.saw_proposal() => FailureReason::NotDecided,
             (_, None) => FailureReason::NoProposal,

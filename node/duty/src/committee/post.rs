@@ -1,5 +1,5 @@
-//! The post-consensus stage of the committee duty: broadcasts our partial signatures and submits recombined
-//! ones.
+//! The post-consensus stage of the committee duty: broadcasts our partial signatures, and submits
+//! attestations and sync committee messages once their signatures are recombined.
 
 use types::{BeaconRole, PartialSignatureType, RefusalCode};
 
@@ -14,8 +14,8 @@ use crate::signature_exchange::BatchResults;
 use crate::step::{Effect, Milestone, Stage};
 
 impl CommitteeRunner {
-    /// Handles the result of signing: broadcasts our partial signatures in one message, in the order of the
-    /// validator duties.
+    /// Broadcasts the partial signatures that our key shares have created. They are sent in one message, in
+    /// the order of the validator duties.
     pub(super) fn on_signed(&mut self, signed: &[Signed], out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let Some(decision) = &self.decision else { return Err(RefusalCode::NoDecidedValue.into()) };
         let signer = self.setup.common.committee.own();
@@ -45,9 +45,9 @@ impl CommitteeRunner {
         Ok(())
     }
 
-    /// Handles recombination results: submits the attestations and sync committee messages whose signatures
-    /// are valid. For the others, drops the invalid partial signatures and recombines again if a quorum
-    /// remains.
+    /// Submits the attestations and sync committee messages whose recombined signatures are valid. For each
+    /// signature that failed verification, drops the invalid partial signatures, and recombines again if a
+    /// quorum remains.
     ///
     /// # Errors
     /// [`RefusalCode::ReconstructSignature`] if any signature failed verification. The valid signatures are

@@ -54,7 +54,8 @@ pub struct SignedObject {
     pub signature: SignatureBytes,
 }
 
-/// The result of one [`SigningTask`]: our partial signature, or the reason why this node did not sign.
+/// The outcome of one [`SigningTask`], successful or not: our partial signature, or the reason why this node
+/// did not sign.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Signed {
     /// The validator.

@@ -13,7 +13,7 @@ use crate::collector::SignatureId;
 use crate::consensus::Consensus;
 use crate::refusal::Refusal;
 
-/// How far a running committee duty has got: the state from which tests restore a runner (ssv-spec
+/// A snapshot of a running committee duty's state, from which tests restore a runner (ssv-spec
 /// `ssv/runner_state.go`).
 #[derive(Debug)]
 pub struct Progress {

@@ -18,7 +18,8 @@ pub enum AttestationIndex {
 }
 
 impl AttestationIndex {
-    /// Returns the attestation data `index` for a validator's duty and the decided beacon vote.
+    /// Returns the `index` field of the attestation data that the validator of `duty` signs: its beacon
+    /// committee index, zero, or the payload status in `vote`, depending on the fork.
     #[must_use]
     pub fn of(self, duty: &ValidatorDuty, vote: &AnyBeaconVote) -> CommitteeIndex {
         match self {

@@ -44,9 +44,11 @@ use crate::step::Stage;
 #[doc(hidden)]
 pub use crate::earlier_names::sign_only::*;
 
-/// Maximum number of different proposer preferences that gossip validation accepts per operator and proposal.
+/// Maximum number of different proposer preferences messages that gossip validation accepts from one operator
+/// for one block proposal.
 pub const MAX_PREFERENCES: usize = 4;
-/// Maximum number of builder request authorisations that gossip validation accepts per operator and proposal.
+/// Maximum number of builder request authorisations (signed messages with which a proposer requests bids from
+/// builders) that gossip validation accepts per operator and block proposal.
 pub const MAX_AUTHORISATIONS: usize = 8;
 
 /// The fixed parameters of a payload attestation or proposer preferences duty.
@@ -65,17 +67,18 @@ pub struct Setup {
     pub domains: Domains,
 }
 
-/// An object for which the duty needs the validator's signature, with its partial signature type and signing
-/// root.
+/// A message that the validator must sign in this duty (for example, a payload attestation), with its partial
+/// signature type and signing root.
 #[derive(Debug, Clone)]
 struct RequestedObject {
     object: ShareObject,
     kind: PartialSignatureType,
-    /// The validator and signing root under which its partial signatures are stored.
+    /// The validator and signing root under which this object's partial signatures are stored.
     id: SignatureId,
 }
 
-/// The runner of a duty without consensus: one validator's payload attestation or proposer preferences.
+/// The runner of a duty that only signs, without QBFT consensus: one validator's payload attestation or
+/// proposer preferences.
 #[derive(Debug)]
 pub struct SignOnly {
     setup: Setup,
@@ -87,16 +90,16 @@ pub struct SignOnly {
     /// Whether payload attestation data has been requested from the beacon node.
     fetching: bool,
     begun: bool,
-    /// The objects that the duty currently needs signatures for, in order.
+    /// The objects for which the duty currently needs the validator's signature. A restart of the duty
+    /// replaces them.
     asked: Vec<RequestedObject>,
-    /// The partial signatures that we have asked our key share for, including requests that are still
-    /// pending.
+    /// The partial signatures that we have requested from our key share, including those not yet created.
     signed: BTreeMap<SignatureId, PartialSignatureType>,
     /// The signatures that were submitted to the beacon nodes.
     submitted: BTreeSet<SignatureId>,
     parts: SignatureExchange,
-    /// The payload attestation or proposer preferences that each operator signed last, to detect
-    /// disagreement.
+    /// The validator and signing root of the latest payload attestation or proposer preferences that each
+    /// operator signed. Used to detect operators who signed different data than we did.
     last_signed: BTreeMap<OperatorId, SignatureId>,
     ended: bool,
     /// Whether the duty has expired.
@@ -157,16 +160,16 @@ impl SignOnly {
         self.id
     }
 
-    /// Returns `true` if the duty has ended for good. A proposer preferences duty can restart after a reorg,
-    /// so it ends for good only once its slot is over.
+    /// Returns `true` if the duty has ended and cannot restart. A proposer preferences duty can restart after
+    /// a reorg, so for that duty this is `true` only once it has expired.
     #[must_use]
     pub const fn has_ended(&self) -> bool {
         self.ended && (self.objects.is_empty() || self.is_over)
     }
 
-    /// Replaces the proposer preferences to sign with those of `newer`, a runner created for the same duty
-    /// after a reorg. They are signed when the duty restarts. We keep this runner instead of `newer`, because
-    /// it knows what we have signed and received so far.
+    /// Updates this runner after a reorg with the proposer preferences of `newer`, a new runner for the same
+    /// duty. They are signed when the duty restarts. The caller keeps this runner and discards `newer`,
+    /// because only this runner has the record of what we have signed and received so far.
     pub fn renew(&mut self, newer: &Self) {
         if !newer.objects.is_empty() {
             self.objects.clone_from(&newer.objects);

@@ -31,8 +31,7 @@ impl SignOnly {
         Step { effects, refusal }
     }
 
-    /// Calls the handler for this kind of input. An input that only another kind of runner handles is
-    /// ignored.
+    /// Passes the input to its handler. Inputs that apply only to other duty types are ignored.
     fn dispatch(&mut self, input: Input, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         match input {
             Input::Begin if self.objects.is_empty() => {
@@ -110,8 +109,9 @@ impl SignOnly {
         let mut entries = Vec::new();
         for (object, signature) in results {
             let Some(asked) = self.asked.iter().find(|asked| asked.object == *object) else {
-                // The duty has restarted and no longer needs this object, so its signature is not broadcast.
-                // Mark it as unsigned, so that we sign it again if a later restart needs it.
+                // The duty restarted while this object was being signed and no longer needs it, so we do not
+                // broadcast the signature. Mark the object as unsigned, so that we sign it again if a later
+                // restart needs it.
                 let root = self.setup.domains.signing_root(object);
                 self.signed.remove(&SignatureId { validator: self.duty.validator_index, root });
                 continue;
@@ -132,7 +132,8 @@ impl SignOnly {
         Ok(())
     }
 
-    /// Validates and stores an operator's partial signatures, and requests recombination on a quorum.
+    /// Validates and stores an operator's partial signatures, and requests recombination of each signature
+    /// that reaches a quorum.
     fn on_message(&mut self, message: &SignedSsvMessage, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         validate_message(message, self.id)?;
         if message.ssv_message.msg_type != MsgType::PartialSignature {
@@ -181,8 +182,8 @@ impl SignOnly {
         }
     }
 
-    /// Handles recombination results: submits the objects whose signatures are valid. Recombines the others
-    /// again if a quorum of partial signatures remains.
+    /// Submits the objects whose recombined signatures are valid. A signature that failed verification is
+    /// recombined again if a quorum of partial signatures remains.
     ///
     /// # Errors
     /// [`RefusalCode::ReconstructSignature`] if any signature failed verification. The valid signatures are
@@ -234,7 +235,7 @@ impl SignOnly {
         self.end_duty(end, out);
     }
 
-    /// Emits the duty's outcome, unless it has already ended.
+    /// Ends the duty and emits its outcome. Does nothing if the duty has already ended.
     fn end_duty(&mut self, end: End, out: &mut Vec<Effect>) {
         if !std::mem::replace(&mut self.ended, true) {
             let (validator, role) = (self.duty.validator_index, self.duty.role);
