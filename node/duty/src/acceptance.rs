@@ -37,8 +37,8 @@ pub(crate) trait ConsensusRunner {
     /// Handles the value that QBFT decided.
     fn on_decided(&mut self, decided: &Decided, out: &mut Vec<Effect>) -> Result<(), Refusal>;
 
-    /// Runs `handle`, which processes one input, and then retries the buffered early messages. The retries
-    /// repeat until no further message is accepted, and are skipped if the input was refused.
+    /// Processes one input by calling `handle`, then retries the messages that were buffered for arriving too
+    /// early. The retries repeat until no further message is accepted. They are skipped if `handle` fails.
     fn run_step(&mut self, handle: impl FnOnce(&mut Self, &mut Vec<Effect>) -> Result<(), Refusal>) -> Step {
         let mut effects = Vec::new();
         let refusal = handle(self, &mut effects).err();
@@ -52,7 +52,8 @@ pub(crate) trait ConsensusRunner {
         Step { effects, refusal }
     }
 
-    /// Handles a message, and buffers it if it was refused only for arriving too early.
+    /// Handles an incoming SSV message. If it is refused only because it arrived too early, buffers it for a
+    /// retry.
     fn on_message(&mut self, message: SignedSsvMessage, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let result = self.validate_and_route(&message, out);
         if result.as_ref().is_err_and(Refusal::is_retryable)
@@ -63,7 +64,8 @@ pub(crate) trait ConsensusRunner {
         result
     }
 
-    /// Validates and decodes a message, and passes it to the handler of its type.
+    /// Validates and decodes an SSV message, and passes it to the handler for QBFT messages or for partial
+    /// signatures.
     fn validate_and_route(
         &mut self,
         message: &SignedSsvMessage,
@@ -75,7 +77,8 @@ pub(crate) trait ConsensusRunner {
             return Err(Refusal::Empty);
         }
         // ssv-spec keeps one runner per committee and slot, and refuses a message for a slot without a runner
-        // before it checks anything further. We do the same, to return the same error code.
+        // before it checks anything further. We refuse a message for another slot at the same point, so that
+        // it gets the same error code.
         let has_no_runner = |message_slot| is_addressed_by_committee(id) && message_slot != slot;
         match message.ssv_message.msg_type {
             MsgType::Consensus => match consensus::decode(message)? {
@@ -97,8 +100,8 @@ pub(crate) trait ConsensusRunner {
     }
 }
 
-/// Checks that a signed SSV message is well-formed, and that its message id matches `expected`. The
-/// comparisons run in ssv-spec's order: committee id then role, or role then validator key.
+/// Checks that a signed SSV message is well-formed, and that its message id matches `expected`. As in
+/// ssv-spec, a committee's id is compared before the role, and a validator's public key after the role.
 pub(crate) fn validate_message(message: &SignedSsvMessage, expected: MessageId) -> Result<(), Refusal> {
     message.validate()?;
     let id = message.ssv_message.msg_id;

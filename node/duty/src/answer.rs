@@ -3,7 +3,8 @@
 use crate::reason::FailureReason;
 use crate::warning::Warning;
 
-/// Why this node did not make a partial signature.
+/// The reason why this node did not produce a partial signature: signing was refused, failed, or is paused
+/// for safety.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Withheld {
     /// The vault, which holds our key shares, refused to sign, for example because of slashing protection.
@@ -13,7 +14,7 @@ pub enum Withheld {
     #[error("the remote signer gave no signature")]
     SignerFailed,
     /// The validator was recently moved to our committee. Its previous operators may still be signing for it,
-    /// if they follow a branch of the chain that lacks the move.
+    /// if their chain head does not include the contract event that moved it.
     #[error("the moved validator waits for the chain")]
     HeldAfterMove,
     /// The doppelganger check has not finished: the validator may also be running elsewhere.
@@ -22,11 +23,11 @@ pub enum Withheld {
     /// Our copy of the SSV registry is stale, so the validator may have moved to other operators.
     #[error("the registry is stale: contract event sync is behind")]
     RegistryTooOld,
-    /// Our beacon nodes have imported the head only optimistically: no execution client has verified it.
+    /// The chain head is optimistic on our beacon nodes: no execution client has verified its payload.
     #[error("the head is optimistic: no execution client has verified it")]
     HeadUnverified,
-    /// Another validator of the same owner was slashed, so signing is paused for that owner (the slashing
-    /// brake) until the pause is lifted.
+    /// This node has paused signing for all validators of this owner, because one of them was slashed. The
+    /// pause (called the slashing brake) lasts until it is lifted.
     #[error("the slashing brake is engaged for this validator's owner")]
     SlashingBrake,
 }

@@ -46,7 +46,8 @@ pub(crate) fn validate(
     Ok(())
 }
 
-/// Wraps one partial signature as a `PartialSignatureMessage`, an entry of the message that we broadcast.
+/// Builds a `PartialSignatureMessage` from one of our partial signatures, as an entry of the list that we
+/// broadcast.
 pub(crate) const fn new_entry(
     signer: OperatorId,
     id: SignatureId,

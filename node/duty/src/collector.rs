@@ -27,21 +27,23 @@ pub struct SignatureId {
     pub root: Root,
 }
 
-/// The result of adding a partial signature with [`Collector::insert`].
+/// The result of [`Collector::insert`]: whether the partial signature was stored, and whether it completed a
+/// quorum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Insert {
-    /// The partial signature was stored, and triggers no recombination: there is no quorum yet, or there
-    /// already was one.
+    /// The partial signature was stored, and the caller need not recombine: either the quorum is still
+    /// incomplete, or it was complete before this signature.
     Held,
-    /// The partial signature was stored, and the caller should now recombine. Either it completes the quorum,
-    /// or it is the first new one since a failed attempt ([`Collector::wait_for_more`]).
+    /// The partial signature was stored, and the caller should now recombine. Either this partial signature
+    /// completes the quorum, or it is the first to arrive since a failed recombination
+    /// ([`Collector::wait_for_more`]).
     NewlyQuorate,
     /// The same partial signature from this operator is already stored.
     Same,
     /// A different partial signature from this operator is already stored for this validator and root. The
     /// caller must verify both to choose between them.
     Conflict,
-    /// The operator has reached its limit of stored partial signatures.
+    /// The partial signature was not stored, because we already hold the maximum number from this operator.
     Full,
 }
 
@@ -52,7 +54,8 @@ pub struct Collector {
     per_signer: usize,
     held: BTreeMap<SignatureId, BTreeMap<OperatorId, SignatureBytes>>,
     counts: BTreeMap<OperatorId, usize>,
-    /// Signatures whose recombination failed although none of the partial signatures is known to be invalid.
+    /// Signatures whose recombination failed with no partial signature identified as invalid. Each is
+    /// recombined again when its next partial signature arrives.
     awaiting_more: BTreeSet<SignatureId>,
 }
 
@@ -87,8 +90,8 @@ impl Collector {
         if signatures.len() == self.quorum || is_more { Insert::NewlyQuorate } else { Insert::Held }
     }
 
-    /// Makes the next partial signature for `id` trigger another recombination. Call it when recombination
-    /// failed but no partial signature was found to be invalid.
+    /// Marks the signature `id` to be recombined again when its next partial signature arrives. Does not
+    /// block. Call it when recombination failed but no partial signature was found to be invalid.
     pub fn wait_for_more(&mut self, id: SignatureId) {
         if self.has_quorum(id) {
             self.awaiting_more.insert(id);

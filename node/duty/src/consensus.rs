@@ -36,17 +36,17 @@ pub(crate) struct Decided {
     pub message: SignedSsvMessage,
 }
 
-/// The effects and decisions that QBFT produced for one input. They must be handled even if QBFT refused the
-/// input.
+/// The effects and decisions that QBFT produced for one input. The runner must handle them even if QBFT
+/// refused the input.
 #[derive(Debug, Default)]
 pub(crate) struct ConsensusStep {
-    /// Effects and decisions, in the order in which they must be handled.
+    /// QBFT's effects and decisions, in the order in which the runner must handle them.
     outputs: Vec<Output>,
     refusal: Option<Refusal>,
 }
 
 impl ConsensusStep {
-    /// Goes through the step's outputs in order: appends each effect to `out`, and calls `on_decided` for
+    /// Applies the outputs of a QBFT step in order: appends each effect to `out`, and calls `on_decided` for
     /// each decision.
     ///
     /// # Errors
@@ -93,6 +93,7 @@ pub(crate) fn value_from_bytes(bytes: Vec<u8>) -> Result<Value, Refusal> {
 }
 
 impl Consensus {
+    /// Creates the consensus state of a duty at `slot`, whose QBFT instance has not started yet.
     pub(crate) const fn new(controller: Controller, slot: Slot) -> Self {
         Self { controller, slot, permitted: None, started: false, decided: false, saw_proposal: false }
     }
@@ -116,22 +117,23 @@ impl Consensus {
         self.controller
     }
 
-    /// Returns `true` if the QBFT controller's height is at or past the duty's slot, so that the duty must
-    /// not begin (ssv-spec `ssv/runner.go` `ShouldProcessDuty`). Height 0 does not count, because it is also
-    /// the height of a controller that has run no instance.
+    /// Returns `true` if the QBFT controller's height is at or past the duty's slot. A new duty for that slot
+    /// must then be refused (ssv-spec `ssv/runner.go` `ShouldProcessDuty`). Returns `false` at height 0,
+    /// which is also the height of a controller that has run no instance.
     pub(crate) fn has_reached_duty_slot(&self) -> bool {
         let height = self.controller.height();
         height >= self.slot && height != Slot(0)
     }
 
-    /// Allows QBFT to start, now that our participation in it is recorded on disk. `may_send` is `false` if
-    /// we may already have sent QBFT messages for this duty before a restart, and so must send none.
+    /// Allows QBFT to start, once the caller has recorded on disk that we take part in this instance.
+    /// `may_send` is `false` if we may have sent QBFT messages for this duty before a restart. We then send
+    /// none, since they could conflict with the earlier ones.
     pub(crate) const fn on_start_recorded(&mut self, may_send: bool) {
         self.permitted = Some(may_send);
     }
 
-    /// Returns `true` if QBFT can start now: our participation is recorded on disk, and the instance has
-    /// neither started nor decided.
+    /// Returns `true` if the QBFT instance has neither started nor decided, and is allowed to start. It is
+    /// allowed once the caller has recorded on disk that we take part in it.
     pub(crate) const fn may_start(&self) -> bool {
         self.permitted.is_some() && !self.started && !self.decided
     }
@@ -146,7 +148,7 @@ impl Consensus {
         self.decided
     }
 
-    /// Returns `true` if a QBFT proposal has been accepted in any round.
+    /// Returns `true` if our QBFT controller has accepted a leader's proposal in any round.
     pub(crate) const fn saw_proposal(&self) -> bool {
         self.saw_proposal
     }
@@ -158,7 +160,7 @@ impl Consensus {
         self.convert_qbft_step(step)
     }
 
-    /// Starts the QBFT instance without an input value of our own.
+    /// Starts our QBFT instance without an input value, so that we can vote on other operators' proposals.
     pub(crate) fn join(&mut self, check: Arc<dyn ValueCheck>) -> ConsensusStep {
         let step = self.controller.step(qbft::Input::Join { height: self.slot, check });
         self.started = step.refusal.is_none();
@@ -230,8 +232,8 @@ impl Consensus {
         self.convert_qbft_step(step)
     }
 
-    /// Converts the QBFT controller's effects to the duty runner's effects. A decided message is published
-    /// even if we refuse to sign its value, because other operators may have missed the commits.
+    /// Converts the QBFT controller's effects to the duty runner's effects. We publish a decided message even
+    /// if we refuse to sign its value, because other operators may have missed the commits.
     fn convert_qbft_step(&mut self, step: qbft::Step) -> ConsensusStep {
         let may_send = self.permitted == Some(true);
         let mut result = ConsensusStep { outputs: Vec::new(), refusal: step.refusal.map(Refusal::from) };

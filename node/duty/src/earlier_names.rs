@@ -1,4 +1,4 @@
-//! The earlier names of public items, kept so that code outside this repository still finds them.
+//! Deprecated aliases of renamed public items, kept for compatibility with earlier releases.
 
 use qbft::Controller;
 use types::CommitteeDuty;
@@ -6,41 +6,49 @@ use types::CommitteeDuty;
 use crate::{Refusal, Setup};
 
 pub(crate) mod collector {
-    /// Earlier name of [`SignatureId`](crate::collector::SignatureId).
+    /// Deprecated alias of [`SignatureId`](crate::collector::SignatureId), kept for compatibility with
+    /// earlier releases.
     pub use crate::collector::SignatureId as SignatureSlot;
 }
 
 pub(crate) mod committee {
-    /// Earlier name of [`AnyBeaconVote`](crate::committee::AnyBeaconVote).
+    /// Deprecated alias of [`AnyBeaconVote`](crate::committee::AnyBeaconVote), kept for compatibility with
+    /// earlier releases.
     pub use crate::committee::AnyBeaconVote as Vote;
-    /// Earlier name of [`BeaconVoteCheck`](crate::committee::BeaconVoteCheck).
+    /// Deprecated alias of [`BeaconVoteCheck`](crate::committee::BeaconVoteCheck), kept for compatibility
+    /// with earlier releases.
     pub use crate::committee::BeaconVoteCheck as VoteCheck;
-    /// Earlier name of [`CommitteeSubmission`](crate::committee::CommitteeSubmission).
+    /// Deprecated alias of [`CommitteeSubmission`](crate::committee::CommitteeSubmission), kept for
+    /// compatibility with earlier releases.
     pub use crate::committee::CommitteeSubmission as VoteSubmission;
-    /// Earlier name of [`LocalAttestationData`](crate::committee::LocalAttestationData).
+    /// Deprecated alias of [`LocalAttestationData`](crate::committee::LocalAttestationData), kept for
+    /// compatibility with earlier releases.
     pub use crate::committee::LocalAttestationData as OwnView;
 }
 
 pub(crate) mod runner {
-    /// Earlier name of [`StoredSignature`](crate::runner::StoredSignature).
+    /// Deprecated alias of [`StoredSignature`](crate::runner::StoredSignature), kept for compatibility with
+    /// earlier releases.
     #[cfg(feature = "restore")]
     pub use crate::runner::StoredSignature as Held;
-    /// Earlier names of the types of aggregator selection.
+    /// Deprecated aliases of the aggregator selection types, kept for compatibility with earlier releases.
     pub use crate::runner::{Candidate as Claim, SelectionScope as Subject, SpecSelection as ByProof};
-    /// Earlier names of the types with which a runner is set up.
+    /// Deprecated aliases of the runner's setup types, kept for compatibility with earlier releases.
     pub use crate::runner::{PreviousDuty as Past, ValueCheckContext as Facts};
 }
 
 pub(crate) mod sign_only {
-    /// Earlier name of [`MAX_AUTHORISATIONS`](crate::sign_only::MAX_AUTHORISATIONS).
+    /// Deprecated alias of [`MAX_AUTHORISATIONS`](crate::sign_only::MAX_AUTHORISATIONS), kept for
+    /// compatibility with earlier releases.
     pub use crate::sign_only::MAX_AUTHORISATIONS as MOST_AUTHORISATIONS;
-    /// Earlier name of [`MAX_PREFERENCES`](crate::sign_only::MAX_PREFERENCES).
+    /// Deprecated alias of [`MAX_PREFERENCES`](crate::sign_only::MAX_PREFERENCES), kept for compatibility
+    /// with earlier releases.
     pub use crate::sign_only::MAX_PREFERENCES as MOST_PREFERENCES;
 }
 
 impl crate::LocalAttestationData {
-    /// Earlier name of [`Self::with_all_watermarks`], kept for compatibility. Pairs a beacon vote with all
-    /// the given slashing protection watermarks.
+    /// Deprecated alias of [`Self::with_all_watermarks`], kept for compatibility with earlier releases. Pairs
+    /// a beacon vote with all the given slashing protection watermarks.
     #[doc(hidden)]
     pub fn whole(vote: impl Into<crate::AnyBeaconVote>, watermarks: Vec<crate::Watermark>) -> Self {
         Self::with_all_watermarks(vote, watermarks)

@@ -8,12 +8,12 @@ use std::collections::BTreeMap;
 
 use types::{OperatorId, SignedSsvMessage};
 
-/// Maximum number of separate message quotas. Each of the 13 operators of the largest committee has one. The
-/// last is shared by all messages with several signers, which are QBFT decided messages.
+/// Maximum number of per-sender quotas in one message buffer: one for each of the 13 operators of the largest
+/// committee, plus one that all QBFT decided messages share, since they have several signers.
 pub const MAX_QUOTA_OWNERS: usize = 14;
 
-/// An amount of buffer space, in messages and bytes. Used both for an operator's limit and for its current
-/// usage.
+/// An amount of space in a message buffer, as a message count and a byte count. It expresses either an
+/// operator's limit or its current usage.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Quota {
     /// Number of messages.
@@ -22,7 +22,7 @@ pub struct Quota {
     pub bytes: usize,
 }
 
-/// Tracks how much of its quota each operator's buffered messages use.
+/// Tracks the space that each operator's messages occupy in a buffer, and enforces a per-operator limit.
 #[derive(Debug)]
 pub struct Quotas {
     quota: Quota,
@@ -30,14 +30,15 @@ pub struct Quotas {
 }
 
 impl Quotas {
-    /// Creates a tracker of buffer usage that allows each operator up to `quota` of buffered messages.
+    /// Creates an empty tracker of buffer usage, with `quota` as the limit for each operator's buffered
+    /// messages.
     #[must_use]
     pub const fn of(quota: Quota) -> Self {
         Self { quota, taken: BTreeMap::new() }
     }
 
-    /// Takes buffer space for a message from its signer's quota. Returns `false`, and takes nothing, if the
-    /// message would exceed the quota.
+    /// Takes space for a message out of its signer's buffer quota. Returns `false`, and changes nothing, if
+    /// the message does not fit in the quota.
     pub fn take(&mut self, message: &SignedSsvMessage) -> bool {
         let account = quota_owner(message);
         if !self.taken.contains_key(&account) && self.taken.len() >= MAX_QUOTA_OWNERS {
@@ -53,7 +54,7 @@ impl Quotas {
         true
     }
 
-    /// Releases the quota used by a message that has left the buffer.
+    /// Gives a message's space back to its signer's buffer quota, after the message has left the buffer.
     pub fn give_back(&mut self, message: &SignedSsvMessage) {
         let account = quota_owner(message);
         let Some(taken) = self.taken.get_mut(&account) else { return };

@@ -5,21 +5,22 @@
 use crate::step::End;
 
 types::named_enum! {
-    /// The phase in which a duty failed. The variants are in chronological order. Stored records, metrics and
-    /// documentation use the name `room` for the phase.
+    /// The phase in which a duty failed. The variants are in chronological order. In stored records, metrics
+    /// and documentation, the field that holds the phase is named `room`.
     #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
     pub enum DutyPhase {
         /// The duty was scheduled, but its runner never started or was stopped early.
         Schedule => "schedule",
-        /// Too few valid pre-consensus partial signatures arrived.
+        /// Fewer than a quorum of operators sent valid pre-consensus partial signatures.
         PreConsensus => "pre_consensus",
         /// Our beacon node did not supply the input value for consensus.
         Beacon => "beacon",
         /// The committee did not decide, or decided a value that this operator must not sign.
         Consensus => "consensus",
-        /// Our partial signature was refused or withheld.
+        /// This node produced no partial signature: its vault (key share store) or remote signer gave none,
+        /// or a safety check had paused signing.
         Vault => "vault",
-        /// Too few valid post-consensus partial signatures arrived.
+        /// Fewer than a quorum of operators sent valid post-consensus partial signatures.
         PostConsensus => "post_consensus",
         /// The beacon nodes did not accept the signed object.
         Submission => "submission",
@@ -27,7 +28,7 @@ types::named_enum! {
 }
 
 impl DutyPhase {
-    /// Returns a human-readable description of the phase.
+    /// Returns a human-readable description of what happens in this phase of a duty.
     #[must_use]
     pub const fn meaning(self) -> &'static str {
         match self {
@@ -48,9 +49,9 @@ types::named_enum! {
     /// Why a duty failed.
     #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
     pub enum FailureReason {
-        /// The node stopped, or was too busy, before the duty started.
+        /// The duty never started, because this node stopped first or was too busy.
         NeverStarted => "never_started",
-        /// The node was stopped or killed while the duty was running.
+        /// This node was stopped or killed while the duty was running.
         NodeStopped => "node_stopped",
         /// The committee was removed from our copy of the SSV registry while the duty was running.
         CommitteeLeft => "committee_left",
@@ -69,12 +70,12 @@ types::named_enum! {
         NoAttestationData => "no_attestation_data",
         /// No beacon node answered with a block, an aggregate or a contribution in time.
         NoOwnValue => "no_own_value",
-        /// The value from our beacon node failed our QBFT value check: it is inconsistent, or conflicts with
-        /// our signing history.
+        /// The input value from our beacon node failed our QBFT value check: it is invalid, or conflicts with
+        /// what our key shares have already signed.
         OwnValueRefused => "own_value_refused",
-        /// No QBFT proposal was accepted before the duty expired.
+        /// This node accepted no QBFT proposal before the duty expired.
         NoProposal => "no_proposal",
-        /// A QBFT proposal was accepted, but the committee did not decide before the duty expired.
+        /// This node accepted a QBFT proposal, but the committee did not decide before the duty expired.
         NotDecided => "not_decided",
         /// The decided value fails our value check, so this operator does not sign it.
         DecidedValueRefused => "decided_value_refused",
@@ -85,19 +86,19 @@ types::named_enum! {
         SigningRefused => "signing_refused",
         /// The remote signer refused to sign, or did not answer.
         SignerFailed => "signer_failed",
-        /// Our signature was withheld, because the validator was recently moved to our committee. Its
-        /// previous operators may still be signing for it, if they follow a branch of the chain that lacks
-        /// the move.
+        /// This node did not sign, because the validator was recently moved to our committee. Its previous
+        /// operators may still be signing for it, if their chain head does not include the move.
         HeldAfterMove => "held_after_move",
-        /// Our signature was withheld during the doppelganger check, because the validator may also be
-        /// running elsewhere.
+        /// This node did not sign, because the validator's doppelganger check had not finished: the validator
+        /// may also be running elsewhere.
         Doppelganger => "doppelganger",
-        /// Our signature was withheld: our copy of the SSV registry is stale, so the validator may have moved
-        /// to other operators.
+        /// This node did not sign, because its copy of the SSV registry is stale, so the validator may have
+        /// moved to other operators.
         RegistryTooOld => "registry_too_old",
-        /// Our signature was withheld, because our beacon nodes have imported the head only optimistically.
+        /// This node did not sign, because its beacon nodes had imported the chain head only optimistically.
         HeadUnverified => "head_unverified",
-        /// Our signature was withheld, because a validator of the same owner was slashed.
+        /// This node did not sign, because it paused signing for all of the owner's validators after one of
+        /// them was slashed.
         SlashingBrake => "slashing_brake",
         /// Less than a quorum of post-consensus partial signatures arrived.
         PartialSignaturesMissing => "partial_signatures_missing",
@@ -139,8 +140,8 @@ impl FailureReason {
         }
     }
 
-    /// Returns `true` if the failure is this node's own fault, caused by its host, its Ethereum clients or
-    /// its signing history.
+    /// Returns `true` if the cause of the failure lies with our own node (its host, Ethereum clients or
+    /// signing history), and not with other operators.
     #[must_use]
     pub const fn is_own(self) -> bool {
         matches!(self.phase(), DutyPhase::Beacon | DutyPhase::Vault | DutyPhase::Submission)

@@ -14,7 +14,7 @@ use types::{OperatorId, PublicKeyBytes, Root, SignatureBytes, ValidatorIndex};
 
 use crate::collector::SignatureId;
 
-/// The parsed public keys of one validator.
+/// One validator's BLS public key and the public keys of its key shares, parsed for signature verification.
 #[derive(Debug, Clone)]
 pub struct ValidatorKeys {
     /// The validator's key.
@@ -41,7 +41,7 @@ impl ValidatorKeys {
     }
 }
 
-/// The parsed public keys of a committee's validators.
+/// The parsed BLS public keys of a committee's validators and of their key shares, by validator index.
 #[derive(Debug, Clone, Default)]
 pub struct CommitteeKeys(HashMap<ValidatorIndex, Arc<ValidatorKeys>>);
 
@@ -94,17 +94,20 @@ impl FromIterator<(ValidatorIndex, Arc<ValidatorKeys>)> for CommitteeKeys {
 pub struct RecombineTask {
     /// The validator and signing root of the signature.
     pub id: SignatureId,
-    /// The partial signatures by operator: at least a quorum.
+    /// The partial signatures to recombine, each with the operator who sent it. There is at least a quorum of
+    /// them.
     pub parts: Vec<(OperatorId, SignatureBytes)>,
 }
 
-/// The result of a [`RecombineTask`]: the validator's signature, or the operators at fault.
+/// The result of recombining partial signatures: the validator's signature, or the operators who sent invalid
+/// ones.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Recombined {
     /// The validator and signing root of the signature.
     pub id: SignatureId,
     /// The verified signature or, on failure, the operators whose partial signatures are invalid. The list is
-    /// empty if no operator is blamed, as when our stored share keys do not match the validator's key.
+    /// empty if the failure is no operator's fault, for example when our stored share keys do not match the
+    /// validator's key.
     pub result: Result<SignatureBytes, Vec<OperatorId>>,
 }
 
@@ -142,8 +145,9 @@ pub fn recombine_each(
             order.push(place);
         }
     }
-    // This fails only if an operator id is zero or repeated within a task, which `Collector` rules out. If it
-    // did fail, every task would fail without blaming any operator.
+    // `reconstruct_many` fails only if an operator id is zero or repeated within a task, which the collected
+    // partial signatures rule out. If it did fail, every task would fail with an empty list of faulty
+    // operators.
     let outcomes = reconstruct_many(&batch, cache, rng).unwrap_or_default();
     for (place, outcome) in order.into_iter().zip(outcomes) {
         if let Some(result) = results.get_mut(place) {

@@ -3,8 +3,8 @@
 use qbft::ValueRefusal;
 use types::RefusalCode;
 
-/// Why a duty runner refused an input. Errors that ssv-spec numbers carry its error code, as of the Boole
-/// fork. Each other error has its own variant.
+/// Why a duty runner refused an input. An error that has a code in ssv-spec (as of the Boole fork) holds that
+/// code. Every other error has its own variant.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     /// An error that has a code in ssv-spec (`types/error.go`).
@@ -16,7 +16,7 @@ pub enum Refusal {
     /// A single-validator duty was set up with the keys of no validator, or of several.
     #[error("a single-validator duty must have one share, found {held}")]
     NotOneShare {
-        /// The number of validators whose keys were given.
+        /// The number of validators whose keys are in the runner's setup.
         held: usize,
     },
     /// The message has no payload.
@@ -25,10 +25,10 @@ pub enum Refusal {
     /// The message is neither a QBFT message nor a partial signature message.
     #[error("the message is neither a consensus nor a partial signature message")]
     UnknownType,
-    /// The message is for another role.
+    /// The role in the message id differs from the role of this runner's duty.
     #[error("the message is for another role")]
     WrongRole,
-    /// The message is for another validator.
+    /// The public key in the message id is not that of this duty's validator.
     #[error("the message is for another validator")]
     ForeignValidator,
     /// The payload does not decode as the type that the message declares.
@@ -40,7 +40,7 @@ pub enum Refusal {
     /// The partial signatures are of a type that this duty does not use.
     #[error("wrong type of partial signature for this duty")]
     WrongPhase,
-    /// The signer is not in the committee.
+    /// The operator who signed the message is not in the duty's committee.
     #[error("the signer is not in the committee")]
     ForeignSigner,
     /// Our partial signatures exceed the size limit of one message.
@@ -69,7 +69,8 @@ impl Refusal {
     }
 
     /// Returns `true` if the refused message may just have arrived too early, so that a retry could succeed.
-    /// Call it only for a duty that has not ended, because it takes `NoRunningDuty` to mean "not begun yet".
+    /// Call it only for a duty that has not ended: it treats the code `NoRunningDuty` as "the duty has not
+    /// begun yet".
     #[must_use]
     pub(crate) fn is_retryable(&self) -> bool {
         if matches!(self, Self::Consensus(qbft::Refusal::NoInstance)) {
@@ -96,13 +97,13 @@ impl From<RefusalCode> for Refusal {
     }
 }
 
-/// Returns the error with which a QBFT value check refuses a value, carrying an ssv-spec error code.
+/// Returns an `Err` with an ssv-spec error code, for a QBFT value check that refuses a proposed value.
 pub(crate) const fn refuse(code: RefusalCode, reason: &'static str) -> Result<(), ValueRefusal> {
     Err(ValueRefusal::rule(code, reason))
 }
 
-/// Returns the error with which a QBFT value check refuses a value, for a rule that has no ssv-spec error
-/// code.
+/// Returns an `Err` for a QBFT value check that refuses a proposed value under a rule that has no ssv-spec
+/// error code.
 pub(crate) const fn refuse_without_code(reason: &'static str) -> Result<(), ValueRefusal> {
     Err(ValueRefusal { code: None, reason })
 }

@@ -9,7 +9,8 @@ use crate::recombine::CommitteeKeys;
 use crate::signature_exchange::SignatureExchange;
 use crate::step::Stage;
 
-/// The SSV fork, operator committee and validator keys with which a duty runs.
+/// The setup that is common to the runners of consensus duties: the SSV fork, operator committee and
+/// validator keys.
 #[derive(Debug, Clone)]
 pub struct CommonSetup {
     /// The SSV fork of the duty's epoch; it does not change during the duty.
@@ -44,7 +45,8 @@ impl CommonSetup {
         }
     }
 
-    /// Returns an empty store for the pre-consensus or post-consensus partial signatures of a duty.
+    /// Creates an empty `SignatureExchange`, which stores the operators' pre-consensus or post-consensus
+    /// partial signatures for a duty.
     pub(crate) fn signature_exchange(&self, stage: Stage) -> SignatureExchange {
         let per_signer = PartialSignatureMessages::max_messages(self.fork);
         SignatureExchange::new(stage, &self.committee, per_signer, &self.keys)

@@ -1,5 +1,5 @@
-//! The pre-consensus or post-consensus partial signatures of a duty: stores those received, requests
-//! recombination on a quorum, and drops invalid ones.
+//! Stores the partial signatures that a duty receives before or after consensus, requests their recombination
+//! once there is a quorum, and drops invalid ones.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -49,6 +49,7 @@ pub(crate) struct SignatureExchange {
 }
 
 impl SignatureExchange {
+    /// Creates an empty store that holds up to `per_signer` partial signatures from each operator.
     pub(crate) fn new(
         stage: Stage,
         committee: &Committee,
@@ -67,7 +68,7 @@ impl SignatureExchange {
         }
     }
 
-    /// Returns the stored partial signatures.
+    /// Returns the collector, which stores the partial signatures received so far.
     pub(crate) const fn collector(&self) -> &Collector {
         &self.collector
     }
@@ -82,7 +83,7 @@ impl SignatureExchange {
 
     /// Stores the partial signatures in one operator's message, and returns the ids of the signatures that
     /// are now ready to recombine, in message order. If a valid partial signature replaces an invalid stored
-    /// one, the operator is reported.
+    /// one, emits [`Effect::BadPartialSignature`] for the operator.
     pub(crate) fn insert_bundle(
         &mut self,
         signer: OperatorId,
@@ -122,8 +123,8 @@ impl SignatureExchange {
         tasks
     }
 
-    /// Requests recombination of the signatures `ids`, if there are any. The first call with any also emits
-    /// [`Milestone::Quorum`], so that the time of the first quorum is recorded.
+    /// Requests recombination of the signatures `ids`, if there are any. The first request also emits
+    /// [`Milestone::Quorum`], so that the caller records when the first quorum was reached.
     pub(crate) fn request_recombination(&mut self, ids: Vec<SignatureId>, out: &mut Vec<Effect>) {
         if ids.is_empty() {
             return;
@@ -135,8 +136,8 @@ impl SignatureExchange {
         out.push(Effect::Recombine { stage: self.stage, tasks: self.build_recombine_tasks(ids) });
     }
 
-    /// Splits recombination results into verified signatures and failures. Invalid partial signatures are
-    /// dropped, and their operators reported.
+    /// Splits recombination results into verified signatures and failures. Drops each invalid partial
+    /// signature, and emits [`Effect::BadPartialSignature`] for the operator who sent it.
     pub(crate) fn split_results(&mut self, results: Vec<Recombined>, out: &mut Vec<Effect>) -> BatchResults {
         self.recombining = self.recombining.saturating_sub(1);
         let mut sorted = BatchResults::default();

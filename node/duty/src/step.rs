@@ -14,14 +14,14 @@ use crate::recombine::{RecombineTask, Recombined};
 use crate::refusal::Refusal;
 use crate::runner::{Fetch, Fetched, ShareObject, ShareRequest, Submission};
 
-/// The result of feeding one input to a runner. The effects must be performed even if the input was refused,
-/// because the state may have changed before the refusal.
+/// The effects and the refusal, if any, that a duty runner returns for one input. The caller must perform the
+/// effects even if the input was refused, because the runner's state may have changed before the refusal.
 #[derive(Debug, Default)]
 #[must_use = "effects that are not carried out stop the duty"]
 pub struct Step {
     /// The effects to perform, in this order.
     pub effects: Vec<Effect>,
-    /// Why the input was refused.
+    /// Why the runner refused the input, or `None` if it accepted the input.
     pub refusal: Option<Refusal>,
 }
 
@@ -43,8 +43,8 @@ pub enum Input {
     /// The answer to [`Effect::BeginConsensus`]. `false` means that this node may already have sent QBFT
     /// messages for this duty before a restart: it then sends none, but still signs the decided value.
     ConsensusPermitted(bool),
-    /// An SSV message for this duty, from a peer or our own looped back. Its RSA signatures are already
-    /// verified.
+    /// An SSV message for this duty: either from a peer, or one that we broadcast ourselves. The caller has
+    /// already verified its RSA signatures.
     Message(SignedSsvMessage),
     /// The QBFT round timer started by [`Effect::ArmTimer`] has expired.
     Timeout {
@@ -63,9 +63,9 @@ pub enum Input {
     },
     /// The duty has expired: every validator duty that is still pending ends as failed.
     GiveUp,
-    /// Fallback attestation data from an earlier slot of the same epoch, sent when our beacon node is slow to
-    /// answer [`Effect::FetchAttestationData`]. Its source and target checkpoints still apply, so QBFT
-    /// proposals can be checked against it.
+    /// Fallback attestation data from an earlier slot of the same epoch. The caller supplies it when our
+    /// beacon node is slow to answer [`Effect::FetchAttestationData`]. Its source and target checkpoints
+    /// still apply, so the runner can check QBFT proposals against them.
     EarlierAttestationData(LocalAttestationData),
     /// The answer to [`Effect::FetchAttestationData`]. `None`: no beacon node answered.
     AttestationData(Option<LocalAttestationData>),
@@ -122,7 +122,8 @@ pub enum Effect {
         /// The round that begins.
         round: Round,
     },
-    /// Sign the message with the operator's RSA key, publish it, and loop it back as [`Input::Message`].
+    /// Sign the message with this operator's RSA key, publish it, and pass it back to this runner as
+    /// [`Input::Message`].
     Broadcast(Unsigned),
     /// Publish a QBFT decided message, which already holds the signatures of a quorum.
     PublishDecided(SignedSsvMessage),
@@ -161,14 +162,15 @@ pub enum Effect {
     Disagrees {
         /// The operator who signed different data.
         operator: OperatorId,
-        /// The validator, and the unexpected signing root.
+        /// The validator, and the signing root that the other operator signed instead of ours.
         id: SignatureId,
     },
     /// One validator's duty has ended.
     Ended(Outcome),
 }
 
-/// A point in a duty's progress whose time is recorded.
+/// A point in a duty's progress, such as the QBFT decision. The caller records the time at which it was
+/// reached.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Milestone {
     /// The first quorum of pre-consensus or post-consensus partial signatures has been collected.
@@ -177,14 +179,14 @@ pub enum Milestone {
     Recombined(Stage),
     /// Our input value for consensus has arrived from the beacon node.
     Value,
-    /// A QBFT proposal was accepted in this round.
+    /// This node accepted a leader's QBFT proposal in the given round.
     Proposal {
         /// The round.
         round: Round,
         /// Who proposed.
         leader: OperatorId,
     },
-    /// The committee decided in this round.
+    /// The committee reached a QBFT decision in the given round.
     Decided {
         /// The round.
         round: Round,
@@ -207,7 +209,7 @@ pub(crate) const fn duty_key(duty: &ValidatorDuty) -> (ValidatorIndex, BeaconRol
     (duty.validator_index, duty.role)
 }
 
-/// How one validator's duty ended.
+/// How one validator's duty ended: submitted, not selected, or failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum End {
     /// A beacon node accepted the submission (HTTP 2xx).

@@ -33,24 +33,26 @@ pub(crate) struct EarlyMessages {
 }
 
 impl EarlyMessages {
-    /// Creates a buffer for a committee duty (attestations and sync committee messages).
+    /// Creates the early-message buffer of a committee duty (attestations and sync committee messages).
     pub(crate) const fn for_committee_duty() -> Self {
         Self::with_byte_quota(MAX_COMMITTEE_DUTY_BYTES)
     }
 
-    /// Creates a buffer for any duty other than a committee duty. Its quota is larger, because the QBFT value
-    /// may be a whole block.
+    /// Creates the early-message buffer of a duty other than the committee duty, such as a block proposal. It
+    /// allows more bytes per operator than a committee duty's buffer, because a QBFT value may be a whole
+    /// block.
     pub(crate) const fn for_other_duty() -> Self {
         Self::with_byte_quota(MAX_OTHER_DUTY_BYTES)
     }
 
-    /// Creates a buffer that holds up to `bytes` per operator.
+    /// Creates a buffer for early messages that holds up to `bytes` bytes from each operator.
     const fn with_byte_quota(bytes: usize) -> Self {
         let quotas = Quotas::of(Quota { messages: MAX_MESSAGES, bytes });
         Self { messages: VecDeque::new(), quotas, dropped: 0 }
     }
 
-    /// Buffers a message. Returns `false`, and drops it, if its signer's quota is used up.
+    /// Buffers a message that arrived too early. Returns `false`, and drops the message, if it does not fit
+    /// in its signer's share of the buffer (quota).
     pub(crate) fn push(&mut self, message: SignedSsvMessage) -> bool {
         let has_capacity = self.quotas.take(&message);
         if has_capacity {
@@ -67,7 +69,8 @@ impl EarlyMessages {
         std::mem::take(&mut self.messages)
     }
 
-    /// Returns the number of messages dropped because their signer's quota was used up.
+    /// Returns the number of early messages that were dropped because they did not fit in their signer's
+    /// buffer quota.
     pub(crate) const fn dropped_count(&self) -> u64 {
         self.dropped
     }

@@ -1,8 +1,9 @@
-//! Warnings on a duty: problems on the chain or at this node that are recorded even if the duty was
-//! submitted.
+//! Warnings about a duty: problems, on the chain or at this node, that are recorded even if the duty
+//! succeeded.
 
 types::named_enum! {
-    /// Something that went wrong with a duty, whatever its outcome.
+    /// A problem with a duty, such as late inclusion or a wrong head, that is recorded whether or not the
+    /// duty succeeded.
     #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
     pub enum Warning {
         /// The signed object was not included in any block by the end of the following epoch.
@@ -17,8 +18,8 @@ types::named_enum! {
         NoNextBlock => "no_next_block",
         /// The block was proposed, and is not in the canonical chain.
         NotCanonical => "not_canonical",
-        /// It is unknown whether the signed object was included on chain, because not every block that could
-        /// include it was checked.
+        /// It is unknown whether the signed object was included on chain, because this node did not check
+        /// every block that could include it.
         NotChecked => "not_checked",
         /// A reorg changed the validator's duty assignment, so the duty that we ran is not the one on the
         /// canonical chain.
@@ -43,8 +44,8 @@ types::named_enum! {
 }
 
 impl Warning {
-    /// Returns `true` if the warning comes from the later check of on-chain inclusion, and `false` if this
-    /// node raises it while the duty runs.
+    /// Returns `true` if the warning is about the duty's result on chain, which is checked afterwards.
+    /// Returns `false` if this node raises it while the duty runs.
     #[must_use]
     pub const fn is_of_chain(self) -> bool {
         match self {

@@ -25,8 +25,8 @@ impl ConsensusRunner for Runner {
         (!self.has_ended()).then_some(&mut self.waiting)
     }
 
-    /// Passes a QBFT message to the duty's QBFT controller. If the message proves that other operators have
-    /// started consensus, joins it first.
+    /// Passes a QBFT message to the duty's QBFT controller. If our instance has not started, and the message
+    /// proves that other operators have started theirs, first joins the instance without an input value.
     fn on_qbft_message(&mut self, message: ProcessingMessage, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         match self.plan {
             Plan::Registration(..) => return Err(RefusalCode::ValidatorRegistrationNoConsensusPhase.into()),
@@ -36,9 +36,9 @@ impl ConsensusRunner for Runner {
             | Plan::Contribution(_)
             | Plan::AggregatorCommittee(_) => {}
         }
-        // Only an operator who fetches a block needs the RANDAO reveal, so in a block proposal we can join
-        // QBFT without it. The exception is a recombined reveal that failed verification: then we wait for a
-        // valid one, as ssv-spec does.
+        // In a block proposal we may join QBFT before the RANDAO reveal is recombined, because the reveal is
+        // needed only to fetch our own block. However, if a recombined reveal has failed verification, we
+        // wait for a valid one, as ssv-spec does.
         let takes_part = self.fetch_started
             || (self.begun && self.plan.role() == RunnerRole::Proposer && !self.pre.saw_invalid);
         if takes_part && self.consensus.may_start() && self.proves_consensus_started(&message) {
@@ -66,9 +66,9 @@ impl ConsensusRunner for Runner {
         self.on_pre_consensus_bundle(signer, bundle, out)
     }
 
-    /// Runs the value check on the decided value and, if it passes, requests our partial signatures. A quorum
-    /// may have decided a value that we must not sign. Such a value is not stored, so other operators'
-    /// partial signatures for it are refused with [`RefusalCode::NoDecidedValue`].
+    /// Runs the value check on the decided value and, if it passes, requests our partial signatures. The
+    /// check is needed because a quorum can decide a value that we must not sign. We do not store such a
+    /// value, so other operators' partial signatures for it are refused with [`RefusalCode::NoDecidedValue`].
     fn on_decided(&mut self, decided: &Decided, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         if !self.is_running() {
             return Ok(());
@@ -110,10 +110,10 @@ impl Runner {
         self.apply_qbft_step(step, out)
     }
 
-    /// Returns `true` if the message proves that other operators have started QBFT for this duty. The proof
-    /// is either a valid proposal from a round's leader, or round changes from f + 1 operators (at least one
-    /// of whom is honest); their senders are recorded here. With less proof, a faulty operator could start
-    /// our round timer too early.
+    /// Returns `true` if the message proves that other operators have started QBFT for this duty. A valid
+    /// proposal from a round's leader is proof. So are round changes from f + 1 operators, since at least one
+    /// of them is honest; this method records each round change's sender to count them. If we joined on
+    /// weaker evidence, a faulty operator could make us start our round timer too early.
     fn proves_consensus_started(&mut self, message: &ProcessingMessage) -> bool {
         let &[signer] = message.signers() else { return false };
         let committee = &self.setup.common.committee;

@@ -59,7 +59,8 @@ pub struct DutyCheck {
 }
 
 impl DutyCheck {
-    /// Runs the QBFT value check on consensus data that is already decoded.
+    /// Checks whether we may accept a proposed QBFT value (ssv-spec's value check), given its decoded
+    /// consensus data.
     ///
     /// # Errors
     /// Returns the refusal for the first rule that the value breaks.
@@ -143,8 +144,9 @@ impl DutyCheck {
     }
 }
 
-/// Checks that the consensus data has version Gloas if, and only if, the slot is in Gloas. Otherwise we would
-/// sign the wrong SSZ layout. As in ssv-spec, any pre-Gloas version is accepted in any pre-Gloas slot.
+/// Checks that the consensus data's version is Gloas if, and only if, the slot is in the Gloas fork. With a
+/// mismatch we would sign an object in another fork's SSZ layout. As in ssv-spec, any pre-Gloas version is
+/// accepted in any pre-Gloas slot.
 fn check_data_version(fork: BeaconFork, version: DataVersion) -> Result<(), ValueRefusal> {
     let is_of_gloas = version == DataVersion::Gloas;
     if fork.is_gloas() != is_of_gloas {
@@ -170,7 +172,7 @@ impl ValueCheck for DutyCheck {
 }
 
 /// Returns `true` if `bytes` encodes two different sync contributions for one subcommittee. Returns `false`
-/// if it does not decode, which an earlier check has already refused.
+/// if `bytes` does not decode; the caller has already refused such a value.
 fn has_conflicting_contributions<P: Preset>(bytes: &[u8]) -> bool {
     let entries = Contributions::<P>::from_ssz_bytes(bytes).map(|entries| entries.0).unwrap_or_default();
     let mut firsts = BTreeMap::new();

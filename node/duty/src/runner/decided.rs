@@ -67,7 +67,8 @@ fn decode_block(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Resu
     Ok(Decision { slot: data.duty.slot, bytes: bytes.to_vec(), block: Some(block), items })
 }
 
-/// Decodes one validator's decided value into the `AggregateAndProof` to sign.
+/// Decodes the value that QBFT decided for a single-validator aggregation duty into the `AggregateAndProof`
+/// to sign.
 fn decode_aggregate(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
     let data = decode_duty_data(bytes)?;
     let fork = data.version.fork().ok_or(Refusal::Undecodable)?;
@@ -81,8 +82,8 @@ fn decode_aggregate(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> 
     Ok(Decision { slot: data.duty.slot, bytes: bytes.to_vec(), block: None, items })
 }
 
-/// Decodes an `AggregateAndProof` of Electra or later. Gloas gets its own variant: its SSZ encoding is the
-/// same as Electra's, but its hash tree root differs.
+/// Parses the SSZ bytes of an `AggregateAndProof` of Electra or later. Gloas has its own `AggregateObject`
+/// variant: its SSZ encoding is the same as Electra's, but its hash tree root differs.
 fn parse_aggregate(fork: BeaconFork, preset: PresetName, bytes: &[u8]) -> Result<AggregateObject, Refusal> {
     let aggregate = if fork.is_gloas() {
         let aggregate = AnyAggregateAndProofGloas::from_ssz_bytes(preset, bytes);
@@ -94,7 +95,8 @@ fn parse_aggregate(fork: BeaconFork, preset: PresetName, bytes: &[u8]) -> Result
     aggregate.map_err(|_| Refusal::Undecodable)
 }
 
-/// Decodes one validator's decided value into the `ContributionAndProof` objects to sign.
+/// Decodes the value that QBFT decided for a single-validator sync contribution duty into the
+/// `ContributionAndProof` objects to sign.
 fn decode_contributions<P: Preset>(
     duty: &ValidatorDuty,
     setup: &RunnerSetup,
@@ -116,8 +118,8 @@ fn decode_contributions<P: Preset>(
     Ok(Decision { slot: data.duty.slot, bytes: bytes.to_vec(), block: None, items })
 }
 
-/// Converts a `ContributionAndProof` to a [`ShareObject`] for signing, which removes its `Preset` type
-/// parameter.
+/// Wraps a `ContributionAndProof` in a [`ShareObject`], the type that our key shares sign. It is re-encoded
+/// because `ShareObject` is not generic over the preset.
 fn to_share_object<P: Preset>(
     preset: PresetName,
     signed: &ContributionAndProof<P>,
@@ -127,8 +129,8 @@ fn to_share_object<P: Preset>(
 }
 
 /// Decodes the decided value of an aggregator committee duty into the objects to sign: aggregates first, then
-/// sync contributions. It covers every validator whose keys we have, even if our own duty does not list it.
-/// If a validator has conflicting objects, only the first is kept.
+/// sync contributions. The result includes every validator in the value whose keys we have, even one that
+/// this node's duty does not list. If a validator has conflicting objects, only the first is kept.
 fn decode_aggregators<P: Preset>(slot: Slot, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
     let data =
         AggregatorCommitteeConsensusData::<P>::from_ssz_bytes(bytes).map_err(|_| Refusal::Undecodable)?;
@@ -159,8 +161,8 @@ fn decode_aggregators<P: Preset>(slot: Slot, setup: &RunnerSetup, bytes: &[u8]) 
 /// contributions. Gossip validation rejects a message with more, and penalises its sender.
 const MAX_SIGNATURES_PER_VALIDATOR: usize = 5;
 
-/// Removes duplicate objects of any validator that has more than [`MAX_SIGNATURES_PER_VALIDATOR`] to sign,
-/// since gossip validation would reject our message. This happens if the validator has many sync committee
+/// Removes duplicate signing tasks of each validator that has more tasks than gossip validation allows in one
+/// message ([`MAX_SIGNATURES_PER_VALIDATOR`]). A validator can exceed the limit if it has many sync committee
 /// positions, or if the QBFT leader is faulty.
 fn deduplicate_above_gossip_limit(items: Vec<(ShareTask, BeaconRole)>) -> Vec<(ShareTask, BeaconRole)> {
     let mut counts = BTreeMap::<ValidatorIndex, usize>::new();

@@ -1,5 +1,5 @@
-//! The signatures that a duty expects before or after consensus, and checks that an operator's partial
-//! signatures match them.
+//! Lists the signatures that a duty expects before or after consensus, and checks an operator's partial
+//! signatures against that list.
 
 use std::collections::BTreeSet;
 
@@ -18,6 +18,7 @@ pub(super) struct ExpectedSignatures {
 }
 
 impl ExpectedSignatures {
+    /// Creates the list of expected signatures, and computes the signing root of each task.
     pub(super) fn new(tasks: Vec<ShareTask>, domains: &Domains) -> Self {
         let id = |task: &ShareTask| SignatureId {
             validator: task.validator,
@@ -47,7 +48,8 @@ impl ExpectedSignatures {
         self.iter().find_map(|(task, other)| (other == id).then_some(task))
     }
 
-    /// Returns the index of the first expected signature with this validator and signing root.
+    /// Returns the index, in the order in which we sign, of the first expected signature with this validator
+    /// and signing root.
     pub(super) fn signing_order_index(&self, id: SignatureId) -> Option<usize> {
         self.ids.iter().position(|other| *other == id)
     }

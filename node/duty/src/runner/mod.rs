@@ -147,8 +147,8 @@ pub struct Runner {
     /// Operators whose pre-consensus signing root differs from ours, in a single-validator duty.
     disagreeing: BTreeSet<OperatorId>,
     pending: BTreeMap<(ValidatorIndex, BeaconRole), PendingDuty>,
-    /// Whether a validator duty failed or was missing from the decided value. In those cases ssv-spec never
-    /// marks the runner as finished, and [`Self::is_finished`] does the same.
+    /// Whether a validator's duty failed or was missing from the decided value. ssv-spec does not mark its
+    /// runner as finished in those cases, so [`Self::is_finished`] returns `false` while this is set.
     unfinished_in_spec: bool,
     blocked_by: Option<FailureReason>,
     saw_own_value: bool,
@@ -202,7 +202,7 @@ impl Runner {
         })
     }
 
-    /// Returns the duty that this runner performs.
+    /// Returns this runner's `Plan`: the kind of duty that it performs, with the duty's data.
     #[must_use]
     pub const fn plan(&self) -> &Plan {
         &self.plan
@@ -215,8 +215,9 @@ impl Runner {
         }
     }
 
-    /// Returns `true` if the duty is finished as ssv-spec defines it. Unlike [`Self::has_ended`], it stays
-    /// `false` after a validator duty has failed, unless the whole duty ended before consensus.
+    /// Returns `true` if the duty is finished as ssv-spec defines it. Unlike [`Self::has_ended`], it returns
+    /// `false` if a validator's duty failed or was missing from the decided value, unless the whole duty
+    /// expired or ended before consensus.
     #[must_use]
     pub fn is_finished(&self) -> bool {
         self.begun && self.has_ended() && !self.unfinished_in_spec
@@ -243,7 +244,7 @@ impl Runner {
         self.consensus.controller()
     }
 
-    /// Returns the decided value, if it has passed our value check.
+    /// Returns the value that QBFT decided, if there is one and it has passed our value check.
     #[must_use]
     pub fn decided_value(&self) -> Option<&[u8]> {
         self.decision.as_ref().map(|decision| decision.bytes.as_slice())
@@ -269,8 +270,8 @@ impl Runner {
         self.run_step(|runner, out| runner.dispatch(input, out))
     }
 
-    /// Calls the handler for this kind of input. An input that only another kind of runner handles is
-    /// ignored.
+    /// Dispatches an input to its handler. Ignores inputs that are meant for other kinds of runner, such as
+    /// attestation data.
     fn dispatch(&mut self, input: Input, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         match input {
             Input::Begin => self.begin(out)?,
@@ -301,7 +302,7 @@ impl Runner {
     }
 
     /// Begins the duty by requesting our pre-consensus partial signatures. Fails if this runner has already
-    /// begun, or if an earlier runner has reached the duty's slot.
+    /// begun, or if a previous duty of this role was for the same or a later slot.
     fn begin(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let slot = self.plan.slot();
         let passed = if self.plan.uses_consensus() {
@@ -341,8 +342,8 @@ impl Runner {
     }
 }
 
-/// Validates the duty that a runner is to perform. From an aggregator committee duty, it also removes the
-/// validators whose keys we lack.
+/// Validates a `Plan`, the duty that a runner is to perform. For an aggregator committee duty, also removes
+/// the validators whose keys we lack.
 fn validate_plan(setup: &RunnerSetup, plan: Plan) -> Result<Plan, Refusal> {
     let ours = |validator| setup.common.keys.get(validator).is_some();
     let Plan::AggregatorCommittee(mut duty) = plan else {

@@ -64,9 +64,9 @@ pub enum ShareObject {
 }
 
 impl ShareObject {
-    /// Returns the head block root that an aggregate or sync contribution votes for, or a block's parent
-    /// root. Returns `None` for other objects. We do not sign an object whose head is only optimistically
-    /// imported.
+    /// Returns the chain head that the object depends on: the block root in an aggregate or sync
+    /// contribution, or a block's parent root. Returns `None` for other objects. We do not sign an object if
+    /// that head is only optimistically imported.
     #[must_use]
     pub fn head(&self) -> Option<Root> {
         use types::preset::ByPreset::{Mainnet, Minimal};
@@ -85,8 +85,8 @@ impl ShareObject {
                 Mainnet(one) => one.contribution.beacon_block_root,
                 Minimal(one) => one.contribution.beacon_block_root,
             },
-            // Envelopes and payload attestations are exempt from the check for an optimistic head. They
-            // concern the current slot's payload, which cannot be verified before they are signed.
+            // Payload envelopes and payload attestations have no head to check for optimistic import. They
+            // refer to the current slot's execution payload, which cannot be verified before they are signed.
             Self::Envelope(_)
             | Self::PayloadAttestation(_)
             | Self::Randao(_)
@@ -99,7 +99,8 @@ impl ShareObject {
         })
     }
 
-    /// Returns the hash tree root of the object.
+    /// Returns the hash tree root of the object to sign. Its signing root is computed from this root and a
+    /// domain.
     #[must_use]
     pub fn root(&self) -> Root {
         match self {
@@ -191,8 +192,8 @@ pub struct Domains {
 }
 
 impl Domains {
-    /// Computes the signing domain of a domain type (ssv-spec `types/beacon_types.go`, EIP-7044,
-    /// builder-specs).
+    /// Returns the beacon signing domain of the domain type `kind`, computed with the fork version that
+    /// applies to that type (ssv-spec `types/beacon_types.go`, EIP-7044, builder-specs).
     #[must_use]
     pub fn of(&self, kind: BeaconDomainType) -> BeaconDomain {
         match kind {

@@ -11,7 +11,8 @@ use crate::reason::{DutyPhase, FailureReason};
 use crate::signature_exchange::quorum_size;
 use crate::step::{Effect, End, Outcome, Stage};
 
-/// Tracks which signed objects of one unfinished validator duty have been submitted and answered.
+/// One validator's unfinished duty: tracks which of its signed objects we have submitted, and which
+/// submissions the beacon nodes have answered.
 #[derive(Debug, Default)]
 pub(super) struct PendingDuty {
     /// The objects that are not submitted yet, or whose submission the beacon nodes have not answered yet.
@@ -28,7 +29,8 @@ impl PendingDuty {
         self.outstanding.insert(id);
     }
 
-    /// Records that an object is being submitted. Returns `true` if it was not submitted before.
+    /// Records that a signed object is being submitted to the beacon nodes. Returns `true` if it was not
+    /// submitted before.
     pub(super) fn mark_submitted(&mut self, id: SignatureId) -> bool {
         self.outstanding.insert(id);
         self.submitted.insert(id)
@@ -36,8 +38,8 @@ impl PendingDuty {
 }
 
 impl Runner {
-    /// Handles the beacon nodes' response to a submission. Ends each validator duty that has no other object
-    /// left to submit or waiting for a response.
+    /// Handles the beacon nodes' response to a submission. Ends each validator's duty once all its objects
+    /// are submitted and the beacon nodes have answered for all of them.
     pub(super) fn on_submitted(
         &mut self,
         ids: &[SignatureId],

@@ -48,7 +48,8 @@ impl Runner {
         self.end_duties_missing_from_decision(out);
     }
 
-    /// Stores the decided value, the signatures expected for it, and the objects that we must submit.
+    /// Stores the decided value, and derives from it the post-consensus signatures to expect and the objects
+    /// that we must submit.
     pub(super) fn store_decision(&mut self, decision: Decision) {
         let tasks = decision.items.iter().map(|(task, _)| task.clone()).collect();
         self.post_expected = ExpectedSignatures::new(tasks, &self.setup.domains);
@@ -62,8 +63,8 @@ impl Runner {
         self.decision = Some(decision);
     }
 
-    /// Returns the objects in the decided value that we sign: those whose validator and role are in our own
-    /// duty. They keep the order of the decided value.
+    /// Returns our post-consensus signing tasks: the objects in the decided value whose validator and role
+    /// this node's duty lists. They keep the order of the decided value.
     pub(super) fn own_post_consensus_tasks(&self) -> Vec<(ShareTask, SignatureId)> {
         let Some(decision) = &self.decision else { return Vec::new() };
         let roles = decision.items.iter().map(|(_, role)| *role);
@@ -100,8 +101,8 @@ impl Runner {
             return Err(RefusalCode::NoRunningDuty.into());
         }
         let Some(decision) = &self.decision else { return Err(RefusalCode::NoDecidedValue.into()) };
-        // These checks can fail only for a duty that a test has restored from a snapshot. Otherwise a decided
-        // value means that the QBFT instance has decided.
+        // The next two checks can fail only for a runner that a test has restored from a snapshot. In normal
+        // operation a decided value is stored only after the QBFT instance has decided.
         if !self.consensus.is_started() && !self.consensus.is_decided() {
             return Err(RefusalCode::NoRunningConsensusInstance.into());
         }
@@ -121,13 +122,13 @@ impl Runner {
         Ok(())
     }
 
-    /// Handles post-consensus recombination results: submits the objects whose signatures are valid.
-    /// Recombines the others again if a quorum of partial signatures remains.
+    /// Handles post-consensus recombination results: submits the objects whose signatures are valid. Retries
+    /// a failed recombination if a quorum of partial signatures remains.
     ///
     /// # Errors
     /// If any signature failed verification, [`RefusalCode::PostConsensusQuorumWithInvalidSignatures`] in an
-    /// aggregator committee duty and [`RefusalCode::ReconstructSignature`] otherwise. The rest are still
-    /// submitted.
+    /// aggregator committee duty and [`RefusalCode::ReconstructSignature`] otherwise. The objects with valid
+    /// signatures are still submitted.
     pub(super) fn on_post_recombined(
         &mut self,
         results: Vec<Recombined>,
@@ -190,8 +191,8 @@ impl Runner {
     }
 }
 
-/// Returns `true` if we have all the data needed to submit the object. Only a payload envelope can lack it,
-/// when our beacon node did not build its execution payload.
+/// Returns `true` if we have all the data needed to submit the task's object. Returns `false` only for a
+/// payload envelope whose execution payload our beacon node did not build.
 fn can_submit(task: &ShareTask, payload: Option<&OwnPayload>) -> bool {
     match &task.object {
         ShareObject::Envelope(envelope) => payload.is_some_and(|own| {

@@ -63,8 +63,8 @@ impl Runner {
         Ok(())
     }
 
-    /// Handles pre-consensus recombination results: continues the duty with the valid signatures. Recombines
-    /// the others again if a quorum of partial signatures remains.
+    /// Handles pre-consensus recombination results: continues the duty with the valid signatures. Retries a
+    /// failed recombination if a quorum of partial signatures remains.
     ///
     /// # Errors
     /// [`RefusalCode::ReconstructSignature`] if any signature failed verification. The valid signatures are
@@ -126,10 +126,10 @@ impl Runner {
     }
 
     /// Determines which validators are aggregators, and fetches their aggregates and sync contributions. As
-    /// in ssv-spec, an aggregator committee duty sorts the selection proofs by signing root and then
-    /// validator; a single-validator duty keeps them in signing order. A proof can complete late, for example
-    /// after an invalid partial signature. If it selects another aggregator, an aggregator committee duty
-    /// fetches again for all of them.
+    /// in ssv-spec, an aggregator committee duty evaluates the selection proofs in order of signing root and
+    /// then validator index, and a single-validator duty in the order in which they were signed. A proof can
+    /// be recombined late, for example after an invalid partial signature. If a late proof selects another
+    /// aggregator, an aggregator committee duty repeats the fetch for all its aggregators.
     fn fetch_for_aggregators(&mut self, fresh: &BTreeSet<SignatureId>, out: &mut Vec<Effect>) {
         let asks_once = self.fetching && !self.is_aggregator_committee();
         if asks_once || self.consensus.is_started() || self.consensus.is_decided() {
@@ -169,9 +169,9 @@ impl Runner {
         }));
     }
 
-    /// Returns the aggregation duties that a selection proof wins for its validator, and records the proof as
-    /// unselected if there are none. In an aggregator committee duty, a validator with two positions in one
-    /// sync subcommittee is returned twice, as in ssv-spec.
+    /// Evaluates whether a selection proof makes its validator an aggregator. Returns one entry per
+    /// selection, or adds the proof to `unselected` if there is none. In an aggregator committee duty, a
+    /// validator with two positions in one sync subcommittee is returned twice, as in ssv-spec.
     fn evaluate_selection_proof(&mut self, id: SignatureId) -> Vec<SelectedAggregator> {
         let (Some(task), Some(proof)) = (self.pre_expected.task(id), self.proofs.get(&id).copied()) else {
             return Vec::new();

@@ -38,7 +38,8 @@ impl ShareTask {
     }
 }
 
-/// A request to our beacon node for the data from which the QBFT input value is built.
+/// A request to our beacon node for a block, or for aggregates and sync contributions, to use as our QBFT
+/// input value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Fetch {
     /// Fetch a block, at once or after the operator's configured proposer delay.
@@ -59,7 +60,8 @@ pub enum Fetch {
     },
 }
 
-/// Our beacon node's response to a [`Fetch`].
+/// The block, or the aggregates and sync contributions, that our beacon node returned for a [`Fetch`]
+/// request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Fetched {
     /// A block to propose.
@@ -93,8 +95,8 @@ pub enum Submission {
         id: SignatureId,
         /// The block.
         proposal: Box<AnySignedProposal>,
-        /// The block in the form that QBFT decided. It is usually blinded, so its root is cheaper to compute
-        /// than the full block's.
+        /// The block in the form that QBFT decided. It is usually blinded, so the caller can compute the
+        /// block root from it more cheaply than from the full block.
         decided: Box<AnyProposedBlock>,
     },
     /// The signed envelope and blobs of an execution payload that our beacon node built. It must be submitted
@@ -110,7 +112,8 @@ pub enum Submission {
     Objects(Vec<SignedShareObject>),
 }
 
-/// An object with the validator's recombined signature.
+/// An object that the operators' key shares have signed, such as an aggregate, with the validator's
+/// recombined signature.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SignedShareObject {
     /// Identifies the signature. The caller passes it back with the result of the submission.

@@ -13,7 +13,7 @@ use crate::refusal::Refusal;
 /// One operator's partial signature.
 pub type StoredSignature = (SignatureId, OperatorId, SignatureBytes);
 
-/// How far a running duty has got: the state from which tests restore a runner (ssv-spec
+/// A snapshot of a running duty's progress, from which tests restore a runner (ssv-spec
 /// `ssv/runner_state.go`).
 #[derive(Debug)]
 pub struct Progress {

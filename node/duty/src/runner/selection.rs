@@ -15,8 +15,8 @@ pub enum SelectionScope {
     Subcommittee(u64),
 }
 
-/// A candidate for aggregator: the validator's selection proof, what it would aggregate, and the
-/// `is_aggregator` modulo.
+/// A validator that may be selected as aggregator: its selection proof, its committee or subcommittee, and
+/// the `is_aggregator` modulo.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Candidate {
     /// The beacon committee or sync subcommittee to aggregate for.
@@ -53,12 +53,14 @@ impl Selection for SpecSelection {
     }
 }
 
-/// Returns the `is_aggregator` modulo of the duty's beacon committee.
+/// Returns the modulo of the spec's `is_aggregator` test for the duty's beacon committee. About one in that
+/// many attesters is selected as aggregator.
 pub(super) fn aggregator_modulo(duty: &ValidatorDuty) -> u64 {
     duty.committee_length.checked_div(PresetName::TARGET_AGGREGATORS_PER_COMMITTEE).unwrap_or(1).max(1)
 }
 
-/// Returns the `is_sync_committee_aggregator` modulo of this preset.
+/// Returns the modulo of the spec's `is_sync_committee_aggregator` test. About one in that many sync
+/// subcommittee members is selected as aggregator.
 pub(super) fn sync_modulo(preset: PresetName) -> u64 {
     preset
         .sync_subcommittee_size()
@@ -67,7 +69,7 @@ pub(super) fn sync_modulo(preset: PresetName) -> u64 {
         .max(1)
 }
 
-/// Returns the subcommittee index of a position in the sync committee.
+/// Converts a position in the sync committee to the index of the subcommittee that contains it.
 pub(super) fn to_subcommittee(preset: PresetName, position: u64) -> u64 {
     position.checked_div(preset.sync_subcommittee_size()).unwrap_or(0)
 }

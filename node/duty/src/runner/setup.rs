@@ -17,8 +17,8 @@ use super::selection::Selection;
 use crate::refusal::Refusal;
 use crate::setup::CommonSetup;
 
-/// The kind of duty that a [`Runner`](super::Runner) performs, such as a block proposal or an exit, with its
-/// data.
+/// The duty that a runner is to perform: its kind, such as a block proposal or an exit, and its data. See
+/// [`Runner`](super::Runner).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Plan {
     /// A block proposal.
@@ -75,7 +75,8 @@ impl Plan {
         }
     }
 
-    /// Returns the per-validator duties: several for an aggregator committee duty, otherwise exactly one.
+    /// Returns the `ValidatorDuty` entries of this duty: any number for an aggregator committee duty,
+    /// otherwise exactly one.
     #[must_use]
     pub fn entries(&self) -> &[ValidatorDuty] {
         match self {
@@ -111,7 +112,7 @@ impl Plan {
         }
     }
 
-    /// Returns the beacon role of the duty. An aggregator committee duty gives `Aggregator`.
+    /// Returns the beacon role of the duty, which is `Aggregator` for an aggregator committee duty.
     pub(super) const fn beacon_role(&self) -> BeaconRole {
         match self {
             Self::Proposal(_) => BeaconRole::Proposer,
@@ -132,8 +133,8 @@ pub enum ProposalForm {
     AsFetched,
 }
 
-/// What the QBFT value check needs to know from the duty's start: the current epoch, and the highest slot for
-/// which our share has signed a block.
+/// Inputs of the QBFT value check, read when the duty starts: the current epoch, and the highest slot for
+/// which our key share has signed a block.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ValueCheckContext {
     /// The current epoch by the wall clock.
@@ -191,7 +192,8 @@ impl RunnerSetup {
         }
     }
 
-    /// Decodes a decided value into the objects to sign, each with the beacon role that it fulfils.
+    /// Returns the signing tasks of a decided QBFT `value`: each object to sign, with its validator and
+    /// beacon role.
     ///
     /// # Errors
     /// Fails if the value does not decode as the consensus data of this kind of duty.

@@ -13,9 +13,10 @@ use crate::signature_exchange::{BatchResults, SignatureExchange};
 use crate::step::{Effect, Milestone, Stage};
 
 impl Runner {
-    /// Handles the result of signing: broadcasts our partial signatures. If some were withheld, an aggregator
-    /// committee duty sends the rest. A single-validator duty then sends none, because peers refuse an
-    /// incomplete set; only a payload envelope's signature may be missing.
+    /// Broadcasts our partial signatures once our key shares have signed. If signing failed for some objects,
+    /// an aggregator committee duty broadcasts the signatures that it has. A single-validator duty broadcasts
+    /// nothing, because peers refuse an incomplete set. The exception is a block, whose signature is sent
+    /// even without that of its payload envelope.
     pub(super) fn on_signed(
         &mut self,
         stage: Stage,
@@ -50,8 +51,8 @@ impl Runner {
         Ok(())
     }
 
-    /// Handles recombination results: drops invalid partial signatures, and recombines again where a quorum
-    /// remains. Returns the valid recombined signatures, and whether all results were valid.
+    /// Handles recombination results: drops invalid partial signatures, and retries each failed recombination
+    /// that still has a quorum. Returns the valid recombined signatures, and whether all results were valid.
     pub(super) fn process_recombination_results(
         &mut self,
         stage: Stage,

@@ -50,7 +50,8 @@ fn encode_duty_value(duty: &ValidatorDuty, version: DataVersion, data: Vec<u8>) 
 
 impl Runner {
     /// Encodes the fetched aggregates and sync contributions as the QBFT value of an aggregation duty.
-    /// Returns `None` if the beacon node returned nothing for any selected validator, or too much to encode.
+    /// Returns `None` if none of the selected validators has an aggregate or contribution, or if the value is
+    /// too large.
     pub(super) fn encode_aggregation_value<P: Preset>(&self) -> Option<Vec<u8>> {
         let Self { selected, aggregates, .. } = self;
         let fork = self.setup.beacon_fork;
