@@ -204,11 +204,7 @@ impl Ledger {
     }
 
     /// Fails all running duties of a committee, and returns their slots.
-    pub(crate) fn fail_running_duties(
-        &self,
-        committee: CommitteeId,
-        reason: FailureReason,
-    ) -> BTreeSet<Slot> {
+    pub(crate) fn fail_duties(&self, committee: CommitteeId, reason: FailureReason) -> BTreeSet<Slot> {
         let mut inner = self.inner.lock();
         let running = |entry: &&LedgerEntry| {
             entry.record.committee_id == committee && entry.record.outcome == Outcome::Running
@@ -278,7 +274,7 @@ impl Ledger {
 
     /// Calls `change` on every duty record of `slot`. Records for which it returns `true` are marked to be
     /// written to the journal again.
-    pub(crate) fn update_slot_records(
+    pub(crate) fn update_slot(
         &self,
         slot: Slot,
         mut change: impl FnMut(&mut LedgerEntry, &mut Figures) -> bool,

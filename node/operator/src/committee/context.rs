@@ -125,7 +125,7 @@ impl Context {
     /// Records all unfinished duties of a committee as failed, and writes their records to disk. Called when
     /// the committee's task ends.
     pub(crate) fn fail_all_duties(&self, committee: CommitteeId, reason: FailureReason) {
-        for slot in self.ledger.fail_running_duties(committee, reason) {
+        for slot in self.ledger.fail_duties(committee, reason) {
             self.journal.write(slot, committee);
         }
     }

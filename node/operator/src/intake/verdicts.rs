@@ -182,7 +182,7 @@ mod tests {
             MessageKind::Decided,
             MessageKind::PostConsensus,
         ];
-        let of = |role, is_own| steps.map(|step| forwarding_urgency(role, kind, is_own));
+        let of = |role, is_own| steps.map(|kind| forwarding_urgency(role, kind, is_own));
         let (high, medium, low) = (Urgency::High, Urgency::Medium, Urgency::Low);
         assert_eq!(of(RunnerRole::Proposer, false), [high; 5]);
         assert_eq!(of(RunnerRole::Committee, false), [medium, high, medium, low, medium]);

@@ -251,7 +251,7 @@ impl<B: BlockSource> InclusionTracker<B> {
                 slots_per_epoch: self.clock.slots_per_epoch(),
             };
             let micros = self.clock.micros_into(slot, seen);
-            self.ledger.update_slot_records(slot, |entry, _| {
+            self.ledger.update_slot(slot, |entry, _| {
                 let verdict = inclusion.check(entry);
                 let is_new = verdict.is_some();
                 if let Some(verdict) = verdict {
@@ -299,8 +299,7 @@ impl<B: BlockSource> InclusionTracker<B> {
         let Some(tip) = self.window.tip_slot() else { return };
         let first = from.saturating_sub(self.clock.slots_per_epoch().saturating_mul(2));
         for slot in (first.get()..=tip.get()).map(Slot) {
-            self.ledger
-                .update_slot_records(slot, |entry, _| inclusion::revert_inclusions(&mut entry.record, from));
+            self.ledger.update_slot(slot, |entry, _| inclusion::revert_inclusions(&mut entry.record, from));
         }
     }
 
@@ -314,7 +313,7 @@ impl<B: BlockSource> InclusionTracker<B> {
         let next = self.closed.map_or(due, Slot::next).max(now.saturating_sub(Ledger::SLOTS));
         for slot in (next.get()..=due.get()).map(Slot) {
             let (window, slots_per_epoch) = (&self.window, self.clock.slots_per_epoch());
-            self.ledger.update_slot_records(slot, |entry, figures| {
+            self.ledger.update_slot(slot, |entry, figures| {
                 let is_changed =
                     inclusion::finalize_record(&mut entry.record, window, slots_per_epoch, figures);
                 if is_changed && is_lost_proposal(&entry.record) {
@@ -326,7 +325,7 @@ impl<B: BlockSource> InclusionTracker<B> {
         }
         for slot in (due.next().get()..now.get()).map(Slot).filter(|slot| self.has_enough_later_blocks(*slot))
         {
-            self.ledger.update_slot_records(slot, |entry, _| flag_lost_proposal(&mut entry.record));
+            self.ledger.update_slot(slot, |entry, _| flag_lost_proposal(&mut entry.record));
         }
         let mut unwritten = self.ledger.unwritten_slots(now.saturating_sub(SETTLE_SLOTS));
         unwritten.retain(|(slot, committee)| !self.awaits_payment_check(*slot, *committee));

@@ -140,7 +140,7 @@ fn at_the_bound_what_runs_stays_longest() {
     for slot in 1..12 {
         let duties: Vec<_> = (0..20_000).map(|index| duty(slot, index, BeaconRole::Attester)).collect();
         ledger.schedule(Epoch(0), COMMITTEE, &duties);
-        ledger.update_slot_records(Slot(slot), |entry, _| {
+        ledger.update_slot(Slot(slot), |entry, _| {
             entry.record.outcome = Outcome::Submitted;
             false
         });
@@ -159,7 +159,7 @@ fn the_journal_tells_what_memory_does_not_have() {
     let before = Ledger::default();
     let exit = duty(9, 1, BeaconRole::VoluntaryExit);
     before.schedule(Epoch(1), COMMITTEE, &[duty(9, 1, BeaconRole::Attester), exit.clone()]);
-    before.fail_running_duties(COMMITTEE, FailureReason::NodeStopped);
+    before.fail_duties(COMMITTEE, FailureReason::NodeStopped);
     log.write(&before.of_slot(Slot(9)).unwrap()).unwrap();
     let ledger = Ledger::default();
     let told = |ledger: &Ledger, slot| {

@@ -60,7 +60,7 @@ impl Ranking {
     /// and costs.
     fn score_slot(&mut self, context: &Context, directory: &Directory, now: Slot) {
         let (slot, mut duties) = (now.saturating_sub(SCORE_AFTER_SLOTS), Vec::new());
-        context.ledger.update_slot_records(slot, |entry, _| {
+        context.ledger.update_slot(slot, |entry, _| {
             duties.push((entry.record.public_key, entry.record.role, entry.record.outcome));
             false
         });

@@ -44,7 +44,7 @@ impl<B: BlockSource> InclusionTracker<B> {
     /// it.
     pub(super) async fn check_payment(&mut self, block: &Block) {
         let mut committee = None;
-        self.ledger.update_slot_records(block.slot, |entry, _| {
+        self.ledger.update_slot(block.slot, |entry, _| {
             if is_proposal_of(&entry.record, block.proposer) {
                 committee = Some(entry.record.committee_id);
             }

@@ -231,7 +231,7 @@ async fn accounts_are_closed_after_an_epoch_and_written() {
     let mut blocks = chain(112);
     blocks[5].attestations.clear();
     let mut tracker = tracker(&ledger, blocks, None);
-    ledger.update_slot_records(Slot(90), |_, _| true);
+    ledger.update_slot(Slot(90), |_, _| true);
     for slot in 100..=112 {
         tracker.on_head(Slot(slot), root('a', slot)).await;
     }
