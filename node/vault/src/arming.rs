@@ -10,8 +10,8 @@ use crate::keys::ArmShare;
 use crate::permit::Signer;
 use crate::vault::Vault;
 
-/// Why a key share is being loaded for signing ("armed"). This decides whether its stored slashing protection
-/// watermarks are kept, or raised to a safe minimum (the watermark floor).
+/// Why a key share is being loaded for signing ("armed"): after a restart, or on becoming active for us. This
+/// decides whether its slashing protection watermarks are kept, or raised to a safe minimum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Arming {
     /// The node restarted. A share that was signing before (stored as `armed`) keeps its watermarks. Any
@@ -32,7 +32,8 @@ impl Vault {
         self.arm_each(shares.into_iter().map(|share| (share, floor)).collect(), arming)
     }
 
-    /// Loads key shares for signing like [`Vault::arm`], but each with its own minimum watermarks (floor).
+    /// Loads ("arms") key shares for signing like [`Vault::arm`], but with separate minimum slashing
+    /// protection watermarks (a [`Floor`]) for each share.
     ///
     /// # Errors
     /// As [`Vault::arm`].
@@ -49,9 +50,9 @@ impl Vault {
         Ok(())
     }
 
-    /// Returns the target epoch of a share's latest recorded attestation. This shows that this node really
-    /// approved an attestation. The target watermark does not, since loading a share or an import also raises
-    /// it.
+    /// Returns the target epoch of a share's latest recorded attestation. Use it to learn whether this node
+    /// has really approved an attestation. The target watermark cannot show that, because loading the share
+    /// or an EIP-3076 import also raises it.
     ///
     /// # Errors
     /// The database failed.
@@ -59,8 +60,9 @@ impl Vault {
         Ok(history::read_attestations(&self.history, share)?.last().map(|record| record.target))
     }
 
-    /// Stores the watermarks of shares that are being loaded for signing, raised to their minimum values
-    /// (floors) if `arming` requires it. Uses one transaction, and returns the resulting watermarks.
+    /// Stores and returns the watermarks of key shares that are being loaded for signing. Each share's
+    /// watermarks are raised to its minimum values ([`Floor`]), unless it only resumes signing after a
+    /// restart. Uses one transaction.
     pub(crate) fn store_raised_watermarks(
         &self,
         shares: impl Iterator<Item = (Signer, Floor)>,
@@ -120,9 +122,9 @@ impl Vault {
         })
     }
 
-    /// Overwrites the recorded validator of each key share, and keeps its watermarks. Used after the node has
-    /// read all contract events itself, because a forged registry checkpoint may have named the wrong
-    /// validator.
+    /// Corrects the validator that is recorded for each key share, and keeps the share's watermarks. A node
+    /// that started from a copy of the contract state (a registry checkpoint) calls this after reading
+    /// all contract events itself, because a forged checkpoint may have named the wrong validator.
     ///
     /// # Errors
     /// The database failed. Nothing is changed then.
@@ -179,9 +181,10 @@ impl Vault {
         })
     }
 
-    /// Unloads key shares, which stop signing at once. Their watermarks are kept, and are raised to a new
-    /// safe minimum if they are loaded again. A secret key stays in memory only if another validator uses the
-    /// same share, or until a failed database has recovered.
+    /// Unloads ("disarms") key shares, which stop signing at once. Their watermarks are kept, and are raised
+    /// to a new safe minimum if they are loaded again. The secret key is dropped, unless another validator
+    /// uses the same share. If a database failure has disabled the share, the key is dropped once the
+    /// database has recovered.
     ///
     /// # Errors
     /// The database failed. The shares are unloaded nevertheless.

@@ -1,9 +1,9 @@
 //! Backup and restore of the slashing protection database.
 //!
 //! A new host cannot know what was signed after the backup was taken, so a restored database is never assumed
-//! to be complete. Its shares are stored as not loaded (disarmed), so the next start raises their watermarks
-//! to the current epoch. The watermarks then keep following the current slot until the node has checked that
-//! no duplicate instance of the operator is running.
+//! to be complete. Its shares are flagged as not loaded for signing, so the next start raises their
+//! watermarks to the current epoch. The node then keeps raising them to the current slot until it has checked
+//! that no duplicate instance of the operator is running.
 
 use serde::{Deserialize, Serialize};
 use store::{HistoryDb, HistoryTable};
@@ -48,7 +48,7 @@ impl Share {
 }
 
 impl HistoryBackup {
-    /// Takes a backup of the slashing protection database. The node may keep signing meanwhile.
+    /// Creates a backup of the slashing protection database `db`. The node may keep signing meanwhile.
     ///
     /// # Errors
     /// The database failed.

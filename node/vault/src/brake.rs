@@ -1,9 +1,9 @@
-//! The slashing brake: once a validator is slashed, no attestation or block is signed for any validator of
-//! the same owner until the operator releases the brake.
+//! The signing pause after a slashing ("brake"). Once a validator is slashed, this node signs no attestation
+//! or block for any validator of the same owner, until the node's operator releases the pause.
 //!
-//! A brake goes from engaged to released and never back, so merging a backup or a standby group's rows keeps
-//! the later state. A brake takes effect as soon as it is in memory, even while the disk or the group accepts
-//! no writes. The vault does not know the owners of shares, so its caller must check [`Vault::is_braked`].
+//! A released pause never applies again. So when rows from a backup or a standby group are merged in,
+//! "released" wins. A pause takes effect as soon as it is in memory, even if it cannot be stored yet. The
+//! vault does not know the owners of shares, so its caller must check [`Vault::is_braked`].
 //!
 //! **Bound**: one row for each slashed validator of this operator.
 
@@ -30,21 +30,24 @@ pub(crate) const SHARED: u8 = b'b';
 /// signed for any validator of `owner` until the node's operator releases the pause.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Brake {
-    /// The owner whose validators are stopped.
+    /// The owner whose validators may not attest or propose.
     pub owner: Address,
     /// The validator that was slashed.
     pub validator: PublicKeyBytes,
-    /// Whether the node's operator has manually ended this signing pause.
+    /// Whether the node's operator has manually ended this pause, so that the slashing no longer blocks
+    /// signing.
     pub is_released: bool,
 }
 
 impl Brake {
-    /// Returns the database key of this signing pause: `prefix`, then the owner, then the slashed validator.
+    /// Returns the database key of this signing pause after a slashing: `prefix`, then the owner, then the
+    /// slashed validator.
     fn db_key(&self, prefix: &[u8]) -> Vec<u8> {
         [prefix, self.owner.as_slice(), &self.validator.0[..]].concat()
     }
 
-    /// Decodes a stored signing pause after a slashing (brake). `name` is the row's key without its prefix.
+    /// Decodes a stored signing pause after a slashing (brake). `key_suffix` is the row's key without its
+    /// prefix.
     pub(crate) fn decode(key_suffix: &[u8], value: &[u8]) -> Option<Self> {
         let (owner, validator) = key_suffix.split_first_chunk::<20>()?;
         let is_released = match value {
@@ -55,7 +58,8 @@ impl Brake {
         Some(Self { owner: Address::from(*owner), validator: validator.try_into().ok()?, is_released })
     }
 
-    /// Encodes this signing pause as a row of the database that a standby group's nodes share.
+    /// Encodes this signing pause after a slashing as a row of the etcd database that an operator's active
+    /// and standby nodes share.
     pub(crate) fn to_shared_row(&self) -> SharedRow {
         SharedRow { key: self.db_key(&[SHARED]), value: vec![self.is_released.into()] }
     }
@@ -85,7 +89,7 @@ impl Brakes {
         }
     }
 
-    // Locks the map. Lock poisoning is ignored: no operation under this lock can leave the map inconsistent.
+    /// Locks the map. Lock poisoning is ignored: no operation under this lock can leave the map inconsistent.
     fn lock(&self) -> MutexGuard<'_, States> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -145,7 +149,7 @@ impl Vault {
     /// Writes to the database any signing pauses after slashings (brakes) that so far exist only in memory.
     ///
     /// # Errors
-    /// A database failure, or [`HistoryError::Fenced`]. The brakes still apply until the process ends.
+    /// A database failure, or [`HistoryError::Fenced`]. The pauses still apply until the process ends.
     pub fn save_brakes(&self) -> Result<(), HistoryError> {
         let mut unsaved = self.brakes();
         if !unsaved.is_empty() {
@@ -168,7 +172,7 @@ impl Vault {
     /// validators that had caused the pauses.
     ///
     /// # Errors
-    /// A database failure, or [`HistoryError::Fenced`]. The brakes stay engaged then.
+    /// A database failure, or [`HistoryError::Fenced`]. The pauses then still apply.
     pub fn release_brakes(&self, owner: Address) -> Result<Vec<PublicKeyBytes>, HistoryError> {
         let engaged = self.brakes().into_iter().filter(|brake| brake.owner == owner && !brake.is_released);
         let released: Vec<_> = engaged.map(|brake| Brake { is_released: true, ..brake }).collect();

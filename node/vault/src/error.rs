@@ -14,13 +14,14 @@ pub enum Refused {
     /// The database has no watermarks for the share, so a slashable conflict cannot be ruled out.
     #[error("the slashing protection database has no record of the share")]
     NoRecord,
-    /// A database write for this share failed. It signs nothing until the database has recovered.
+    /// A write to the slashing protection database failed for this key share. The share signs nothing until
+    /// the database has recovered.
     #[error(
         "slashing protection database failure: this share cannot sign until the database is writable again"
     )]
     Stopped,
-    /// The standby group's shared database did not confirm the write, so this node may not be the active
-    /// member.
+    /// The etcd database that the operator's active and standby nodes share did not confirm a write. This
+    /// node might no longer be the active one, so it must not sign.
     #[error("fenced: this machine is not the active member of its standby group")]
     Fenced,
     /// The attestation or block is for a future slot.
@@ -62,7 +63,7 @@ pub enum HistoryError {
     /// The database failed.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// A row has a valid checksum but does not match the schema.
+    /// A database row has a valid checksum, but its bytes do not have the format that its table requires.
     #[error(
         "malformed row in the slashing protection database (table `{table}`): replace only `history.redb` with its newest copy"
     )]
@@ -70,11 +71,12 @@ pub enum HistoryError {
         /// The table.
         table: &'static str,
     },
-    /// The standby group's shared database did not confirm the write, so this node may not be the active
-    /// member.
+    /// The etcd database that the operator's active and standby nodes share did not confirm a write. This
+    /// node might no longer be the active one, so it must not sign.
     #[error("{}", Refused::Fenced)]
     Fenced,
-    /// The database belongs to a standby group, but the node is configured to run alone.
+    /// The database was used in a group of active and standby nodes, but this node is now configured to run
+    /// alone. Another node of the group may have signed more than this database records.
     #[error(
         "this slashing protection database belongs to a standby group, whose other machines may have signed more: set standby.etcd_urls \
          again. To leave the group, stop every machine and run `capstan standby dissolve` before you remove the setting"
@@ -105,7 +107,7 @@ pub enum HistoryError {
 }
 
 impl HistoryError {
-    /// Returns `true` if the error may be transient, so that a retry can succeed.
+    /// Returns `true` if the error may be transient ("may pass"), so that a retry can succeed.
     #[must_use]
     pub fn may_pass(&self) -> bool {
         if let Self::Store(error) = self { error.may_pass() } else { !self.operator_must_decide() }
@@ -127,7 +129,7 @@ impl HistoryError {
     }
 }
 
-/// Why key shares could not be loaded for signing.
+/// Why key shares could not be loaded ("armed") for signing.
 #[derive(Debug, thiserror::Error)]
 pub enum ArmError {
     /// The secret key does not match the share's public key.

@@ -67,12 +67,14 @@ impl Vault {
         self.put_exits_capped(exits, MAX_PENDING)
     }
 
-    /// Stores an exit request, unless `max_pending` requests are pending for other validators.
+    /// Stores a voluntary exit request, unless `max_pending` requests are already pending for other
+    /// validators.
     pub(crate) fn put_exit_capped(&self, exit: PendingExit, max_pending: usize) -> Result<bool, ExitError> {
         self.put_exits_capped(&[exit], max_pending)?.pop().unwrap_or(Ok(false))
     }
 
-    /// Stores exit requests in one transaction, up to `max_pending` pending ones in all.
+    /// Stores voluntary exit requests in one transaction. A request for a further validator is refused once
+    /// `max_pending` requests are pending.
     fn put_exits_capped(
         &self,
         exits: &[PendingExit],
@@ -175,14 +177,16 @@ impl Tables<'_, '_> {
 
     /// Returns the rows of all pending exit requests.
     fn exit_rows(&mut self) -> Result<Vec<store::Row>, HistoryError> {
-        // Keys are 48 bytes long, so this range covers all of them.
+        // The table's keys are 48-byte validator public keys, so this range covers every row.
         Ok(self.0.rows_between(HistoryTable::Exits, &[], &[0xff; 49])?)
     }
 
+    /// Stores a validator's voluntary exit request, replacing any earlier one.
     fn set_exit(&mut self, exit: &PendingExit) -> Result<(), HistoryError> {
         Ok(self.0.put(HistoryTable::Exits, &exit.validator.0, &exit.slot.get().to_le_bytes())?)
     }
 
+    /// Removes a validator's pending voluntary exit request.
     fn remove_exit(&mut self, validator: &PublicKeyBytes) -> Result<(), HistoryError> {
         Ok(self.0.remove(HistoryTable::Exits, &validator.0)?)
     }

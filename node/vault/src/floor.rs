@@ -72,27 +72,29 @@ use crate::history::Watermarks;
 /// conflicting with anything that may have been signed elsewhere.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Floor {
-    /// Later attestations must have at least this source epoch.
+    /// Any new attestation by the key share must have at least this source epoch.
     pub source: Epoch,
-    /// Later attestations must have a target epoch above this one.
+    /// Any new attestation by the key share must have a target epoch above this one.
     pub target: Epoch,
-    /// Later blocks must have a slot above this one.
+    /// Any new block signed by the key share must have a slot above this one.
     pub slot: Slot,
-    /// Whether these minimums are final, or still depend on the justified epoch or the current slot.
+    /// Whether these minimum watermarks are final, or must be recomputed once the justified epoch or the
+    /// current slot is known.
     pub certainty: Certainty,
 }
 
-/// Whether a share's minimum watermarks ([`Floor`]) are final, or still wait for the justified epoch or the
-/// current slot. [`crate::Vault::complete_floors`] completes them later.
+/// Whether a key share's minimum slashing protection watermarks ([`Floor`]) are final. They are not final
+/// while the justified epoch or the current slot is unknown. [`crate::Vault::complete_floors`] finalises them
+/// later.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Certainty {
-    /// All three minimums are final.
+    /// The minimum source epoch, target epoch and block slot are all final.
     Known,
-    /// The justified epoch is not known yet. Meanwhile the minimum source epoch is set to one below the
-    /// floor's target epoch, and is enforced from memory without being stored.
+    /// The justified epoch is not known yet. Until it is, an attestation's source epoch must be at least
+    /// `Floor::target - 1`. This limit is kept in memory only, because it may be lowered later.
     OpenSource,
-    /// The node is not sure of the current slot, so the share signs nothing. The minimum target and slot so
-    /// far cover only the epoch that a newly registered validator must wait.
+    /// The node is not sure of the current slot, so the share signs nothing. For a newly registered
+    /// validator, the minimum watermarks already rule out the epoch after its registration.
     OpenTime,
 }
 
@@ -103,8 +105,8 @@ impl Floor {
         Self { source, target, slot, certainty: Certainty::Known }
     }
 
-    /// Returns temporary minimum watermarks for a share that cannot sign yet, because the node is not sure of
-    /// the current slot. `since` is the epoch of the block that assigned the share to us, if it is newly
+    /// Returns placeholder minimum watermarks for a key share that must wait to sign until the node is sure
+    /// of the current slot. `since` is the epoch of the block that assigned the share to us, if it is newly
     /// assigned.
     #[must_use]
     pub fn waiting(network: &NetworkRules, since: Option<Epoch>) -> Self {
@@ -134,8 +136,9 @@ impl Floor {
         Self::now(epoch, now.max(network.last_slot(waits)), justified)
     }
 
-    /// Raises these not yet final minimum watermarks to the share's stored `target` watermark. After a
-    /// restart, only that watermark shows how long a newly registered validator must still wait.
+    /// Returns these minimum watermarks with the target epoch raised to `target`, the share's stored target
+    /// watermark. A newly registered validator must wait an epoch before it signs. After a restart, only the
+    /// stored watermark shows when that wait ends.
     #[must_use]
     pub fn raised_to_target(self, target: Epoch) -> Self {
         let target = self.target.max(target);

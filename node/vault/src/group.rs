@@ -22,9 +22,10 @@ const STARTED: u8 = b's';
 /// watermarks, a committee's last consensus slot, or a signing pause after a slashing.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SharedRow {
-    /// The key: one byte that identifies the kind of row, followed by the identifier of its subject.
+    /// The row's key. Its first byte gives the kind of row. The rest identifies the key share, the committee
+    /// and role, or the owner and slashed validator.
     pub key: Vec<u8>,
-    /// The value, encoded as in the local database.
+    /// The row's value, encoded as in the local slashing protection database.
     pub value: Vec<u8>,
 }
 
@@ -45,16 +46,16 @@ impl SharedRow {
 /// nodes share.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Position {
-    /// The group's identifier, chosen at random when it was created.
+    /// Random identifier of the group of active and standby nodes, chosen when the group was created.
     pub group: u64,
     /// The fencing token. It increases each time a node of the standby group takes over as the active one.
     pub term: u64,
-    /// The sequence number, which increases with each write.
+    /// The sequence number, which increases with each write to the shared database.
     pub sequence: u64,
 }
 
 impl Position {
-    /// Decodes a stored position: group, term and sequence number.
+    /// Decodes a stored position in the shared database's write history: group id, term and sequence number.
     fn decode(bytes: &[u8]) -> Result<Self, HistoryError> {
         let [group, term, sequence] = decode_three_u64(bytes)?;
         Ok(Self { group, term, sequence })
@@ -64,15 +65,17 @@ impl Position {
 /// Fenced writer for the slashing protection database that active and standby nodes share. Only the active
 /// node's writes succeed, because each write carries a fencing token.
 pub trait Fence: Send + Sync {
-    /// Writes rows durably to the shared database, if this node is still the active one for the term in
-    /// `position`. Blocks, and returns the new position. Returns `None` if the write is not confirmed; all
-    /// later writes of that term must then fail too.
+    /// Writes rows durably to the database that active and standby nodes share, if this node is still the
+    /// active one (its fencing token `position.term` is current). Blocks until done, and returns the new
+    /// position in the write history. Returns `None` if the write is not confirmed; all later writes with
+    /// that token must then fail too.
     fn record(&self, position: Position, rows: Vec<SharedRow>) -> Option<Position>;
 }
 
 impl Vault {
-    /// Takes over the minimum source epochs that the standby group's previous active node enforced only from
-    /// memory. They are recomputed for each share whose shared row is not flagged `armed`. Call this after
+    /// On failover, restores the minimum attestation source epochs ("open floors") that the previous active
+    /// node had not stored. That node kept them in memory until the justified epoch was known. They are
+    /// recomputed from the shared rows whose `armed` flag (final minimums stored) is unset. Call this after
     /// [`merge`] with the same rows, and before this node signs.
     ///
     /// # Errors
@@ -108,8 +111,9 @@ impl Vault {
     }
 }
 
-/// Yields each share whose minimum watermarks (floor) the standby group's active node may not have stored
-/// yet, with those minimums recomputed. These are the shares whose shared row is not flagged `armed`.
+/// Recomputes the minimum watermarks (floors) that a standby group's active node may have kept only in
+/// memory. Yields one for each key share whose row in `rows` lacks the `armed` flag, which is set once the
+/// final minimums are stored.
 fn incomplete_floors(
     rows: &[SharedRow],
 ) -> impl Iterator<Item = Result<(PublicKeyBytes, Floor), HistoryError>> {
@@ -130,19 +134,21 @@ fn decode_watermarks(share: &[u8], value: &[u8]) -> Result<(PublicKeyBytes, Wate
 }
 
 impl Tables<'_, '_> {
-    /// Returns the position up to which the local database has merged the standby group's shared database.
+    /// Returns how far the local database has caught up with the writes to the database that active and
+    /// standby nodes share.
     pub(crate) fn merged_position(&mut self) -> Result<Option<Position>, HistoryError> {
         self.0.get(HistoryTable::Binding, MEMBERSHIP)?.map(|bytes| Position::decode(&bytes)).transpose()
     }
 
-    /// Stores the position up to which the local database has merged the standby group's shared database.
+    /// Stores how far the local database has caught up with the writes to the database that active and
+    /// standby nodes share.
     fn set_position(&mut self, Position { group, term, sequence }: Position) -> Result<(), HistoryError> {
         let bytes = [group, term, sequence].map(u64::to_le_bytes).concat();
         Ok(self.0.put(HistoryTable::Binding, MEMBERSHIP, &bytes)?)
     }
 
-    /// Copies rows that this transaction wrote to the standby group's shared database. If that fails, the
-    /// caller must not commit the local transaction.
+    /// Replicates this transaction's `rows` to the database that active and standby nodes share, through the
+    /// writer `fence`. If that fails, the caller must not commit the local transaction.
     pub(crate) fn replicate(&mut self, fence: &dyn Fence, rows: Vec<SharedRow>) -> Result<(), HistoryError> {
         if rows.is_empty() {
             return Ok(());
@@ -157,8 +163,8 @@ impl Tables<'_, '_> {
             Some((&WATERMARKS, share)) => {
                 let (share, shared) = decode_watermarks(share, &row.value)?;
                 let old = self.watermarks(&share)?;
-                // The `armed` flag (share loaded for signing) is not copied: each node of the group loads its
-                // shares itself, and sets their minimum watermarks itself.
+                // Keep our own `armed` flag (share loaded for signing) and ignore the shared row's. Each node
+                // of the standby group loads its key shares and sets their minimum watermarks separately.
                 let merged = old.unwrap_or_default().merged_with(shared.validator, shared.watermarks);
                 self.update_watermarks(&share, old, merged)?;
             }
@@ -176,8 +182,8 @@ impl Tables<'_, '_> {
     }
 }
 
-/// Returns the position up to which `db` has merged its standby group's shared database, or `None` if `db` is
-/// in no group.
+/// Returns how far `db` has caught up with the writes to the database that active and standby nodes share, or
+/// `None` if `db` is in no standby group.
 ///
 /// # Errors
 /// The database failed.
@@ -200,7 +206,8 @@ pub fn rows(db: &HistoryDb) -> Result<Vec<SharedRow>, HistoryError> {
     Ok(rows)
 }
 
-/// Returns the latest slot for which these rows record the start of consensus.
+/// Returns the latest slot in which any committee started consensus, according to these rows of a standby
+/// group's shared database.
 #[must_use]
 pub fn last_consensus(rows: &[SharedRow]) -> Option<Slot> {
     rows.iter()
@@ -220,8 +227,9 @@ pub fn may_be_incomplete(db: &HistoryDb) -> Result<bool, HistoryError> {
         || (!rows.is_empty() && last_consensus(&rows).is_none()))
 }
 
-/// Merges a standby group's rows into `db` and stores their position, in one transaction. Afterwards `db`
-/// belongs to that group.
+/// Merges the rows of a standby group's shared database into the local `db`, in one transaction. Also stores
+/// `position`, the point in the shared write history at which they were read. Afterwards `db` belongs to that
+/// group.
 ///
 /// # Errors
 /// The rows belong to another chain or cannot be decoded, or the database failed. Nothing is changed then.
@@ -238,10 +246,11 @@ pub fn merge(
     })
 }
 
-/// Clears the `armed` flag of shares whose watermarks are below the standby group's minimums, so that the
-/// next start raises them. There are two such minimums: a source epoch that the active node enforced only
-/// from memory, and the epoch in which the group `resumed` signing after a pause. Call this on a stopped
-/// node's database, after [`merge`] with the same rows.
+/// Flags key shares as not loaded ("disarms" them) if their watermarks are below the standby group's minimums
+/// ("uncovered"). The next start then raises their watermarks. The source watermark must reach the minimum
+/// that the active node kept only in memory. The target watermark must reach `resumed`, the epoch in which
+/// the group resumed signing after a pause. Call this on a stopped node's database, after [`merge`] with the
+/// same rows.
 ///
 /// # Errors
 /// The rows cannot be decoded, or the database failed. Nothing is changed then.
@@ -271,8 +280,8 @@ pub fn leave(db: &HistoryDb) -> Result<(), HistoryError> {
     db.transact(|transaction| Ok(transaction.remove(HistoryTable::Binding, MEMBERSHIP)?))
 }
 
-/// Removes `db` from its standby group even though it may lack some of the group's signatures. To stay safe,
-/// `db` is then treated as restored from a backup.
+/// Removes `db` from its standby group even though it may not record everything that the group has signed. To
+/// stay safe, `db` is then treated as restored from a backup.
 ///
 /// # Errors
 /// The database failed.

@@ -30,7 +30,7 @@ pub struct Watermarks {
 }
 
 impl Watermarks {
-    /// Returns the field-wise maximum of these watermarks and `other`.
+    /// Returns the higher source epoch, target epoch and slot of these watermarks and `other`.
     pub(crate) fn raised_to(self, other: Self) -> Self {
         Self {
             source: self.source.max(other.source),
@@ -64,7 +64,8 @@ impl WatermarksRow {
         Self { armed: self.armed, validator, watermarks: self.watermarks.raised_to(watermarks) }
     }
 
-    /// Encodes the row for storage: the `armed` flag, the validator, then the three watermarks.
+    /// Encodes the row for storage: the `armed` (loaded for signing) flag, the validator's public key, then
+    /// the source, target and slot watermarks.
     pub(crate) fn encode(&self) -> Vec<u8> {
         let Watermarks { source, target, slot } = self.watermarks;
         let numbers = [source.get(), target.get(), slot.get()].map(u64::to_le_bytes);
@@ -95,8 +96,8 @@ pub(crate) fn decode_u64(bytes: &[u8], table: &'static str) -> Result<u64, Histo
     Ok(u64::from_le_bytes(bytes))
 }
 
-/// Decodes three little-endian `u64` values. Errors are attributed to the `binding` table, which holds most
-/// values of this form.
+/// Decodes three little-endian `u64` values. A decoding error always names the metadata table (`binding`),
+/// because most such values are stored there.
 pub(crate) fn decode_three_u64(bytes: &[u8]) -> Result<[u64; 3], HistoryError> {
     let (&[a, b, c], []) = bytes.as_chunks() else { return Err(HistoryError::Layout { table: "binding" }) };
     Ok([a, b, c].map(u64::from_le_bytes))
@@ -107,7 +108,7 @@ pub(crate) fn decode_slot(bytes: &[u8], table: HistoryTable) -> Result<Slot, His
     decode_u64(bytes, table.name()).map(Slot)
 }
 
-/// Reads the slot that is stored under `key`, outside a transaction.
+/// Reads the slot number that `table` stores under `key`, without opening a write transaction.
 pub(crate) fn stored_slot(
     db: &HistoryDb,
     table: HistoryTable,
@@ -190,7 +191,7 @@ impl Tables<'_, '_> {
         if old == Some(new) { Ok(()) } else { self.set_watermarks(share, &new) }
     }
 
-    /// Reads the slot that is stored under `key`.
+    /// Reads the slot number that `table` stores under `key`, within this transaction.
     pub(crate) fn get_slot(&mut self, table: HistoryTable, key: &[u8]) -> Result<Option<Slot>, HistoryError> {
         self.0.get(table, key)?.map(|bytes| decode_slot(&bytes, table)).transpose()
     }
@@ -268,9 +269,9 @@ impl Tables<'_, '_> {
         Ok(())
     }
 
-    /// Records that consensus starts at `slot`. If this or a later slot is recorded already, returns that
-    /// slot and writes nothing. A recorded slot after `max_slot` comes from a wrong clock, and is
-    /// overwritten.
+    /// Records that this node starts consensus for a committee and role at `slot`, and returns `None`. If the
+    /// same or a later slot is recorded already, returns the recorded slot and writes nothing. A recorded
+    /// slot after `max_slot` is assumed to come from a wrong clock, and is overwritten.
     pub(crate) fn record_consensus_start(
         &mut self,
         committee: &CommitteeId,
@@ -322,8 +323,8 @@ impl Tables<'_, '_> {
     }
 }
 
-/// The chain's time parameters. They are stored so that an EIP-3076 import can be checked against the current
-/// epoch without a beacon node.
+/// The chain's genesis time, slot length and epoch length. They are stored so that an EIP-3076 import can be
+/// checked against the current epoch without a beacon node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(crate) struct ChainClock {
     /// Unix seconds.
@@ -333,8 +334,9 @@ pub(crate) struct ChainClock {
 }
 
 impl ChainClock {
-    /// Time parameters for a database that has none stored. Their epochs advance faster than on any real
-    /// chain, so no valid EIP-3076 import is refused for being in the future.
+    /// Fallback genesis time, slot length and epoch length for a database that has none stored. They
+    /// overestimate the current epoch of any real chain, so no valid EIP-3076 import is refused for being in
+    /// the future.
     const FASTEST: Self = Self { genesis_time: 0, slot_millis: 1_000, slots_per_epoch: 8 };
 
     /// Takes the genesis time, slot length and epoch length from the chain's rules.
@@ -388,7 +390,7 @@ fn decode_chain(bytes: &[u8]) -> Result<Root, HistoryError> {
     Root::try_from(bytes).map_err(|_| HistoryError::Layout { table: "binding" })
 }
 
-/// Returns the genesis validators root that the database stores, if any.
+/// Reads the genesis validators root that the slashing protection database stores, if any.
 pub(crate) fn read_genesis_root(db: &HistoryDb) -> Result<Option<Root>, HistoryError> {
     db.get(HistoryTable::Binding, CHAIN_KEY)?.map(|bytes| decode_chain(&bytes)).transpose()
 }

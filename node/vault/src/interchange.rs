@@ -22,9 +22,10 @@ pub const FORMAT_VERSION: &str = "5";
 /// An EIP-3076 interchange document.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Interchange {
-    /// The format version and the chain.
+    /// The EIP-3076 format version and the chain's genesis validators root.
     pub metadata: Metadata,
-    /// One entry per key. Several entries for the same key are merged on import.
+    /// The signing history, normally one entry per public key. Several entries for the same key are merged on
+    /// import.
     pub data: Vec<Entry>,
 }
 
@@ -163,7 +164,7 @@ pub fn import_and_bind(db: &HistoryDb, document: &Interchange, now: u64) -> Resu
     Ok(highest.len())
 }
 
-/// Fails if any imported watermark is after the next epoch.
+/// Returns an error if any watermark of an EIP-3076 import is more than one epoch ahead of the current epoch.
 fn refuse_future_watermarks(
     highest: &BTreeMap<PublicKeyBytes, Watermarks>,
     clock: &ChainClock,
@@ -237,9 +238,10 @@ pub fn chain(db: &HistoryDb) -> Result<Option<Root>, HistoryError> {
 pub struct ShareReport {
     /// The share.
     pub share: PublicKeyBytes,
-    /// The share's validator; absent if the share is known only from an import.
+    /// The share's validator; `None` if the share is known only from an EIP-3076 import.
     pub validator: Option<PublicKeyBytes>,
-    /// Whether the database lists the share as loaded for signing, with its final minimum watermarks stored.
+    /// Whether the database flags the share as loaded for signing. The flag is set only once the share's
+    /// watermarks have been raised to their final safe minimum.
     pub armed: bool,
     /// The source watermark.
     pub source: Epoch,
@@ -254,11 +256,12 @@ pub struct ShareReport {
     pub slashable_pairs: usize,
 }
 
-/// Earlier name of [`ShareReport`].
+/// Deprecated alias of [`ShareReport`], kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use ShareReport as ShareAccount;
 
-/// Returns a report on every share in the slashing protection database.
+/// Returns a report for display on every key share in the slashing protection database: its watermarks and
+/// recent attestations.
 ///
 /// # Errors
 /// The database failed.

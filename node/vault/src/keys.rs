@@ -11,11 +11,11 @@ use crate::floor::Certainty;
 use crate::open_floors::OpenFloors;
 use crate::permit::Signer;
 
-/// A decrypted key share, to be loaded for signing by [`crate::Vault::arm`].
+/// A decrypted key share, to be loaded ("armed") for signing by [`crate::Vault::arm`].
 pub struct ArmShare {
     /// The public key of the share's validator.
     pub validator: PublicKeyBytes,
-    /// The share's public key, as registered.
+    /// The share's public key, as registered in the SSV contract.
     pub share: PublicKeyBytes,
     /// The share's secret.
     pub secret: SecretKey,
@@ -114,8 +114,8 @@ impl KeyRing {
         }
     }
 
-    /// Lets the shares that a database failure disabled sign again, and drops those that were unloaded
-    /// meanwhile.
+    /// Re-enables the key shares that were disabled after a database failure. Drops those that were unloaded
+    /// while they were disabled.
     pub(crate) fn reenable_shares(&self) {
         self.write().retain(|_, entry| {
             entry.stopped = false;
@@ -134,8 +134,8 @@ impl KeyRing {
         held.saturating_sub(self.floors.count(Certainty::OpenTime))
     }
 
-    // Locks the shares for reading. Lock poisoning is ignored: no operation under this lock can leave the map
-    // inconsistent.
+    /// Locks the map of loaded key shares for reading. Lock poisoning is ignored: no operation under this
+    /// lock can leave the map inconsistent.
     fn read(&self) -> RwLockReadGuard<'_, HashMap<PublicKeyBytes, LoadedShare>> {
         self.held.read().unwrap_or_else(PoisonError::into_inner)
     }

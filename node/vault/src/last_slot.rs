@@ -30,9 +30,9 @@ impl Vault {
         self.record_slot_and_starts(slot, max_slots_ahead, &[], slot).map(drop)
     }
 
-    /// Records that this node sends messages in `slot`, and that it starts consensus for `committees`. This
-    /// combines [`Vault::record_slot`] and [`Vault::begin_consensus_within`] in one transaction, to save a
-    /// disk sync.
+    /// Records that this node sends SSV messages in `slot`, and that it starts consensus for `committees`.
+    /// This combines [`Vault::record_slot`] and [`Vault::begin_consensus_within`] in one transaction, to save
+    /// a disk sync.
     ///
     /// # Errors
     /// The database failed. The node must not send messages then.

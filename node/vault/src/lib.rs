@@ -55,7 +55,6 @@
 //!   floor when the validator is added again.
 //! * The same attestation may be signed again, as EIP-3076 allows. The Go node refuses it.
 //! * The source floor follows the justified epoch of a synced beacon node; [`floor`] shows why that is safe.
-//! >>>
 
 mod arming;
 mod backup;
@@ -100,7 +99,8 @@ pub use sign::Signed;
 pub use stopwatch::{Awaited, Stopwatch};
 pub use vault::{ConsensusStart, HistoryVersion, Vault};
 
-/// Earlier names of [`Watermarks`], [`PendingSignatures`], [`ConsensusStart`] and [`HistoryVersion`].
+/// Deprecated aliases of [`Watermarks`], [`PendingSignatures`], [`ConsensusStart`] and [`HistoryVersion`],
+/// kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::{
     ConsensusStart as Consensus, HistoryVersion as HistoryMark, PendingSignatures as Answers,

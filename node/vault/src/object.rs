@@ -50,7 +50,8 @@ use types::{BeaconDomainType, Epoch, Root, Slot, TreeHash, signing};
 
 use crate::permit::Signer;
 
-/// A message that is not slashable, and so is signed without a slashing check.
+/// A beacon chain object that is signed without a slashing check, such as a RANDAO reveal, a selection proof
+/// or an aggregate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Object {
     /// The epoch, signed as a block's RANDAO reveal.
@@ -73,7 +74,7 @@ pub enum Object {
     Envelope(BlindedEnvelope),
     /// A payload attestation (Gloas). Signing two different ones is not slashable.
     PayloadAttestation(PayloadAttestationData),
-    /// A proposer's preferences, for builders.
+    /// A proposer's fee recipient and gas limit preferences, which it publishes for builders (Gloas).
     Preferences(ProposerPreferences),
     /// A proposer's authorisation of a bid request to a builder.
     RequestAuth(BuilderRequestAuth),
@@ -82,7 +83,7 @@ pub enum Object {
 }
 
 impl Object {
-    /// Computes the object's signing root for a duty in the slot `duty`.
+    /// Computes the object's signing root for a duty at `duty_slot`.
     pub(crate) fn signing_root(&self, duty_slot: Slot, chain: &ChainRules) -> Root {
         let epoch = chain.network.epoch_of(self.slot_for_fork().unwrap_or(duty_slot));
         signing::signing_root(self.message_root(), chain.beacon.domain(self.domain_type(), epoch))
@@ -126,9 +127,9 @@ impl Object {
         }
     }
 
-    /// Returns the slot inside the message, if that slot selects the fork for signing. Otherwise the duty's
-    /// slot does. For example, proposer preferences are signed ahead of time, with the fork of the proposal's
-    /// slot.
+    /// Returns the message's own slot if that slot selects the fork version to sign with, or `None` if the
+    /// duty's slot selects it. For example, proposer preferences are signed ahead of time, with the fork of
+    /// the proposal's slot.
     const fn slot_for_fork(&self) -> Option<Slot> {
         match self {
             Self::PayloadAttestation(data) => Some(data.slot),

@@ -15,20 +15,20 @@ use crate::history::{Tables, Watermarks, WatermarksRow};
 use crate::rules::RuleViolation;
 use crate::vault::Vault;
 
-/// Each share's minimum watermarks (floor) while they still wait for the current slot or the justified epoch.
-/// Entries are added and raised only inside database transactions, so they cannot race with changes to the
-/// stored watermarks.
+/// Key shares' minimum watermarks (floors) that are not final yet ("open"), because the current slot or the
+/// justified epoch is unknown. Entries are added and raised only inside database transactions, so they cannot
+/// race with changes to the stored watermarks.
 #[derive(Default)]
 pub(crate) struct OpenFloors(Mutex<BTreeMap<PublicKeyBytes, Floor>>);
 
 impl OpenFloors {
-    /// Returns a share's minimum watermarks, if they are still incomplete.
+    /// Returns a key share's minimum watermarks, if they are not final yet and so are kept in memory.
     pub(crate) fn get(&self, share: &PublicKeyBytes) -> Option<Floor> {
         self.lock().get(share).copied()
     }
 
-    /// Sets a share's incomplete minimum watermarks (floor). If the share has an entry already, each value
-    /// becomes the maximum of the old and the new one.
+    /// Keeps a key share's not yet final minimum watermarks (floor) in memory. If the share has an entry
+    /// already, each value becomes the maximum of the old and the new one.
     pub(crate) fn insert_or_raise(&self, share: PublicKeyBytes, floor: Floor) {
         let mut all = self.lock();
         let old = all.get(&share).copied().unwrap_or(floor);
@@ -36,7 +36,7 @@ impl OpenFloors {
         all.insert(share, Floor { source, target, slot: old.slot.max(floor.slot), ..floor });
     }
 
-    /// Forgets a share's incomplete minimum watermarks.
+    /// Removes a key share's not yet final minimum watermarks from memory.
     pub(crate) fn remove(&self, share: &PublicKeyBytes) {
         self.lock().remove(share);
     }
@@ -76,21 +76,21 @@ impl OpenFloors {
         }
     }
 
-    /// Returns the number of shares whose minimum watermarks are incomplete for the reason given by
-    /// `certainty`.
+    /// Returns the number of key shares whose minimum watermarks are not final yet. `certainty` selects the
+    /// reason: an unknown justified epoch, or an unknown current slot.
     pub(crate) fn count(&self, certainty: Certainty) -> usize {
         self.lock().values().filter(|floor| floor.certainty == certainty).count()
     }
 
-    // Locks the map. Lock poisoning is ignored: no operation under this lock can leave the map inconsistent.
+    /// Locks the map. Lock poisoning is ignored: no operation under this lock can leave the map inconsistent.
     fn lock(&self) -> MutexGuard<'_, BTreeMap<PublicKeyBytes, Floor>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Vault {
-    /// Returns the number of shares whose minimum watermarks (floor) are still incomplete. `certainty`
-    /// selects what they wait for: the justified epoch or the current slot.
+    /// Returns the number of key shares whose minimum watermarks (floor) are not final yet ("open").
+    /// `certainty` selects the reason: an unknown justified epoch, or an unknown current slot.
     #[must_use]
     pub fn count_open_floors(&self, certainty: Certainty) -> usize {
         self.keys.floors.count(certainty)
@@ -99,8 +99,8 @@ impl Vault {
     /// Finalises and stores the minimum watermarks (floors) that were waiting for the current slot or the
     /// justified epoch. `present` is the current epoch, and the slot up to which no block may be signed.
     /// `justified` is the justified epoch of a synced beacon node. If an argument is `None`, the shares that
-    /// need it keep waiting. A share does not need `justified` if its stored source watermark already meets
-    /// its minimum.
+    /// need it keep waiting. A share whose stored source watermark is already at or above the minimum is
+    /// finalised even without `justified`.
     ///
     /// # Errors
     /// The database failed. The floors stay incomplete then.
@@ -139,8 +139,8 @@ impl Vault {
             }
             Ok(settled)
         })?;
-        // Update memory only after the commit, because that lets the shares sign. They must not sign before
-        // their minimum watermarks are on disk.
+        // Updating the in-memory entries lets the key shares sign, so do it only after the commit. A share
+        // must not sign before its minimum watermarks are on disk.
         let mut all = floors.lock();
         for (share, open, floor) in settled {
             match (all.get(&share) == Some(&open), floor.certainty) {

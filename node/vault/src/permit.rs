@@ -79,7 +79,8 @@ pub struct BlockRequest {
 pub struct Permit {
     signer: Signer,
     root: Root,
-    /// The signature from the remote signer, if one is used. That signer has done its own slashing check.
+    /// The remote signer's signature, if a remote signer is configured. That signer has done its own slashing
+    /// check.
     remote: Option<SignatureBytes>,
 }
 
@@ -95,18 +96,18 @@ impl Permit {
         Self { remote: Some(signature), ..self }
     }
 
-    /// Returns the signature that the remote signer made for this message, if one is used.
+    /// Returns the remote signer's signature of this message, or `None` if no remote signer is configured.
     pub(crate) const fn remote_signature(&self) -> Option<SignatureBytes> {
         self.remote
     }
 
-    /// Returns the validator and share that may sign.
+    /// Returns the validator and key share that slashing protection has approved to sign.
     #[must_use]
     pub const fn signer(&self) -> Signer {
         self.signer
     }
 
-    /// Returns the signing root that may be signed.
+    /// Returns the signing root of the attestation or block that slashing protection has approved.
     #[must_use]
     pub const fn root(&self) -> Root {
         self.root

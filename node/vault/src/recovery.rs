@@ -10,8 +10,8 @@ use crate::error::HistoryError;
 use crate::keys::KeyRing;
 use crate::vault::Vault;
 
-/// Reopens and verifies a failed slashing protection database, then lets the shares that the failure disabled
-/// sign again.
+/// Reopens and verifies the slashing protection database after a failed write. Then re-enables the key shares
+/// that were disabled because of the failure.
 pub(crate) fn recover(history: &HistoryDb, keys: &KeyRing) -> Result<(), HistoryError> {
     let (has_failed, stopped) = (history.failure().is_some(), keys.disabled_shares().len());
     if has_failed || stopped > 0 {
@@ -29,8 +29,8 @@ impl Vault {
         self.history.failure()
     }
 
-    /// After a failed write, reopens and verifies the slashing protection database, and lets the shares that
-    /// the failure disabled sign again. Does nothing if no write has failed.
+    /// After a failed write, reopens and verifies the slashing protection database, and re-enables the key
+    /// shares that were disabled because of the failure. Does nothing if no write has failed.
     ///
     /// # Errors
     /// The database still fails. [`HistoryError::may_pass`] tells whether a retry can help.

@@ -31,18 +31,19 @@ pub type PendingSignatures<'a> = Box<dyn FnOnce() -> Vec<Result<SignatureBytes, 
 
 /// A remote signer that holds the key shares: `capstan signer` or web3signer.
 pub trait Remote: Send + Sync {
-    /// Tells the remote signer to load this share and to enforce at least these watermarks. Does not wait for
-    /// the signer.
+    /// Requests that the remote signer load ("hold") this key share and enforce at least these watermarks.
+    /// Does not wait for its response.
     fn hold(&self, share: EncryptedShare, watermarks: Watermarks);
 
-    /// Tells the remote signer to unload this share. Does not wait for the signer.
+    /// Requests that the remote signer unload ("release") this key share. Does not wait for its response.
     fn release(&self, signer: Signer);
 
-    /// Sends signing requests. This call and the returned closure each block for a bounded time.
+    /// Sends signing requests to the remote signer, and returns a closure that waits for the signatures. This
+    /// call and the closure each block for a bounded time.
     fn sign<'a>(&'a self, requests: &'a [Request]) -> PendingSignatures<'a>;
 
-    /// Returns `true` if the remote signer is known to record each attestation and block durably before it
-    /// signs.
+    /// Returns `true` if the remote signer is known to keep its own signing history, recording each
+    /// attestation and block durably before it signs.
     fn keeps_history(&self) -> bool;
 }
 
@@ -76,9 +77,9 @@ impl Vault {
         Ok(())
     }
 
-    /// Runs the local slashing check by calling `record`, which returns an approval (permit) or a refusal for
-    /// each request. With a remote signer, also fetches the signatures and attaches them to the permits.
-    /// `all_valid` is `true` if all requests passed the checks that need no database.
+    /// Gets a slashing protection approval (permit) or a refusal for each request, and the remote signer's
+    /// signatures if one is configured. `record` runs the local slashing check. Each signature is attached to
+    /// its permit. `all_valid` is `true` if all requests passed the checks that need no database.
     pub(crate) fn permit_and_sign_remotely(
         &self,
         requests: impl Iterator<Item = Request>,
@@ -89,8 +90,8 @@ impl Vault {
         let requests: Vec<_> = requests.collect();
         let is_new = |request: &Request| matches!(self.watermarks_row(&request.signer.share), Ok(Some(row)) if request.message.is_above_watermarks(&row.watermarks));
         // If possible, save time by letting the node and the remote signer write their slashing protection
-        // databases in parallel. A node in a standby group must write first: that shows that it is still the
-        // active node, and only then may its request reach the signer.
+        // databases in parallel. A node in a standby group must finish its own write before it contacts the
+        // signer, because only that write proves that it is still the active node.
         let (permits, signatures) =
             if all_valid && self.fence.is_none() && remote.keeps_history() && requests.iter().all(is_new) {
                 let answers = self.run_timed(Awaited::Remote, || remote.sign(&requests));
@@ -112,7 +113,7 @@ impl Vault {
             .collect()
     }
 
-    /// Has the remote signer sign messages that are not slashable.
+    /// Requests signatures of non-slashable messages from the remote signer.
     pub(crate) fn sign_remotely(
         &self,
         remote: &dyn Remote,
@@ -142,8 +143,8 @@ impl Vault {
     }
 }
 
-/// Sends the `Ok` requests to the remote signer. Returns one result per input, in order, with earlier
-/// refusals unchanged.
+/// Sends the `Ok` requests to the remote signer and waits for the signatures. Returns one result per input,
+/// in order. An `Err` input is returned unchanged.
 fn request_signatures(
     remote: &dyn Remote,
     requests: impl Iterator<Item = Result<Request, Refused>>,

@@ -17,11 +17,11 @@ pub enum Message {
     Block(BeaconBlockHeader),
     /// A sync committee message: the slot and its head block.
     Sync(Slot, Root),
-    /// Any other message that is not slashable, with the slot of its duty.
+    /// A non-slashable message other than a sync committee message, with the slot of its duty.
     Object(Slot, Object),
 }
 
-/// A message and the share that is to sign it.
+/// A signing request: a beacon chain message and the key share that is to sign it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Request {
     /// The validator and its share.
@@ -94,7 +94,8 @@ impl<'a> SigningRoots<'a> {
         Self { chain, last: None }
     }
 
-    /// Returns the message's signing root, from the cache if the message equals the previous one.
+    /// Returns the signing root of `message`. The root comes from the cache if the message equals the
+    /// previous one.
     pub fn of(&mut self, message: &Message) -> Root {
         if let Some((last, root)) = &self.last
             && last == message

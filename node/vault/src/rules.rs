@@ -28,7 +28,7 @@ pub enum RuleViolation {
         /// The epoch in the attestation.
         target: Epoch,
     },
-    /// The attestation could surround an earlier one.
+    /// The attestation's source epoch is below the source watermark, so it could surround an earlier one.
     #[error("source epoch {source_epoch} is below the highest signed source {highest}")]
     SourceBelow {
         /// The epoch in the attestation.
@@ -36,7 +36,8 @@ pub enum RuleViolation {
         /// The share's watermark.
         highest: Epoch,
     },
-    /// The attestation could be a double vote, or be surrounded by an earlier one.
+    /// The attestation's target epoch is not above the target watermark, so it could be a double vote, or be
+    /// surrounded by an earlier one.
     #[error("target epoch {target} is not above the highest signed target {highest}")]
     TargetNotAbove {
         /// The epoch in the attestation.
@@ -54,12 +55,12 @@ pub enum RuleViolation {
     },
 }
 
-/// Earlier name of [`RuleViolation`].
+/// Deprecated alias of [`RuleViolation`], kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use RuleViolation as Breach;
 
-/// Checks an attestation against a share's watermarks. `recorded` is `true` if the database already holds an
-/// attestation with the same signing root.
+/// Runs the EIP-3076 slashing check of an attestation against a key share's watermarks. `recorded` is `true`
+/// if the database already holds an attestation with the same signing root.
 ///
 /// # Errors
 /// The rule that the attestation violates.
@@ -84,8 +85,8 @@ pub fn attestation(
     Ok(Safe::New)
 }
 
-/// Checks a block against a share's watermarks. `recorded` is `true` if the database already holds a block
-/// with the same signing root.
+/// Runs the EIP-3076 slashing check of a block against a key share's watermarks. `recorded` is `true` if the
+/// database already holds a block with the same signing root.
 ///
 /// # Errors
 /// The rule that the block violates. A new block for slot 0 is always refused.

@@ -23,7 +23,7 @@ use crate::vault::Vault;
 /// public key, so without a limit a node could fill the disk.
 pub const MAX_SERVED_SHARES: usize = 1 << 16;
 
-/// The key shares and the slashing protection database of a remote signer.
+/// The vault that a remote signer serves to nodes: its key shares and its slashing protection database.
 pub struct ServedVault {
     history: Arc<HistoryDb>,
     keys: Arc<KeyRing>,
@@ -34,10 +34,10 @@ pub struct ServedVault {
 
 /// Tracks which shares the remote signer has loaded, and how many new ones it still accepts.
 struct LoadTracker {
-    /// Number of further shares that the database accepts.
+    /// Number of new key shares that may still be added before the signer's share limit is reached.
     capacity: usize,
-    /// Every share that was loaded since the signer started, even if it was unloaded later. The set is
-    /// bounded, because each of these shares has a row in the database and the rows are limited.
+    /// Every share that was loaded since the signer started, even if it was unloaded later. The set cannot
+    /// grow beyond the number of shares in the database, which is limited.
     shares: HashSet<PublicKeyBytes>,
 }
 
@@ -139,7 +139,7 @@ impl Session {
     ///
     /// If a share is new to the signer or restored from a backup, its watermarks are raised to at least the
     /// current epoch and slot. The node's watermarks are used only the first time a share is loaded after the
-    /// signer starts. A standby node that connects later reports higher ones, which would block the active
+    /// signer starts. Otherwise a standby node that connects later could raise them, and so block the active
     /// node's duties.
     ///
     /// # Errors
@@ -156,8 +156,8 @@ impl Session {
                 let Some(left) = capacity.checked_sub(1) else { continue };
                 capacity = left;
             }
-            // Cap the reported watermarks at the next epoch. An honest node never reports higher ones, and a
-            // watermark far in the future would block the share permanently.
+            // Cap the watermarks that the node reported at the next epoch. An honest node never reports
+            // higher ones, and a watermark far in the future would block the share permanently.
             let mut floor = Floor::known(
                 claimed.source.min(epoch),
                 claimed.target.min(epoch.next()),
@@ -171,8 +171,9 @@ impl Session {
         let loaded: Vec<Signer> = taken.iter().map(|(share, _)| share.signer()).collect();
         self.vault.arm_each(taken, Arming::Anew)?;
         loads.capacity = capacity;
-        // Each share now belongs only to the validator that this request names. The signer cannot verify that
-        // validator. This is safe, because watermarks are kept per share and not per validator.
+        // Let each key share sign only for the validator that this request names. The remote signer cannot
+        // verify that the share belongs to that validator. A wrong validator is harmless, because slashing
+        // protection is kept per share.
         for signer in &loaded {
             self.vault.keys.unload_for_other_validators(*signer);
             loads.shares.insert(signer.share);
@@ -180,8 +181,9 @@ impl Session {
         Ok(loaded)
     }
 
-    /// Signs the requests, in order. Attestations and blocks must pass the slashing checks. Voluntary exits
-    /// are signed unchecked, because only the node reads the owner's request from the contract.
+    /// Signs the requests, in order. Attestations and blocks must pass the slashing checks. The remote signer
+    /// does not check that the owner requested a voluntary exit, because only the node reads the SSV
+    /// contract.
     pub fn sign(&self, now: Slot, requests: &[Request]) -> Vec<Result<Signed, Refused>> {
         let (mut attestations, mut blocks) = (Vec::new(), Vec::new());
         for &Request { signer, ref message } in requests {

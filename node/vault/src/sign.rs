@@ -1,4 +1,4 @@
-//! BLS signing in batches: with `blst`, or with our faster arithmetic if that is enabled.
+//! BLS signing in batches. Uses `blst`, or this project's own faster BLS implementation if that is enabled.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -28,7 +28,8 @@ pub(crate) struct SigningJob {
     pub secret: Result<Arc<SecretKey>, Refused>,
 }
 
-/// Returns a signature or a refusal for each job, in order. Jobs with the same root are signed together.
+/// Makes the BLS signature for each job, in order, or returns the reason why its key share may not sign. Jobs
+/// with the same signing root are signed in one batch.
 pub(crate) fn sign_jobs(jobs: &[SigningJob], fast: Option<FastArithmetic>) -> Vec<Result<Signed, Refused>> {
     let mut by_root: BTreeMap<Root, Vec<(usize, &SecretKey)>> = BTreeMap::new();
     for (index, job) in jobs.iter().enumerate() {

@@ -5,7 +5,7 @@ use std::sync::{Arc, PoisonError};
 
 use crate::vault::Vault;
 
-/// An external dependency that the vault waits for while it signs.
+/// What the vault waits for while it signs: the disk, etcd or the remote signer. Used to label timings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Awaited {
     /// A transaction of the slashing protection database, including any write to a standby group's shared
@@ -20,7 +20,8 @@ pub enum Awaited {
 /// Measures how long signing waits for the slashing protection database, a standby group's etcd, or the
 /// remote signer.
 pub trait Stopwatch: Send + Sync {
-    /// Starts a measurement, which ends when the returned guard is dropped.
+    /// Starts timing a wait for the disk, etcd or the remote signer. Timing ends when the returned value is
+    /// dropped.
     fn start(&self, awaited: Awaited) -> Box<dyn Send>;
 }
 
@@ -30,7 +31,8 @@ impl Vault {
         *self.stopwatch.write().unwrap_or_else(PoisonError::into_inner) = Some(stopwatch);
     }
 
-    /// Starts a measurement if a stopwatch is set. It ends when the returned guard is dropped.
+    /// Starts timing a wait for the disk, etcd or the remote signer, if a stopwatch is set. Timing ends when
+    /// the returned value is dropped.
     pub(crate) fn start_timing(&self, awaited: Awaited) -> Option<Box<dyn Send>> {
         let stopwatch = self.stopwatch.read().unwrap_or_else(PoisonError::into_inner);
         stopwatch.as_ref().map(|stopwatch| stopwatch.start(awaited))

@@ -31,10 +31,11 @@ use crate::stopwatch::{Awaited, Stopwatch};
 /// row. A single slot usually has fewer attesters than this.
 pub(crate) const FULL_SCAN_MIN_SHARES: usize = 256;
 
-/// Whether this node may take part in a consensus instance.
+/// The result of recording the start of a consensus instance, which decides whether this node may take part
+/// in it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ConsensusStart {
-    /// The node may take part, and the start is recorded on disk.
+    /// The start of the consensus instance is recorded on disk, so the node may take part in it.
     Started,
     /// The node must not send messages: it has already started consensus for this slot or a later one.
     AlreadyStarted {
@@ -54,7 +55,7 @@ pub struct HistoryVersion {
 }
 
 /// Holds the key shares and the slashing protection database, and signs with the shares. The crate's
-/// documentation lists the rules.
+/// documentation lists the safety rules that the vault enforces.
 pub struct Vault {
     pub(crate) history: Arc<HistoryDb>,
     pub(crate) keys: Arc<KeyRing>,
@@ -77,8 +78,8 @@ impl Vault {
         Self::open_fenced(history, chain, None)
     }
 
-    /// Opens the vault like [`Vault::open`], optionally for a node in a standby group. `fence` writes to the
-    /// group's shared database. Each attestation, block and start of consensus must then be recorded there
+    /// Opens the vault like [`Vault::open`], optionally with a writer (`fence`) to the database that active
+    /// and standby nodes share. Each attestation, block and start of consensus must then be recorded there
     /// before it is allowed.
     ///
     /// # Errors
@@ -108,8 +109,9 @@ impl Vault {
         })
     }
 
-    /// Selects the BLS implementation. With `Some`, our faster, unaudited arithmetic makes all signatures
-    /// over the same root together. With `None`, `blst` makes every signature.
+    /// Selects the BLS implementation. With `Some`, this project's own faster but unaudited implementation
+    /// signs each signing root with all its key shares in one batch. With `None`, `blst` makes every
+    /// signature.
     #[must_use]
     pub fn with_fast_arithmetic(self, fast: Option<FastArithmetic>) -> Self {
         Self { fast, ..self }
@@ -267,8 +269,8 @@ impl Vault {
         })
     }
 
-    /// Records the starts of consensus in this transaction, and in the standby group's shared database if
-    /// there is one.
+    /// Records that this node starts consensus at `slot` for each committee and role. Writes in this
+    /// transaction, and to the standby group's shared database if there is one.
     pub(crate) fn record_consensus_starts(
         &self,
         tables: &mut Tables<'_, '_>,
@@ -323,7 +325,8 @@ impl Vault {
     }
 
     /// Returns each share's slashing protection watermarks, or `None` for an unknown share. QBFT value checks
-    /// use them. They include a minimum source epoch that is so far enforced only from memory.
+    /// use them. If a share has a minimum source epoch that is not stored yet, the returned source watermark
+    /// is raised to it.
     ///
     /// # Errors
     /// The database failed.
@@ -348,14 +351,14 @@ impl Vault {
         stored.map(|bytes| WatermarksRow::decode(&bytes)).transpose()
     }
 
-    /// Returns the shares that may not sign because a database write for them has failed. They sign again
-    /// once [`Vault::recover`] succeeds.
+    /// Returns the key shares that have stopped signing because a database write for them has failed. They
+    /// sign again once [`Vault::recover`] succeeds.
     #[must_use]
     pub fn stopped(&self) -> Vec<PublicKeyBytes> {
         self.keys.disabled_shares()
     }
 
-    /// Returns the number of shares that can sign.
+    /// Returns the number of loaded key shares that are ready to sign.
     #[must_use]
     pub fn ready(&self) -> usize {
         self.keys.ready_count()
@@ -413,7 +416,7 @@ impl Vault {
             Ok(answers)
         });
         match recorded {
-            // The records are on disk, so signing may now be approved.
+            // The attestations or blocks are now recorded on disk, so signing them may be approved.
             Ok(answers) => {
                 let grant = |(signer, root)| Permit::grant(signer, root);
                 answers.into_iter().map(|answer| answer.map(grant)).collect()
@@ -438,13 +441,15 @@ impl Vault {
         refuse_all(checked, Refused::Stopped)
     }
 
-    /// Creates the job of signing `root`, with the signer's secret key or the reason why it may not sign.
+    /// Builds a signing job for `root`. It holds the key share's secret key, or the reason why the share may
+    /// not sign.
     fn job(&self, signer: Signer, root: Root) -> SigningJob {
         SigningJob { signer, root, secret: self.keys.secret_key(&signer) }
     }
 }
 
-/// Refuses every request with `why`. A request that was refused earlier keeps its reason.
+/// Refuses every signing request with the reason `why`. A request that already failed a precheck keeps its
+/// own reason.
 fn refuse_all<W>(checked: &[Result<Prechecked<W>, Refused>], why: Refused) -> Vec<Result<Permit, Refused>> {
     checked.iter().map(|asked| Err(*asked.as_ref().err().unwrap_or(&why))).collect()
 }
