@@ -66,8 +66,8 @@ impl GossipIntake {
         handle_gossip(self, pool, network, events).await;
     }
 
-    /// Returns a copy with an empty record of seen messages, to validate gossip that arrives under a
-    /// temporary peer id.
+    /// Returns a copy of this gossip validator with an empty record of seen messages. The search for a
+    /// duplicate instance uses it for the gossip that it receives under a temporary peer id.
     pub(crate) fn with_fresh_seen_state(&self) -> Self {
         let slots_per_epoch = self.context.clock.slots_per_epoch();
         Self {
@@ -113,8 +113,9 @@ impl GossipIntake {
             return false;
         }
         let rules = self.context.clock.rules();
-        // Allow for a forward jump of our clock, which could make our messages from before the restart look
-        // new. A standby group needs no allowance, because each instance explicitly claims its slots.
+        // Subtract any forward jump of our clock, which could make our messages from before the restart look
+        // new. This is unnecessary in a standby group, where each instance explicitly claims the slots in
+        // which it sends.
         let gained = if identity.own_slots().is_some() { 0 } else { detector.slots_jumped(rules) };
         let since = (slot, earliest_send_slot(rules, role, slot).saturating_sub(gained));
         if let Some(request) = request
@@ -133,8 +134,9 @@ impl GossipIntake {
         })
     }
 
-    /// Answers the probe message of a duplicate instance that is starting, so that it shuts down. Answers
-    /// need no rate limit: a probe requires our operator key, and only one per QBFT round is accepted.
+    /// Replies to the probe of a duplicate instance that is starting, so that the duplicate shuts down.
+    /// Replies need no rate limit: a probe must be signed with our operator key, and gossip validation
+    /// accepts only one per QBFT round.
     fn answer_probe(&self, probe: Probe, committee: CommitteeId, from: &network::PeerId) {
         tracing::warn!(slot = %probe.slot, %from, "duplicate instance of this operator started: signalling the duplicate to shut down");
         let context = Arc::clone(&self.context);
@@ -143,7 +145,8 @@ impl GossipIntake {
         });
     }
 
-    /// Delivers an accepted message to its committee's mailbox, starting the committee's task if necessary.
+    /// Delivers an accepted gossip message to its committee's task, which is started if necessary.
+    /// `validation_time` is added to the recorded cost of serving the committee.
     fn deliver(&self, candidate: Candidate, validation_time: Duration) {
         let (slot, committee) = (candidate.slot(), candidate.committee);
         let Some(size) = self
@@ -157,8 +160,8 @@ impl GossipIntake {
             tracing::debug!(%slot, %committee, "the message is for none of this node's committees");
             return;
         };
-        // Cap the slot at the next one. Proposer preferences are sent for a future slot, and do not show that
-        // their signer is online in that slot.
+        // Record the signer as online no later than in the next slot. Proposer preferences name a future
+        // slot, and do not show that their signer will be online then.
         let spoken = slot.min(self.context.clock.slot().next());
         self.context.guards.quorums.record_message(&candidate, spoken);
         let id = RunId { slot, message_id: candidate.message.ssv_message.msg_id };
@@ -224,7 +227,8 @@ impl MessageHandler for GossipIntake {
         }
     }
 
-    /// Counts a message that was dropped from a full validation queue, and informs the network.
+    /// Called when a full validation queue has dropped `message`. Counts the drop and reports it to the
+    /// network layer.
     fn dropped(&self, message: InboundMessage, bound: ReachedBound) {
         self.context.drops.add(bound.into(), 1);
         // If the message is for one of our duties, let the network deliver it again from another peer.
@@ -253,8 +257,8 @@ pub(crate) async fn handle_gossip(
     network: NetworkHandle,
     events: mpsc::Receiver<NetworkEvent>,
 ) {
-    // Create the validation queues (`Gate`) here, so that tasks spawned by the handler run on the caller's
-    // runtime and not on the network's.
+    // Create the validation queues (`Gate`) before moving to the network's Tokio runtime, so that tasks
+    // spawned by the handler run on the caller's runtime.
     network.host(queue_gossip(Gate::new(handler, pool), events)).await;
 }
 
@@ -310,8 +314,8 @@ impl SignerKeys for Directory {
     }
 }
 
-/// Maps a validation failure to the gossip verdict, which affects the forwarding peer's score. If the message
-/// id cannot be decoded, the role counts as unknown.
+/// Maps a validation failure to the gossip verdict (ignore or reject), which affects the forwarding peer's
+/// score. `id` is `None` if the message id could not be decoded.
 fn gossip_verdict(refusal: Refusal, id: Option<MessageId>) -> Verdict {
     match refusal.verdict(id.map_or(RunnerRole::UNKNOWN, |id| id.role())) {
         validation::Verdict::Accept => Verdict::Accept,

@@ -40,10 +40,11 @@ use crate::ledger::message_times::{MessageTimes, MessageTimesKey};
 use crate::ledger::scope::Scope;
 use crate::state::directory::Directory;
 
-/// Totals of duties by outcome since the node started.
+/// The numbers of scheduled, submitted, failed and running duties since the node started.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 pub struct Balance {
-    /// Duties that were scheduled, not counting `not_selected`.
+    /// Duties that were scheduled, excluding aggregation duties whose validator was not selected as
+    /// aggregator.
     pub scheduled: u64,
     /// Scheduled duties that were submitted.
     pub submitted: u64,
@@ -87,7 +88,8 @@ struct LedgerState {
     unwritten: BTreeSet<(Slot, CommitteeId)>,
 }
 
-/// A duty's record, together with its assignment from the beacon node.
+/// One duty in the in-memory duty ledger: its record (timings and outcome) and its assignment from the beacon
+/// node.
 #[derive(Debug)]
 pub(crate) struct LedgerEntry {
     pub record: DutyRecord,
@@ -99,12 +101,12 @@ pub(crate) struct LedgerEntry {
 #[derive(Debug, Default)]
 struct RunnerTimes {
     times: MessageTimes,
-    /// Whether these times have been added to the latency metrics.
+    /// Whether these message arrival times have already been added to the latency metrics.
     measured: bool,
 }
 
 impl Ledger {
-    /// Maximum number of slots kept in memory.
+    /// Maximum number of recent slots whose duty records are kept in memory.
     pub const SLOTS: u64 = 256;
     /// Maximum number of duty records kept in memory.
     pub const CAPACITY: usize = 200_000;
@@ -121,7 +123,8 @@ impl Ledger {
     /// later slots are then answered from memory alone.
     pub(crate) fn note_journal_end(&self, log: &DutyLog) {
         let Some(clock) = &self.clock else { return };
-        // Proposer preferences are recorded up to two epochs ahead.
+        // The journal may have records up to two epochs in the future, because proposer preferences are
+        // signed that early.
         let (now, ahead) = (clock.slot(), clock.slots_per_epoch().saturating_mul(2));
         let mut last = now.saturating_add(ahead);
         while last > now && log.of_slot(last).is_ok_and(|records| records.is_empty()) {
@@ -130,9 +133,9 @@ impl Ledger {
         self.inner.lock().complete_from = Some(last.next());
     }
 
-    /// Creates a running record for each of a committee's duties. Duties that already have a record are
-    /// skipped, since a clock change or a repeated beacon node response must not count a duty twice. So are
-    /// roles that are never recorded.
+    /// Creates a record, marked as running, for each of a committee's duties. Skips duties that already have
+    /// a record, so that a clock change or a repeated beacon node response does not count a duty twice. Also
+    /// skips roles that the journal does not record.
     pub fn schedule(&self, epoch: Epoch, committee: CommitteeId, duties: &[ValidatorDuty]) {
         let members = self.directory.load().committee(committee).map(|found| found.members.clone());
         let (members, now) = (members.unwrap_or_default(), unix_micros());
@@ -203,7 +206,7 @@ impl Ledger {
         self.inner.lock().end(slot, validator, role, end.into());
     }
 
-    /// Fails all running duties of a committee, and returns their slots.
+    /// Marks all running duties of a committee as failed, and returns their slots.
     pub(crate) fn fail_duties(&self, committee: CommitteeId, reason: FailureReason) -> BTreeSet<Slot> {
         let mut inner = self.inner.lock();
         let running = |entry: &&LedgerEntry| {
@@ -226,8 +229,8 @@ impl Ledger {
         Some(entries.iter().map(|entry| self.with_leaders(inner.full_record(entry))).collect())
     }
 
-    /// Returns the records of `slot` from memory, plus those that only the journal has because they were
-    /// evicted or come from an earlier run.
+    /// Returns the duty records of `slot` from memory. Adds those that only the on-disk journal has, because
+    /// they were evicted or predate the last restart.
     ///
     /// # Errors
     /// [`LogError`] if the journal is not readable.
@@ -287,8 +290,8 @@ impl Ledger {
         }
     }
 
-    /// Returns the record of one attestation or sync committee message of this committee in `slot`, as a
-    /// representative of its committee duty.
+    /// Returns the record of any one attestation or sync committee message of this committee in `slot`. They
+    /// all share one QBFT instance, so any of them shows how consensus went.
     pub(crate) fn committee_duty_record(&self, slot: Slot, committee: CommitteeId) -> Option<DutyRecord> {
         let inner = self.inner.lock();
         let is_committee_duty = |entry: &&LedgerEntry| {
@@ -308,8 +311,8 @@ impl Ledger {
         }
     }
 
-    /// Returns the duties of a recent slot that were skipped because their key shares were still waiting to
-    /// be allowed to sign.
+    /// Returns the duties of a recent slot that were skipped because their key shares were not yet allowed to
+    /// sign.
     #[must_use]
     pub fn waiting_in(&self, slot: Slot) -> Vec<(ValidatorIndex, DutyRole)> {
         self.inner.lock().waiting.get(&slot).cloned().unwrap_or_default()
@@ -352,8 +355,8 @@ impl LedgerState {
         entries.find(|entry| entry.record.validator_index == validator && entry.record.role == role)
     }
 
-    /// Returns the message arrival times of a duty runner. Creates an empty set if there is none, unless the
-    /// limit on runners is reached.
+    /// Returns the message arrival times of a duty runner, creating an empty set if needed. Returns `None`
+    /// for a new runner if the times of [`Ledger::TIMED_MACHINES`] runners are already kept.
     fn runner_times(&mut self, key: MessageTimesKey) -> Option<&mut RunnerTimes> {
         let has_room =
             self.message_times.len() < Ledger::TIMED_MACHINES || self.message_times.contains_key(&key);
@@ -422,8 +425,8 @@ impl LedgerState {
         self.slots.entry(entry.record.slot).or_default().push(entry);
     }
 
-    /// Evicts the duty records of slots that are too old, and then of further slots while there are too many
-    /// records.
+    /// Evicts the duty records of old slots from memory. Then evicts more slots until at most
+    /// [`Ledger::CAPACITY`] records remain.
     fn prune(&mut self) {
         let Some((newest, _)) = self.slots.last_key_value() else { return };
         let first_kept = newest.saturating_sub(Ledger::SLOTS);
@@ -445,7 +448,8 @@ impl LedgerState {
         }
     }
 
-    /// Returns the oldest slot without running duties, or else the oldest slot.
+    /// Returns the slot whose duty records are evicted next: the oldest without running duties, or else the
+    /// oldest of all.
     fn next_slot_to_evict(&self) -> Option<Slot> {
         let ended = self.slots.iter().find(|(_, entries)| !has_running_duty(entries));
         ended.or_else(|| self.slots.first_key_value()).map(|(slot, _)| *slot)

@@ -129,7 +129,8 @@ impl Observer {
         Ok(Self { overview: node, tasks })
     }
 
-    /// Waits until one of the tasks ends, and returns its name. No task ends in normal operation.
+    /// Waits until one of the observer's tasks ends, and returns that task's name. No task ends in normal
+    /// operation.
     pub async fn ended(&self) -> &'static str {
         self.tasks.wait_for_failure().await
     }
@@ -147,7 +148,8 @@ impl Observer {
     }
 }
 
-/// Keeps the registry snapshot and the gossip subscriptions up to date.
+/// Updates the observer's snapshot of SSV operators and validators, and its gossip subscriptions, as they
+/// change.
 async fn follow_registry(
     node: Arc<Overview>,
     network: NetworkHandle,

@@ -26,13 +26,14 @@ use crate::safety::duplicate_instance::SearchStage;
 use crate::safety::used_slots::UsedSlots;
 use crate::state::subscriptions::Subscriptions;
 
-/// Times within a slot are given in twelfths of the slot, which are seconds on the public networks.
+/// The duplicate instance search measures time in twelfths of a slot. On public networks, a twelfth is one
+/// second.
 const TWELFTHS_PER_SLOT: u64 = 12;
-/// The time, in twelfths of the slot, by which the search for a duplicate instance must have a peer. It is
-/// before the slot's attestations are due.
+/// The search for a duplicate instance needs a gossip peer by this time, in twelfths of the slot. Otherwise
+/// the slot's search is inconclusive. The deadline is before attestations are due.
 const PEERS_DEADLINE_TWELFTHS: u64 = 3;
-/// For each probe message: the start and end of its sending window in twelfths of the slot, and its QBFT
-/// round.
+/// When the probes for a duplicate instance are sent. Each entry holds the start and end of a time window, in
+/// twelfths of the slot, and the QBFT round of the probe.
 ///
 /// A probe is sent at a random time in its window, because peers would forward only one of two instances'
 /// simultaneous probes. The windows begin after the slot's consensus has normally ended: an answer is a round
@@ -41,17 +42,19 @@ const PEERS_DEADLINE_TWELFTHS: u64 = 3;
 const PROBE_WINDOWS_TWELFTHS: [(u64, u64, Round); 2] = [(6, 7, Round(1)), (7, 8, Round(3))];
 /// Maximum number of slots to wait for a peer to add us to its gossip mesh.
 pub(crate) const MAX_MESH_WAIT_SLOTS: u64 = 3;
-/// The time, in twelfths of the slot, at which the node switches from the temporary peer id to its own. This
-/// leaves time to find peers by the next slot. Until then, we cannot disturb the connections of a duplicate
-/// instance that has the same peer id.
+/// When the search for a duplicate instance gives up its temporary peer id for the node's own, in twelfths of
+/// the slot. This leaves time to find peers by the next slot. Switching earlier could disturb the connections
+/// of a duplicate that has the same peer id.
 const OWN_PEER_ID_AT_TWELFTHS: u64 = 9;
 
-/// The state needed to search for a duplicate instance of this operator.
+/// Starts searches for a duplicate instance (another process that runs with this operator's key), and holds
+/// the state that they need.
 pub(crate) struct DuplicateSearcher {
     pub context: Arc<Context>,
     /// Validates the gossip received under the temporary peer id, with its own record of seen messages.
     pub intake: GossipIntake,
-    /// Configuration for a temporary peer id. If `None`, the node searches under its own peer id.
+    /// The network configuration for searching for a duplicate instance under a temporary peer id. If `None`,
+    /// the node searches under its own peer id.
     pub stranger: Option<NetworkConfig>,
     /// The latest slot in which this node took part in consensus before it restarted.
     pub spoken: Slot,
@@ -66,7 +69,8 @@ pub(crate) enum SearchOutcome {
     /// This operator is not in any committee yet, so it has no topic on which to probe for a duplicate
     /// instance.
     NoCommittee,
-    /// The search proved nothing, for example because there was no peer or the clock was set back.
+    /// The search could not rule out a duplicate instance, for example because there was no peer or the clock
+    /// was set back.
     Inconclusive,
 }
 
@@ -77,7 +81,7 @@ pub(crate) struct DuplicateSearch<'a> {
     /// Network events received under the temporary peer id. `None` if the search runs under our own peer id,
     /// in which case the node's regular gossip validation receives the messages.
     events: Option<mpsc::Receiver<NetworkEvent>>,
-    /// The number of slots searched so far.
+    /// The number of slots for which this search for a duplicate instance has run.
     slots: u64,
 }
 
@@ -89,7 +93,7 @@ impl DuplicateSearcher {
         if let Some(config) = &self.stranger {
             let rules = Arc::clone(&context.clock.rules().network);
             let mut config = config.under_another_name(rules.fork_at(context.clock.slot()));
-            // Add the peers that the node already knows, because the bootnodes may be down.
+            // Also bootstrap from the peers that the node already knows, because the bootnodes may be down.
             config.bootnodes.extend(context.network.known().await.unwrap_or_default());
             match Box::pin(Network::start(config, rules)).await {
                 Ok((network, events)) => {
@@ -107,7 +111,7 @@ impl DuplicateSearcher {
         DuplicateSearch { searcher: self, network: context.network.clone(), events: None, slots: 0 }
     }
 
-    /// Checks incoming messages for ones that were signed as this operator. Never returns.
+    /// Watches incoming gossip for messages that another process signed with our operator key. Never returns.
     async fn listen_for_duplicate(&self, network: &NetworkHandle, events: &mut mpsc::Receiver<NetworkEvent>) {
         while let Some(event) = events.recv().await {
             if let NetworkEvent::Message(message) = event {
@@ -118,8 +122,8 @@ impl DuplicateSearcher {
         std::future::pending::<()>().await;
     }
 
-    /// Validates a message received under the temporary peer id, and checks whether a duplicate instance sent
-    /// it.
+    /// Checks whether a duplicate instance sent this message, which arrived under our temporary peer id.
+    /// Returns the gossip verdict.
     ///
     /// Only probes are accepted and forwarded. They must be, because if all nodes of a network start at once,
     /// all have temporary peer ids and nobody else would forward them.
@@ -140,8 +144,9 @@ impl DuplicateSearcher {
         }
     }
 
-    /// Returns our committees, those with the most validators first. These have the most room for a probe,
-    /// because gossip validation lets an operator send messages in only two slots per validator and epoch.
+    /// Returns our committees, those with the most validators first. Peers are least likely to refuse a
+    /// duplicate instance probe in a large committee, because gossip validation lets an operator send
+    /// messages in only two slots per validator and epoch.
     fn committees_by_size(&self) -> Vec<CommitteeId> {
         let directory = self.context.directory.load();
         let mut own: Vec<_> =
@@ -150,8 +155,9 @@ impl DuplicateSearcher {
         own.into_iter().map(|(_, id)| id).collect()
     }
 
-    /// Returns a committee in which we can send a probe for `slot`: one in which this node has not already
-    /// started consensus for that slot, as it may have if its clock was ahead before the restart.
+    /// Returns a committee on whose topic we can probe for a duplicate instance in `slot`. Skips committees
+    /// for which this node has already started consensus in that slot or a later one, as happens if its clock
+    /// was ahead before the restart.
     ///
     /// The probe itself is not stored as a consensus start. If our clock is ahead now, such a record would
     /// block the committee's duties until the slot really arrives, even after the clock is corrected.
@@ -183,8 +189,8 @@ impl DuplicateSearch<'_> {
         let slot = clock.slot();
         self.slots = self.slots.saturating_add(1);
         let detector = context.identity.duplicate_detector();
-        // The search proves nothing in a slot in which we have already sent messages, or after a clock jump.
-        // A duplicate's answer would then be taken for one of our own old messages.
+        // The search cannot rule out a duplicate instance in a slot in which we have already sent messages,
+        // or after a clock jump. We would mistake the duplicate's reply for one of our own old messages.
         let is_deaf = || context.identity.own_slots().is_none() && detector.slots_jumped(clock.rules()) > 0;
         let counts = is_due && !searcher.used.contains(slot) && !is_deaf();
         let found = if counts { self.search_slot(slot).await } else { SearchOutcome::Inconclusive };
@@ -234,8 +240,8 @@ impl DuplicateSearch<'_> {
         }
         let Some(committee) = searcher.committee_to_probe(slot).await else { return false };
         searcher.used.add(slot);
-        // Store the slot as used before sending. Otherwise, after a restart, we would mistake a replay of
-        // this probe for a duplicate instance.
+        // Before sending the probe, store on disk that we sent a message in this slot. Otherwise, after a
+        // restart, we would mistake a replay of our probe for a duplicate instance.
         if !searcher.context.record_slot(slot, &searcher.used).await {
             return false;
         }
@@ -252,9 +258,9 @@ impl DuplicateSearch<'_> {
         is_out
     }
 
-    /// Returns `true` if some peer will forward our committees' messages to us. This needs a gossip mesh peer
-    /// at first. After `MAX_MESH_WAIT_SLOTS` any subscribed peer is enough, since messages also spread
-    /// outside the mesh.
+    /// Returns `true` if some peer will forward gossip to us. For the first `MAX_MESH_WAIT_SLOTS` slots, it
+    /// must be a mesh peer. After that, any subscribed peer is enough, since messages also spread outside the
+    /// mesh.
     async fn has_forwarding_peer(&self) -> bool {
         let peers = self.network.peers().await.unwrap_or_default();
         // Under the temporary peer id, discovery also connects us to this node's own peer id. Do not count
@@ -285,8 +291,9 @@ impl DuplicateSearch<'_> {
         }
     }
 
-    /// Passes the peers known under our own peer id to the network instance with the temporary id. Other
-    /// nodes never dial the temporary id, but some may have found our own id since the search began.
+    /// Passes the peers that our main network service knows to the temporary one that searches for a
+    /// duplicate instance. Other nodes never dial the temporary peer id, but some may have found our main one
+    /// since the search began.
     async fn share_known_peers(&self) {
         if self.events.is_some()
             && let Ok(known) = self.searcher.context.network.known().await
@@ -296,7 +303,8 @@ impl DuplicateSearch<'_> {
         }
     }
 
-    /// Rejoins the network under our own peer id, keeping the peers that were found under the temporary id.
+    /// Rejoins the network under our own peer id, near the end of the search for a duplicate instance. Keeps
+    /// the peers that were found under the temporary peer id.
     async fn switch_to_own_peer_id(&self) {
         let context = &self.searcher.context;
         if self.events.is_some()

@@ -8,8 +8,9 @@ use types::{
 
 use crate::committee::context::Context;
 
-/// Maximum size of an early message that is examined. Any first-round message of a committee duty fits, and
-/// early messages of later rounds are refused under a different rule.
+/// Maximum size of a message that arrived before its slot and is examined as evidence that our clock is
+/// behind. Any first-round message of a committee duty fits. Gossip validation refuses early messages of
+/// later rounds under another rule.
 const MAX_MESSAGE_BYTES: usize = 2_048;
 
 /// Records the signer of a message that arrived before its slot, as evidence that our clock is behind.

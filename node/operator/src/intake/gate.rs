@@ -42,7 +42,8 @@ pub trait MessageHandler: Send + Sync + 'static {
     /// Validates and processes a gossip message. Runs on the crypto pool.
     fn handle(&self, message: Self::Message);
 
-    /// Called for a message that was dropped because its queue was full. Must not block.
+    /// Called when a full validation queue has dropped `message`. `bound` is the limit that was reached. Must
+    /// not block.
     fn dropped(&self, message: Self::Message, bound: ReachedBound);
 }
 
@@ -81,7 +82,8 @@ impl<P: MessageHandler> Gate<P> {
         Self { handler, own, own_later, unproven, last, relayed, relayed_later }
     }
 
-    /// Queues a message that was forwarded by the peer with id `peer`. Never blocks.
+    /// Queues a gossip message for validation. `peer` is the id of the forwarding peer, and `data` is the
+    /// message's raw bytes. Never blocks.
     pub fn admit(&self, peer: &[u8], data: &[u8], message: P::Message) {
         let id = claimed_id(data);
         let is_own = id.as_ref().is_some_and(|id| self.handler.is_own(id));
@@ -104,13 +106,13 @@ impl<P: MessageHandler> Gate<P> {
     }
 }
 
-/// The group that a peer's message is queued in. Groups are served round-robin, and a full queue drops from
-/// the largest.
+/// The sub-queue (one duty, or a whole role) that holds a peer's gossip message until it is validated.
+/// Sub-queues are served round-robin, and a full validation queue drops messages from the largest.
 #[derive(Clone, PartialEq, Eq, Hash)]
 enum MessageGroup {
     Duty(MessageId),
-    /// One group for all messages of a role. Used for high-volume messages: registrations, exits, and
-    /// everything that we only relay.
+    /// One sub-queue for all gossip messages of a role. Used for high-volume messages: registrations, exits,
+    /// and everything that we only relay.
     ///
     /// If these were grouped by duty, each group would be small, so a full queue would drop a block proposal
     /// instead of them. It would also search 30,000 groups for each drop, on the network's thread.
@@ -118,7 +120,8 @@ enum MessageGroup {
 }
 
 impl MessageGroup {
-    /// Returns the group in which a message with this id is queued.
+    /// Returns the sub-queue for a gossip message with this id. `is_own` is `true` if the message is for one
+    /// of our duties.
     fn for_message(id: MessageId, is_own: bool) -> Self {
         let is_bulk = matches!(id.role(), RunnerRole::ValidatorRegistration | RunnerRole::VoluntaryExit);
         if is_bulk || !is_own { Self::Bulk(id.role()) } else { Self::Duty(id) }
@@ -130,9 +133,9 @@ struct ValidationQueue<P: MessageHandler> {
     handler: Arc<P>,
     threads: Arc<PriorityThreads>,
     priority: Priority,
-    /// Higher-priority queues that this queue's threads also serve. Empty unless this queue holds messages
-    /// that we only relay. A thread that is already running reaches an urgent message sooner than one that
-    /// must be woken.
+    /// The higher-priority validation queues that this queue's threads also serve, since a running thread
+    /// reaches an urgent message sooner than one that must be woken. Empty unless this queue holds messages
+    /// that we only relay.
     urgent_lanes: Vec<Arc<Self>>,
     runtime: tokio::runtime::Handle,
     state: Mutex<QueueState<P::Message>>,
@@ -140,7 +143,8 @@ struct ValidationQueue<P: MessageHandler> {
 
 /// The messages waiting in one validation queue, and the number of jobs that are handling them.
 struct QueueState<T> {
-    /// Keyed by the peer's id, then by the duty that the message claims to be for.
+    /// The messages that await validation, grouped by forwarding peer and then by the duty that they claim to
+    /// be for.
     queue: FairQueue<Arc<[u8]>, Option<MessageGroup>, T>,
     /// The number of jobs that are draining the queue, at most one per thread.
     jobs: usize,
@@ -159,7 +163,7 @@ impl<P: MessageHandler> ValidationQueue<P> {
         self.threads.spawn(self.priority, move || job.run());
     }
 
-    /// Handles the next message of the queue. Returns `false` if the queue is empty.
+    /// Validates and processes the next queued gossip message. Returns `false` if the queue is empty.
     fn handle_next_message(&self) -> bool {
         let Some(message) = self.state.lock().queue.pop() else { return false };
         self.handler.handle(message);
@@ -179,14 +183,15 @@ impl<P: MessageHandler> ValidationQueue<P> {
 struct ValidationJob<P: MessageHandler>(Arc<ValidationQueue<P>>);
 
 impl<P: MessageHandler> ValidationJob<P> {
-    /// Handles queued messages: all of them for a relay queue, otherwise at most [`MAX_MESSAGES_PER_JOB`].
+    /// Validates queued gossip messages: at most [`MAX_MESSAGES_PER_JOB`] if they are for our duties, or all
+    /// of them if we only relay them.
     fn run(self) {
         let lane = &self.0;
-        // Enter the runtime, because the handler may spawn tasks.
+        // Enter the Tokio runtime, because the message handler may spawn tasks.
         let _within = lane.runtime.enter();
         if !lane.urgent_lanes.is_empty() {
-            // A relay thread may run until its queue is empty, because it serves the higher-priority queues
-            // between its own messages.
+            // A thread that validates relayed messages may run until its queue is empty. This does not starve
+            // the higher-priority queues, because it serves them after each of its own messages.
             lane.serve_urgent_queues();
             while lane.handle_next_message() {
                 lane.serve_urgent_queues();
@@ -217,7 +222,8 @@ impl<P: MessageHandler> Drop for ValidationJob<P> {
             state.jobs = state.jobs.saturating_sub(1);
             state.queue.is_empty()
         };
-        // Start the next job through the node's runtime, so that the work stops when the runtime does.
+        // Start the next validation job from a Tokio task, so that validation stops when the runtime shuts
+        // down.
         if !is_empty {
             let lane = Arc::clone(&self.0);
             self.0.runtime.spawn(async move { lane.start_job() });

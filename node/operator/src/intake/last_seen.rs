@@ -30,7 +30,8 @@ impl LastSeen {
         (role, slot): (RunnerRole, Slot),
         now: Slot,
     ) {
-        // Skip proposer preferences: they are signed long before their slot and could be replayed in it.
+        // Proposer preferences do not show that their signer is online. They are signed long before their
+        // slot, and anyone could replay them during that slot.
         if role == RunnerRole::ProposerPreferences
             || slot > now.next()
             || slot.saturating_add(MAX_AGE_SLOTS) < now
@@ -48,7 +49,8 @@ impl LastSeen {
         }
     }
 
-    /// Prunes the committees that no longer exist, and returns a copy of the rest.
+    /// Returns the slot in which each committee's operators were last seen. First removes the committees that
+    /// no longer exist.
     pub(crate) fn snapshot(&self, exists: impl Fn(CommitteeId) -> bool) -> LastSeenSlots {
         let mut all = self.0.lock();
         all.retain(|committee, _| exists(*committee));

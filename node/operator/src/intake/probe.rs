@@ -1,5 +1,5 @@
-//! The probes by which instances of one operator detect each other: a starting instance publishes a question,
-//! and an active instance answers it.
+//! Probes are the gossip messages by which two instances of one operator detect each other. A starting
+//! instance publishes a request ([`ProbeKind::Question`]), and an active instance answers it.
 //!
 //! Both are QBFT round changes without a prepared value. Gossip validation, consensus and proposal
 //! justification all ignore the root of such a message, so it can carry a tag and a random nonce. Without the
@@ -16,13 +16,13 @@ use types::{
 use crate::committee::context::Context;
 use crate::pool::Priority;
 
-/// The first bytes of the `root` field that mark a round change as a probe for a duplicate instance. The
-/// remaining bytes are random.
+/// A QBFT round change whose `root` starts with these bytes is a probe that asks a duplicate instance to
+/// answer. The rest of the root is random.
 const REQUEST_TAG: [u8; 8] = *b"whoelse?";
-/// The first bytes of the `root` field that mark a round change as the answer to a probe.
+/// A QBFT round change whose `root` starts with these bytes answers a probe for a duplicate instance.
 const ANSWER_TAG: [u8; 8] = *b"at-work!";
 
-/// Whether a probe asks for a duplicate instance or is the answer of one.
+/// Whether a duplicate instance probe is the request of a starting instance or the answer of an active one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ProbeKind {
     /// Sent by a starting instance to ask whether another instance of this operator is active.
@@ -32,7 +32,7 @@ pub(crate) enum ProbeKind {
     Answer,
 }
 
-/// A gossip message by which two instances of the same operator detect each other: a question or its answer.
+/// A gossip message by which two instances of the same operator detect each other: a request or its answer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Probe {
     pub kind: ProbeKind,
@@ -56,8 +56,8 @@ impl Probe {
         is_idle.then_some(Self { kind, slot: inner.height, round: inner.round })
     }
 
-    /// Returns the answer to this probe. Both are QBFT round changes by the same operator, so the answer uses
-    /// the next round: peers accept only one round change per operator and round.
+    /// Returns the answer to this duplicate instance probe. Both are QBFT round changes by the same operator,
+    /// so the answer uses the next round: peers accept only one round change per operator and round.
     pub(crate) const fn answer(self) -> Self {
         Self { kind: ProbeKind::Answer, round: self.round.next(), ..self }
     }
@@ -86,7 +86,8 @@ impl Probe {
         Some(Unsigned { message, full_data: ByteList::empty() })
     }
 
-    /// Signs the probe and publishes it on the committee's topic. Returns `true` if it was published.
+    /// Signs this duplicate instance probe and publishes it on the committee's topic. Returns `true` if it
+    /// was published.
     pub(crate) async fn publish(
         self,
         context: &Context,

@@ -14,7 +14,8 @@ use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
 use std::hash::Hash;
 
-/// The validation queue counts as short while it holds fewer than about this many messages.
+/// A validation queue counts as short below about this many messages. Threads that validate relayed messages
+/// yield the CPU while their queue is short.
 const SHORT_QUEUE_MESSAGES: usize = 16;
 
 /// Capacity limits of a [`FairQueue`], in bytes. Each message counts as its length plus a fixed overhead.
@@ -34,7 +35,7 @@ pub struct Bounds {
 pub const BOUNDS: Bounds = Bounds { total: 32 * 1024 * 1024, per_peer: 16 * 1024 * 1024, base: 16 * 1024 };
 
 /// Limits of a validation queue for messages that we only relay, which come in bursts. It holds about 60,000
-/// messages, 15,000 per peer. That is four times the selection proofs of a mainnet slot.
+/// messages, 15,000 per peer. The total is four times the number of selection proofs in a mainnet slot.
 pub const RELAY_BOUNDS: Bounds = Bounds { total: 64 * 1024 * 1024, per_peer: 16 * 1024 * 1024, base: 512 };
 
 /// The queue limit that caused a message to be dropped.
@@ -65,8 +66,8 @@ impl<K: Eq + Hash + Clone, L: Default> RoundRobin<K, L> {
         })
     }
 
-    /// Takes an item from the next queue in round-robin order, using `take`. Then moves that queue to the end
-    /// of the order, or removes it if it is empty.
+    /// Takes an item from the next queue in round-robin order. `take` returns the item and whether the queue
+    /// is now empty. An empty queue is removed, and any other moves to the end of the order.
     fn take_next<T>(&mut self, take: impl FnOnce(&mut L) -> (Option<T>, bool)) -> Option<T> {
         let Entry::Occupied(mut lane) = self.lanes.entry(self.order.pop_front()?) else { return None };
         let (taken, is_empty) = take(lane.get_mut());
@@ -192,7 +193,7 @@ impl<P: Eq + Hash + Clone, D: Eq + Hash + Clone, T> FairQueue<P, D, T> {
         self.weight == 0
     }
 
-    /// Returns `true` if only a few messages are queued.
+    /// Returns `true` if fewer than about `SHORT_QUEUE_MESSAGES` messages are queued.
     #[must_use]
     pub fn is_short(&self) -> bool {
         self.weight < SHORT_QUEUE_MESSAGES * self.bounds.base

@@ -71,7 +71,8 @@ impl VerdictCounters {
         let mut counts = self.0.lock();
         counts.took.observe(took);
         increment_count(&mut counts.accepted, candidate.message.ssv_message.msg_id.role());
-        // Use the message's slot, because a replayed old message does not show that its signer is online now.
+        // Record the signers as seen in the message's slot rather than the current one, because a replayed
+        // old message does not show that they are online now.
         let slot = candidate.slot().min(now);
         for operator in &candidate.message.operator_ids {
             let last = counts.last_heard.entry(*operator).or_default();
@@ -97,7 +98,7 @@ impl VerdictCounters {
         self.0.lock().clone()
     }
 
-    /// Returns the sum of ignored and rejected messages for each rule.
+    /// Returns, for each validation rule, the number of gossip messages that it ignored or rejected.
     pub(crate) fn refusal_counts(&self) -> Vec<(&'static str, u64)> {
         let counts = self.0.lock();
         let mut all = counts.ignored.clone();
@@ -109,7 +110,7 @@ impl VerdictCounters {
     }
 }
 
-/// The kinds of gossip message that differ in forwarding urgency.
+/// The type of a gossip message, which determines how urgently it is forwarded.
 #[derive(Debug, Clone, Copy)]
 enum MessageKind {
     /// A QBFT proposal, prepare, commit or round change, with its size in bytes.
@@ -123,7 +124,7 @@ enum MessageKind {
 }
 
 impl MessageKind {
-    /// Classifies an accepted message of `bytes` bytes for its forwarding urgency.
+    /// Returns the type of an accepted gossip message. `bytes` is the message's size.
     fn from_candidate(candidate: &Candidate, bytes: usize) -> Self {
         match &candidate.content {
             Content::PartialSignatures(bundle) if bundle.msg_type == PartialSignatureType::PostConsensus => {
@@ -148,8 +149,9 @@ fn forwarding_urgency(role: RunnerRole, kind: MessageKind, is_own: bool) -> Urge
         (RunnerRole::Proposer, _) if is_own => Urgency::Now,
         (RunnerRole::Proposer, _) => Urgency::High,
         (RunnerRole::ValidatorRegistration | RunnerRole::VoluntaryExit, _) => unhurried,
-        // These selection proofs cannot wait long, because the Go node sends them as late as a third into the
-        // slot. They are cheap to forward: each member sends only one such message.
+        // A committee's batched selection proofs must be forwarded fairly soon, because the Go node sends
+        // them as late as a third into the slot. Forwarding them is cheap: each operator sends only one such
+        // message.
         (RunnerRole::AggregatorCommittee, MessageKind::PreConsensus) => Urgency::Medium,
         // Selection proofs are sent at the start of the slot, but not needed until two thirds into it.
         (_, MessageKind::PreConsensus) if aggregates => unhurried,

@@ -15,7 +15,7 @@ pub(crate) struct CanonicalChain {
 /// The effect of adding a block to the [`CanonicalChain`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum InsertOutcome {
-    /// The block was already in the chain.
+    /// The block was already among the known canonical blocks.
     Known,
     /// The block extends the previous head.
     Extended,
@@ -24,7 +24,7 @@ pub(crate) enum InsertOutcome {
         /// The slot of the first block that was reorged out.
         from: Slot,
     },
-    /// The block's parent is not among the kept blocks, so it was not added.
+    /// The block was not added, because its parent is not among the known canonical blocks.
     Orphan,
 }
 
@@ -46,12 +46,12 @@ impl CanonicalChain {
         gone.keys().next().map_or(InsertOutcome::Extended, |from| InsertOutcome::Reorganised { from: *from })
     }
 
-    /// Discards all kept block roots and starts the chain again from this block.
+    /// Forgets all known canonical blocks, and keeps only this block.
     pub(crate) fn restart_from(&mut self, slot: Slot, root: Root) {
         self.blocks = BTreeMap::from([(slot, root)]);
     }
 
-    /// Returns `true` if this block is among the kept canonical blocks.
+    /// Returns `true` if this block is one of the recent canonical blocks.
     pub(crate) fn contains(&self, root: Root) -> bool {
         self.blocks.values().rev().any(|known| *known == root)
     }
@@ -61,13 +61,14 @@ impl CanonicalChain {
         self.blocks.last_key_value().map(|(slot, _)| *slot)
     }
 
-    /// Returns the root of the latest block at or before `slot`, or `None` if no kept block is that old.
+    /// Returns the root of the latest canonical block at or before `slot`, or `None` if all known blocks are
+    /// newer.
     pub(crate) fn block_at(&self, slot: Slot) -> Option<Root> {
         self.blocks.range(..=slot).next_back().map(|(_, root)| *root)
     }
 
-    /// Returns `true` if the kept chain reaches back to `slot`, so that every block from that slot on is
-    /// known.
+    /// Returns `true` if every canonical block from `slot` on is known, because the oldest stored block is at
+    /// or before `slot`.
     pub(crate) fn reaches_back_to(&self, slot: Slot) -> bool {
         self.blocks.first_key_value().is_some_and(|(first, _)| *first <= slot)
     }

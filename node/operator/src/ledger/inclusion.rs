@@ -53,10 +53,11 @@ pub(crate) type Committees = Vec<Vec<ValidatorIndex>>;
 enum BitLookup {
     Yes,
     No,
-    /// The bit cannot be located, because the beacon committees are unknown or their sizes do not match.
+    /// The validator's aggregation bit cannot be located, because the beacon committees are unknown or their
+    /// sizes do not match the length of the bitfield.
     Unknown,
-    /// The canonical chain has the validator at another position: its duty came from a branch that was
-    /// reorged out.
+    /// On the canonical chain, the validator has a different beacon committee position than its duty states.
+    /// The duty came from a branch that was reorged out.
     Reassigned,
 }
 
@@ -79,8 +80,8 @@ impl BlockAttestation {
         }
     }
 
-    /// Returns where the aggregation bits of the attestation's `nth` beacon committee begin, or `None`
-    /// if the committee sizes are unknown or do not add up.
+    /// Returns the offset in the aggregation bits at which the attestation's `nth` beacon committee begins.
+    /// Returns `None` if the committee sizes are unknown or do not match the length of the bitfield.
     fn bit_offset(&self, nth: usize, duty: &ValidatorDuty, committees: Option<&Committees>) -> Option<u64> {
         let size_of = |index: &CommitteeIndex| {
             if self.committees.len() == 1 {
@@ -101,8 +102,8 @@ impl BlockAttestation {
         usize::try_from(index).ok().and_then(|index| self.bits.get(index)).copied().unwrap_or_default()
     }
 
-    /// Returns `true` if the attestation spans several beacon committees, whose sizes are needed to locate a
-    /// bit.
+    /// Returns `true` if the attestation spans several beacon committees. Their sizes are then needed to
+    /// locate a validator's aggregation bit.
     pub(crate) const fn needs_committee_sizes(&self) -> bool {
         self.committees.len() > 1
     }
@@ -113,7 +114,7 @@ fn committee_members(committees: &Committees, index: CommitteeIndex) -> Option<&
     committees.get(usize::try_from(index.get()).ok()?)
 }
 
-/// Returns `true` if the validator is at the committee position that its duty names.
+/// Returns `true` if `committees` has the validator at the beacon committee position that its duty states.
 fn is_at_assigned_position(duty: &ValidatorDuty, committees: &Committees) -> bool {
     let place = usize::try_from(duty.validator_committee_index).ok();
     let seated = committee_members(committees, duty.committee_index).and_then(|members| members.get(place?));
@@ -138,7 +139,8 @@ impl InclusionVerdict {
     }
 }
 
-/// The newest canonical block, with the chain data needed to check which duties it includes.
+/// Checks which of our duties the newest canonical block includes. Holds the block and the chain data that
+/// this needs.
 #[derive(Clone, Copy)]
 pub(crate) struct InclusionCheck<'a> {
     pub block: &'a Block,
@@ -201,8 +203,8 @@ impl InclusionCheck<'_> {
         InclusionVerdict { included: Some(included), warnings: warnings.collect() }
     }
 
-    /// Returns an inclusion result if the block's sync aggregate has all of the validator's bits for this
-    /// duty.
+    /// Checks whether the block includes the validator's sync committee message. Returns `None` unless the
+    /// block is in the slot after the duty and all of the validator's sync committee bits are set.
     fn check_sync_message(&self, duty: &ValidatorDuty) -> Option<InclusionVerdict> {
         let sat = |seat: &u64| {
             let seat = usize::try_from(*seat).ok();
@@ -216,24 +218,26 @@ impl InclusionCheck<'_> {
         is_in.then(|| InclusionVerdict { included: Some(included), warnings: Vec::new() })
     }
 
-    /// Returns an inclusion result if the block is the one that this duty's validator had to propose.
+    /// Checks whether the block is this duty's proposal. Returns `None` if its slot or proposer differs.
     fn check_proposal(&self, duty: &ValidatorDuty) -> Option<InclusionVerdict> {
         self.verdict_if_included(self.block.slot == duty.slot && self.block.proposer == duty.validator_index)
     }
 
-    /// Returns an inclusion result for this block without warnings if `is_in`, otherwise `None`.
+    /// Returns the result "included in this block, without warnings" if `is_in` is `true`, and otherwise
+    /// `None`.
     fn verdict_if_included(&self, is_in: bool) -> Option<InclusionVerdict> {
         is_in.then(|| InclusionVerdict { included: Some(inclusion_for(self.block)), warnings: Vec::new() })
     }
 }
 
-/// Returns an inclusion that names `block`, with the correctness of head, target and source left unknown.
+/// Returns the record of a duty's inclusion in `block`. Whether its head, target and source votes are correct
+/// is left unknown.
 const fn inclusion_for(block: &Block) -> Inclusion {
     Inclusion { slot: block.slot, block_root: block.root, head: None, target: None, source: None }
 }
 
-/// Marks a duty as not included if its block was reorged out, which means at slot `from` or later. Returns
-/// `true` if the record changed.
+/// Marks a duty as not included if the block that included it was reorged out. `from` is the first reorged
+/// slot. Returns `true` if the record changed.
 pub(crate) fn revert_inclusions(record: &mut DutyRecord, from: Slot) -> bool {
     let is_gone = record.included.is_some_and(|included| included.slot >= from);
     if is_gone {
@@ -276,8 +280,8 @@ pub(crate) fn finalize_record(
     record.warnings.len() != before
 }
 
-/// Returns `true` if the warning with this name comes from checking blocks. Only such warnings may be
-/// replaced when a later block is checked.
+/// Returns `true` if the named warning is about a duty's inclusion on chain, or is unknown. Only such
+/// warnings may be replaced when a later block is checked.
 fn is_inclusion_warning(name: &str) -> bool {
     Warning::from_name(name).is_none_or(Warning::is_of_chain)
 }

@@ -35,16 +35,17 @@ use crate::state::heads::SeenHead;
 
 /// Maximum number of blocks to fetch when walking back from a new head to a known block.
 const MAX_WALK_BACK_BLOCKS: usize = 16;
-/// The number of slots whose beacon committees are cached. On mainnet a slot has about 30,000 members.
+/// The number of slots whose beacon committees are cached. On mainnet, the committees of one slot have about
+/// 30,000 validators.
 const CACHED_COMMITTEE_SLOTS: usize = 8;
-/// Number of slots after a duty by which all of its messages have arrived. Only then are late changes to its
-/// records written to the journal.
+/// Number of slots to wait after a duty before late changes to its records are written to the journal. By
+/// then, all of the duty's messages have arrived.
 const SETTLE_SLOTS: u64 = 2;
-/// A new head block is checked after a delay of the slot length divided by this. Attestation duties start on
-/// the same head event, and should get the beacon node and the CPU first.
+/// The check of a new head block for our duties is delayed by 1/24 of a slot. Attestation duties start on the
+/// same head event, and should get the beacon node and the CPU first.
 const HEAD_DELAY_SLOT_DIVISOR: u64 = 24;
-/// The number of later blocks after which a missing proposal counts as lost. One is not enough, since the
-/// block that skipped ours may itself be reorged out.
+/// Our proposed block counts as lost once this many later blocks have been built without it. One is not
+/// enough, since the block that skipped ours may itself be reorged out.
 const LOST_AFTER_BLOCKS: usize = 2;
 
 /// Provides the blocks and beacon committees needed to check the inclusion of our duties. If a method returns
@@ -221,7 +222,7 @@ impl<B: BlockSource> InclusionTracker<B> {
     /// Fetches blocks from `root` back to the first one whose parent is known. Returns them newest first.
     async fn fetch_new_blocks(&self, root: Root) -> Vec<Block> {
         let (mut new, mut wanted) = (Vec::<Block>::new(), root);
-        // With no known block yet, start from the head alone.
+        // If we know no block yet, fetch only the head block and none of its ancestors.
         let depth = if self.window.tip_slot().is_none() { 1 } else { MAX_WALK_BACK_BLOCKS };
         while new.len() < depth && !self.window.contains(wanted) {
             let Some(block) = self.blocks.fetch_block(wanted).await else { break };
@@ -268,8 +269,8 @@ impl<B: BlockSource> InclusionTracker<B> {
         first.get()..=block_slot.get()
     }
 
-    /// Fetches the beacon committees of `slot` if they are needed to find one of our attestations in the
-    /// block.
+    /// Fetches and caches the beacon committees of `slot`, if they are needed to find one of our attestations
+    /// in the block.
     async fn cache_committees(&mut self, slot: Slot, block: &Block) {
         let mut is_needed = block
             .attestations
@@ -280,8 +281,8 @@ impl<B: BlockSource> InclusionTracker<B> {
             && self.ledger.has_unincluded_attestation(slot)
             && let Some(committees) = self.blocks.fetch_committees(slot).await
         {
-            // Evict the committees that were fetched first, not those of the oldest slot: a late attestation
-            // may still need that slot.
+            // Evict the cache entry that was fetched longest ago, rather than the one with the oldest slot. A
+            // block may still include a late attestation for that slot.
             self.committees.truncate(CACHED_COMMITTEE_SLOTS.saturating_sub(1));
             self.committees.push_front((slot, committees));
         }
@@ -292,7 +293,8 @@ impl<B: BlockSource> InclusionTracker<B> {
         self.committees.iter().find(|(of, _)| *of == slot).map(|(_, committees)| committees)
     }
 
-    /// Marks duties as not included if their blocks were reorged out, which are those from slot `from` on.
+    /// Marks duties as not included if the blocks that included them were reorged out. `from` is the first
+    /// reorged slot.
     fn revert_inclusions(&mut self, from: Slot) {
         // The new branch may have shuffled the beacon committees differently.
         self.committees.clear();
@@ -307,8 +309,8 @@ impl<B: BlockSource> InclusionTracker<B> {
     /// that are an epoch old. Returns the (slot, committee) pairs to write to the journal.
     fn on_slot(&mut self, now: Slot) -> Vec<(Slot, CommitteeId)> {
         let due = now.saturating_sub(self.clock.slots_per_epoch().saturating_add(SETTLE_SLOTS));
-        // If our clock was ahead and has been set back, we may have finalized slots that are still in the
-        // future. Move the marker back so that they are finalized again.
+        // If our clock was ahead and has been set back, we may have finalized the duty records of slots that
+        // are still in the future. Lower `closed`, so that those slots are finalized again.
         self.closed = self.closed.min(Some(now.saturating_sub(1)));
         let next = self.closed.map_or(due, Slot::next).max(now.saturating_sub(Ledger::SLOTS));
         for slot in (next.get()..=due.get()).map(Slot) {
@@ -332,8 +334,8 @@ impl<B: BlockSource> InclusionTracker<B> {
         unwritten
     }
 
-    /// Returns `true` if at least [`LOST_AFTER_BLOCKS`] canonical blocks follow `slot`, and all blocks from
-    /// `slot` on are known.
+    /// Returns `true` if enough canonical blocks ([`LOST_AFTER_BLOCKS`]) follow `slot` to declare its
+    /// proposal lost. All blocks from `slot` on must be known.
     fn has_enough_later_blocks(&self, slot: Slot) -> bool {
         let tip = self.window.tip_slot().unwrap_or(slot);
         let later = (slot.next().get()..=tip.get()).map(Slot);
@@ -342,7 +344,7 @@ impl<B: BlockSource> InclusionTracker<B> {
     }
 }
 
-/// Returns `true` if the record carries the warning that its block was submitted but is not canonical.
+/// Returns `true` if the duty record has the warning that its block was submitted but is not canonical.
 fn is_lost_proposal(record: &DutyRecord) -> bool {
     record.warnings.iter().any(|name| name == Warning::NotCanonical.name())
 }

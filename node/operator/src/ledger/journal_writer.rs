@@ -29,8 +29,8 @@ use crate::ledger::Ledger;
 const MAX_QUEUED_WRITES: usize = 4096;
 /// Maximum number of (slot, committee) pairs whose duty records are written in one database commit.
 const MAX_WRITES_PER_COMMIT: usize = 1024;
-/// When records are written, in twelfths of a slot: shortly after duties are scheduled, after attestations
-/// are due, and after aggregates are due.
+/// When duty records are written to the journal, in twelfths of a slot: shortly after duties are scheduled,
+/// after attestations are due, and after aggregates are due.
 const WRITE_AT_TWELFTHS: [u64; 3] = [1, 5, 9];
 /// How long to batch journal writes if there is no slot clock to schedule them by.
 const DEFAULT_DELAY: Duration = Duration::from_secs(1);
@@ -64,7 +64,8 @@ struct PendingWrites {
 }
 
 impl PendingWrites {
-    /// Queues a (slot, committee) pair for writing. If the queue is full, counts it as dropped instead.
+    /// Queues the duty records of a (slot, committee) pair for the journal. If the queue is full, the write
+    /// is dropped and counted.
     fn add(&self, key: (Slot, CommitteeId)) {
         let mut keys = self.keys.lock();
         if keys.len() < MAX_QUEUED_WRITES || keys.contains(&key) {
@@ -79,7 +80,7 @@ impl PendingWrites {
         self.dropped_writes.fetch_add(u64::try_from(count).unwrap_or(u64::MAX), Ordering::Relaxed);
     }
 
-    /// Removes and returns all queued (slot, committee) pairs.
+    /// Removes and returns all (slot, committee) pairs whose duty records wait to be written to the journal.
     fn take(&self) -> Vec<(Slot, CommitteeId)> {
         std::mem::take(&mut *self.keys.lock()).into_iter().collect()
     }
@@ -93,7 +94,8 @@ pub(crate) struct JournalWriter {
 }
 
 impl JournalWriter {
-    /// Starts the writer task. When the last handle is dropped, it writes the pending records and ends.
+    /// Starts the task that writes duty records to the journal. When the last handle is dropped, the task
+    /// writes the pending records and ends.
     pub(crate) fn start(ledger: Arc<Ledger>, log: impl RecordSink) -> Self {
         let (wake, mut wakeups) = mpsc::channel::<Wakeup>(1);
         let waiting = Arc::new(PendingWrites::default());
@@ -124,7 +126,8 @@ impl JournalWriter {
     /// Queues a committee's duty records of `slot` to be written to the journal.
     pub(crate) fn write(&self, slot: Slot, committee: CommitteeId) {
         self.waiting.add((slot, committee));
-        // If the channel is full, the pending wake-up covers this write too.
+        // If the channel is full, the writer task already has a wake-up pending and will write these records
+        // too.
         let _ = self.wake.try_send(None);
     }
 
@@ -136,7 +139,7 @@ impl JournalWriter {
         }
     }
 
-    /// Sets whether to write less often, in order to leave processor time to duties.
+    /// Sets whether the journal is written less often, in order to leave CPU time to duties.
     pub(crate) fn set_throttled(&self, is_throttled: bool) {
         self.waiting.is_throttled.store(is_throttled, Ordering::Relaxed);
     }
@@ -164,7 +167,7 @@ fn millis_until_write(into_slot: u64, slot_millis: u64) -> u64 {
     times.find(|time| *time > into_slot).map_or(0, |time| time.saturating_sub(into_slot))
 }
 
-/// Waits for `timeout` to elapse, or returns earlier with a flush request.
+/// Waits up to `timeout` for a request to flush the journal. Returns the request, or `None` if none came.
 async fn wait_for_flush_request(wakeups: &mut mpsc::Receiver<Wakeup>, timeout: Duration) -> Wakeup {
     let end = Instant::now() + timeout;
     loop {
@@ -187,7 +190,8 @@ async fn write_pending(ledger: &Ledger, log: &impl RecordSink, waiting: &Pending
         match tokio::task::spawn_blocking(move || log.write(&records)).await {
             Ok(Ok(())) => {}
             Ok(Err(error @ LogError::Store(_))) => {
-                // Debug level is enough: the journal logs its own failure and recovery.
+                // Log at debug level only, because the journal itself logs when its storage fails and
+                // recovers.
                 tracing::debug!(%error, "the journal could not be written; trying again with the next duty");
                 batch.iter().chain(batches.flatten()).for_each(|key| waiting.add(*key));
                 return true;

@@ -16,11 +16,12 @@ use types::{
 
 use super::scope::runner_roles;
 
-/// Maximum number of QBFT rounds recorded per runner. No role has more.
+/// Maximum number of QBFT rounds whose message times are recorded per duty runner. No role runs more rounds
+/// than this.
 const MAX_ROUNDS: usize = 16;
 
-/// Identifies a duty runner by slot, role, and committee or validator. The message id's SSV domain is always
-/// set to the default.
+/// Identifies a duty runner by slot and message id (role, and committee or validator). The id's SSV domain is
+/// always set to the default, so that the key does not depend on the fork.
 pub(crate) type MessageTimesKey = (Slot, MessageId);
 
 /// Returns the key under which the arrival times of messages with this slot and id are stored.
@@ -79,7 +80,8 @@ impl MessageTimes {
         }
     }
 
-    /// Returns the times of a QBFT round, creating them unless [`MAX_ROUNDS`] rounds are already recorded.
+    /// Returns the message arrival times of a QBFT round, creating an empty set if needed. Returns `None` for
+    /// a new round if [`MAX_ROUNDS`] rounds are already recorded.
     fn round_times(&mut self, round: Round) -> Option<&mut RoundTimes> {
         let has_room = self.rounds.len() < MAX_ROUNDS || self.rounds.contains_key(&round);
         has_room.then(|| self.rounds.entry(round).or_default())

@@ -14,8 +14,8 @@ use super::Ledger;
 /// Marks a committee as inactive, so that its failed duties are expected and raise no alert.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct AlertExemption {
-    /// The slot in which the committee became active again. The exemption is kept beyond it, because an
-    /// earlier duty can still fail up to an epoch after its slot.
+    /// The slot in which the inactive committee became active again. Its alert exemption is kept after that
+    /// slot, because a duty from the inactive period can still fail up to an epoch later.
     until: Option<Slot>,
     pub is_acknowledged: bool,
 }
@@ -36,8 +36,8 @@ impl AlertExemptions {
 }
 
 impl Ledger {
-    /// Sets the inactive committees, whose failed duties raise no alert. Each comes with whether the node
-    /// operator has acknowledged that it is inactive.
+    /// Sets the inactive committees, whose failed duties raise no alert. Each `bool` is `true` if the node
+    /// operator has acknowledged that the committee is inactive.
     pub(crate) fn mute_alerts_for(&self, committees: impl Iterator<Item = (CommitteeId, bool)>, now: Slot) {
         let AlertExemptions(all) = &mut self.inner.lock().alert_exemptions;
         all.retain(|_, one| one.until.get_or_insert(now).saturating_add(Self::SLOTS) >= now);

@@ -68,19 +68,21 @@ impl DryRun {
         }
     }
 
-    /// Sets the slots whose duties the dry run simulates and judges. The first must be at least two slots in
-    /// the future.
+    /// Sets the range of slots whose duties the dry run simulates and evaluates. The range must start at
+    /// least two slots in the future.
     pub fn judge(&self, slots: Range<Slot>) {
         *self.slots.lock() = slots;
     }
 
-    /// Returns the dry run's results so far.
+    /// Returns the dry run's results so far: counts of duty outcomes, causes of failure and beacon node
+    /// response times.
     #[must_use]
     pub fn tally(&self) -> Tally {
         Tally { dropped: self.collector.lock().dropped_count(), ..self.tally.lock().clone() }
     }
 
-    /// Processes an accepted message of one of the operator's committees, received `micros` into its slot.
+    /// Passes an accepted gossip message to the dry run, which collects decided values from it. The message
+    /// arrived `micros` after the start of its slot.
     pub(super) fn on_message(&self, candidate: &Candidate, directory: &Directory, micros: u64) {
         if let Some(committee) = directory.committee(candidate.committee) {
             let quorum = Thresholds::of_size(committee.members.len()).quorum_len();
@@ -108,7 +110,7 @@ struct SlotState {
     directory: Arc<Directory>,
     plans: BTreeMap<CommitteeId, Plan>,
     own_beacon_vote: OnceCell<OwnBeaconVote>,
-    /// The aggregates and contributions that have already been requested.
+    /// The aggregates and sync contributions that the dry run has already requested from the beacon nodes.
     asked: Mutex<BTreeSet<AggregateRequest>>,
 }
 
@@ -196,8 +198,9 @@ impl DryRunTask {
         SlotState { slot, directory, plans, own_beacon_vote: OnceCell::new(), asked: Mutex::default() }
     }
 
-    /// Checks each value that a committee decides, until [`DryRun::DECISION_TIMEOUT_SLOTS`] have passed.
-    /// Returns the committees and roles that reached a decision.
+    /// Checks whether we would sign each value that a committee decides, until
+    /// [`DryRun::DECISION_TIMEOUT_SLOTS`] have passed. Returns the committees and roles that reached a
+    /// decision.
     async fn check_decisions(
         &self,
         state: &SlotState,
@@ -246,7 +249,8 @@ impl DryRunTask {
     }
 
     /// Compares the attesters that the dry run planned with those that the operator's production node signed
-    /// for. Unplanned ones count as missed.
+    /// for. If the production node signed for a validator that the dry run did not plan, that duty counts as
+    /// missed.
     fn compare_attesters(&self, state: &SlotState, attesters: &BTreeSet<ValidatorIndex>) {
         let planned = state.plans.values().flat_map(|plan| &plan.committee_duties);
         let planned: BTreeSet<_> = planned.map(|duty| duty.validator_index).collect();

@@ -54,8 +54,8 @@ impl MessageHandler for GossipHandler {
         if !self.is_own(id) || Probe::parse(&message.ssv_message).is_some() {
             return;
         }
-        // Cap the slot at the next one. Proposer preferences are sent for a future slot, and do not show that
-        // their signer is online in that slot.
+        // Record the signer as online no later than in the next slot. Proposer preferences name a future
+        // slot, and do not show that their signer will be online then.
         guards.quorums.record_message(&candidate, slot.min(clock.slot().next()));
         let micros = clock.micros_into(slot, unix_micros());
         if let Some(dry_run) = &self.dry_run {
@@ -67,8 +67,8 @@ impl MessageHandler for GossipHandler {
         }
     }
 
-    /// Counts a message that was dropped from a full validation queue, and reports it to the network as
-    /// ignored.
+    /// Called when a full validation queue has dropped `message`. Counts the drop, and reports the message to
+    /// the network layer as ignored.
     fn dropped(&self, message: InboundMessage, bound: ReachedBound) {
         self.node.drops.add(bound.into(), 1);
         self.network.verdict(message.receipt, Verdict::Ignore);

@@ -24,11 +24,12 @@ use crate::state::directory::Directory;
 /// A validator that was registered or reactivated in epoch N attests and proposes from epoch N + 2 on.
 const WAITING_EPOCHS: u64 = 2;
 
-/// Number of slots after which an undecided committee duty is reported to the committee health check as a
-/// failure.
+/// If an observed committee duty has no QBFT decision after this many slots, it counts as a failure in the
+/// committee's health.
 const UNDECIDED_AFTER_SLOTS: u64 = 2;
 
-/// Slots to wait after a beacon node outage, so that the missed blocks are checked before any duty is failed.
+/// Number of slots that an observer waits after a beacon node outage before it marks duties as failed. This
+/// gives it time to check the blocks that it missed.
 const CATCH_UP_SLOTS: u64 = 2;
 
 /// Returns `true` if, in `epoch`, the validator was registered long enough ago ([`WAITING_EPOCHS`]) to attest
@@ -64,8 +65,8 @@ impl PendingDuties {
         Self { node, duties: Mutex::default() }
     }
 
-    /// At the start of every slot, adds the slot's duties and ends those whose outcome is known. Never
-    /// returns.
+    /// At the start of every slot, begins to track the slot's observed duties, and ends earlier ones whose
+    /// outcome is now known. Never returns.
     pub(super) async fn run(self: Arc<Self>, beacon: BeaconNodes) {
         let (clock, mut ready_slots) = (&self.node.clock, CATCH_UP_SLOTS);
         loop {
@@ -134,7 +135,8 @@ impl PendingDuties {
         }
     }
 
-    /// Ends the duties whose outcome is known in slot `now`.
+    /// Records the outcome of each observed duty for which it is known by slot `now`, and stops tracking that
+    /// duty.
     fn end_resolved_duties(&self, now: Slot) {
         let Overview { ledger, journal, clock, .. } = &*self.node;
         let slots_per_epoch = clock.slots_per_epoch();

@@ -31,8 +31,8 @@ pub(super) type UncheckedPayments = BTreeMap<Slot, UncheckedPayment>;
 
 /// The result of one attempt to check that a block paid the owner's fee recipient.
 enum PaymentCheck {
-    /// Nothing to report: the fee recipient was paid, the wrong recipient was already reported before
-    /// signing, or this node cannot check the payment.
+    /// There is no missed payment to report. Either the fee recipient was paid, or the wrong recipient was
+    /// already reported before signing, or this node cannot check the payment.
     Nothing,
     NotKnown,
     /// The owner was not paid; the fees went to this address.
@@ -68,8 +68,9 @@ impl<B: BlockSource> InclusionTracker<B> {
         }
     }
 
-    /// Returns `true` if the committee's block in `slot` still awaits its fee recipient check. Writing the
-    /// inclusion to the journal is delayed until then, so that a missing payment is written with it.
+    /// Returns `true` if we have yet to check that the committee's block in `slot` paid its fee recipient.
+    /// The journal write of the block's inclusion waits for this check, so that a missed payment is stored
+    /// with it.
     pub(super) fn awaits_payment_check(&self, slot: Slot, committee: CommitteeId) -> bool {
         self.unchecked.get(&slot).is_some_and(|payment| payment.committee == committee)
     }
@@ -90,8 +91,8 @@ impl<B: BlockSource> InclusionTracker<B> {
                 "payment not checked: no beacon node gave the block's payload; look the block up in an explorer"
             ),
             PaymentCheck::Unpaid(paid) => {
-                // Blame the leader that proposed the block. If we saw only the decided message and not the
-                // proposal, use the scheduled leader of that round.
+                // Attribute the missed payment to the QBFT leader that proposed the block. If we saw only the
+                // decided message and not the proposal, use the scheduled leader of the deciding round.
                 let (fork, round) =
                     (self.clock.rules().network.fork_at(slot), record.round.unwrap_or(Round::FIRST));
                 let by_turn = types::leader(fork, &record.operators, slot, round);
@@ -113,8 +114,8 @@ impl<B: BlockSource> InclusionTracker<B> {
     /// Determines whether the block paid the owner's fee recipient, fetching its execution payload if
     /// necessary.
     async fn look_up_payment(&self, record: &DutyRecord, root: Root) -> PaymentCheck {
-        // If our duty is still running, try again later: the other operators may have published the block
-        // before we received the decided value.
+        // If our proposal duty is still running, check the payment again later. The other operators may have
+        // published the block before we received the decided value.
         let undecided =
             if record.outcome == Outcome::Running { PaymentCheck::NotKnown } else { PaymentCheck::Nothing };
         let Some(block) = record.block.as_ref().filter(|block| !block.owed_to.is_empty()) else {
@@ -129,12 +130,14 @@ impl<B: BlockSource> InclusionTracker<B> {
         let is_owed = block.fee_recipient.is_some_and(|named| block.owed_to.contains(&named));
         match (has_bid, block.origin) {
             (false, _) | (true, Some(Origin::Builder)) if is_owed => return PaymentCheck::Nothing,
-            // With a builder's bid, the protocol pays the fee recipient that the bid names.
+            // From Gloas on, the protocol pays the fee recipient named in the builder's bid, which here is
+            // not the owner's.
             (true, Some(Origin::Builder)) => {
                 return PaymentCheck::Unpaid(block.fee_recipient.unwrap_or_default());
             }
             (true, None) => return undecided,
-            // Nothing forces a self-built payload to match its bid, so inspect the payload.
+            // Fetch the payload to see who was paid. Before Gloas there is no bid, and from Gloas on a
+            // self-built payload need not match its bid.
             (false, _) | (true, Some(Origin::Local)) => {}
         }
         match self.blocks.payout(root, record.slot, &block.owed_to).await {

@@ -36,7 +36,8 @@ pub(super) struct Watermarks {
 }
 
 impl DryRunTask {
-    /// Checks a decided value, and records the outcome of the duties that it covers.
+    /// Checks whether we would have signed a decided value, and records the simulated outcome of each duty
+    /// that it covers.
     pub(super) async fn check_decision(&self, state: &SlotState, decision: Decision) {
         let (plan, role) = (state.plans.get(&decision.committee), decision.id.role());
         if role == RunnerRole::Committee {
@@ -84,7 +85,8 @@ impl DryRunTask {
         let decided = AnyBeaconVote::decode(&decision.value, is_gloas).map(|vote| vote.beacon);
         let verified = match decided {
             Some(vote) => self.wait_until_not_optimistic([vote.block_root, vote.target.root]).await,
-            // An undecodable value has no blocks to verify. `check_beacon_vote` refuses it below.
+            // A beacon vote that cannot be decoded names no blocks to wait for. `check_beacon_vote` refuses
+            // it below.
             None => Ok(()),
         };
         let view = self.check_fork_and_clock(slot).and(verified).and_then(|()| own.view.clone());
@@ -110,7 +112,8 @@ impl DryRunTask {
         }
     }
 
-    /// Checks a decided block, aggregate or contribution, and returns the objects that would be signed.
+    /// Returns the objects that we would sign for a decided block, aggregate or contribution. Fails if the
+    /// decided value is invalid or a safety check forbids signing.
     fn objects_to_sign(
         &self,
         state: &SlotState,
@@ -141,7 +144,7 @@ impl DryRunTask {
     }
 
     /// Applies the signer's safety checks to a decided block, aggregate or contribution. For a block, also
-    /// raises the simulated watermark.
+    /// records its slot in the dry run's simulated slashing protection.
     fn simulate_signing(&self, state: &SlotState, task: &ShareTask, role: DutyRole) -> DutyResult {
         if task.object.head().is_some_and(|head| self.beacon.is_unverified(head)) {
             return Err(Failure::safety_refusal(FailureReason::HeadUnverified));
@@ -153,8 +156,8 @@ impl DryRunTask {
         Ok(())
     }
 
-    /// Applies the safety checks that stop all duties of a slot: they fail on an unknown fork, or if our
-    /// clock is ahead of the chain.
+    /// Fails if the chain is on a fork that this node does not know, or if our clock is ahead of the chain.
+    /// Either would stop a real node from signing in `slot`.
     pub(super) fn check_fork_and_clock(&self, slot: Slot) -> DutyResult {
         let rules = self.node.clock.rules();
         let forks = self.beacon.fork_notices();
@@ -172,8 +175,8 @@ impl DryRunTask {
         Ok(())
     }
 
-    /// Applies the safety checks for attestations and blocks. They fail if the validator was registered too
-    /// recently, or if our copy of the SSV registry is too old.
+    /// Checks that the validator may sign attestations and blocks. Fails if it was registered too recently,
+    /// or if our copy of the SSV registry is too old.
     fn check_may_sign_slashable(&self, state: &SlotState, validator: &PublicKeyBytes) -> DutyResult {
         let rules = self.node.clock.rules();
         if !is_past_waiting_period(&state.directory, rules, validator, rules.network.epoch_of(state.slot)) {
@@ -186,8 +189,8 @@ impl DryRunTask {
         Ok(())
     }
 
-    /// Waits until an attestation's head and target blocks are no longer optimistic. Gives up after the same
-    /// timeout as the real signer.
+    /// Waits until neither the head nor the target block of an attestation is optimistic (unverified by the
+    /// execution client). Gives up after the same timeout as the real signer.
     async fn wait_until_not_optimistic(&self, blocks: [Root; 2]) -> DutyResult {
         let pause = Duration::from_millis(self.node.clock.slot_millis() / VERIFICATION_POLLS_PER_SLOT);
         for _ in 0..MAX_VERIFICATION_POLLS {
@@ -209,7 +212,7 @@ impl DryRunTask {
         }
     }
 
-    /// Fails as late if the decision reached this node after its QBFT round had ended.
+    /// Returns a `Late` failure if the committee's decision reached this node after its QBFT round had ended.
     fn check_not_late(&self, slot: Slot, Decision { id, round, millis, .. }: &Decision) -> DutyResult {
         let end = self.round_end_ms(slot, id.role(), *round);
         if *millis <= end {
@@ -259,8 +262,9 @@ fn check_beacon_vote(data: &LocalAttestationData, value: &[u8]) -> DutyResult {
     BeaconVoteCheck::new(data).check(value).map_err(|refusal| Failure::value_refused(refusal.reason))
 }
 
-/// Fails if the operator's production node signed a different registration or preference than we would. A
-/// different gas limit alone passes if we have none configured, since we would adopt the committee's.
+/// Fails if the operator's production node signed a different validator registration or proposer preference
+/// than we would. A difference only in the gas limit is allowed if we have none configured, since we would
+/// adopt the committee's.
 fn check_same_message(difference: Option<Difference>, follows_gas_limit: bool) -> DutyResult {
     match difference {
         None => Ok(()),

@@ -49,7 +49,7 @@ struct ObservedInstance {
     is_decided: bool,
 }
 
-/// The messages collected for a slot that is being simulated.
+/// The QBFT messages and attesters that a dry run has collected from gossip for one slot.
 struct SlotMessages {
     instances: BTreeMap<MessageId, ObservedInstance>,
     bytes: usize,
@@ -62,8 +62,9 @@ struct SlotMessages {
 pub(super) struct DecisionCollector {
     operator: OperatorId,
     slots: BTreeMap<Slot, SlotMessages>,
-    /// The roots of the registrations and proposer preferences that the operator signed. Kept outside
-    /// `slots`, because proposer preferences arrive up to two epochs before their slot.
+    /// The signing roots of the validator registrations and proposer preferences that the operator's
+    /// production node signed. They are stored outside `slots`, because proposer preferences arrive up to two
+    /// epochs before their slot.
     signing_roots: BTreeMap<(Slot, ValidatorIndex, DutyRole), Root>,
     dropped: u64,
 }

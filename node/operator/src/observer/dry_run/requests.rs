@@ -27,16 +27,16 @@ use crate::schedule::wait_for_head;
 
 /// Maximum number of block production requests in a dry run. No more are sent after the first success.
 const BLOCK_ATTEMPTS: u64 = 3;
-/// The wait for attestation data extends past the slot's end by the slot length divided by this. That lets
-/// the last request fail, so that its error can be reported.
+/// A dry run waits for attestation data until half a slot after the slot's end. This gives the last request
+/// time to fail, so that its error can be reported.
 const GRACE_SLOT_DIVISOR: u64 = 2;
 
 /// The beacon vote that our own beacon nodes would attest to.
 pub(super) struct OwnBeaconVote {
-    /// Our attestation data. If the request failed, this is the data of an earlier slot of the epoch, which a
-    /// real node also uses when it is not the leader.
+    /// The attestation data from our beacon nodes. If the request failed, it is the data of an earlier slot
+    /// of the epoch. A real node uses the same fallback when it is not the QBFT leader.
     pub view: Result<LocalAttestationData, Failure>,
-    /// Whether the response arrived before the first QBFT round ended.
+    /// `Ok` if the beacon node's attestation data arrived before the first QBFT round ended.
     pub in_time: DutyResult,
 }
 
@@ -101,9 +101,9 @@ impl DryRunTask {
         }
     }
 
-    /// Requests the decided aggregates and contributions from our beacon nodes, as the QBFT leader did from
-    /// its own. Requests are sent only during the duty's slot, since beacon nodes do not keep the data
-    /// longer.
+    /// Tests whether our beacon nodes can serve the aggregates and contributions that the committee decided
+    /// on, as they must when we lead a QBFT round. Requests are sent only during the duty's slot, since
+    /// beacon nodes do not keep the data longer.
     pub(super) async fn request_aggregates(
         &self,
         state: &SlotState,
@@ -153,7 +153,7 @@ impl DryRunTask {
         }
     }
 
-    /// Requests a test block from the beacon nodes, if the dry run is set to and no request has succeeded
+    /// Requests an unsigned block to test the beacon nodes, if this test is enabled and has not succeeded
     /// yet.
     pub(super) async fn request_block(&self, state: &SlotState) {
         let so_far = self.run.tally.lock().questions.get(&Question::Block).cloned().unwrap_or_default();

@@ -46,7 +46,7 @@ pub enum Question {
 }
 
 impl Question {
-    /// Returns the request's name in reports.
+    /// Returns the name under which this kind of beacon node request appears in a dry run's report.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -64,7 +64,7 @@ impl Question {
 pub struct Answers {
     /// The number of requests sent.
     pub asked: u64,
-    /// The number of requests that no beacon node served.
+    /// The number of requests to which no beacon node responded successfully.
     pub failed: u64,
     /// The longest response time of a successful request.
     pub slowest: Duration,
@@ -75,17 +75,17 @@ pub struct Answers {
 /// One cause of failure in a dry run: how many duties of a role it affected, with the first as an example.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Cause {
-    /// The number of affected duties.
+    /// The number of simulated duties that failed for this cause.
     pub count: u64,
-    /// The slot of the first affected duty.
+    /// The slot of the first duty that failed for this cause.
     pub slot: Slot,
-    /// The validator of the first affected duty, if known.
+    /// The validator of the first duty that failed for this cause, if known.
     pub validator: Option<ValidatorIndex>,
-    /// A description of what happened to the first affected duty.
+    /// A description of what happened to the first duty that failed for this cause.
     pub detail: String,
 }
 
-/// The accumulated results of a dry run.
+/// The results of a dry run: counts of duty outcomes, causes of failure and beacon node response times.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Tally {
     /// The number of slots that have been simulated completely.
@@ -98,9 +98,11 @@ pub struct Tally {
     pub questions: BTreeMap<Question, Answers>,
     /// The number of validators with an attestation or sync committee duty, summed over all slots.
     pub voters: usize,
-    /// How many of the validators counted in `voters` the operator's production node was seen to sign for.
+    /// The number of validators with an attestation or sync committee duty for which we saw a signature from
+    /// the operator's production node, summed over all slots.
     pub voters_signed: usize,
-    /// The number of values and decisions that were not checked because a buffer was full.
+    /// The number of proposed values, decisions and signing roots that the dry run dropped unchecked because
+    /// a buffer was full.
     pub dropped: u64,
 }
 
