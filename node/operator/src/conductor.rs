@@ -249,12 +249,12 @@ impl Conductor {
 fn restore_used_slots(parts: &Parts, clock: &SlotClock) -> Result<(Slot, UsedSlots), StartError> {
     let Parts { rules, identity, beacon, vault, stranger, safety, .. } = parts;
     let status = beacon.status();
-    let witness = TimeEvidence::of(&status).without_minority_clocks(status.nodes.len());
+    let witness = TimeEvidence::of(&status).drop_offsets_if_too_few(status.nodes.len());
     // Ignore stored consensus slots that are implausibly far in the future: our clock was wrong when they
     // were recorded.
     let spoken =
         vault.last_consensus_within(max_plausible_slot(rules, unix_millis(), &witness))?.unwrap_or(Slot(0));
-    let used = if identity.own_slots().is_some() {
+    let used = if identity.claimed_slots().is_some() {
         UsedSlots::default()
     } else {
         UsedSlots::at_start(rules, unix_millis(), &witness, vault.last_slot()?)
@@ -264,7 +264,7 @@ fn restore_used_slots(parts: &Parts, clock: &SlotClock) -> Result<(Slot, UsedSlo
         identity.duplicate_detector().detect_after(now.max(spoken).max(used.last(now).unwrap_or(now)));
         // Stay silent until the search for a duplicate instance is done. This is not needed before genesis,
         // when no instance is active, nor in a standby group, where only the lease holder searches.
-        if clock.now().is_some() && identity.own_slots().is_none() {
+        if clock.now().is_some() && identity.claimed_slots().is_none() {
             let presence =
                 if stranger.is_some() { SearchStage::Hidden { peers: 0 } } else { SearchStage::Silent };
             identity.duplicate_detector().set_stage(presence);

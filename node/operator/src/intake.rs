@@ -106,7 +106,7 @@ impl GossipIntake {
         let (slot, role, detector) =
             (candidate.slot(), message.ssv_message.msg_id.role(), identity.duplicate_detector());
         let request = Probe::parse(&message.ssv_message).filter(|probe| probe.kind == ProbeKind::Question);
-        if let Some(own) = identity.own_slots().filter(|own| !own.is_sole_sender(role, slot)) {
+        if let Some(own) = identity.claimed_slots().filter(|own| !own.is_sole_sender(role, slot)) {
             if request.is_some() {
                 own.record_probe(slot);
             }
@@ -116,7 +116,7 @@ impl GossipIntake {
         // Subtract any forward jump of our clock, which could make our messages from before the restart look
         // new. This is unnecessary in a standby group, where each instance explicitly claims the slots in
         // which it sends.
-        let gained = if identity.own_slots().is_some() { 0 } else { detector.slots_jumped(rules) };
+        let gained = if identity.claimed_slots().is_some() { 0 } else { detector.clock_jump(rules) };
         let since = (slot, earliest_send_slot(rules, role, slot).saturating_sub(gained));
         if let Some(request) = request
             && *detector.search_stage().borrow() == SearchStage::Active
@@ -127,7 +127,7 @@ impl GossipIntake {
             return false;
         }
         detector.check_received(&message.ssv_message, since, || {
-            if let Some(own) = identity.own_slots() {
+            if let Some(own) = identity.claimed_slots() {
                 own.lease.heard_duplicate_instance();
             }
             (identity.id, from.to_string())
@@ -167,7 +167,7 @@ impl GossipIntake {
         let id = RunId { slot, message_id: candidate.message.ssv_message.msg_id };
         let (now, cost) = (self.context.clock.slot(), Cost::for_receiving(validation_time));
         self.context.costs.charge_message(now, &self.context.directory.load(), &id.message_id, cost);
-        if let Some(own) = self.context.identity.own_slots() {
+        if let Some(own) = self.context.identity.claimed_slots() {
             if id.role() == RunnerRole::Committee {
                 let others = candidate
                     .message

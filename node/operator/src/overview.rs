@@ -228,7 +228,7 @@ impl Overview {
         let (known, mut count, mut signs) = (self.statuses.all(), 0_usize, false);
         for own in directory.own_validators() {
             let Some(validator) = known.get(&own.public_key) else { continue };
-            if watch.uncleared_liveness(validator.index).is_none() {
+            if watch.liveness_if_pending(validator.index).is_none() {
                 signs = signs || watch.is_safe(validator.index);
             } else if own.joined.is_some()
                 || order.cluster_rank((own.committee, own.owner)) != Rank::Established
@@ -310,7 +310,7 @@ impl Overview {
         let mut all =
             condition::own_conditions(&self.directory.load(), &self.statuses, &self.stopped_shares());
         for one in &mut all {
-            one.observed = one.index.and_then(|index| self.guards.watch.uncleared_liveness(index));
+            one.observed = one.index.and_then(|index| self.guards.watch.liveness_if_pending(index));
         }
         all.extend(self.guards.conditions.removed());
         all

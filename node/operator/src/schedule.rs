@@ -147,7 +147,7 @@ pub(crate) async fn wait_for_head(heads: &mut watch::Receiver<Option<SeenHead>>,
 impl Schedule {
     /// Runs the task forever, one iteration per slot.
     pub(crate) async fn run(mut self) {
-        if let Some(own) = self.context.identity.own_slots().cloned() {
+        if let Some(own) = self.context.identity.claimed_slots().cloned() {
             return Box::pin(self.run_in_group(&own)).await;
         }
         let clock = Arc::clone(&self.context.clock);
@@ -393,7 +393,7 @@ impl Schedule {
     /// is one write, before the slot's first message. In a standby group the slot's use is not stored here,
     /// because the group's slot claim already records it.
     async fn persist_slot_start(&self, slot: Slot, assigned: &mut [(CommitteeId, SlotAssignments)]) {
-        let is_used = !assigned.is_empty() && self.context.identity.own_slots().is_none();
+        let is_used = !assigned.is_empty() && self.context.identity.claimed_slots().is_none();
         let mut duties = Vec::new();
         for (id, SlotAssignments { at_once, committee_duty, .. }) in assigned {
             duties.extend(at_once.iter_mut().chain(committee_duty).map(|duty| (*id, duty)));

@@ -119,7 +119,7 @@ impl Context {
     /// none in that slot, whatever its settings. A node in a standby group skips the write, because it claims
     /// its slots in the group instead. Returns `false` if the write failed.
     pub(crate) async fn record_slot(&self, slot: Slot, used: &UsedSlots) -> bool {
-        self.identity.own_slots().is_some() || self.signer.record_slot(slot, used.reach).await
+        self.identity.claimed_slots().is_some() || self.signer.record_slot(slot, used.reach).await
     }
 
     /// Records all unfinished duties of a committee as failed, and writes their records to disk. Called when

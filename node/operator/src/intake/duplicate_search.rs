@@ -191,7 +191,7 @@ impl DuplicateSearch<'_> {
         let detector = context.identity.duplicate_detector();
         // The search cannot rule out a duplicate instance in a slot in which we have already sent messages,
         // or after a clock jump. We would mistake the duplicate's reply for one of our own old messages.
-        let is_deaf = || context.identity.own_slots().is_none() && detector.slots_jumped(clock.rules()) > 0;
+        let is_deaf = || context.identity.claimed_slots().is_none() && detector.clock_jump(clock.rules()) > 0;
         let counts = is_due && !searcher.used.contains(slot) && !is_deaf();
         let found = if counts { self.search_slot(slot).await } else { SearchOutcome::Inconclusive };
         let found = if is_deaf() { SearchOutcome::Inconclusive } else { found };
@@ -235,7 +235,7 @@ impl DuplicateSearch<'_> {
     async fn send_probes(&mut self, slot: Slot) -> bool {
         let searcher = self.searcher;
         // If this process was suspended, a standby instance may have taken over this slot. Send nothing then.
-        if searcher.context.identity.own_slots().is_some_and(|own| !own.contains(slot)) {
+        if searcher.context.identity.claimed_slots().is_some_and(|own| !own.contains(slot)) {
             return false;
         }
         let Some(committee) = searcher.committee_to_probe(slot).await else { return false };

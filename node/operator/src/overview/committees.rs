@@ -38,6 +38,6 @@ impl Overview {
         let deaf = directory
             .own_committees()
             .filter(|committee| is_clock_out_of_sync || is_deaf(SubnetId::of(fork, &committee.members)));
-        self.guards.quorums.record_disconnected(&deaf.map(|committee| committee.id).collect::<Vec<_>>(), now);
+        self.guards.quorums.record_cut_off(&deaf.map(|committee| committee.id).collect::<Vec<_>>(), now);
     }
 }

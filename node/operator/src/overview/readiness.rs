@@ -14,8 +14,8 @@ impl Status {
     /// `peers` is the number of connected peers.
     #[must_use]
     pub fn reasons(&self, peers: usize) -> Vec<Reason> {
-        let mut reasons = self.key_share_problems();
-        reasons.extend(self.unknown_state_reasons());
+        let mut reasons = self.key_share_reasons();
+        reasons.extend(self.missing_beacon_data_reasons());
         reasons.extend(self.clock_reasons());
         reasons.extend(self.registry_age.reason());
         reasons.extend(self.lag.reason().or_else(|| self.overload_reason()));
@@ -28,7 +28,7 @@ impl Status {
     }
 
     /// Returns the problems that keep key shares from signing.
-    fn key_share_problems(&self) -> Vec<Reason> {
+    fn key_share_reasons(&self) -> Vec<Reason> {
         let DoppelgangerStatus { watched, alive, is_unanswered } = self.observation.unwrap_or_default();
         let is_checking = watched > self.watched_newcomers;
         let (waiting, blocked) = (self.waiting_shares, self.blocked_shares);
@@ -64,7 +64,7 @@ impl Status {
     }
 
     /// Returns the problems to report if the beacon nodes fail to provide our validators' statuses or duties.
-    fn unknown_state_reasons(&self) -> Vec<Reason> {
+    fn missing_beacon_data_reasons(&self) -> Vec<Reason> {
         let mut reasons = Vec::new();
         match (self.unknown_validators, self.validators_failure.clone()) {
             (count @ 1.., Some(why)) => return vec![Reason::ValidatorsUnknown { count, why }],

@@ -93,7 +93,7 @@ impl Overview {
         // We normally learn the source epoch from attestation data. If no duty has fetched any for an epoch,
         // it must be requested here.
         let is_overdue = checks_run >= self.clock.slots_per_epoch() && source.is_none() && !holds;
-        if is_overdue && count > 0 && context.identity.own_slots().is_none() {
+        if is_overdue && count > 0 && context.identity.claimed_slots().is_none() {
             source = self.fetch_source_epoch(context).await;
             holds = source.is_none();
         }

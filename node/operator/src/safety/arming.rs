@@ -18,7 +18,7 @@ use types::{Epoch, PublicKeyBytes, Slot};
 use vault::{ArmShare, Certainty, EncryptedShare, ExitError, Floor, HistoryError, Signer, Vault};
 
 use crate::clock::{SlotClock, unix_millis};
-use crate::safety::clock_check::{ClockDoubt, TimeEvidence, current_slot, is_plausible};
+use crate::safety::clock_check::{ClockCheckError, TimeEvidence, current_slot, is_plausible};
 use crate::state::exits;
 
 /// The value stored in [`JustifiedEpoch`] while the justified epoch is unknown.
@@ -167,7 +167,7 @@ impl ShareArmer {
 
     /// Returns the current slot, if the beacon nodes confirm our clock. `last_block` is the timestamp of the
     /// newest execution block that assigns us a share.
-    fn checked_slot(&self, last_block: Option<u64>) -> Result<Slot, ClockDoubt> {
+    fn checked_slot(&self, last_block: Option<u64>) -> Result<Slot, ClockCheckError> {
         current_slot(self.clock.rules(), unix_millis(), last_block, &(self.evidence)(), self.gap)
     }
 

@@ -29,7 +29,7 @@ pub(crate) const REACH_EPOCHS: u64 = 2;
 
 /// Why our clock cannot be trusted. Each message tells the operator what to check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum ClockDoubt {
+pub(crate) enum ClockCheckError {
     #[error(
         "cannot check this machine's clock: no beacon node has reported its head block yet; check that a beacon node is reachable"
     )]
@@ -93,14 +93,14 @@ impl TimeEvidence {
     /// Returns the highest head slot among the beacon nodes, or `None` if nothing else supports it. It is
     /// supported if it is at most one slot after the lowest head slot, or after `dated`, the current slot
     /// according to the clocks.
-    pub(crate) fn undisputed_block(&self, dated: Slot) -> Option<Slot> {
+    pub(crate) fn undisputed_head(&self, dated: Slot) -> Option<Slot> {
         self.newest_block
             .filter(|head| self.common_block.is_none_or(|common| *head <= common.max(dated).next()))
     }
 
     /// Discards the measured clock offsets unless at least half of the `nodes` beacon nodes have been
     /// measured. A fast clock is measured sooner than a correct one, so the first measurements are biased.
-    pub(crate) fn without_minority_clocks(mut self, nodes: usize) -> Self {
+    pub(crate) fn drop_offsets_if_too_few(mut self, nodes: usize) -> Self {
         if self.clocks.len() < nodes.div_ceil(2) {
             self.clocks.clear();
         }
@@ -179,32 +179,32 @@ pub(crate) fn current_slot(
     last_block: Option<u64>,
     evidence: &TimeEvidence,
     gap: u64,
-) -> Result<Slot, ClockDoubt> {
-    let head = evidence.newest_block.ok_or(ClockDoubt::NoHeadBlock)?;
+) -> Result<Slot, ClockCheckError> {
+    let head = evidence.newest_block.ok_or(ClockCheckError::NoHeadBlock)?;
     let slot_at = |millis| rules.slot_at(millis).unwrap_or(Slot(0));
     let dates = ClockState::default().next_state(&evidence.clocks);
-    let is_off = dates.is_beyond(Duration::from_millis(rules.network.slot_millis()));
+    let is_off = dates.is_off_by(Duration::from_millis(rules.network.slot_millis()));
     let ahead_millis = dates.ahead_millis.filter(|_| is_off).unwrap_or(0);
     // A head block in this or the previous slot confirms our clock. It outweighs the measured offset, which
     // comes from HTTP `Date` headers that a proxy may have set.
     if ahead_millis > 0 && head.next() < slot_at(now) {
-        return Err(ClockDoubt::AheadOfBeaconClocks { millis: ahead_millis.unsigned_abs() });
+        return Err(ClockCheckError::AheadOfBeaconClocks { millis: ahead_millis.unsigned_abs() });
     }
     let given = last_block.map_or(Slot(0), |time| slot_at(time.saturating_mul(1_000)));
     let dated = slot_by_clocks(rules, now, evidence);
     let (ours, latest) = (slot_at(now), dated.max(head).max(given));
     // Only some beacon nodes report a future block. Either they are faulty, or our clock and those of the
     // other nodes are slow. A wrong guess would store a wrong slashing protection watermark, so fail.
-    if evidence.undisputed_block(dated).is_none() {
-        return Err(ClockDoubt::Disputed { now: ours, reported: head });
+    if evidence.undisputed_head(dated).is_none() {
+        return Err(ClockCheckError::Disputed { now: ours, reported: head });
     }
     let tolerated = TOLERATED_EPOCHS.saturating_mul(rules.network.slots_per_epoch());
     if latest > head.saturating_add(gap.max(rules.network.slots_per_epoch()).min(tolerated)) {
-        return Err(ClockDoubt::Ahead { now: latest, block: head });
+        return Err(ClockCheckError::Ahead { now: latest, block: head });
     }
     // A single faulty beacon node must not raise a share's watermarks far into the future.
     if latest > ours.saturating_add(tolerated) {
-        return Err(ClockDoubt::Behind { now: ours, reported: latest });
+        return Err(ClockCheckError::Behind { now: ours, reported: latest });
     }
     if latest > ours.next() {
         tracing::error!(

@@ -83,7 +83,7 @@ impl ClockState {
     }
 
     /// Returns `true` if the clock offset minus its measurement error exceeds `bound`.
-    pub(crate) fn is_beyond(self, bound: Duration) -> bool {
+    pub(crate) fn is_off_by(self, bound: Duration) -> bool {
         let ahead = self.ahead_millis.map_or(0, i64::unsigned_abs);
         Duration::from_millis(ahead.saturating_sub(self.error_millis)) > bound
     }

@@ -239,7 +239,7 @@ impl DoppelgangerWatch {
 
     /// For a validator that has not passed the doppelganger check, returns whether it was live in the last
     /// queried epoch. Otherwise returns `None`.
-    pub(crate) fn uncleared_liveness(&self, index: ValidatorIndex) -> Option<bool> {
+    pub(crate) fn liveness_if_pending(&self, index: ValidatorIndex) -> Option<bool> {
         self.lock()?.validators.get(&index).filter(|watched| !watched.is_safe()).map(|watched| watched.alive)
     }
 

@@ -184,7 +184,7 @@ impl DuplicateDetector {
     ///
     /// Such a jump means that the clock was behind at the start. Messages for that many slots after the
     /// recorded start slot may then come from our own earlier process.
-    pub(crate) fn slots_jumped(&self, rules: &ChainRules) -> u64 {
+    pub(crate) fn clock_jump(&self, rules: &ChainRules) -> u64 {
         let Some((steady, wall)) = self.sent.lock().begun else { return 0 };
         let gain = Duration::from_millis(unix_millis().saturating_sub(wall)).saturating_sub(steady.elapsed());
         let slots = u64::try_from(gain.as_millis()).unwrap_or(u64::MAX).div_ceil(rules.network.slot_millis());
@@ -340,12 +340,12 @@ mod tests {
         let slot = rules.network.slot_millis();
         let gained = |millis| {
             detector.sent.lock().begun = Some((Instant::now(), unix_millis() - millis));
-            detector.slots_jumped(&rules)
+            detector.clock_jump(&rules)
         };
         let epoch = rules.network.slots_per_epoch() * slot;
         assert_eq!([2 * slot, epoch - slot / 2, 100 * slot - slot / 2].map(gained), [0, 0, 100]);
         detector.detect_after(Slot(110));
-        assert_eq!(detector.slots_jumped(&rules), 0);
+        assert_eq!(detector.clock_jump(&rules), 0);
     }
 
     #[test]

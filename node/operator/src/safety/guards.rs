@@ -88,7 +88,7 @@ impl Guards {
         ours: &types::beacon::ValidatorRegistration,
     ) {
         let guess =
-            self.diff_search(rules, directory.own(&ours.pubkey), BeaconDomainType::ApplicationBuilder, slot);
+            self.new_search(rules, directory.own(&ours.pubkey), BeaconDomainType::ApplicationBuilder, slot);
         let difference = guess.difference(ours, theirs);
         self.disagreements.record(operator, slot, ours.pubkey, difference);
         tracing::warn!(
@@ -110,8 +110,8 @@ impl Guards {
     ) {
         let slot = ours.proposal_slot;
         let guess =
-            self.diff_search(rules, directory.own(&validator), BeaconDomainType::ProposerPreferences, slot);
-        let difference = guess.difference_of_preferences(ours, theirs);
+            self.new_search(rules, directory.own(&validator), BeaconDomainType::ProposerPreferences, slot);
+        let difference = guess.preferences_difference(ours, theirs);
         self.disagreements.record(operator, slot, validator, difference);
         tracing::warn!(
             %slot, %operator, %validator, theirs = %difference, our_fee_recipient = %ours.fee_recipient,
@@ -122,7 +122,7 @@ impl Guards {
 
     /// Prepares a search for the fields in which another operator's builder registration or proposer
     /// preferences differ from ours.
-    pub(crate) fn diff_search(
+    pub(crate) fn new_search(
         &self,
         rules: &ChainRules,
         own: Option<&Arc<OwnValidator>>,
@@ -180,7 +180,7 @@ impl Monitors {
                 &self.freshness.pending_recipients(),
                 self.clock.slot(),
             );
-            self.check_conditions();
+            self.update_validator_statuses();
             self.check_committees();
             if let Some(slot) = self.clock.now() {
                 self.check_liveness(slot).await;
@@ -224,7 +224,7 @@ impl Monitors {
     }
 
     /// Updates the status of each of our validators, and logs the changes.
-    fn check_conditions(&self) {
+    fn update_validator_statuses(&self) {
         let directory = self.directory.load();
         let now = condition::own_conditions(&directory, &self.statuses, &(self.stopped)());
         self.guards.conditions.update(now, directory.operator.is_none() && !directory.is_observer);

@@ -91,7 +91,7 @@ impl Identity {
     }
 
     /// Returns the slots that this node has claimed in its standby group, or `None` if it is in no group.
-    pub(crate) const fn own_slots(&self) -> Option<&Arc<ClaimedSlots>> {
+    pub(crate) const fn claimed_slots(&self) -> Option<&Arc<ClaimedSlots>> {
         self.own_slots.as_ref()
     }
 

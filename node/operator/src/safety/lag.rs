@@ -43,7 +43,7 @@ pub struct Lag {
 impl Lag {
     /// Computes the CPU lag as the mean of `samples`, in milliseconds. Until there are [`SAMPLES`] of them,
     /// the missing ones count as zero.
-    fn of(samples: &VecDeque<u64>, slot_millis: u64) -> Self {
+    fn from_samples(samples: &VecDeque<u64>, slot_millis: u64) -> Self {
         let sum = samples
             .iter()
             .map(|millis| (slot_millis / SAMPLE_CAP_DIVISOR).min(*millis))
@@ -75,7 +75,7 @@ pub(crate) async fn monitor(guards: Arc<Guards>, pool: CryptoPool, journal: Jour
         samples.truncate(SAMPLES.saturating_sub(1));
         samples
             .push_front(u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX).saturating_sub(pause));
-        let lag = Lag::of(&samples, slot_millis);
+        let lag = Lag::from_samples(&samples, slot_millis);
         journal.set_throttled(lag.is_strained);
         match (guards.set_lag(lag).is_starved, lag.reason()) {
             (false, Some(problem)) => tracing::error!("{problem}"),
@@ -91,7 +91,7 @@ mod tests {
 
     #[test]
     fn one_pause_is_no_starvation_and_a_lasting_wait_is() {
-        let lag = |samples: &[u64]| Lag::of(&samples.iter().copied().collect(), 12_000);
+        let lag = |samples: &[u64]| Lag::from_samples(&samples.iter().copied().collect(), 12_000);
         assert_eq!(lag(&[2; SAMPLES]), Lag { millis: 2, is_strained: false, is_starved: false });
         assert!(lag(&[200; SAMPLES]).is_strained && lag(&[200; SAMPLES]).reason().is_none());
         assert!(!lag(&[125; SAMPLES]).is_strained && !lag(&[500; SAMPLES]).is_starved);

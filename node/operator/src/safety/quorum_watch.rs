@@ -49,7 +49,7 @@ impl LastSlots {
 
     /// Returns the slot of the oldest of the last [`SILENT_DUTIES`] finished duties, or `None` if there are
     /// fewer. An operator that has sent nothing since that slot counts as offline.
-    fn silence_threshold(&self, now: Slot) -> Option<Slot> {
+    fn offline_cutoff_slot(&self, now: Slot) -> Option<Slot> {
         self.finished(now).nth(SILENT_DUTIES.saturating_sub(1))
     }
 
@@ -152,7 +152,7 @@ impl QuorumWatch {
 
     /// Records that this node may be missing these committees' messages, so that their operators are not
     /// reported as offline.
-    pub(crate) fn record_disconnected(&self, committees: &[CommitteeId], now: Slot) {
+    pub(crate) fn record_cut_off(&self, committees: &[CommitteeId], now: Slot) {
         for committee in committees {
             self.update(*committee, |activity| activity.evidence.deaf_at = Some(now));
         }
@@ -174,7 +174,7 @@ impl QuorumWatch {
     /// Returns `true` if enough other operators also leave a consensus round early when its leader is
     /// offline. The proof is that the last such skip succeeded without any message from the offline operator
     /// `silent`.
-    pub(crate) fn do_others_skip_leaders(&self, committee: CommitteeId, silent: OperatorId) -> bool {
+    pub(crate) fn others_skip_offline_leaders(&self, committee: CommitteeId, silent: OperatorId) -> bool {
         let last_sent = |activity: &Activity| activity.last_sent.get(&silent).copied().max(activity.probed);
         self.0.lock().get(&committee).is_some_and(|activity| activity.skipped_together > last_sent(activity))
     }
@@ -183,7 +183,7 @@ impl QuorumWatch {
     pub(crate) fn silent_operators(&self, committee: &Committee, now: Slot) -> Vec<OperatorId> {
         let all = self.0.lock();
         let Some(activity) = all.get(&committee.id) else { return Vec::new() };
-        let Some(since) = activity.decisions.silence_threshold(now) else { return Vec::new() };
+        let Some(since) = activity.decisions.offline_cutoff_slot(now) else { return Vec::new() };
         committee
             .members
             .iter()
@@ -295,7 +295,7 @@ impl QuorumWatch {
         let all = self.0.lock();
         all.iter()
             .filter(|(_, activity)| activity.is_recent(now))
-            .map(|(id, activity)| (*id, activity.duties.silence_threshold(now)))
+            .map(|(id, activity)| (*id, activity.duties.offline_cutoff_slot(now)))
             .collect()
     }
 
@@ -324,7 +324,7 @@ impl QuorumWatch {
                 return false;
             };
             activity.update_evidence(members, now);
-            let (evidence, due) = (&mut activity.evidence, activity.duties.silence_threshold(now));
+            let (evidence, due) = (&mut activity.evidence, activity.duties.offline_cutoff_slot(now));
             let mut health = evidence.judge(members, directory.operator, due, now);
             if matches!(health.state, State::NoQuorum | State::NotHeard) {
                 // These duties failed because too few operators were online. Forget them, so that the

@@ -48,7 +48,7 @@ impl Difference {
     const UNKNOWN: Self = Self { gas_limit: None, fee_recipient: None, timestamp: None };
 
     /// Returns the number of fields that differ.
-    fn changed_fields(&self) -> usize {
+    fn changed_field_count(&self) -> usize {
         let changed = [self.gas_limit.is_some(), self.fee_recipient.is_some(), self.timestamp.is_some()];
         changed.into_iter().filter(|changed| *changed).count()
     }
@@ -101,7 +101,7 @@ impl MismatchSearch {
 
     /// Returns how the proposer preferences with the signing root `theirs` differ from ours. A different
     /// dependent root is reported as an unknown difference.
-    pub(crate) fn difference_of_preferences(&self, ours: &ProposerPreferences, theirs: Root) -> Difference {
+    pub(crate) fn preferences_difference(&self, ours: &ProposerPreferences, theirs: Root) -> Difference {
         self.search((ours.target_gas_limit, ours.fee_recipient), &[None], |difference| {
             let other = ProposerPreferences {
                 target_gas_limit: difference.gas_limit.unwrap_or(ours.target_gas_limit),
@@ -126,7 +126,7 @@ impl MismatchSearch {
                 all.extend(times.iter().map(|&timestamp| Difference { gas_limit, fee_recipient, timestamp }));
             }
         }
-        all.sort_by_key(Difference::changed_fields);
+        all.sort_by_key(Difference::changed_field_count);
         let round = (1..=ROUND_GAS_LIMITS.1)
             .map(|steps| Difference { gas_limit: Some(steps * ROUND_GAS_LIMITS.0), ..Difference::UNKNOWN });
         all.into_iter().chain(round).find(is_match).unwrap_or(Difference::UNKNOWN)
@@ -228,7 +228,7 @@ mod tests {
         }
     }
 
-    fn diff_search() -> MismatchSearch {
+    fn new_search() -> MismatchSearch {
         MismatchSearch {
             recipients: vec![Address::repeat_byte(1), Address::repeat_byte(2), Address::ZERO],
             epoch_seconds: 384,
@@ -239,7 +239,7 @@ mod tests {
     fn found(change: impl Fn(&mut ValidatorRegistration)) -> Difference {
         let mut theirs = ours();
         change(&mut theirs);
-        diff_search().difference(&ours(), diff_search().root(&theirs))
+        new_search().difference(&ours(), new_search().root(&theirs))
     }
 
     #[test]
@@ -263,7 +263,7 @@ mod tests {
             theirs.gas_limit = 60_000_000;
             theirs.fee_recipient = Address::ZERO;
         });
-        assert_eq!((difference.changed_fields(), difference.name()), (2, "several"));
+        assert_eq!((difference.changed_field_count(), difference.name()), (2, "several"));
         assert!(difference.to_string().contains(" and gas limit 60000000"), "{difference}");
         let difference = found(|theirs| theirs.gas_limit = 31_415_926);
         assert_eq!((difference, difference.name()), (Difference::UNKNOWN, "unknown"));

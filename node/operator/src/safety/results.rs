@@ -140,7 +140,7 @@ impl OutcomeTracker {
             failed_here: count(here.iter()),
             failed_elsewhere: count(elsewhere.iter()),
             reason: reason(&here),
-            slow: reason(&here).and_then(|_| usual_slow_dependency(&here)),
+            slow: reason(&here).and_then(|_| main_slow_dependency(&here)),
             reason_elsewhere: reason(&elsewhere),
             missing: missing.into_iter().collect(),
             last_failed: here.iter().chain(&elsewhere).map(|(slot, _)| *slot).max().unwrap_or_default(),
@@ -169,7 +169,7 @@ fn count<T>(all: impl Iterator<Item = T>) -> u64 {
 
 /// Returns the dependency (such as the disk) that was slow in at least half of these failed duties, with its
 /// latest measured time.
-fn usual_slow_dependency(failures: &[(Slot, &Failure)]) -> Option<SlowParty> {
+fn main_slow_dependency(failures: &[(Slot, &Failure)]) -> Option<SlowParty> {
     let of = |party| {
         failures.iter().filter_map(|(_, failure)| failure.slow).filter(move |slow| slow.party == party)
     };

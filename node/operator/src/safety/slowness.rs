@@ -26,7 +26,7 @@ pub struct SlowParty {
 
 impl SlowParty {
     /// Returns the slow dependency that explains a committee duty's failure with `reason`, if there is one.
-    pub(crate) fn of(reason: FailureReason, waited: Waited, lag: Lag, slot_millis: u64) -> Option<Self> {
+    pub(crate) fn find(reason: FailureReason, waited: Waited, lag: Lag, slot_millis: u64) -> Option<Self> {
         let is_slow = |wait: &Wait| match wait.party {
             // Moderate CPU lag must not hide a more specific cause, such as an unreachable beacon node.
             Party::Cpu if reason.is_own() && reason != FailureReason::NeverStarted => lag.is_starved,
@@ -128,7 +128,7 @@ mod tests {
         }
         let _running: Vec<_> = calls.iter().map(|call| times.start(*call)).collect();
         tokio::time::sleep(Duration::from_secs(3)).await;
-        SlowParty::of(
+        SlowParty::find(
             NotDecided,
             times.longest_waits(Duration::from_secs(12), Lag::default()),
             Lag::default(),
@@ -156,7 +156,7 @@ mod tests {
                 drop((fence, write));
             }
             let waited = times.longest_waits(Duration::from_secs(12), Lag::default());
-            let slow = SlowParty::of(NotDecided, waited, Lag::default(), 12_000);
+            let slow = SlowParty::find(NotDecided, waited, Lag::default(), 12_000);
             assert_eq!((slow.map(|slow| slow.party), waited.disk), (named, Some(0)));
         }
     }
@@ -164,7 +164,7 @@ mod tests {
     #[test]
     fn a_slow_party_explains_only_what_it_can_cause() {
         let busy = Waited { cpu: Some(200_000), disk: Some(1_100_000), ..Waited::default() };
-        let named = |reason, waited| SlowParty::of(reason, waited, STRAINED, 12_000).map(|slow| slow.party);
+        let named = |reason, waited| SlowParty::find(reason, waited, STRAINED, 12_000).map(|slow| slow.party);
         assert_eq!(named(NotDecided, busy), Some(Party::Cpu));
         assert_eq!([NoAttestationData, RegistryTooOld].map(|reason| named(reason, busy)), [None; 2]);
         let waited = Waited { beacon_node: Some(9_000_000), ..busy };

@@ -39,7 +39,7 @@ impl UsedSlots {
         let reach = REACH_EPOCHS.saturating_mul(rules.network.slots_per_epoch());
         let last = rules.slot_at(now).map(|own| {
             let dated = slot_by_clocks(rules, now, evidence);
-            let others = [Some(dated), evidence.undisputed_block(dated).or(evidence.common_block), recorded];
+            let others = [Some(dated), evidence.undisputed_head(dated).or(evidence.common_block), recorded];
             let last = others.into_iter().flatten().filter(|slot| *slot <= own.saturating_add(reach)).fold(own, Slot::max);
             if last > own {
                 tracing::warn!(
@@ -120,7 +120,7 @@ mod tests {
         let (rules, fast) = (chain(), ClockOffset { ahead_micros: -600_000_000, error_micros: 5_000 });
         let last = |nodes| {
             let evidence = TimeEvidence { newest_block: None, clocks: vec![fast], common_block: None };
-            let evidence = evidence.without_minority_clocks(nodes);
+            let evidence = evidence.drop_offsets_if_too_few(nodes);
             UsedSlots::at_start(&rules, rules.slot_start_millis(NOW), &evidence, None).last(NOW)
         };
         assert_eq!((last(3), last(1)), (Some(NOW), Some(Slot(1_050))));

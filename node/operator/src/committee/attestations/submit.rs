@@ -131,7 +131,7 @@ async fn retry_attestations(context: Arc<Context>, slot: Slot, objects: Arc<[Sig
     let network = &context.clock.rules().network;
     for _ in 0..network.slots_per_epoch() {
         tokio::time::sleep(Duration::from_millis(network.slot_millis())).await;
-        let is_replaced = context.identity.own_slots().is_some_and(|own| !own.lease.is_held());
+        let is_replaced = context.identity.claimed_slots().is_some_and(|own| !own.lease.is_held());
         if is_replaced || deadlines::expired(network, RunnerRole::Committee, slot, context.clock.slot()) {
             return;
         }

@@ -63,7 +63,7 @@ impl SlotLeaders {
         let mut silent = context.guards.quorums.silent_operators(&committee, context.clock.slot());
         silent.retain(|operator| *operator != own);
         let fork = context.clock.rules().network.fork_at(slot);
-        let others_skip = context.guards.quorums.do_others_skip_leaders(committee.id, *silent.first()?);
+        let others_skip = context.guards.quorums.others_skip_offline_leaders(committee.id, *silent.first()?);
         Some(Self { committee, fork, slot, own, silent, others_skip })
     }
 

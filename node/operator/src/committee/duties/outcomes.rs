@@ -162,7 +162,7 @@ impl Context {
         if lacks_quorum {
             waited = Waited { cpu: waited.cpu, remote_signer: waited.remote_signer, ..Waited::default() };
         }
-        SlowParty::of(reason, waited, lag, self.clock.rules().network.slot_millis())
+        SlowParty::find(reason, waited, lag, self.clock.rules().network.slot_millis())
     }
 }
 

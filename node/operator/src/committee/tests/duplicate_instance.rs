@@ -399,7 +399,7 @@ async fn in_a_standby_group_a_duplicate_instance_is_one_that_speaks_in_our_slot(
         (world.slot.saturating_sub(1), QbftMessageType::Prepare, false),
         (world.slot, QbftMessageType::Commit, true),
     ] {
-        identity.own_slots().unwrap().claim(SlotClaim { slot, is_alone: true, cleared: None }).await;
+        identity.claimed_slots().unwrap().claim(SlotClaim { slot, is_alone: true, cleared: None }).await;
         let message = made_elsewhere(&world, step(&world, kind));
         bring(&mut world, &other, &intake, &message).await;
         assert_eq!(intake.verdicts.refusal_counts(), []);

@@ -229,7 +229,7 @@ impl DryRunTask {
     pub(super) fn compare_signing_roots(&self, state: &SlotState, signing_roots: &SigningRoots) {
         let guess = |duty: &ValidatorDuty, domain| {
             let own = state.directory.own(&duty.public_key);
-            self.node.guards.diff_search(self.node.clock.rules(), own, domain, state.slot)
+            self.node.guards.new_search(self.node.clock.rules(), own, domain, state.slot)
         };
         for plan in state.plans.values() {
             let compare =
@@ -250,7 +250,7 @@ impl DryRunTask {
             for (duty, ours) in &plan.preferences {
                 let guess = guess(duty, BeaconDomainType::ProposerPreferences);
                 let root = signing_root(ours.tree_hash_root(), guess.domain);
-                let difference = |theirs| guess.difference_of_preferences(ours, theirs);
+                let difference = |theirs| guess.preferences_difference(ours, theirs);
                 compare(duty, DutyRole::ProposerPreferences, root, &difference);
             }
         }

@@ -5,7 +5,7 @@ const GENESIS: u64 = 1_000;
 
 /// What comes of our clock at one slot, a share given by a block of another, a newest block, and an offset in
 /// milliseconds.
-fn slot(now: u64, given: Option<u64>, head: Option<u64>, ahead: Option<i64>) -> Result<u64, ClockDoubt> {
+fn slot(now: u64, given: Option<u64>, head: Option<u64>, ahead: Option<i64>) -> Result<u64, ClockCheckError> {
     let rules = crate::schedule::plan::tests::chain();
     let offset = |ahead: i64| ClockOffset { ahead_micros: ahead * 1_000, error_micros: 5_000 };
     let evidence = TimeEvidence {
@@ -37,7 +37,7 @@ fn who_is_behind_believes_the_chain() {
 #[test]
 fn a_clock_that_may_be_far_ahead_is_not_relied_on() {
     let year = 365 * 24 * 300;
-    let ahead = ClockDoubt::Ahead { now: Slot(1_000 + year), block: Slot(1_000) };
+    let ahead = ClockCheckError::Ahead { now: Slot(1_000 + year), block: Slot(1_000) };
     // A beacon node on this machine has the same clock.
     assert_eq!(slot(1_000 + year, Some(990), Some(1_000), Some(0)), Err(ahead));
     assert_eq!(
@@ -48,7 +48,7 @@ fn a_clock_that_may_be_far_ahead_is_not_relied_on() {
     assert!(ahead.to_string().contains("not in sync") && ahead.to_string().contains("chrony"));
     assert_eq!(
         slot(1_002, None, Some(1_000), Some(30_000)),
-        Err(ClockDoubt::AheadOfBeaconClocks { millis: 30_000 })
+        Err(ClockCheckError::AheadOfBeaconClocks { millis: 30_000 })
     );
     assert_eq!(slot(1_002, None, Some(1_000), Some(11_000)), Ok(1_002), "by less than a slot");
 }
@@ -56,7 +56,7 @@ fn a_clock_that_may_be_far_ahead_is_not_relied_on() {
 #[test]
 fn a_beacon_node_of_the_future_is_not_believed() {
     let far = 1_000 + 9 * 32;
-    let behind = ClockDoubt::Behind { now: Slot(1_000), reported: Slot(far) };
+    let behind = ClockCheckError::Behind { now: Slot(1_000), reported: Slot(far) };
     assert_eq!(slot(1_000, None, Some(far), None), Err(behind));
     assert!(behind.to_string().contains("chrony") && behind.to_string().contains("beacon node"));
     assert_eq!(slot(1_000, None, Some(1_000 + 8 * 32), None), Ok(1_000 + 8 * 32));
@@ -64,10 +64,10 @@ fn a_beacon_node_of_the_future_is_not_believed() {
 
 #[test]
 fn without_a_witness_nothing_is_relied_on() {
-    assert_eq!(slot(1_000, None, None, None), Err(ClockDoubt::NoHeadBlock));
+    assert_eq!(slot(1_000, None, None, None), Err(ClockCheckError::NoHeadBlock));
     assert_eq!(
         slot(1_000, None, None, Some(0)),
-        Err(ClockDoubt::NoHeadBlock),
+        Err(ClockCheckError::NoHeadBlock),
         "a date is not the chain's time"
     );
 }
@@ -93,7 +93,7 @@ fn a_clock_that_is_ahead_signs_no_further_than_a_floor_would_cover() {
 fn an_epoch_without_a_block_puts_the_clock_in_doubt_unless_the_operator_allows_more() {
     assert_eq!(
         slot(1_033, None, Some(1_000), Some(0)),
-        Err(ClockDoubt::Ahead { now: Slot(1_033), block: Slot(1_000) })
+        Err(ClockCheckError::Ahead { now: Slot(1_033), block: Slot(1_000) })
     );
     let (rules, evidence) = (
         crate::schedule::plan::tests::chain(),
@@ -130,7 +130,7 @@ fn a_block_of_the_future_that_only_some_nodes_have_gives_no_time() {
         let evidence = TimeEvidence::from_heads(&heads.into_iter().map(|(head, state)| (Slot(head), state)));
         current_slot(&rules, rules.slot_start_millis(Slot(1_000)), None, &evidence, 0).map(Slot::get)
     };
-    let disputed = Err(ClockDoubt::Disputed { now: Slot(1_000), reported: Slot(1_200) });
+    let disputed = Err(ClockCheckError::Disputed { now: Slot(1_000), reported: Slot(1_200) });
     for other in [(1_000, synced), (990, synced), (1_003, synced), (900, syncing), (1_000, lost)] {
         assert_eq!(slot([other, (1_200, synced)]), disputed, "{other:?}");
     }

@@ -91,7 +91,7 @@ async fn validators_are_gone_with_their_operator_only_if_the_node_had_one_and_ha
     ] {
         for directory in [directory(), Directory { operator, is_observer, ..Directory::default() }] {
             monitors.directory.store(Arc::new(directory));
-            monitors.check_conditions();
+            monitors.update_validator_statuses();
         }
         assert_eq!(monitors.guards.conditions.removed()[0].cause, cause);
     }
@@ -117,6 +117,6 @@ async fn signs_of_life_are_asked_for_at_the_start_and_then_in_the_last_slot_of_a
     for (slot, is_live, observed) in [(100, true, true), (158, false, true), (159, false, false)] {
         node.on(PATH_LIVENESS, Answer::ok(&format!(r#"{{"data":[{{"index":"7","is_live":{is_live}}}]}}"#)));
         monitors.check_liveness(Slot(slot)).await;
-        assert_eq!(watch.uncleared_liveness(OWN), Some(observed), "slot {slot}");
+        assert_eq!(watch.liveness_if_pending(OWN), Some(observed), "slot {slot}");
     }
 }

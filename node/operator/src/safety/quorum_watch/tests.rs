@@ -119,7 +119,7 @@ fn nobody_is_named_while_the_attestations_are_in_the_chain_or_this_node_is_deaf(
     {
         let ((directory, id), watch) = (directory(), QuorumWatch::default());
         (1..20).for_each(|slot| watch.record_duty(id, Slot(slot)));
-        watch.record_disconnected(if is_deaf { std::slice::from_ref(&id) } else { &[] }, Slot(19));
+        watch.record_cut_off(if is_deaf { std::slice::from_ref(&id) } else { &[] }, Slot(19));
         let verdicts = watch.check_health(&directory, Slot(20), |_| true, |_, _| is_in_chain);
         assert_eq!((verdicts[&id].state, verdicts[&id].silent.is_empty()), (state, state == State::NotHeard));
     }
@@ -196,17 +196,17 @@ fn an_operator_is_left_out_while_the_others_decide_without_it_and_no_longer_once
 fn a_skip_that_the_silent_operator_had_a_part_in_shows_nothing_of_the_others() {
     let ((_, id), watch, silent) = (directory(), QuorumWatch::default(), OperatorId(4));
     watch.record_duty(id, Slot(10));
-    assert!(!watch.do_others_skip_leaders(id, silent));
+    assert!(!watch.others_skip_offline_leaders(id, silent));
     watch.record_leader_skip(id, Slot(10), true);
-    assert!(watch.do_others_skip_leaders(id, silent));
+    assert!(watch.others_skip_offline_leaders(id, silent));
     watch.hear(id, &[silent], Slot(10));
-    assert!(!watch.do_others_skip_leaders(id, silent));
+    assert!(!watch.others_skip_offline_leaders(id, silent));
     watch.record_probe(id, Slot(18));
     watch.record_leader_skip(id, Slot(18), true);
-    assert!(!watch.do_others_skip_leaders(id, silent), "nor does one beside a probe");
+    assert!(!watch.others_skip_offline_leaders(id, silent), "nor does one beside a probe");
     watch.record_leader_skip(id, Slot(22), true);
     watch.record_leader_skip(id, Slot(26), false);
-    assert!(!watch.do_others_skip_leaders(id, silent), "the last time counts");
+    assert!(!watch.others_skip_offline_leaders(id, silent), "the last time counts");
 }
 
 #[test]

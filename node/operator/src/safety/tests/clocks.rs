@@ -32,7 +32,7 @@ fn an_offset_exactly_at_a_bound_is_within_it() {
     assert_eq!([105, 106].map(|ahead| state(ahead, 5).is_off), [false, true]);
     assert_eq!([50, 51].map(|ahead| state(200, 5).next_state(&offset(ahead, 5)).is_off), [false, true]);
     assert_eq!([20, 21].map(|ahead| state(ahead, 20).send_delay_ms()), [0, 21]);
-    assert_eq!([305, 306].map(|ahead| state(ahead, 5).is_beyond(Duration::from_millis(300))), [false, true]);
+    assert_eq!([305, 306].map(|ahead| state(ahead, 5).is_off_by(Duration::from_millis(300))), [false, true]);
     assert_eq!([500, 501].map(|ahead| state(ahead, 5).exceeds_gossip_disparity()), [false, true]);
 }
 

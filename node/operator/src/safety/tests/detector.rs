@@ -73,8 +73,8 @@ fn the_messages_of_a_busy_slot_do_not_make_a_node_deaf_to_a_duplicate_instance()
 
 #[test]
 fn only_a_machine_with_a_lease_has_slots_of_its_own() {
-    assert!(remote().with_lease(None).own_slots().is_none());
-    assert!(remote().with_lease(Some(Arc::new(Group::default()))).own_slots().is_some());
+    assert!(remote().with_lease(None).claimed_slots().is_none());
+    assert!(remote().with_lease(Some(Arc::new(Group::default()))).claimed_slots().is_some());
 }
 
 #[test]

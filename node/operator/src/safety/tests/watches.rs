@@ -51,7 +51,7 @@ fn the_two_silent_epochs_must_follow_each_other() {
     for (epoch, is_alive, observed) in [(11, true, Some(true)), (12, false, Some(false)), (13, false, None)] {
         round(&watch, epoch, is_alive);
         assert_eq!(
-            (watch.uncleared_liveness(OWN), watch.is_safe(OWN)),
+            (watch.liveness_if_pending(OWN), watch.is_safe(OWN)),
             (observed, observed.is_none()),
             "{epoch}"
         );
