@@ -84,8 +84,8 @@ impl BlockFetch<'_> {
         context.beacon.tell_again();
 
         let (fork, now) = (rules.forks_at(slot).beacon, context.millis_into_slot(slot));
-        let took = now
-            .saturating_sub(began.max(BlockRequestTimes::of(&rules.network, fork, &context.proposals).delay));
+        let delay = BlockRequestTimes::of(&rules.network, fork, &context.proposals).delay;
+        let took = now.saturating_sub(began.max(delay));
         let times = RoundTimes::of(&rules.network, fork, began);
         // Go nodes leave the first round when their timers expire, even if the second round's leader is
         // offline. In that case our block must be proposed before then.
