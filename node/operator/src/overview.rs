@@ -158,10 +158,10 @@ impl Overview {
         // Only validators of clusters whose attestations are succeeding count. Fetching a new validator's
         // duties takes time, so otherwise anyone could keep this node unready by registering a validator in
         // every block.
-        let order = self.rank_table();
+        let ranks = self.rank_table();
         let asked = self.statuses.own_indices(&directory, |validator| {
             validator.attests_in(epoch)
-                && order.validator_rank(&directory, &validator.public_key) == Rank::Established
+                && ranks.validator_rank(&directory, &validator.public_key) == Rank::Established
         });
         let (slot, signer) = (self.clock.slot(), self.signing.as_ref().map(|context| &context.signer));
         let (findings, unknown_validators) =
@@ -169,7 +169,7 @@ impl Overview {
         let validators_failure = self.statuses.failure();
         // A validator of unknown status does not by itself make the duties unknown, because anyone can
         // register one and its first lookup takes time.
-        let is_untold = unknown_validators > 0 && (asked.is_empty() || validators_failure.is_some());
+        let lacks_statuses = unknown_validators > 0 && (asked.is_empty() || validators_failure.is_some());
         Status {
             known_validators: directory.known_validators(),
             own_validators: directory.own_validators().count(),
@@ -178,9 +178,9 @@ impl Overview {
             has_worked: detector.is_some_and(|detector| detector.has_searched()),
             ready_shares: self.signing.as_ref().map_or(0, |context| context.signer.ready_share_count()),
             committees: self.committees().1,
-            watched_newcomers: self.watched_newcomers(&directory, &order),
+            watched_newcomers: self.newcomers_in_check(&directory, &ranks),
             stopped_shares: self.stopped_shares().len(),
-            duties_known: !is_untold
+            duties_known: !lacks_statuses
                 && (asked.is_empty()
                     || self.duty_cache.has_attesters(epoch, &asked, Coverage::for_registry(&directory))),
             balance: self.ledger.balance(),
@@ -204,7 +204,7 @@ impl Overview {
             unknown_duties: findings.unknown_duties,
             silent_until: findings.silent_until.filter(|until| *until >= slot),
             chain_ahead: findings.reached.filter(|reached| *reached > slot.next()),
-            committee_ahead: self.committee_ahead(&directory, slot),
+            committee_ahead: self.peer_slot_if_ahead(&directory, slot),
             history_failure: signer.and_then(|signer| signer.database_failure()),
             failed_proposals: self.ledger.failed_proposals(),
             slot_millis: self.clock.slot_millis(),
@@ -220,7 +220,7 @@ impl Overview {
 
     /// Counts the new or lower-priority validators that are still in the doppelganger check. See
     /// [`Status::watched_newcomers`].
-    fn watched_newcomers(&self, directory: &Directory, order: &RankTable) -> usize {
+    fn newcomers_in_check(&self, directory: &Directory, ranks: &RankTable) -> usize {
         let watch = &self.guards.watch;
         if !directory.has_several_owners || watch.status().is_none_or(|open| open.watched == 0) {
             return 0;
@@ -231,7 +231,7 @@ impl Overview {
             if watch.liveness_if_pending(validator.index).is_none() {
                 signs = signs || watch.is_safe(validator.index);
             } else if own.joined.is_some()
-                || order.cluster_rank((own.committee, own.owner)) != Rank::Established
+                || ranks.cluster_rank((own.committee, own.owner)) != Rank::Established
             {
                 count = count.saturating_add(1);
             }
@@ -246,10 +246,10 @@ impl Overview {
 
     /// Returns the slot that other operators are working on, if our clock is more than a slot behind it. Only
     /// committees whose attestations have been succeeding are believed.
-    fn committee_ahead(&self, directory: &Directory, now: Slot) -> Option<Slot> {
-        let order = self.rank_table();
+    fn peer_slot_if_ahead(&self, directory: &Directory, now: Slot) -> Option<Slot> {
+        let ranks = self.rank_table();
         self.guards.quorums.slot_of_peers_ahead(directory, now, |committee| {
-            order.committee_rank(committee) == Rank::Established
+            ranks.committee_rank(committee) == Rank::Established
         })
     }
 

@@ -32,12 +32,12 @@ impl Overview {
 
     /// Records the subnets on which this node probably receives no gossip, so that the operators there are
     /// not reported as offline. If our clock is far off, all subnets count. Call once per slot.
-    pub fn note_deafness(&self, fork: SsvFork, is_deaf: impl Fn(SubnetId) -> bool) {
+    pub fn note_deafness(&self, fork: SsvFork, is_cut_off: impl Fn(SubnetId) -> bool) {
         let (directory, now) = (self.directory.load(), self.clock.slot());
         let is_clock_out_of_sync = self.is_clock_out_of_sync(&directory, now);
         let deaf = directory
             .own_committees()
-            .filter(|committee| is_clock_out_of_sync || is_deaf(SubnetId::of(fork, &committee.members)));
+            .filter(|committee| is_clock_out_of_sync || is_cut_off(SubnetId::of(fork, &committee.members)));
         self.guards.quorums.record_cut_off(&deaf.map(|committee| committee.id).collect::<Vec<_>>(), now);
     }
 }

@@ -124,7 +124,7 @@ impl Status {
     }
 
     /// Builds the summary of recent duty failures for a readiness report.
-    fn failures(&self, failed: u64, commonest: FailureReason) -> Failures {
+    fn failure_summary(&self, failed: u64, commonest: FailureReason) -> Failures {
         let (judged, last) = (self.results.judged, self.results.last_failed);
         Failures { failed, judged, commonest: commonest.name(), last }
     }
@@ -132,7 +132,7 @@ impl Status {
     /// Returns the problem to report if recent committee duties failed because of this node.
     fn failing_duties_reason(&self) -> Option<Reason> {
         let reason = self.results.reason?;
-        let failures = self.failures(self.results.failed_here, reason);
+        let failures = self.failure_summary(self.results.failed_here, reason);
         let advice = match (reason.is_own(), self.results.slow) {
             (true, _) => format!("{} {}", reason.meaning(), reason.advice()),
             (false, Some(_)) => "This node was slow: `capstan duty` shows the measured times.".to_owned(),
@@ -151,7 +151,7 @@ impl Status {
 
     /// Returns the problem to report if recent committee duties failed because of other operators.
     fn failures_by_others_reason(&self) -> Option<Reason> {
-        let failures = self.failures(self.results.failed_elsewhere, self.results.reason_elsewhere?);
+        let failures = self.failure_summary(self.results.failed_elsewhere, self.results.reason_elsewhere?);
         Some(if self.results.missing.is_empty() {
             Reason::DutiesHeldUp { failures }
         } else {

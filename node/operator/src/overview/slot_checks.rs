@@ -40,14 +40,14 @@ impl Overview {
                 tracing::error!("{hang}: check the disk");
             }
             was_hanging = hang.is_some();
-            let unknown = self.unknown_duties();
+            let unknown = self.missing_duty_kind();
             let nodes = context.beacon.status().nodes;
             let heads = nodes.iter().map(|node| (node.score.and(node.head_slot), node.syncing));
             let reached = lowest_synced_head(heads);
             let findings = CheckResults {
-                blocked_shares: self.blocked_shares(&context, checks_run).await,
+                blocked_shares: self.count_blocked_shares(&context, checks_run).await,
                 sits_out: self.unattestable_epoch(&context).await.or(self.findings.load().sits_out),
-                silent_until: self.silent_until(&context, &used).await,
+                silent_until: self.last_future_slot(&context, &used).await,
                 reached,
                 unknown_duties: unknown.filter(|_| was_unknown),
             };
@@ -58,7 +58,7 @@ impl Overview {
 
     /// Returns the first kind of duties (attester, proposer or sync committee) that is not known for this
     /// epoch.
-    fn unknown_duties(&self) -> Option<&'static str> {
+    fn missing_duty_kind(&self) -> Option<&'static str> {
         let epoch = self.clock.epoch();
         let active = self.statuses.attesters(&self.directory.load(), epoch);
         if active.is_empty() {
@@ -78,7 +78,7 @@ impl Overview {
     /// The chain's source epoch is unknown until an epoch's first attestation, so the previous count is kept
     /// until then. It is kept for one epoch only: a standby node fetches no attestation data, and would
     /// otherwise never become ready to take over.
-    async fn blocked_shares(&self, context: &Context, checks_run: u64) -> usize {
+    async fn count_blocked_shares(&self, context: &Context, checks_run: u64) -> usize {
         let (epoch, directory) = (self.clock.epoch(), self.directory.load_full());
         // Include validators whose status is still unknown. Otherwise the node would report itself ready
         // between the lookup of their status and the next check.
@@ -105,8 +105,8 @@ impl Overview {
     /// timeout, because the other status checks wait for it.
     async fn fetch_source_epoch(&self, context: &Context) -> Option<Epoch> {
         let max_wait = Duration::from_millis(self.clock.slot_millis() / 12);
-        let question = context.beacon.attestation_data(self.clock.slot(), CommitteeIndex(0), None);
-        Some(tokio::time::timeout(max_wait, question).await.ok()?.ok()?.data.source.epoch)
+        let request = context.beacon.attestation_data(self.clock.slot(), CommitteeIndex(0), None);
+        Some(tokio::time::timeout(max_wait, request).await.ok()?.ok()?.data.source.epoch)
     }
 
     /// Returns the current epoch if slashing protection forbids all of our remaining attestations in it.
@@ -135,11 +135,11 @@ impl Overview {
     }
 
     /// Returns the latest future slot for which this operator has already sent messages.
-    async fn silent_until(&self, context: &Context, used: &UsedSlots) -> Option<Slot> {
+    async fn last_future_slot(&self, context: &Context, used: &UsedSlots) -> Option<Slot> {
         let committees = self.directory.load().own_committees().map(|own| own.id).collect();
-        let spoken = context.signer.last_committee_duty_slots(committees).await.into_iter().flatten().max();
+        let latest = context.signer.last_committee_duty_slots(committees).await.into_iter().flatten().max();
         let now = self.clock.slot();
-        spoken.max(used.last(now)).filter(|slot| *slot > now)
+        latest.max(used.last(now)).filter(|slot| *slot > now)
     }
 }
 

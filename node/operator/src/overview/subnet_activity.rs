@@ -52,7 +52,7 @@ impl Overview {
     #[must_use]
     pub fn subnet_activity(&self, fork: SsvFork) -> BTreeMap<SubnetId, SubnetActivity> {
         let (directory, now, epoch) = (self.directory.load_full(), self.clock.slot(), self.clock.epoch());
-        let spoken = self.verdicts.last_seen().snapshot(|id| directory.committee(id).is_some());
+        let latest = self.verdicts.last_seen().snapshot(|id| directory.committee(id).is_some());
         if self.is_clock_out_of_sync(&directory, now) {
             return BTreeMap::new();
         }
@@ -69,20 +69,20 @@ impl Overview {
             }
             active
         };
-        let order = self.rank_table();
+        let ranks = self.rank_table();
         let mut due =
-            without_last_ranked(self.guards.quorums.expected_message_slots(now), |c| order.committee_rank(c));
+            without_last_ranked(self.guards.quorums.expected_message_slots(now), |c| ranks.committee_rank(c));
         // No messages are expected from a committee that the node's administrator has acknowledged as not
         // working.
         let (_, committees) = self.committees();
         due.retain(|id, _| committees.get(*id).is_none_or(|one| !one.is_excused()));
-        subnet_activity(&directory, fork, &due, &spoken, active_among)
+        subnet_activity(&directory, fork, &due, &latest, active_among)
     }
 
     /// Returns `true` if our clock is so wrong that timely messages fail validation.
     pub(super) fn is_clock_out_of_sync(&self, directory: &Directory, now: Slot) -> bool {
         let offset = self.guards.clock().ahead_millis.unwrap_or(0).unsigned_abs();
-        offset > self.clock.slot_millis() / 3 || self.committee_ahead(directory, now).is_some()
+        offset > self.clock.slot_millis() / 3 || self.peer_slot_if_ahead(directory, now).is_some()
     }
 }
 
@@ -100,17 +100,17 @@ fn without_last_ranked(
 }
 
 /// Compares, for each subnet of our committees, the slots for which messages are expected (`due`) with those
-/// received (`spoken`). `active_among` selects the committees that have an active validator.
+/// received (`latest`). `active_among` selects the committees that have an active validator.
 fn subnet_activity(
     directory: &Directory,
     fork: SsvFork,
     due: &HashMap<CommitteeId, Option<Slot>>,
-    spoken: &LastSeenSlots,
+    latest: &LastSeenSlots,
     active_among: impl FnOnce(HashSet<CommitteeId>) -> HashSet<CommitteeId>,
 ) -> BTreeMap<SubnetId, SubnetActivity> {
     let is_other = |operator: &OperatorId| Some(*operator) != directory.operator;
     let voices =
-        |id: CommitteeId| spoken.get(&id).into_iter().flatten().filter(|(operator, _)| is_other(operator));
+        |id: CommitteeId| latest.get(&id).into_iter().flatten().filter(|(operator, _)| is_other(operator));
     let newest = |id| voices(id).map(|(_, slot)| *slot).max();
     let subnet_of = |committee: &Committee| SubnetId::of(fork, &committee.members);
 
@@ -138,7 +138,7 @@ fn subnet_activity(
         .collect();
     let active = active_among(others.iter().map(|(_, committee)| committee.id).collect());
     let mut anywhere = HashMap::<OperatorId, Slot>::new();
-    for (operator, slot) in spoken.values().flatten() {
+    for (operator, slot) in latest.values().flatten() {
         let last = anywhere.entry(*operator).or_default();
         *last = (*slot).max(*last);
     }
@@ -170,7 +170,7 @@ mod tests {
     /// Operator 1, whose committee has had committee duties from slot 50 on.
     struct World {
         directory: Directory,
-        spoken: LastSeenSlots,
+        latest: LastSeenSlots,
         active: HashSet<CommitteeId>,
         due: HashMap<CommitteeId, Option<Slot>>,
         ours: CommitteeId,
@@ -186,7 +186,7 @@ mod tests {
             let ours = CommitteeId::of(&OURS.map(OperatorId));
             let due = HashMap::from([(ours, Some(Slot(50)))]);
             let mut world =
-                Self { directory, spoken: LastSeenSlots::new(), active: HashSet::new(), due, ours };
+                Self { directory, latest: LastSeenSlots::new(), active: HashSet::new(), due, ours };
             world.add(OURS);
             world
         }
@@ -207,11 +207,11 @@ mod tests {
         }
 
         fn says(&mut self, committee: CommitteeId, operator: u64, slot: u64) {
-            self.spoken.entry(committee).or_default().push((OperatorId(operator), Slot(slot)));
+            self.latest.entry(committee).or_default().push((OperatorId(operator), Slot(slot)));
         }
 
         fn unheard(&self) -> Option<SubnetSilence> {
-            subnet_activity(&self.directory, FORK, &self.due, &self.spoken, |open| &open & &self.active)
+            subnet_activity(&self.directory, FORK, &self.due, &self.latest, |open| &open & &self.active)
                 [&subnet(OURS)]
                 .unheard
         }

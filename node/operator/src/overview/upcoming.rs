@@ -25,12 +25,12 @@ impl Overview {
     pub fn upcoming(&self) -> Upcoming {
         let directory = self.directory.load();
         let committee_of = |key: &PublicKeyBytes| directory.running(key).map(|own| own.committee);
-        upcoming(&self.duty_cache, &self.clock.rules().network, self.clock.slot(), committee_of)
+        collect_upcoming(&self.duty_cache, &self.clock.rules().network, self.clock.slot(), committee_of)
     }
 }
 
 /// Collects upcoming duties. `committee_of` returns `None` for validators that this node does not serve.
-fn upcoming(
+fn collect_upcoming(
     duties: &DutyCache,
     network: &NetworkRules,
     now: Slot,
@@ -77,7 +77,7 @@ mod tests {
     /// In slot 40 of mainnet. Validators below 10 are ours.
     fn ahead(duties: &DutyCache) -> Upcoming {
         let network = NetworkRules::builtin("mainnet").unwrap();
-        upcoming(duties, &network, Slot(40), |key| (key.0[0] < 10).then_some(COMMITTEE))
+        collect_upcoming(duties, &network, Slot(40), |key| (key.0[0] < 10).then_some(COMMITTEE))
     }
 
     fn proposers(slots: &[(u64, u8)]) -> ProposerDuties {
