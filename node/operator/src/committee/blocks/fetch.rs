@@ -84,7 +84,7 @@ impl BlockFetch<'_> {
         context.beacon.tell_again();
 
         let (fork, now) = (rules.forks_at(slot).beacon, context.millis_into_slot(slot));
-        let delay = BlockRequestTimes::of(&rules.network, fork, &context.proposals).delay;
+        let delay = BlockRequestTimes::new(&rules.network, fork, &context.proposals).delay;
         let took = now.saturating_sub(began.max(delay));
         let times = RoundTimes::of(&rules.network, fork, began);
         // Go nodes leave the first round when their timers expire, even if the second round's leader is
@@ -118,7 +118,7 @@ impl BlockFetch<'_> {
         let Self { context, scope, slot, randao, is_decided, note } = *self;
         let (clock, settings) = (&context.clock, &context.proposals);
         let (start, rules) = (clock.start_of(slot), clock.rules());
-        let times = BlockRequestTimes::of(&rules.network, rules.forks_at(slot).beacon, settings);
+        let times = BlockRequestTimes::new(&rules.network, rules.forks_at(slot).beacon, settings);
         clock.sleep_until(start.saturating_add(times.delay)).await;
         // If the chain has a block of this slot, the other operators decided and we missed their messages.
         let is_wanted = || !is_decided.load(Ordering::Relaxed) && !context.guards.heads.has_block_at(slot);

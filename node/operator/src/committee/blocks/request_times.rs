@@ -38,7 +38,7 @@ pub(crate) struct BlockRequestTimes {
 
 impl BlockRequestTimes {
     /// Returns when to request a block and how long to wait for it, in a slot of `fork` under these settings.
-    pub(crate) fn of(rules: &NetworkRules, fork: BeaconFork, settings: &Proposals) -> Self {
+    pub(crate) fn new(rules: &NetworkRules, fork: BeaconFork, settings: &Proposals) -> Self {
         let deadline =
             rules.votes_due_millis(fork).saturating_sub(rules.slot_millis() / PROPAGATION_SLOT_DIVISOR);
         let building = rules.slot_millis() / BUILD_SLOT_DIVISOR;
@@ -72,7 +72,7 @@ mod tests {
     use super::*;
 
     fn times(fork: BeaconFork, settings: &Proposals) -> BlockRequestTimes {
-        BlockRequestTimes::of(&NetworkRules::builtin("mainnet").unwrap(), fork, settings)
+        BlockRequestTimes::new(&NetworkRules::builtin("mainnet").unwrap(), fork, settings)
     }
 
     #[test]
