@@ -225,15 +225,15 @@ const fn to_signer(place: &SharePlace) -> Signer {
 impl Armer for ShareArmer {
     /// Records which validator each key share belongs to, and returns the shares that already belong to
     /// another validator.
-    fn claim(&self, given: &[SharePlace]) -> Result<Vec<SharePlace>, ArmFailed> {
-        let signers: Vec<Signer> = given.iter().map(to_signer).collect();
+    fn claim(&self, places: &[SharePlace]) -> Result<Vec<SharePlace>, ArmFailed> {
+        let signers: Vec<Signer> = places.iter().map(to_signer).collect();
         let foreign = self.recovered_vault().bind_shares(&signers)?;
         Ok(foreign.into_iter().map(|Signer { validator, share }| SharePlace { validator, share }).collect())
     }
 
     /// Corrects the stored record of which validator each of these key shares belongs to.
-    fn rebind(&self, firsts: &[SharePlace]) -> Result<(), ArmFailed> {
-        Ok(self.recovered_vault().rebind(&firsts.iter().map(to_signer).collect::<Vec<_>>())?)
+    fn rebind(&self, places: &[SharePlace]) -> Result<(), ArmFailed> {
+        Ok(self.recovered_vault().rebind(&places.iter().map(to_signer).collect::<Vec<_>>())?)
     }
 
     /// Loads key shares into the vault for signing, each with its initial slashing protection watermarks.

@@ -198,7 +198,7 @@ impl Doppelganger {
     }
 
     /// Returns a hash of the indices of all tracked validators.
-    fn digest(&self) -> Root {
+    fn indices_hash(&self) -> Root {
         let hash = self
             .validators
             .keys()
@@ -288,13 +288,13 @@ impl DoppelgangerWatch {
     /// Returns a hash of our validators' indices if they have all passed the doppelganger check, so that a
     /// standby node can skip it. Returns `None` otherwise, or if the protection is disabled.
     pub(crate) fn cleared_digest(&self) -> Option<Root> {
-        self.lock().filter(|rules| rules.status().watched == 0).map(|rules| rules.digest())
+        self.lock().filter(|rules| rules.status().watched == 0).map(|rules| rules.indices_hash())
     }
 
     /// Lets all validators pass the doppelganger check if exactly the same ones passed it on the standby
     /// group's active node. `cleared` is that node's [`Self::cleared_digest`].
     pub(crate) fn inherit_clearance(&self, cleared: Root) {
-        if let Some(mut rules) = self.lock().filter(|rules| rules.digest() == cleared) {
+        if let Some(mut rules) = self.lock().filter(|rules| rules.indices_hash() == cleared) {
             rules.validators.values_mut().for_each(|watched| watched.saw_quorum = true);
         }
     }

@@ -91,7 +91,7 @@ struct SentMessages {
 impl SentMessages {
     /// Creates an empty record of sent messages that holds at most `bound` digests. No duplicate instance is
     /// detected until `start` is set.
-    const fn with_bound(bound: usize) -> Self {
+    const fn with_capacity(bound: usize) -> Self {
         Self {
             by_slot: BTreeMap::new(),
             count: 0,
@@ -152,7 +152,7 @@ pub(crate) enum SearchStage {
 pub(crate) struct DuplicateDetector {
     sent: Arc<Mutex<SentMessages>>,
     detected: Arc<watch::Sender<Option<DuplicateInstance>>>,
-    presence: Arc<watch::Sender<SearchStage>>,
+    stage: Arc<watch::Sender<SearchStage>>,
     is_overdue: Arc<AtomicBool>,
     has_worked: Arc<AtomicBool>,
 }
@@ -160,9 +160,9 @@ pub(crate) struct DuplicateDetector {
 impl Default for DuplicateDetector {
     fn default() -> Self {
         Self {
-            sent: Arc::new(Mutex::new(SentMessages::with_bound(MAX_SENT_MESSAGES))),
+            sent: Arc::new(Mutex::new(SentMessages::with_capacity(MAX_SENT_MESSAGES))),
             detected: Arc::new(watch::Sender::new(None)),
-            presence: Arc::new(watch::Sender::new(SearchStage::Active)),
+            stage: Arc::new(watch::Sender::new(SearchStage::Active)),
             is_overdue: Arc::default(),
             has_worked: Arc::default(),
         }
@@ -192,9 +192,9 @@ impl DuplicateDetector {
     }
 
     /// Publishes this node's stage in the search for a duplicate instance.
-    pub(crate) fn set_stage(&self, presence: SearchStage) {
-        self.has_worked.fetch_or(presence == SearchStage::Active, Ordering::Relaxed);
-        self.presence.send_replace(presence);
+    pub(crate) fn set_stage(&self, stage: SearchStage) {
+        self.has_worked.fetch_or(stage == SearchStage::Active, Ordering::Relaxed);
+        self.stage.send_replace(stage);
     }
 
     /// Returns `true` if a search for a duplicate instance has finished since this process started.
@@ -204,12 +204,12 @@ impl DuplicateDetector {
 
     /// Subscribes to this node's stage in the search for a duplicate instance.
     pub(crate) fn search_stage(&self) -> watch::Receiver<SearchStage> {
-        self.presence.subscribe()
+        self.stage.subscribe()
     }
 
     /// Records a message as sent by this process. Must be called before the message is published.
     pub(crate) fn record_sent(&self, message: &SsvMessage) {
-        if let Some(slot) = slot_of(message) {
+        if let Some(slot) = message_slot(message) {
             self.sent.lock().record_sent(slot, message.signed_digest());
         }
     }
@@ -268,7 +268,7 @@ impl DuplicateDetector {
 }
 
 /// Returns the duty slot of a consensus or partial signature message.
-fn slot_of(message: &SsvMessage) -> Option<Slot> {
+fn message_slot(message: &SsvMessage) -> Option<Slot> {
     match message.msg_type {
         MsgType::Consensus => QbftMessage::from_ssz_bytes(&message.data).ok().map(|message| message.height),
         MsgType::PartialSignature => {
@@ -324,7 +324,7 @@ mod tests {
     }
 
     fn hear(detector: &DuplicateDetector, message: &SsvMessage) -> bool {
-        let slot = slot_of(message).unwrap();
+        let slot = message_slot(message).unwrap();
         detector.check_received(message, (slot, slot), || (OperatorId(5), "12D3".to_owned()))
     }
 
@@ -368,7 +368,7 @@ mod tests {
             assert!(hear(&detector, &message));
             assert!(detector.has_detected());
             let told = told.borrow().clone().unwrap();
-            assert_eq!(Some(told.slot), slot_of(&message));
+            assert_eq!(Some(told.slot), message_slot(&message));
             assert!(
                 told.to_string().contains("operator 5") && told.to_string().contains("stop the other one")
             );
@@ -402,7 +402,7 @@ mod tests {
 
     #[test]
     fn what_was_forgotten_is_not_judged() {
-        let mut sent = SentMessages::with_bound(3);
+        let mut sent = SentMessages::with_capacity(3);
         sent.start = Slot(10);
         for (slot, digest) in [(12, 1), (13, 1), (13, 1), (13, 2), (14, 1)] {
             sent.record_sent(Slot(slot), [digest; 32]);
@@ -420,7 +420,7 @@ mod tests {
 
     #[test]
     fn who_begins_again_does_not_judge_what_was_forgotten() {
-        let mut sent = SentMessages::with_bound(1);
+        let mut sent = SentMessages::with_capacity(1);
         sent.start = Slot(30);
         sent.record_sent(Slot(20), [1; 32]);
         sent.record_sent(Slot(21), [1; 32]);

@@ -83,7 +83,7 @@ impl Freshness {
     /// disabled if the registry's age limit exceeds an epoch: with that setting, the node's administrator
     /// accepts that the old and new committees may sign at the same time.
     pub(crate) fn handovers(&self) -> Handovers {
-        let epoch = self.seconds_of(self.clock.rules().network.slots_per_epoch());
+        let epoch = self.slots_to_secs(self.clock.rules().network.slots_per_epoch());
         let registry = (self.limit.as_secs() <= epoch).then(|| self.registry.clone());
         Handovers::new(Arc::clone(&self.clock), registry)
     }
@@ -92,7 +92,7 @@ impl Freshness {
     /// by `slot`. Operators apply a block only once it is older than the follow distance.
     pub(crate) fn has_caught_up(&self, slot: Slot) -> bool {
         let distance = self.clock.rules().network.follow_distance.max(MIN_MARGIN_SLOTS);
-        self.age_at_slot(slot).seconds.is_some_and(|seconds| seconds <= self.seconds_of(distance))
+        self.age_at_slot(slot).seconds.is_some_and(|seconds| seconds <= self.slots_to_secs(distance))
     }
 
     /// Returns the fee recipient changes, as (owner, fee recipient), in execution blocks that the registry
@@ -138,12 +138,12 @@ impl Freshness {
     /// block that is read but not applied yet. `time` is that block's timestamp.
     fn signable_until(&self, time: u64) -> u64 {
         let (network, limit) = (&self.clock.rules().network, self.limit.as_secs());
-        let settled = self.slot_of(time).saturating_sub(network.follow_distance);
+        let settled = self.slot_at(time).saturating_sub(network.follow_distance);
         let last = network.last_slot(network.epoch_of(settled).next());
         // If the configured age limit exceeds one epoch, the node's administrator accepts that we may sign
         // alongside a moved validator's new committee for the extra time.
-        let accepted = limit.saturating_sub(self.seconds_of(network.slots_per_epoch()));
-        time.saturating_add(limit).min(start_of(&self.clock, last).saturating_add(accepted))
+        let accepted = limit.saturating_sub(self.slots_to_secs(network.slots_per_epoch()));
+        time.saturating_add(limit).min(slot_start_secs(&self.clock, last).saturating_add(accepted))
     }
 
     /// Returns what keeps the registry from being up to date, such as the execution client or storage, for
@@ -166,14 +166,14 @@ impl Freshness {
             (Some(Problem::Starting | Problem::Syncing | Problem::FromSnapshot), _) | (_, None) => {
                 Awaited::History
             }
-            _ if self.seconds_of(distance.saturating_add(MIN_MARGIN_SLOTS)) > self.limit.as_secs() => {
+            _ if self.slots_to_secs(distance.saturating_add(MIN_MARGIN_SLOTS)) > self.limit.as_secs() => {
                 Awaited::Settings
             }
             _ if status.tip_block.or(status.block.map(|block| block.number)) < status.head_block => {
                 Awaited::Tip
             }
             (None | Some(Problem::HeadStale { .. }), Some(read)) => match (self.newest_block)() {
-                Some(newest) if newest > self.slot_of(read) => Awaited::StalledClient,
+                Some(newest) if newest > self.slot_at(read) => Awaited::StalledClient,
                 Some(_) => Awaited::Block,
                 None => Awaited::BlockOrClient,
             },
@@ -181,19 +181,19 @@ impl Freshness {
     }
 
     /// Returns the slot of a block timestamp in Unix seconds, or slot 0 before genesis.
-    fn slot_of(&self, time: u64) -> Slot {
+    fn slot_at(&self, time: u64) -> Slot {
         self.clock.rules().slot_at(time.saturating_mul(1_000)).unwrap_or(Slot(0))
     }
 
     /// Converts a number of slots to seconds, rounding up.
-    fn seconds_of(&self, slots: u64) -> u64 {
+    fn slots_to_secs(&self, slots: u64) -> u64 {
         slots.saturating_mul(self.clock.rules().network.slot_millis()).div_ceil(1_000)
     }
 }
 
 /// Returns the start of `slot` in Unix seconds, rounded up so that the registry's age is never
 /// underestimated.
-fn start_of(clock: &SlotClock, slot: Slot) -> u64 {
+fn slot_start_secs(clock: &SlotClock, slot: Slot) -> u64 {
     clock.start_of(slot).div_ceil(1_000)
 }
 
@@ -214,7 +214,7 @@ impl Coverage<'_> {
 
     /// Returns the registry's age at the start of `slot`, with the applicable limit.
     fn age_at(&self, slot: Slot) -> RegistryAge {
-        let seconds = self.read.map(|read| start_of(self.clock, slot).saturating_sub(read));
+        let seconds = self.read.map(|read| slot_start_secs(self.clock, slot).saturating_sub(read));
         RegistryAge { seconds, limit_seconds: self.limit, ..RegistryAge::default() }
     }
 }

@@ -149,7 +149,7 @@ impl MovedValidators {
     }
 
     /// Returns the states of the moved validators that were not allowed to sign their last duty.
-    fn waiting(&self) -> impl Iterator<Item = &WaitState> {
+    fn waiting_states(&self) -> impl Iterator<Item = &WaitState> {
         self.stages.values().filter(|stage| matches!(stage, WaitState::Waiting { is_held: true, .. }))
     }
 
@@ -158,7 +158,7 @@ impl MovedValidators {
         if is_held && !self.is_logged {
             self.is_logged = true;
             tracing::warn!(%validator, "{}", health::MOVED_WAIT);
-        } else if !is_held && self.is_logged && self.waiting().next().is_none() {
+        } else if !is_held && self.is_logged && self.waiting_states().next().is_none() {
             self.is_logged = false;
             tracing::info!("moved validators no longer wait for the chain");
         }
@@ -200,12 +200,12 @@ impl Handovers {
             (Arc::clone(&status.moves), moved, self.newest_read_block(&status))
         };
         let Some(newest) = newest else { return false };
-        let (network, registered) = (&self.clock.rules().network, self.slot_of(moved.registered_time));
+        let (network, registered) = (&self.clock.rules().network, self.slot_at(moved.registered_time));
         let begins = network.epoch_of(registered).saturating_add(2);
         let mut table = self.table.lock();
         table.drop_outdated(&moves);
         let stage = table.stages.entry(signer.validator).or_insert_with(|| {
-            let removed = BlockAt { number: moved.removed_block, slot: self.slot_of(moved.removed_time) };
+            let removed = BlockAt { number: moved.removed_block, slot: self.slot_at(moved.removed_time) };
             WaitState::Waiting { handover: Handover::new(network, removed, registered), is_held: false }
         });
         let WaitState::Waiting { handover, is_held } = stage else { return true };
@@ -231,18 +231,18 @@ impl Handovers {
         let moves = Arc::clone(&registry.borrow().moves);
         let mut table = self.table.lock();
         table.drop_outdated(&moves);
-        table.waiting().count()
+        table.waiting_states().count()
     }
 
     /// Returns the newest execution block that the registry has read, applied or not.
     fn newest_read_block(&self, status: &RegistryStatus) -> Option<BlockAt> {
         let tip = status.tip_block.zip(status.tip.as_ref().map(|tip| tip.block_time));
         let (number, time) = tip.max(status.block.map(|block| block.number).zip(status.block_time))?;
-        Some(BlockAt { number, slot: self.slot_of(time) })
+        Some(BlockAt { number, slot: self.slot_at(time) })
     }
 
     /// Returns the slot of a block timestamp in Unix seconds, or slot 0 before genesis.
-    fn slot_of(&self, time: u64) -> Slot {
+    fn slot_at(&self, time: u64) -> Slot {
         self.clock.rules().slot_at(time.saturating_mul(1_000)).unwrap_or(Slot(0))
     }
 }

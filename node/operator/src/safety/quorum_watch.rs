@@ -35,9 +35,9 @@ const KEPT_SLOTS: usize = SILENT_DUTIES + 2;
 
 /// The last few slots in which a committee had or decided a duty, in ascending order.
 #[derive(Debug, Default)]
-struct LastSlots(VecDeque<Slot>);
+struct RecentSlots(VecDeque<Slot>);
 
-impl LastSlots {
+impl RecentSlots {
     /// Appends a slot, and drops the oldest ones beyond the capacity.
     fn add(&mut self, slot: Slot) {
         // Drop any entries for this or a later slot. Later ones exist only if the clock was set back.
@@ -68,9 +68,9 @@ struct Activity {
     was_stuck: bool,
     /// The latest slot for which each operator sent a message, in any role.
     last_sent: BTreeMap<OperatorId, Slot>,
-    duties: LastSlots,
+    duties: RecentSlots,
     /// The slots of the committee duties that this node saw decided.
-    decisions: LastSlots,
+    decisions: RecentSlots,
     /// The last slot in which this node left a consensus round early because its leader was offline. `None`
     /// unless enough other operators left the round too.
     skipped_together: Option<Slot>,
@@ -312,12 +312,12 @@ impl QuorumWatch {
         &self,
         directory: &Directory,
         now: Slot,
-        is_at_work: impl Fn(CommitteeId) -> bool,
+        is_active: impl Fn(CommitteeId) -> bool,
         is_in_chain: impl Fn(CommitteeId, Slot) -> bool,
     ) -> HashMap<CommitteeId, Health> {
         let mut verdicts = HashMap::new();
         self.0.lock().retain(|id, activity| {
-            let is_watched = |one: &&Committee| one.ours && activity.is_recent(now) && is_at_work(*id);
+            let is_watched = |one: &&Committee| one.ours && activity.is_recent(now) && is_active(*id);
             let Some(Committee { members, .. }) =
                 directory.committee(*id).map(|one| &**one).filter(is_watched)
             else {

@@ -22,14 +22,14 @@ type Seen = BTreeMap<Address, Vec<(Address, Slot)>>;
 pub(crate) struct Recipients(Mutex<Seen>);
 
 impl Recipients {
-    /// Records each owner's current fee recipient. `coming` adds the (owner, fee recipient) changes from
+    /// Records each owner's current fee recipient. `pending` adds the (owner, fee recipient) changes from
     /// execution blocks that the registry has not applied yet.
-    pub(crate) fn update(&self, directory: &Directory, coming: &[(Address, Address)], now: Slot) {
+    pub(crate) fn update(&self, directory: &Directory, pending: &[(Address, Address)], now: Slot) {
         let present: BTreeMap<_, _> =
             directory.own_validators().map(|own| (own.owner, own.fee_recipient)).collect();
         let mut seen = self.0.lock();
         for (owner, recipient) in
-            coming.iter().copied().chain(present.iter().map(|(owner, recipient)| (*owner, *recipient)))
+            pending.iter().copied().chain(present.iter().map(|(owner, recipient)| (*owner, *recipient)))
         {
             let recipients = seen.entry(owner).or_default();
             recipients.retain(|(known, _)| *known != recipient);
@@ -70,8 +70,8 @@ mod tests {
     #[test]
     fn a_recipient_counts_before_it_is_applied() {
         let (recipients, owner) = (Recipients::default(), Directory::PAYING_OWNER);
-        let [present, coming] = [1, 2].map(Address::repeat_byte);
-        recipients.update(&Directory::with_recipient(present), &[(owner, coming)], Slot(3));
-        assert_eq!(recipients.used_since(owner, Slot(3)), [coming, present]);
+        let [present, pending] = [1, 2].map(Address::repeat_byte);
+        recipients.update(&Directory::with_recipient(present), &[(owner, pending)], Slot(3));
+        assert_eq!(recipients.used_since(owner, Slot(3)), [pending, present]);
     }
 }

@@ -93,16 +93,16 @@ pub(crate) struct MismatchSearch {
 impl MismatchSearch {
     /// Returns how the builder registration with the signing root `theirs` differs from ours.
     pub(crate) fn difference(&self, ours: &ValidatorRegistration, theirs: Root) -> Difference {
-        let times: Vec<_> = alternatives(self.timestamps(ours.timestamp), ours.timestamp).collect();
-        self.search((ours.gas_limit, ours.fee_recipient), &times, |difference| {
-            self.root(&with_difference(ours, difference)) == theirs
+        let times: Vec<_> = alternatives(self.nearby_timestamps(ours.timestamp), ours.timestamp).collect();
+        self.find_difference((ours.gas_limit, ours.fee_recipient), &times, |difference| {
+            self.signing_root(&with_difference(ours, difference)) == theirs
         })
     }
 
     /// Returns how the proposer preferences with the signing root `theirs` differ from ours. A different
     /// dependent root is reported as an unknown difference.
     pub(crate) fn preferences_difference(&self, ours: &ProposerPreferences, theirs: Root) -> Difference {
-        self.search((ours.target_gas_limit, ours.fee_recipient), &[None], |difference| {
+        self.find_difference((ours.target_gas_limit, ours.fee_recipient), &[None], |difference| {
             let other = ProposerPreferences {
                 target_gas_limit: difference.gas_limit.unwrap_or(ours.target_gas_limit),
                 fee_recipient: difference.fee_recipient.unwrap_or(ours.fee_recipient),
@@ -114,7 +114,7 @@ impl MismatchSearch {
 
     /// Returns the first combination of gas limit, fee recipient and timestamp for which `is_match` returns
     /// `true`. Combinations that differ least from `ours` are tried first.
-    fn search(
+    fn find_difference(
         &self,
         ours: (u64, Address),
         times: &[Option<u64>],
@@ -133,12 +133,12 @@ impl MismatchSearch {
     }
 
     /// Returns the signing root of a builder registration.
-    fn root(&self, registration: &ValidatorRegistration) -> Root {
+    fn signing_root(&self, registration: &ValidatorRegistration) -> Root {
         signing_root(registration.tree_hash_root(), self.domain)
     }
 
     /// Returns the registration timestamps of the epochs around ours.
-    fn timestamps(&self, ours: u64) -> impl Iterator<Item = u64> {
+    fn nearby_timestamps(&self, ours: u64) -> impl Iterator<Item = u64> {
         let seconds = self.epoch_seconds;
         (1..=TIMESTAMP_EPOCHS).flat_map(move |epochs| {
             let apart = epochs.saturating_mul(seconds);

@@ -21,8 +21,8 @@ fn change_own(directory: &mut Directory, change: impl Fn(&mut OwnValidator)) {
 
 /// The verdict on the only committee.
 fn health(watch: &QuorumWatch, directory: &Directory, now: Slot) -> Option<Health> {
-    let is_at_work = |_| directory.own_validators().any(|own| !own.liquidated);
-    watch.check_health(directory, now, is_at_work, |_, _| false).into_values().next()
+    let is_active = |_| directory.own_validators().any(|own| !own.liquidated);
+    watch.check_health(directory, now, is_active, |_, _| false).into_values().next()
 }
 
 fn shortages(watch: &QuorumWatch, directory: &Directory, now: Slot) -> Vec<Health> {
