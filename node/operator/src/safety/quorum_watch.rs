@@ -194,7 +194,7 @@ impl QuorumWatch {
 
     /// Records that these operators sent a message for the committee duty of `slot`.
     #[cfg(test)]
-    pub(crate) fn hear(&self, committee: CommitteeId, operators: &[OperatorId], slot: Slot) {
+    pub(crate) fn mark_seen(&self, committee: CommitteeId, operators: &[OperatorId], slot: Slot) {
         self.record_senders(RunnerRole::Committee, committee, operators, slot);
     }
 

@@ -125,7 +125,7 @@ impl Joined {
             context.ledger.schedule(context.clock.rules().network.epoch_of(slot), committee, &[duty]);
             context.guards.quorums.record_duty(committee, slot);
             if is_submitted {
-                context.guards.quorums.hear(committee, &members(), slot);
+                context.guards.quorums.mark_seen(committee, &members(), slot);
                 context.guards.quorums.record_decision(committee, slot);
                 context.ledger.end(slot, ValidatorIndex(index), BeaconRole::Attester, End::Submitted);
             }

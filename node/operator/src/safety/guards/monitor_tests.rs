@@ -103,7 +103,7 @@ async fn a_lost_quorum_is_told_once_and_so_is_its_return() {
     let quorums = &monitors.guards.quorums;
     (80..100).for_each(|slot| quorums.record_duty(COMMITTEE, Slot(slot)));
     let told = [&[][..], &[2], &[3], &[]].map(|heard| {
-        quorums.hear(COMMITTEE, &heard.iter().copied().map(OperatorId).collect::<Vec<_>>(), Slot(99));
+        quorums.mark_seen(COMMITTEE, &heard.iter().copied().map(OperatorId).collect::<Vec<_>>(), Slot(99));
         monitors.check_committees();
         (log.count("has no quorum"), log.count("has a quorum again"))
     });

@@ -38,7 +38,7 @@ fn undecided(watch: &QuorumWatch, slots: std::ops::Range<u64>, nth: u64, speaker
         let state = health(watch, &directory, Slot(slot)).unwrap_or_default().state;
         if slot.is_multiple_of(nth) {
             watch.record_duty(id, Slot(slot));
-            watch.hear(id, &speakers, Slot(slot));
+            watch.mark_seen(id, &speakers, Slot(slot));
             watch.record_no_decision(id, Slot(slot));
         }
         state
@@ -100,7 +100,7 @@ fn an_operator_that_sends_registrations_and_no_attestations_is_silent_and_still_
     let ((directory, id), watch, idle) = (directory(), QuorumWatch::default(), OperatorId(4));
     for slot in (1..=20).map(Slot) {
         watch.record_duty(id, slot);
-        watch.hear(id, &[OWN, OperatorId(2), OperatorId(3)], slot);
+        watch.mark_seen(id, &[OWN, OperatorId(2), OperatorId(3)], slot);
         watch.record_senders(RunnerRole::ValidatorRegistration, id, &[idle], slot);
         watch.record_decision(id, slot);
         health(&watch, &directory, slot);
@@ -108,7 +108,7 @@ fn an_operator_that_sends_registrations_and_no_attestations_is_silent_and_still_
     let verdict = health(&watch, &directory, Slot(21)).unwrap();
     assert_eq!((verdict.state, verdict.silent), (State::NeedsEveryone, [(idle, Slot(1))].into()));
     assert_eq!(watch.silent_operators(directory.committee(id).unwrap(), Slot(21)), []);
-    watch.hear(id, &[idle], Slot(20));
+    watch.mark_seen(id, &[idle], Slot(20));
     assert_eq!(health(&watch, &directory, Slot(21)).unwrap().state, State::Working);
 }
 
@@ -130,17 +130,17 @@ fn a_committee_with_two_dead_operators_of_four_is_short_after_two_duties_and_wel
     let ((directory, id), watch) = (directory(), QuorumWatch::default());
     let short = |now| shortages(&watch, &directory, Slot(now));
     watch.record_duty(id, Slot(10));
-    watch.hear(id, &[OperatorId(2), OperatorId(3), OperatorId(4)], Slot(10));
+    watch.mark_seen(id, &[OperatorId(2), OperatorId(3), OperatorId(4)], Slot(10));
     assert_eq!(short(12), []);
     for slot in [20, 30] {
         watch.record_duty(id, Slot(slot));
-        watch.hear(id, &[OWN, OperatorId(2)], Slot(slot));
+        watch.mark_seen(id, &[OWN, OperatorId(2)], Slot(slot));
     }
     assert_eq!(short(30), [], "the second is not over");
     let shortage = short(32).remove(0);
     assert_eq!(shortage.silent, [3, 4].map(|operator| (OperatorId(operator), Slot(20))).into());
     assert!(shortage.to_string().contains("operators 3, 4 since slot 10"), "{shortage}");
-    watch.hear(id, &[OperatorId(4)], Slot(30));
+    watch.mark_seen(id, &[OperatorId(4)], Slot(30));
     assert_eq!(short(32), [], "one operator of four may be down");
 }
 
@@ -158,7 +158,7 @@ fn two_operators_of_four_show_that_the_clock_is_behind_until_they_are_heard_in_t
     watch.record_decision(other, Slot(11));
     assert_eq!((ahead(13), ahead(14)), (None, Some(Slot(17))), "another committee has this node's time");
     assert!(watch.is_new_early_msg(id, OperatorId(3), Slot(18), Slot(14)));
-    watch.hear(id, &[OperatorId(3)], Slot(10));
+    watch.mark_seen(id, &[OperatorId(3)], Slot(10));
     assert_eq!(ahead(14), None, "its early message was a replay");
     assert!(!watch.is_new_early_msg(id, OperatorId(3), Slot(18), Slot(14)), "a forgery costs nothing now");
 }
@@ -169,7 +169,7 @@ fn a_committee_with_a_duty_in_every_slot_is_judged_by_those_that_are_over() {
     let mut shortages = (1..=30).map(|slot| {
         watch.record_duty(id, Slot(slot));
         if slot <= 18 {
-            watch.hear(id, &[OperatorId(2), OperatorId(3)], Slot(slot));
+            watch.mark_seen(id, &[OperatorId(2), OperatorId(3)], Slot(slot));
         }
         shortages(&watch, &directory, Slot(slot)).len()
     });
@@ -184,11 +184,11 @@ fn an_operator_is_left_out_while_the_others_decide_without_it_and_no_longer_once
     assert_eq!(left_out(20), [], "nothing was decided: this node may be cut off");
     for slot in 21..=24 {
         watch.record_duty(id, Slot(slot));
-        watch.hear(id, &[OWN, OperatorId(2), OperatorId(3)], Slot(slot));
+        watch.mark_seen(id, &[OWN, OperatorId(2), OperatorId(3)], Slot(slot));
         watch.record_decision(id, Slot(slot));
     }
     assert_eq!(left_out(25), [OperatorId(4)]);
-    watch.hear(id, &[OperatorId(4)], Slot(25));
+    watch.mark_seen(id, &[OperatorId(4)], Slot(25));
     assert_eq!(left_out(25), []);
 }
 
@@ -199,7 +199,7 @@ fn a_skip_that_the_silent_operator_had_a_part_in_shows_nothing_of_the_others() {
     assert!(!watch.others_skip_offline_leaders(id, silent));
     watch.record_leader_skip(id, Slot(10), true);
     assert!(watch.others_skip_offline_leaders(id, silent));
-    watch.hear(id, &[silent], Slot(10));
+    watch.mark_seen(id, &[silent], Slot(10));
     assert!(!watch.others_skip_offline_leaders(id, silent));
     watch.record_probe(id, Slot(18));
     watch.record_leader_skip(id, Slot(18), true);
@@ -244,7 +244,7 @@ fn a_committee_whose_clusters_are_all_liquidated_needs_no_quorum() {
 #[test]
 fn what_is_not_ours_is_forgotten_and_whoever_has_no_duty_takes_no_place() {
     let ((mut directory, id), watch) = (directory(), QuorumWatch::default());
-    watch.hear(id, &[OWN], Slot(9));
+    watch.mark_seen(id, &[OWN], Slot(9));
     assert!(watch.0.lock().is_empty());
     (1..99).for_each(|slot| watch.record_duty(id, Slot(slot)));
     assert_eq!(watch.0.lock()[&id].duties.0.len(), KEPT_SLOTS);

@@ -103,7 +103,7 @@ fn a_message_is_early_from_two_slots_ahead_on() {
 fn operators_that_were_heard_in_time_only_before_the_last_duty_show_that_the_clock_is_behind() {
     let (watch, others) = (QuorumWatch::default(), [2, 3].map(OperatorId));
     watch.record_duty(COMMITTEE, Slot(5));
-    watch.hear(COMMITTEE, &others, Slot(5));
+    watch.mark_seen(COMMITTEE, &others, Slot(5));
     watch.record_duty(COMMITTEE, Slot(10));
     others.into_iter().for_each(|operator| watch.record_early_message(COMMITTEE, operator, Slot(17)));
     assert_eq!(watch.slot_of_peers_ahead(&directory(), Slot(12), |_| true), Some(Slot(17)));
