@@ -28,16 +28,16 @@ use crate::state::ranks::Rank;
 pub(crate) struct BatchWaits {
     pub signing: MaxWait,
     pub recombining: MaxWait,
-    /// The wait before attestations are submitted. It is the shortest, because the missing committees already
-    /// have their signatures and only need to handle one event.
+    /// How long a batch waits for more committees before its attestations are submitted. This is the shortest
+    /// wait, because those committees already have their signatures and will join almost at once.
     pub submitting: MaxWait,
 }
 
 impl BatchWaits {
-    /// Returns the batches' maximum waits for slots of `slot_millis`. With 12 s slots they are 40 ms per
-    /// missing committee, and in total at most 150 ms for signing, 250 ms for recombining and 50 ms for
-    /// submitting. Signing waits less than recombining because the other operators wait for our partial
-    /// signatures.
+    /// Computes how long each attestation batch may wait for more committees, given the slot length. With 12
+    /// s slots, a batch waits 40 ms for each committee that has not joined it yet. In total it waits at most
+    /// 150 ms before signing, 250 ms before recombining and 50 ms before submitting. The wait before signing
+    /// is the shorter of the first two, because the other operators need our partial signatures.
     pub(crate) fn new(slot_millis: u64) -> Self {
         let part = |part: u32| Duration::from_millis(slot_millis) / part;
         let at_most = |longest| MaxWait { per_missing: part(300), total: part(longest) };
@@ -63,8 +63,8 @@ pub(crate) struct AttestationBatches {
     /// never waits for further committees.
     pub watermarks: SlotBatcher<Vec<PublicKeyBytes>, Vec<Watermark>>,
     pub signing: SlotBatcher<AttestationJob, Vec<Signed>>,
-    /// Recombines and verifies signatures. Each result comes with a reservation, which makes the submission
-    /// batch wait for that committee.
+    /// Recombines partial signatures into full signatures and verifies them. Each result comes with a
+    /// reservation in the submission batch, which then waits for that committee's attestations.
     pub recombining: SlotBatcher<(Slot, RecombineJob), (Vec<Recombined>, Reservation)>,
     pub submitting: SubmissionBatcher,
     clock: Arc<SlotClock>,
@@ -113,8 +113,9 @@ impl AttestationBatches {
         Self { watermarks, signing, recombining, submitting, clock }
     }
 
-    /// Makes the signing and recombination batches of `slot` wait for a committee duty that begins. They stop
-    /// waiting halfway between the attestation deadline and the aggregation deadline.
+    /// Reserves room for a starting committee duty in the signing and recombination batches of `slot`, so
+    /// that they wait for it. The reservations expire halfway between the attestation deadline and the
+    /// aggregation deadline.
     pub(crate) fn reserve(&self, slot: Slot) -> BatchReservations {
         let due = deadlines::due_millis(self.clock.rules(), RunnerRole::Committee, slot);
         let last = self.clock.start_of(slot).saturating_add(due).saturating_add(due / 2);
@@ -126,16 +127,17 @@ impl AttestationBatches {
     }
 }
 
-/// Splits a batch by signing root, so that attestations need not wait for sync committee messages. With more
-/// than [`MAX_SEPARATE_ROOTS`] roots, it stays one batch.
+/// Splits a batch of recombination requests by signing root, so that attestations need not wait for sync
+/// committee messages. A batch with more than [`MAX_SEPARATE_ROOTS`] roots is not split.
 fn split_by_root(batch: Vec<RecombineRequest>) -> Vec<Vec<RecombineRequest>> {
     let groups = group_by(batch, |((_, job), _)| job.tasks.first().map(|task| task.id.root));
     if groups.len() > MAX_SEPARATE_ROOTS { vec![groups.into_iter().flatten().collect()] } else { groups }
 }
 
 impl Interpreter {
-    /// Marks a committee's attestations as in progress. The committee's aggregation duties and queued
-    /// outgoing messages then wait for them, and the shared signing and recombination batches may wait too.
+    /// Marks a committee's attestations as in progress, so that its aggregation duties and queued outgoing
+    /// messages wait for them. A duty of the highest priority also reserves room in the shared signing and
+    /// recombination batches.
     pub(crate) fn mark_attestations_in_progress(&self, run: &mut Run) {
         self.decided.mark_in_progress(run.id.slot);
         if run.duty.rank == Rank::Established {

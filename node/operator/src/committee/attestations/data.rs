@@ -19,8 +19,9 @@ const MIN_RETRY_DELAY: Duration = Duration::from_millis(100);
 /// Maximum delay between two retries of a request for recent attestation data.
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// Number of slots for which a request for attestation data is retried quickly. After that it is retried only
-/// twice per slot, and only when a beacon node is ready, because requests for a whole epoch may be waiting.
+/// Number of slots for which a failed request for attestation data is retried quickly. Older requests are
+/// retried at most twice per slot, and only when a beacon node is ready, because an outage can leave one
+/// pending request for each slot of an epoch.
 const URGENT_SLOTS: u64 = 2;
 
 /// A callback that stores a beacon node's error message in the record of a duty.
@@ -52,7 +53,8 @@ impl AttestationDataCache {
             .map(|data| self.to_beacon_vote(data, slot))
     }
 
-    /// Returns the source epoch of this epoch's attestations, once a beacon node has provided data for it.
+    /// Returns the FFG source epoch of attestations in `epoch`. Returns `None` if the latest attestation data
+    /// from our beacon nodes belong to another epoch, or if there are none.
     pub(crate) fn source_epoch_in(&self, epoch: Epoch) -> Option<Epoch> {
         self.last.load().as_deref().filter(|data| data.target.epoch == epoch).map(|data| data.source.epoch)
     }
@@ -63,7 +65,8 @@ impl AttestationDataCache {
         slot < self.clock.slot() && self.last.load().as_deref().is_none_or(|data| data.slot < slot)
     }
 
-    /// Returns the beacon vote for `slot`, or `None` if no beacon node provided data before the duty expired.
+    /// Fetches the attestation data for `slot` and returns them as a beacon vote. Returns `None` if no beacon
+    /// node provided data before the duty expired.
     pub(crate) async fn beacon_vote(
         &self,
         slot: Slot,
@@ -81,9 +84,9 @@ impl AttestationDataCache {
         AnyBeaconVote { beacon, index: is_gloas.then_some(data.index) }
     }
 
-    /// Returns the attestation data for `slot`, the same for all callers, retrying for up to an epoch. If the
-    /// slot ends without data, the last error so far is passed to `note`. Later errors are less useful: they
-    /// may only say that the slot has passed.
+    /// Fetches the attestation data for `slot`, retrying for up to an epoch. Concurrent callers share one
+    /// request. If the slot ends without data, the beacon node's last error is passed to `note` for the
+    /// duty's record. Later errors are not recorded, because they may only say that the slot has passed.
     pub(crate) async fn get(
         &self,
         slot: Slot,

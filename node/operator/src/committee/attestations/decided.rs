@@ -30,7 +30,8 @@ pub(crate) struct DecidedAttestation {
     pub attestation: Option<AttestationData>,
     /// The head block root in the attestations and sync committee messages.
     pub head: Root,
-    /// When the attestations were submitted or the duty ended. An aggregate requested earlier may lack them.
+    /// When the committee's attestations were submitted, or their duty ended. An aggregate that was requested
+    /// before this time may not include them.
     pub ended: Option<Instant>,
 }
 
@@ -83,15 +84,15 @@ impl DecidedAttestations {
         let _ = self.in_flight.subscribe().wait_for(|slots| !slots.contains_key(&slot)).await;
     }
 
-    /// Lets attestations go first: waits while the newest slot's attestations are in progress, but no later
-    /// than `max_wait` after they began.
+    /// Delays the caller while the newest slot's attestations are in progress, so that they get the CPU
+    /// first. The wait ends at most `max_wait` after their duty began.
     pub(crate) async fn yield_to_attestations(&self, max_wait: Duration) {
         let newest = self.in_flight.borrow().last_key_value().map(|(slot, began)| (*slot, began.elapsed()));
         if let Some((slot, age)) = newest
             && let Some(rest) = max_wait.checked_sub(age)
         {
-            // Stop waiting at the limit. Attestations that take longer are delayed by something other than
-            // the CPU, so pausing other work would not help them.
+            // Stop waiting for the attestations after `max_wait`. If they take longer, the cause is not a
+            // busy CPU, so pausing other work would not speed them up.
             let _ = timeout(rest, self.wait_until_finished(slot)).await;
         }
     }
@@ -101,7 +102,7 @@ impl DecidedAttestations {
         self.by_slot.lock().get(&slot).copied()
     }
 
-    /// Returns the decided head block root of each remembered slot.
+    /// Returns the head block root that the committee decided in each of its recent slots.
     pub(crate) fn heads(&self) -> Vec<(Slot, Root)> {
         self.by_slot.lock().iter().map(|(slot, decided)| (*slot, decided.head)).collect()
     }

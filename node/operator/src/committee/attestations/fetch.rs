@@ -14,8 +14,9 @@ use crate::clock::unix_millis;
 use crate::committee::consensus::silent_leaders::SlotLeaders;
 use crate::committee::{Context, Interpreter, Run};
 
-/// Consensus waits 1/48 of a slot (250 ms of 12 s) for attestation data. Then it begins with the source and
-/// target checkpoints of an earlier slot. A healthy beacon node answers in a tenth of that time.
+/// A committee duty waits 1/48 of a slot (250 ms of 12 s) for attestation data from our beacon node. If none
+/// arrive, it starts consensus with an earlier slot's source and target checkpoints. A healthy beacon node
+/// answers in about 25 ms.
 const DATA_TIMEOUT_SLOT_DIVISOR: u64 = 48;
 
 /// Delay before a failed request for payload attestation data is repeated.
@@ -29,8 +30,9 @@ impl Interpreter {
         let (context, mailbox) = (Arc::clone(&self.context), self.mailbox.clone());
         let shares = run.duty.attesting_shares();
         let is_late = Arc::clone(&run.is_data_late);
-        // If the leader is offline and its round is skipped, this operator may lead early, and would propose
-        // an earlier slot's head. So wait for the current data until our round would normally have begun.
+        // Skipping an offline leader's QBFT round can make this operator the leader sooner than usual. To
+        // avoid proposing an earlier slot's head, wait for this slot's attestation data until our round would
+        // have begun without the skip.
         let leaders = SlotLeaders::if_any_silent(&context, self.committee, id.slot);
         let turn =
             leaders.and_then(|leaders| leaders.own_round_start_millis(context.clock.rules(), id.role()));
@@ -98,8 +100,8 @@ async fn with_watermarks(
 ) -> LocalAttestationData {
     let head = vote.beacon.block_root;
     let slot_block = (context.beacon.slot_of(head) == Some(slot)).then_some(head);
-    // The watermarks are missing only during shutdown. That is safe, because slashing protection checks them
-    // again before anything is signed.
+    // Reading the watermarks fails only during shutdown. Continuing without them is safe, because slashing
+    // protection checks them again before anything is signed.
     let watermarks = context.batches.watermarks.call(slot, shares.to_vec(), None).await.unwrap_or_default();
     LocalAttestationData { slot_block, ..LocalAttestationData::new(vote, watermarks) }
 }

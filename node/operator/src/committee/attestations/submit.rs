@@ -20,7 +20,8 @@ use crate::committee::{Context, Interpreter, RunId};
 /// Batches the submissions of all committees. Each submission contains only attestations, or only sync
 /// committee messages.
 pub(crate) type SubmissionBatcher = SlotBatcher<Arc<[SignedObject]>, Result<Refused, BeaconError>>;
-/// One committee's objects in a submission batch, and the channel for the result.
+/// One committee's attestations or sync committee messages in a submission batch, and the channel for the
+/// beacon node's response.
 type SubmitRequest = PendingRequest<Arc<[SignedObject]>, Result<Refused, BeaconError>>;
 
 impl Interpreter {
@@ -74,9 +75,10 @@ pub(crate) fn submit_batch(beacon: &BeaconNodes, rules: &Arc<ChainRules>, batch:
         let key = match first.object {
             SigningObject::SyncMessage(head) => (true, head, None),
             SigningObject::Attestation(data) => {
-                // Before Electra each committee gets its own request. An attestation with an invalid position
-                // in its beacon committee is left out. In a shared request, that would shift the indices by
-                // which the beacon node reports other committees' failures.
+                // Before Electra, each SSV committee's attestations are sent in their own request. The
+                // conversion to that format drops an attestation whose position in its beacon committee is
+                // invalid. In a shared request, the beacon node's error indices would then point to the wrong
+                // attestations.
                 let is_single = rules.forks_at(data.slot).beacon.has_electra_attestations();
                 (false, data.beacon_block_root, (!is_single).then_some(number))
             }
@@ -94,7 +96,8 @@ async fn submit_group(beacon: BeaconNodes, rules: Arc<ChainRules>, group: Vec<Su
     let all: Vec<_> = group.iter().flat_map(|(objects, _)| objects.iter().cloned()).collect();
     let result = send_objects(&beacon, &rules, &all).await;
     if group.len() > 1 && result.as_ref().is_err_and(BeaconError::may_be_about_one) {
-        // The error does not say which object is at fault, so each committee's objects are sent again alone.
+        // The beacon node's error does not say which attestation or message caused it, so resend each
+        // committee's part in a separate request.
         let (beacon, rules) = (&beacon, &rules);
         let alone = |(objects, responder): SubmitRequest| async move {
             // The duty may have ended and dropped its receiver.
@@ -125,8 +128,9 @@ async fn send_objects(
     beacon.submit_sync_messages(&messages).await.map(|done| done.refused)
 }
 
-/// Resubmits attestations once per slot until a beacon node answers, for at most an epoch: the other
-/// operators' beacon nodes may have been down too. The duty does not wait for this.
+/// Resubmits attestations once per slot until a beacon node answers, for at most an epoch. We cannot rely on
+/// the other operators to submit them, because their beacon nodes may have been down too. The duty does not
+/// wait for these retries.
 async fn retry_attestations(context: Arc<Context>, slot: Slot, objects: Arc<[SignedObject]>) {
     let network = &context.clock.rules().network;
     for _ in 0..network.slots_per_epoch() {

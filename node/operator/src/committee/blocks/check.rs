@@ -22,12 +22,13 @@ use crate::state::recent_heads::ParentCheck;
 /// recipient until the validator's next registration.
 const FORMER_RECIPIENT_EPOCHS: u64 = REGISTRATION_EPOCHS + 2;
 
-/// The reason why a proposed block is considered wrong.
+/// Why this operator objects to a proposed block: the block has the wrong parent or the wrong fee recipient.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Objection {
     /// The block builds on a parent that is no longer the head.
     OldParent,
-    /// This node has the previous slot's block, but has never seen the proposed block's parent as a head.
+    /// Our beacon nodes have the previous slot's block, but have never reported the proposed block's parent
+    /// as their head.
     UnknownParent,
     /// The block pays a fee recipient that the validator's owner has not set.
     Payee,
@@ -72,7 +73,8 @@ impl BlockSummary {
         }
     }
 
-    /// Returns the block's fee recipient if it is not in `owed_to`. An empty list accepts every recipient.
+    /// Returns the block's fee recipient if it is not one of the allowed addresses (`owed_to`). An empty list
+    /// allows every recipient.
     pub(crate) fn wrong_fee_recipient(self, owed_to: &[Address]) -> Option<Address> {
         self.payee.filter(|payee| !owed_to.is_empty() && !owed_to.contains(payee))
     }
@@ -91,14 +93,15 @@ impl Context {
         std::iter::once(own.fee_recipient).chain(others).collect()
     }
 
-    /// Returns the fee recipients that another operator's block must pay. The list is empty, which disables
-    /// the check, if other operators may have seen contract events that this node has not.
+    /// Returns the allowed fee recipients for a block that another operator proposes. Returns an empty list,
+    /// which disables the check, if this node is behind on contract events and may have missed a change of
+    /// recipient.
     pub(crate) fn enforceable_fee_recipients(&self, own: &OwnValidator, slot: Slot) -> Vec<Address> {
         if self.freshness.has_caught_up(slot) { self.accepted_fee_recipients(own, slot) } else { Vec::new() }
     }
 
-    /// Returns what is wrong with `parent` as the parent of a block of `slot`, judged by the heads that our
-    /// beacon nodes have reported. Returns `None` if it is plausible.
+    /// Checks `parent`, the parent of a block proposed in `slot`, against the heads that our beacon nodes
+    /// have reported. Returns why it looks wrong, or `None` if it is plausible.
     pub(crate) fn parent_objection(&self, parent: Root, slot: Slot) -> Option<Objection> {
         match self.guards.heads.check_parent(parent, slot) {
             ParentCheck::Plausible => None,
@@ -107,9 +110,10 @@ impl Context {
         }
     }
 
-    /// Returns `true` if our beacon nodes are stuck at block `parent` while the chain has moved on. The
-    /// evidence is that the committee has since attested to other heads, in slots of f + 1 different QBFT
-    /// leaders. A beacon node alone cannot tell a stall from empty slots.
+    /// Returns `true` if our beacon nodes are stuck at block `parent` while the chain has moved on. They
+    /// count as stuck if the committee has since attested to other heads, in slots with at least f + 1
+    /// different first-round QBFT leaders. The beacon nodes' own view is not enough, because to them a stall
+    /// looks like a run of empty slots.
     pub(crate) fn has_stalled_at(
         &self,
         parent: Root,

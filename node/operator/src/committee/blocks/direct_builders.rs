@@ -21,13 +21,14 @@ use crate::ledger::scope::Scope;
 /// Signed authorisations by slot and proposer. The proposer is part of the key because a reorg can change it.
 type ByProposal = BTreeMap<(Slot, ValidatorIndex), Vec<SignedBuilderRequestAuth>>;
 
-/// The fully signed authorisations with which beacon nodes request bids directly from builders, for upcoming
-/// proposals.
+/// Stores the proposers' signed authorisations for upcoming proposals. From Gloas on, a beacon node needs one
+/// to request a bid directly from a builder.
 #[derive(Default)]
 pub(crate) struct BuilderAuthorisations(Mutex<ByProposal>);
 
 impl BuilderAuthorisations {
-    /// Stores an authorisation unless it is already known, and drops those of slots before `now`.
+    /// Stores a signed builder authorisation unless it is already known, and drops the authorisations for
+    /// slots before `now`.
     fn store(&self, now: Slot, validator: ValidatorIndex, auth: &SignedBuilderRequestAuth) {
         let mut held = self.0.lock();
         held.retain(|(slot, _), _| *slot >= now);
@@ -71,8 +72,9 @@ impl Context {
             .unwrap_or_default()
     }
 
-    /// Stores a signed builder authorisation for the block request, and sends the proposer's preferences to
-    /// the matching builders in advance. The builders are asked for a bid even if that sending fails.
+    /// Stores a signed builder authorisation for the upcoming block request. Also sends the proposer's
+    /// preferences, through our beacon nodes, to the builders that it authorises. These builders are asked
+    /// for a bid even if they did not get the preferences.
     pub(crate) fn store_auth(&self, validator: ValidatorIndex, auth: &SignedBuilderRequestAuth) {
         self.authorisations.store(self.clock.slot(), validator, auth);
         let (directory, slot) = (self.directory.load_full(), auth.message.slot);
@@ -91,8 +93,8 @@ impl Context {
             }];
             let (beacon, clock, name) = (self.beacon.clone(), Arc::clone(&self.clock), builder.name.clone());
             let url = builder.url.clone();
-            // One task per builder, so that an unresponsive one delays no other. It retries in each slot
-            // until the proposal.
+            // Spawn one task per builder, so that an unresponsive builder does not delay the others. The task
+            // retries once per slot until the proposal's slot.
             tokio::spawn(async move {
                 for attempt in 0..clock.rules().network.slots_per_epoch().saturating_mul(2) {
                     let (error, is_final) = match beacon.submit_builder_preferences(&told).await {

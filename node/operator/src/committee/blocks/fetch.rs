@@ -1,10 +1,10 @@
 //! Requests the block that this operator would propose from its beacon nodes.
 //!
 //! The request is sent after the configured delay, and the best block of all beacon nodes is taken at the
-//! times of [`BlockRequestTimes`]. A failed request is repeated only in the first half of the slot: a later block
-//! would be decided too late. No attempt begins once the committee has decided, because a beacon node that
-//! has the slot's block refuses to build another and would be considered broken. An attempt that has begun is
-//! completed, so that its offers are recorded.
+//! times of [`BlockRequestTimes`]. A failed request is repeated only in the first half of the slot: a later
+//! block would be decided too late. No attempt begins once the committee has decided, because a beacon node
+//! that has the slot's block refuses to build another and would be considered broken. An attempt that has
+//! begun is completed, so that its offers are recorded.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -41,8 +41,8 @@ impl Interpreter {
         let own = run.duty.signers.values().find_map(|signer| directory.own(&signer.validator).cloned());
         self.spawn_input_task(id, |context| async move {
             let note = |error: &str| context.note_beacon_error(scope, error);
-            // A full mailbox drops this event. `BlockWatch` then times the first block by the arrival of the
-            // second.
+            // If the committee's mailbox is full, this event is lost. `BlockWatch` then assumes that our
+            // first block arrived when the second one did.
             let on_retry = || mailbox.try_send(CommitteeEvent::BlockRequestedAgain(id));
             let fetch =
                 BlockFetch { context: &context, scope, slot, randao, is_decided: &is_decided, note: &note };
@@ -51,7 +51,7 @@ impl Interpreter {
     }
 }
 
-/// The parameters of one proposal's block requests.
+/// The parameters for requesting one proposal's block from our beacon nodes.
 pub(crate) struct BlockFetch<'a> {
     pub context: &'a Context,
     pub scope: Scope,
@@ -87,8 +87,8 @@ impl BlockFetch<'_> {
         let delay = BlockRequestTimes::new(&rules.network, fork, &context.proposals).delay;
         let took = now.saturating_sub(began.max(delay));
         let times = RoundTimes::of(&rules.network, fork, began);
-        // Go nodes leave the first round when their timers expire, even if the second round's leader is
-        // offline. In that case our block must be proposed before then.
+        // Go nodes leave the first QBFT round when their timers expire, even if the second round's leader is
+        // offline. If that leader seems offline, we must propose our block before those timers expire.
         let go_deadline = if is_only_leader.load(Ordering::Relaxed) {
             times.last_proposal_for_go_nodes()
         } else {
@@ -103,8 +103,8 @@ impl BlockFetch<'_> {
             let mut preferences = context.preferences.upcoming(slot);
             preferences.retain(|one| one.message.proposal_slot == slot);
             let recipients = [(validator, own.fee_recipient)];
-            // Limit the wait, so that an unresponsive fallback beacon node cannot delay the second block
-            // request.
+            // Resend the fee recipient to the beacon nodes with a timeout, so that an unresponsive fallback
+            // beacon node cannot delay the second block request.
             let _ = timeout(Duration::from_millis(times.hops(2)), context.resend(&recipients, &preferences))
                 .await;
             self.fetch_best_block(Some(own.fee_recipient)).await

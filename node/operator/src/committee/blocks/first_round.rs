@@ -12,7 +12,8 @@ use types::{OperatorId, Thresholds};
 use crate::committee::blocks::check::Objection;
 use crate::committee::blocks::round_times::RoundTimes;
 
-/// The operators from which each kind of message has been received for one block proposal.
+/// Records which operators have sent us which messages (any message, prepare, commit, round change) for one
+/// block proposal.
 #[derive(Debug, Default)]
 pub struct Heard {
     /// Operators that have sent any message. Every live operator sends its RANDAO partial signature as the
@@ -28,18 +29,19 @@ pub struct Heard {
     pub left: BTreeSet<OperatorId>,
 }
 
-/// A block that failed its checks, and is kept from the QBFT instance for now. It is the leader's proposal,
-/// or our own block if this operator leads.
+/// Describes a block that is held back from QBFT for now, because its parent or fee recipient looks wrong.
+/// The block is the leader's proposal, or our own block if this operator leads.
 #[derive(Debug, Clone, Copy)]
 pub struct Held {
-    /// Why the block is considered wrong.
+    /// Why this operator considers the block wrong: its parent or its fee recipient.
     pub objection: Objection,
     /// When the proposal or our beacon node's first block arrived, in milliseconds after the start of the
     /// slot.
     pub since: u64,
 }
 
-/// The state of our beacon node's block, which this operator could propose in the second round.
+/// Whether our beacon node has returned a block that this operator could propose, and whether that block
+/// passed our checks.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum OwnBlock {
     /// Our beacon node has not returned a block yet.
@@ -56,9 +58,9 @@ pub enum OwnBlock {
 /// What an operator should do in the first round of a block proposal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
-    /// Stay in the first round. A block that failed its checks is still kept from QBFT.
+    /// Stay in the first QBFT round. If a block failed our checks, keep withholding it from QBFT.
     Stay,
-    /// Pass the block that failed its checks to QBFT anyway.
+    /// Pass the withheld block to QBFT, although it failed our parent or fee recipient check.
     Release,
     /// Send a round change for the second round.
     Leave,
@@ -78,7 +80,8 @@ pub struct FirstRound<'a> {
     pub silent: &'a [OperatorId],
     /// The messages received so far for this proposal.
     pub heard: &'a Heard,
-    /// The state of the block that this operator could propose.
+    /// Whether our beacon node has returned a block for this operator to propose, and whether it passed our
+    /// checks.
     pub own_block: OwnBlock,
     /// The block that failed its checks and is kept from QBFT for now, if there is one.
     pub held: Option<Held>,
@@ -100,7 +103,8 @@ impl FirstRound<'_> {
         }
     }
 
-    /// Returns `true` if the verdict can change without a new message, merely because time passes.
+    /// Returns `true` if the decision to stay in the first QBFT round can change as time passes, even if no
+    /// new message arrives.
     pub fn depends_on_time(&self) -> bool {
         let waits = self.held.is_some() || self.is_overdue || !self.heard.left.is_empty();
         waits && self.now < self.times.due.max(self.times.round)
@@ -109,8 +113,9 @@ impl FirstRound<'_> {
     /// Decides what to do about a block that failed its checks: keep it from QBFT, accept it anyway, or move
     /// to the second round for a better block.
     fn verdict_on_held_block(&self, Held { objection, since }: Held) -> Verdict {
-        // A block on an old parent will be orphaned, so refusing it loses nothing. Any other faulty block
-        // still earns the consensus reward, which is lost if the second round finishes too late.
+        // A block on an old parent will be orphaned, so refusing it loses nothing. A block with any other
+        // fault still earns the proposer's consensus-layer reward. Refusing it risks that reward, because the
+        // second QBFT round may finish too late.
         let is_worthless = objection == Objection::OldParent;
         let is_next_no_better = self.own == self.next_leader
             && (self.own_block == OwnBlock::Stale || (self.own_block == OwnBlock::Unpaid && !is_worthless));
@@ -123,24 +128,26 @@ impl FirstRound<'_> {
             return Verdict::Release;
         }
         if self.own == self.leader {
-            // The other operators may run the Go node. It ignores a single round change and waits for its own
-            // timer, so there must be enough time for that.
+            // The other operators may run the Go node, which ignores a single round change and waits for its
+            // own round timer. So we refuse our own block only if the slot has enough time left for that
+            // wait.
             if !is_worthless && !self.times.leaves_time_for_go_nodes(since) {
                 return Verdict::Release;
             }
             return if self.heard.alive.contains(&self.next_leader) { Verdict::Leave } else { Verdict::Stay };
         }
-        // The Go node sends a prepare only once it has its own block, so a prepare shows that the next leader
-        // can propose. But a Capstan node also prepares if its beacon node chose the same parent. So before
-        // we object to a parent, we wait for our own block.
+        // A prepare from the second round's leader shows that it has a block to propose, because the Go node
+        // prepares only once it has its own block. But a Capstan node also prepares if its beacon node chose
+        // the same parent as the proposed block. So we wait for our own block before we refuse the proposed
+        // one for its parent.
         let is_confirmed = objection == Objection::Payee || self.own_block != OwnBlock::Missing;
         let is_ready =
             self.is_next_ready() || (self.heard.prepared.contains(&self.next_leader) && is_confirmed);
         if is_worthless {
             return if is_ready { Verdict::Leave } else { Verdict::Stay };
         }
-        // Accept the block if fewer than f + 1 operators object to it. So few round changes would not move
-        // the others to the second round, and all the objectors may be faulty.
+        // Accept the block if fewer than f + 1 operators object to it. Fewer than f + 1 round changes cannot
+        // move the other operators to the second round, and that few objectors could all be faulty.
         let objectors = self.count_present(|one| one != self.leader && !self.heard.prepared.contains(&one));
         if !thresholds.has_partial_quorum(objectors) {
             return Verdict::Release;
@@ -150,7 +157,8 @@ impl FirstRound<'_> {
         if is_ready && are_counted { Verdict::Leave } else { Verdict::Stay }
     }
 
-    /// Returns `true` if the first round can no longer decide, and the second round can.
+    /// Returns `true` if the first QBFT round can no longer reach a decision because operators have left it,
+    /// while the second round still can.
     fn is_round_lost(&self) -> bool {
         if self.heard.left.contains(&self.leader) && self.heard.proposed.is_none() && self.is_next_ready() {
             return true;
@@ -169,8 +177,8 @@ impl FirstRound<'_> {
         let is_leader_at_work = self.own != self.leader
             && self.is_present(self.leader)
             && !self.heard.left.contains(&self.leader);
-        // If only a bare quorum is online, the second round needs the first leader too. It then cannot begin
-        // before that leader has a block, so we keep waiting.
+        // If exactly a quorum of operators is online, the second round needs the first round's leader too.
+        // That leader cannot join it before it has a block, so we keep waiting in the first round.
         let is_needed = !self.thresholds().has_quorum(self.count_present(|one| one != self.own));
         let settled = self.heard.proposed.map_or(0, |proposed| self.times.commits_due(proposed));
         let waits_for_leader = is_leader_at_work
@@ -179,8 +187,8 @@ impl FirstRound<'_> {
         self.is_overdue && self.is_present(self.next_leader) && !waits_for_leader
     }
 
-    /// Returns `true` if the second round's leader has a block to propose. If that leader is another
-    /// operator, its round change shows this.
+    /// Returns `true` if the next (second) QBFT round's leader has a block to propose. Another operator is
+    /// assumed to have one once it has sent a round change.
     fn is_next_ready(&self) -> bool {
         if self.own == self.next_leader {
             return matches!(self.own_block, OwnBlock::Unpaid | OwnBlock::Sound);
@@ -188,17 +196,17 @@ impl FirstRound<'_> {
         self.heard.left.contains(&self.next_leader)
     }
 
-    /// Returns `true` if an operator has sent a message for this proposal, or may still do so. Clocks differ,
-    /// so an operator gets the length of one round for its first message, unless it has been silent for many
-    /// slots.
+    /// Returns `true` if an operator counts as online for this proposal: it has sent a message, or may still
+    /// do so. Because clocks differ, an operator has the length of one QBFT round to send its first message.
+    /// One that has been silent for many slots gets no such allowance.
     fn is_present(&self, operator: OperatorId) -> bool {
         operator == self.own
             || self.heard.alive.contains(&operator)
             || (self.now < self.times.round && !self.silent.contains(&operator))
     }
 
-    /// Counts the operators that take part in this proposal, or still may, and for which `predicate` returns
-    /// `true`.
+    /// Counts the operators that are online for this block proposal, or may still be, and that match
+    /// `predicate`.
     fn count_present(&self, predicate: impl Fn(OperatorId) -> bool) -> usize {
         self.members.iter().filter(|one| self.is_present(**one) && predicate(**one)).count()
     }

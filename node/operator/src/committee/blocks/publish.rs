@@ -44,8 +44,8 @@ pub(crate) async fn publish_block(
     Ok(Refused::new())
 }
 
-/// Increments the poll counter, and returns `true` if publishing should be retried: at the first, second,
-/// fourth, eighth poll and so on.
+/// Counts one poll of the beacon nodes, and returns `true` if the block or payload should be published again.
+/// That is so at polls 1, 2, 4, 8 and so on (exponential backoff).
 fn count_poll_for_retry(polls: &AtomicU32) -> bool {
     polls.fetch_add(1, Ordering::Relaxed).saturating_add(1).is_power_of_two()
 }
@@ -57,8 +57,8 @@ async fn wait_for_next_poll(clock: &SlotClock, slot: Slot) -> bool {
     unix_millis() < end
 }
 
-/// Publishes a block or payload, and if that fails, checks whether a beacon node has it anyway. The check
-/// `is_known` is repeated for as long as `wait` returns `true`.
+/// Publishes a block or payload. If that fails, polls `is_known` to check whether a beacon node has it
+/// anyway, for as long as `wait` returns `true`.
 async fn publish_or_confirm<E: fmt::Display, K: Future<Output = bool>, W: Future<Output = bool>>(
     publish: impl Future<Output = Result<(), E>>,
     is_known: impl Fn() -> K,
@@ -105,8 +105,8 @@ mod tests {
 
     use super::*;
 
-    /// How a block ends whose publication is answered so, which the chain has at the look with number
-    /// `known`, where there is time for `looks`; and how often it was looked.
+    /// Returns whether a block counts as published, and how often the beacon node was polled. The publication
+    /// gets `answer`, the chain has the block from poll number `known` on, and there is time for `polls`.
     async fn end_of(answer: Result<(), &'static str>, known: u32, polls: u32) -> (bool, u32) {
         let count = Cell::new(0);
         let is_known = || {

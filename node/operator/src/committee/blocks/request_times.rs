@@ -13,11 +13,12 @@ use types::rules::NetworkRules;
 
 use crate::committee::blocks::settings::{LOCAL, Proposals};
 
-/// Consensus, signing and the block's propagation to attesters need 1/8 of a slot (1.5 s of 12 s).
+/// Time reserved for QBFT, signing and the block's propagation to attesters: 1/8 of a slot (1.5 s of 12 s).
 const PROPAGATION_SLOT_DIVISOR: u64 = 8;
 /// A beacon node needs 1/24 of a slot (0.5 s of 12 s) to build a block locally.
 const BUILD_SLOT_DIVISOR: u64 = 24;
-/// 1/6 of a proposer's QBFT round (0.25 s of 1.5 s) is reserved for consensus.
+/// The last 1/6 of a proposer's QBFT round (0.25 s of 1.5 s) is reserved for exchanging QBFT messages. The
+/// leader may spend the rest waiting for better blocks.
 const CONSENSUS_ROUND_DIVISOR: u64 = 6;
 
 /// The timing of a proposal's block request, in milliseconds.
@@ -29,7 +30,8 @@ pub(crate) struct BlockRequestTimes {
     deadline: u64,
     /// Maximum time that the node waits for better blocks after it has sent the request.
     max_wait: u64,
-    /// Time from the start of the slot after which only a locally built block can still be in time.
+    /// Time into the slot after which only a locally built block can still reach the attesters before their
+    /// deadline.
     last_resort: u64,
     /// The length of a QBFT round. A beacon node gets at least this long to answer before it is asked for a
     /// locally built block instead.
@@ -43,8 +45,9 @@ impl BlockRequestTimes {
             rules.votes_due_millis(fork).saturating_sub(rules.slot_millis() / PROPAGATION_SLOT_DIVISOR);
         let building = rules.slot_millis() / BUILD_SLOT_DIVISOR;
         let delay = settings.gloas_delay_millis.filter(|_| fork.is_gloas()).unwrap_or(settings.delay_millis);
-        // An operator without an MEV relay gets its block quickly and starts its round timer then. It leaves
-        // the round when that timer expires, so the leader must propose within one round's length.
+        // An operator without an MEV relay gets its block quickly, and starts its QBFT round timer at that
+        // moment. It leaves the round when the timer expires, so the leader must not wait longer than one
+        // round for a better block.
         let round = rules.timeouts.proposer_ms;
         let max_wait = if settings.boost_factor() == LOCAL {
             building / 2

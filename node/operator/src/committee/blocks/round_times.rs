@@ -34,32 +34,36 @@ pub struct RoundTimes {
 }
 
 impl RoundTimes {
-    /// Returns the round timing for a slot of `fork`. `quorum_millis` is the time into the slot at which a
-    /// quorum's messages had arrived, and serves as the estimate of one network hop.
+    /// Computes the QBFT round deadlines of a block proposal in a slot of `fork`. `quorum_millis` is the time
+    /// into the slot by which messages from a quorum of operators had arrived. It is used as the estimated
+    /// latency of one message.
     pub fn of(rules: &NetworkRules, fork: BeaconFork, quorum_millis: u64) -> Self {
         let slot = rules.slot_millis();
         let hop = quorum_millis.max(slot / MIN_HOP_SLOT_DIVISOR);
         Self { round: rules.timeouts.proposer_ms, due: rules.votes_due_millis(fork), hop, slot }
     }
 
-    /// Returns the latest time at which a QBFT proposal still leads to a timely block.
+    /// Returns the latest time at which a leader can send its QBFT proposal, if the block is to reach the
+    /// attesters before their deadline.
     pub(crate) const fn last_proposal(self) -> u64 {
         self.due.saturating_sub(self.slot / PROPAGATION_SLOT_DIVISOR).saturating_sub(self.hops(ROUND_HOPS))
     }
 
-    /// Returns the latest time at which a round change still leads to a timely block in the second round.
+    /// Returns the latest time to send a round change, if the second QBFT round's block is to reach the
+    /// attesters before their deadline.
     pub(crate) const fn last_round_change(self) -> u64 {
         self.last_proposal().saturating_sub(self.hops(CHANGE_HOPS))
     }
 
-    /// Returns when the commits should have arrived if the proposal arrived at `proposed`. The result
-    /// includes one network hop as a margin.
+    /// Returns when the QBFT commits should have arrived, given that the leader's proposal arrived at time
+    /// `proposed`. The result includes the latency of one more message as a margin.
     pub(crate) const fn commits_due(self, proposed: u64) -> u64 {
         proposed.saturating_add(self.hops(ROUND_HOPS - 1))
     }
 
-    /// Returns `true` if the block would still be in time after Go nodes have waited out the first round.
-    /// Their round timers are assumed to start at `built`, when they got their own blocks.
+    /// Returns `true` if a second QBFT round can finish before attestations are due, even if Go nodes join it
+    /// only when their first-round timers expire. Those timers are assumed to start at time `built`, when the
+    /// Go nodes got their own blocks.
     pub(crate) const fn leaves_time_for_go_nodes(self, built: u64) -> bool {
         built.saturating_add(self.slot / GO_ROUND_SLOT_DIVISOR).saturating_add(self.hops(ROUND_HOPS + 1))
             <= self.due
@@ -71,7 +75,7 @@ impl RoundTimes {
         (self.slot / GO_ROUND_SLOT_DIVISOR).saturating_sub(self.hops(ROUND_HOPS - 1))
     }
 
-    /// Returns the milliseconds that `count` consecutive message hops take.
+    /// Returns the estimated milliseconds for `count` messages between operators, sent one after another.
     pub(crate) const fn hops(self, count: u64) -> u64 {
         self.hop.saturating_mul(count)
     }

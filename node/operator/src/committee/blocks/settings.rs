@@ -26,8 +26,8 @@ pub struct Proposals {
     pub gas_limit: Option<u64>,
     /// Whether validators are registered with builders, and builders' blocks are requested.
     pub builder: bool,
-    /// The weight of builders' bids: 0 prefers local blocks, 100 whichever pays more, and 2^64-1 builders'
-    /// blocks.
+    /// The percentage by which a builder's bid is weighted against a local block. 0 prefers the local block,
+    /// 100 takes whichever pays more, and 2^64-1 prefers the builder's block.
     pub builder_boost_factor: u64,
     /// Delay from the start of the slot until a block is requested, in milliseconds.
     pub delay_millis: u64,
@@ -54,7 +54,7 @@ pub struct DirectBuilder {
     pub auth_data: AuthData,
     /// The keys with which the builder's bids must be signed. An empty list accepts any key.
     pub public_keys: Vec<PublicKeyBytes>,
-    /// The maximum in-payload payment that counts towards the value of the builder's bid, in gwei.
+    /// The maximum execution-layer payment, in gwei, that is counted when this builder's bid is valued.
     pub max_execution_payment: u64,
     /// Overrides [`Proposals::min_bid`] for this builder.
     pub min_bid: Option<u64>,

@@ -46,7 +46,8 @@ pub(crate) enum WatchAction {
     Feed(Input),
 }
 
-/// Checks the blocks of one proposal duty, and decides when its first QBFT round is left.
+/// Watches one block proposal: checks each block's parent and fee recipient, and decides when to leave the
+/// first QBFT round.
 pub(crate) struct BlockWatch {
     context: Arc<Context>,
     scope: Scope,
@@ -55,7 +56,8 @@ pub(crate) struct BlockWatch {
     heard: Heard,
     /// When messages from a quorum of operators had arrived, in milliseconds after the start of the slot.
     quorum_millis: Option<u64>,
-    /// Set while this operator leads the first round and has received nothing from the second round's leader.
+    /// Set while this operator leads the first QBFT round and the second round's leader seems offline (has
+    /// sent no message).
     is_only_leader: Arc<AtomicBool>,
     own_block: OwnBlock,
     /// When our beacon node returned a block with the wrong fee recipient, in milliseconds into the slot. Set
@@ -72,8 +74,8 @@ pub(crate) struct BlockWatch {
 }
 
 impl BlockWatch {
-    /// Creates the block checks for one proposal. Returns `None` if this operator no longer runs the
-    /// validator.
+    /// Creates the watcher that checks the blocks of one proposal duty. Returns `None` if this operator no
+    /// longer runs the validator.
     pub(crate) fn new(context: &Arc<Context>, scope: Scope, key: types::PublicKeyBytes) -> Option<Self> {
         let directory = context.directory.load();
         let watch = Self {
@@ -97,14 +99,14 @@ impl BlockWatch {
         Some(watch)
     }
 
-    /// Returns a shared flag that is set while this operator leads the first round and has no message from
-    /// the second round's leader. The task that requests our block reads it.
+    /// Returns a shared flag that is set while we seem to be the only online leader: we lead the first QBFT
+    /// round, and the second round's leader has sent no message. The task that requests our block reads it.
     pub(crate) fn only_leader_flag(&self) -> Arc<AtomicBool> {
         Arc::clone(&self.is_only_leader)
     }
 
-    /// Returns the input if the runner may have it now. If it carries a first-round block that fails its
-    /// checks, stores it and returns `None`.
+    /// Returns `input` if it may be passed to the duty's runner now. An input with a first-round block whose
+    /// parent or fee recipient looks wrong is withheld: it is stored, and `None` is returned.
     pub(crate) fn filter_input(&mut self, input: Input, decided: &DecidedAttestations) -> Option<Input> {
         let objection = if let Input::Message(message) = &input {
             self.note_message(message)
@@ -122,8 +124,9 @@ impl BlockWatch {
         None
     }
 
-    /// Records when our beacon node returned its first block, if a second is being requested because of a
-    /// wrong fee recipient. The other operators' round timers start at about this time.
+    /// Records when our beacon node returned its first block. Called only when that block has the wrong fee
+    /// recipient and we request a second one. The other operators' QBFT round timers start at about this
+    /// time.
     pub(crate) fn note_first_block_built(&mut self) {
         self.first_built = Some(self.now());
     }
@@ -135,12 +138,13 @@ impl BlockWatch {
         !self.is_over
     }
 
-    /// Decides the next action from the messages received so far. `round` is the current QBFT round, if
-    /// consensus has begun.
+    /// Decides whether to pass a withheld block to the runner, leave the first QBFT round, or wait. `round`
+    /// is the current QBFT round, if consensus has begun.
     pub(crate) fn next_action(&mut self, round: Option<Round>) -> WatchAction {
         self.is_over |= round > Some(Round::FIRST);
-        // After the first round, the withheld input can be passed on safely. QBFT refuses a proposal of a
-        // round that it has left, and needs our own block for the next round.
+        // Once the first round is over, the withheld block can safely be passed to the runner. If it is the
+        // leader's proposal, QBFT rejects it as outdated. If it is our own block, QBFT needs it for the next
+        // round.
         if self.is_over || self.is_held_block_on_our_parent() {
             return self.release_held_input();
         }
@@ -198,7 +202,8 @@ impl BlockWatch {
         }
         for ProposedBlock { leader, value, claims, objection } in proposed {
             let was_signed = decided == Some(&value);
-            // Head events can mislead, so a leader is blamed only if our beacon node built on another parent.
+            // Our beacon nodes' head events can be misleading. So we blame a leader for a wrong parent only
+            // if our beacon node built its own block on a different parent.
             let has_other_parent = self.own_parent.is_some_and(|parent| parent != claims.parent);
             let is_proven = |objection: &Objection| match objection {
                 Objection::Payee => true,
@@ -256,8 +261,8 @@ impl BlockWatch {
         None
     }
 
-    /// Checks a proposed block and remembers the result. A block that the second leader proposes again stays
-    /// attributed to the first leader.
+    /// Checks the parent and fee recipient of a leader's block, and caches the result. If the second round's
+    /// leader proposes the same block again, it stays attributed to the first leader.
     fn check_proposed_block(&mut self, leader: OperatorId, value: &Value) -> Option<Objection> {
         if let Some(known) = self.proposed.iter().find(|known| known.value == *value) {
             return known.objection;
@@ -298,9 +303,9 @@ impl BlockWatch {
         objection.filter(|_| self.leader(Round::FIRST) == context.identity.id)
     }
 
-    /// Returns `true` if the leader's block is withheld from QBFT only because of its parent, and our beacon
-    /// node has built on that parent too. The parent that our beacon node chose is more reliable than its
-    /// head events.
+    /// Returns `true` if we withhold the leader's block from QBFT because of its parent, but our own beacon
+    /// node built on the same parent. That choice of parent is more reliable than the head events that made
+    /// us doubt the block.
     fn is_held_block_on_our_parent(&self) -> bool {
         let is_of_parent = |one: &ProposedBlock| {
             one.objection.is_some_and(|objection| objection != Objection::Payee)

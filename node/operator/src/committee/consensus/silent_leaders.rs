@@ -19,8 +19,9 @@ use crate::state::directory::Committee;
 /// Two operators' clocks are assumed to differ by at most half of a short QBFT round (1 s of 2 s).
 const CLOCK_MARGIN_ROUND_DIVISOR: u64 = 2;
 
-/// Size of the smallest committee. Only at this size is a block proposal's first round skipped: with the
-/// leader offline and f + 1 round changes sent, just one operator still has to follow.
+/// Number of operators in the smallest committee. Only such a committee skips a block proposal's first QBFT
+/// round when its leader is silent: once f + 1 operators have sent a round change, only one more has to
+/// follow for a quorum.
 const MIN_COMMITTEE_SIZE: usize = 4;
 
 /// Returns `true` if `millis` into `slot` is clearly before a committee duty's first QBFT round times out,
@@ -47,7 +48,8 @@ pub(crate) struct SlotLeaders {
     slot: Slot,
     own: OperatorId,
     silent: Vec<OperatorId>,
-    /// Whether f + 1 operators have been seen to skip silent leaders.
+    /// Whether earlier duties showed that at least f + 1 operators skip the QBFT round of a silent leader
+    /// without waiting for its timeout.
     others_skip: bool,
 }
 
@@ -72,8 +74,8 @@ impl SlotLeaders {
         types::leader(self.fork, &self.committee.members, self.slot, round).unwrap_or_default()
     }
 
-    /// Returns the instance's current round if its leader is silent and the round may be skipped. Returns
-    /// `None` if the round's timeout must be awaited.
+    /// Returns the current QBFT round if it may be skipped because its leader has been silent for many slots.
+    /// Returns `None` if this operator must wait for the round's timeout.
     pub(crate) fn skip(&self, rules: &ChainRules, role: RunnerRole, instance: &Instance) -> Option<Skip> {
         let round = instance.state().round;
         let leader = self.leader_of(round);
@@ -84,15 +86,16 @@ impl SlotLeaders {
             let is_ready = role != RunnerRole::Proposer || self.is_next_leader_ready(instance);
             return is_ready.then_some(Skip { round, leader, from: None });
         }
-        // Wait until the round has begun by the clock: peers ignore a round change that is more than one
-        // round ahead of their clock, and it is not sent again.
+        // Delay the skip until this round's scheduled start in the slot. Peers ignore a round change that is
+        // more than one round ahead of their clock, and we send it only once.
         let begins = self.round_end_millis(rules, role, Round(round.get().saturating_sub(1)))?;
         let from = begins.saturating_add(rules.network.timeouts.quick_ms / CLOCK_MARGIN_ROUND_DIVISOR);
         Some(Skip { round, leader, from: Some(from) })
     }
 
-    /// Returns when this operator's round would begin if the silent leaders before it were not skipped, in
-    /// milliseconds into the slot. Returns `None` unless this operator is the first leader after them.
+    /// Returns when the QBFT round that this operator leads would begin if no round were skipped, in
+    /// milliseconds into the slot. Returns `None` unless that round directly follows an initial run of rounds
+    /// with silent leaders.
     pub(crate) fn own_round_start_millis(&self, rules: &ChainRules, role: RunnerRole) -> Option<u64> {
         let rounds = (1..).map(Round).take(self.silent.len());
         let last = rounds.take_while(|round| self.silent.contains(&self.leader_of(*round))).last()?;
@@ -144,8 +147,9 @@ impl Interpreter {
         leaders.skip(self.context.clock.rules(), run.id.role(), instance)
     }
 
-    /// Returns the timeout that ends a silent leader's round, if the round may be skipped at once. If it may
-    /// be skipped only later, schedules a [`CommitteeEvent::MaySkip`] for that time.
+    /// Skips the QBFT round of a leader that has been silent for many slots, by returning an early timeout
+    /// for the runner. If the round may be skipped only later, schedules a [`CommitteeEvent::MaySkip`] for
+    /// that time and returns `None`.
     pub(crate) fn skip_silent_leader(&self, run: &mut Run) -> Option<Input> {
         let Skip { round, leader, from } =
             self.skippable_round(run).filter(|skip| skip.round > run.skipped)?;

@@ -18,7 +18,7 @@ use crate::committee::{Assignment, Interpreter, Run};
 
 /// Maximum number of queued requests to record a consensus start.
 const QUEUE_CAPACITY: usize = 1024;
-/// Maximum number of requests that one database write answers.
+/// Maximum number of consensus starts that are recorded in one database write.
 const MAX_BATCH_SIZE: usize = 256;
 
 /// Identifies a consensus instance in the slashing protection database.
@@ -96,7 +96,8 @@ impl ConsensusStarts {
     }
 }
 
-/// Records the queued consensus starts with one database write per slot, and answers each request.
+/// Writes the queued consensus starts to the slashing protection database, in one write per slot. Replies to
+/// each duty whether it may send consensus messages.
 async fn write_batches(signer: Signer, mut requests: mpsc::Receiver<Request>) {
     let mut batch = Vec::with_capacity(MAX_BATCH_SIZE);
     while requests.recv_many(&mut batch, MAX_BATCH_SIZE).await > 0 {

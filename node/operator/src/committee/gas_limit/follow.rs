@@ -25,8 +25,8 @@ pub(crate) enum GasLimitEvent {
     WaitExpired,
 }
 
-/// What a committee remembers of the other operators' gas limit from one registration or preferences duty to
-/// the next. It affects how long a duty waits, but never what it signs.
+/// A committee's state for adopting the gas limit that the other operators sign. It is kept between
+/// registration and preferences duties, and affects how long a duty waits, but never what it signs.
 #[derive(Default)]
 pub(crate) struct GasLimitAdoption {
     search: GasLimitSearch,
@@ -55,9 +55,10 @@ impl Committee {
 
     /// Returns how long a duty waits to learn which gas limit the other operators sign.
     ///
-    /// That is half a slot, as other clients sign at the start of the slot. If they used another gas limit
-    /// last time, a registration waits up to half an epoch, because operators see a new fee recipient at
-    /// different times. Proposer preferences wait at most until the building of their payload begins.
+    /// The usual wait is half a slot, because other clients sign at the start of the slot. If the other
+    /// operators signed a non-default gas limit last time, a registration waits up to half an epoch, because
+    /// operators see a new fee recipient at different times. Proposer preferences wait at most until the
+    /// building of the proposal's payload begins.
     fn max_gas_limit_wait(&self, id: RunId) -> Duration {
         let (network, now) = (&self.context.clock.rules().network, self.context.clock.slot());
         let is_long = self.gas.last.is_some() && id.role() == RunnerRole::ValidatorRegistration;
@@ -71,8 +72,9 @@ impl Committee {
         Duration::from_millis(millis.min(payload_begins.saturating_sub(unix_millis())))
     }
 
-    /// Acts once f + 1 other operators have signed the same root. If that root is ours, signs the default gas
-    /// limit. Otherwise starts a search for the gas limit that produces their root.
+    /// Handles a registration or preferences root that f + 1 other operators have signed. If it equals our
+    /// root, this node signs with its default gas limit. Otherwise it starts a search for the gas limit that
+    /// produces their root.
     pub(crate) async fn act_on_gas_votes(&mut self, id: RunId) {
         while let Some((action, draft)) =
             self.gas_votes(id).and_then(|poll| Some((poll.take_next_action()?, poll.draft())))

@@ -19,8 +19,8 @@ use types::{
     SignedSsvMessage, Thresholds, TreeHash,
 };
 
-/// An unsigned validator registration or proposer preferences with our own gas limit, and its signing domain.
-/// This node signs it unless it adopts another gas limit.
+/// A draft (unsigned) validator registration or proposer preferences message with our own gas limit, and its
+/// signing domain. This node signs it unless it adopts the other operators' gas limit.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Draft {
     Registration(ValidatorRegistration, BeaconDomain),
@@ -28,7 +28,7 @@ pub(crate) enum Draft {
 }
 
 impl Draft {
-    /// Returns the signing root that the message would have with this gas limit.
+    /// Returns the signing root that the registration or proposer preferences would have with this gas limit.
     pub(crate) fn root_with_gas_limit(&self, gas_limit: u64) -> Root {
         match *self {
             Self::Registration(ours, domain) => {
@@ -41,7 +41,7 @@ impl Draft {
         }
     }
 
-    /// Returns the signing root of the message with this node's own gas limit.
+    /// Returns the signing root of the registration or proposer preferences with this node's own gas limit.
     fn root(&self) -> Root {
         self.root_with_gas_limit(match self {
             Self::Registration(ours, _) => ours.gas_limit,
@@ -49,7 +49,8 @@ impl Draft {
         })
     }
 
-    /// Returns the type of the partial signature messages that sign this draft.
+    /// Returns the partial signature type that operators use for this registration or these proposer
+    /// preferences.
     const fn signature_type(&self) -> PartialSignatureType {
         match self {
             Self::Registration(..) => PartialSignatureType::ValidatorRegistration,
@@ -65,8 +66,9 @@ enum VoteStage {
     Waiting,
     /// This node has signed the message with its own gas limit.
     Signed,
-    /// At least f + 1 other operators have signed another gas limit. This stage is final: the duty does not
-    /// go back to the default, because operators that signed the default adopt the other value too.
+    /// This node has found that at least f + 1 other operators signed a different gas limit. The duty never
+    /// returns to the default after this, because the operators that signed the default adopt the new gas
+    /// limit too.
     Closed,
 }
 
@@ -98,6 +100,7 @@ pub(crate) struct GasLimitVotes {
 }
 
 impl GasLimitVotes {
+    /// Creates an empty tally of the gas limit votes of the committee's `members`, except our `own` operator.
     pub(crate) fn new(draft: Draft, own: OperatorId, members: &[OperatorId]) -> Self {
         let others = members.iter().filter(|member| **member != own);
         Self {
@@ -110,15 +113,16 @@ impl GasLimitVotes {
         }
     }
 
-    /// Adapts the vote count to an operator that has configured its gas limit. Returns `None` for a
-    /// registration, which can be signed only once. Proposer preferences are signed with our limit, and again
-    /// with that of f + 1 other operators: they also carry the fee recipient, which matters more than the gas
-    /// limit.
+    /// Adapts the gas limit votes to a node whose gas limit is fixed in its configuration. Returns `None` for
+    /// a registration, which is signed only once and so needs no votes. Proposer preferences are signed with
+    /// our gas limit first, and again with a different one if f + 1 other operators sign that. They also
+    /// contain the fee recipient, so reaching a quorum matters more than keeping our gas limit.
     pub(crate) fn for_fixed_limit(self) -> Option<Self> {
         matches!(self.draft, Draft::Preferences(..)).then_some(Self { is_configured: true, ..self })
     }
 
-    /// Returns the message that this node signs unless it adopts another gas limit.
+    /// Returns the unsigned registration or proposer preferences that this node signs unless it adopts
+    /// another gas limit.
     pub(crate) const fn draft(&self) -> Draft {
         self.draft
     }
@@ -151,8 +155,8 @@ impl GasLimitVotes {
         }
     }
 
-    /// Starts acting on the gas limit votes. Returns `true` if the duty must now wait for the other
-    /// operators' votes before it signs.
+    /// Marks the duty as started. Returns `true` if it must now wait to learn which gas limit the other
+    /// operators sign, and `false` if it can sign at once.
     pub(crate) fn begin(&mut self) -> bool {
         self.change_stage(
             VoteStage::Prepared,
@@ -160,12 +164,14 @@ impl GasLimitVotes {
         ) && !self.is_configured
     }
 
-    /// Ends the wait for the other operators. Returns `true` if the default gas limit is to be signed now.
+    /// Stops waiting for the other operators' gas limit. Returns `true` if the duty was still waiting, and so
+    /// must now sign with the default gas limit.
     pub(crate) fn stop_waiting(&mut self) -> bool {
         self.change_stage(VoteStage::Waiting, VoteStage::Signed)
     }
 
-    /// Changes the stage to `to` if it is currently `from`. Returns `true` if it did.
+    /// Moves the choice of the gas limit from stage `from` to stage `to`. Returns `false`, and changes
+    /// nothing, if it is in another stage.
     fn change_stage(&mut self, from: VoteStage, to: VoteStage) -> bool {
         let is_there = self.stage == from;
         if is_there {
@@ -174,7 +180,8 @@ impl GasLimitVotes {
         is_there
     }
 
-    /// Returns the next action that follows from the roots counted so far. Each action is returned only once.
+    /// Returns whether to sign our default gas limit or to search for the other operators' one, once f + 1 of
+    /// them have signed the same root. Each action is returned only once.
     pub(crate) fn take_next_action(&mut self) -> Option<GasVoteAction> {
         if !matches!(self.stage, VoteStage::Waiting | VoteStage::Signed) {
             return None;

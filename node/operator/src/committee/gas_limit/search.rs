@@ -37,7 +37,8 @@ struct SearchHistory {
 }
 
 impl GasLimitSearch {
-    /// Returns the gas limit with which `draft` has this signing root, if the search finds one.
+    /// Searches for the gas limit that gives our unsigned registration or preferences (`draft`) the signing
+    /// root `root`. Returns `None` if no candidate matches.
     pub(crate) async fn find(&self, context: &Context, draft: Draft, root: Root, rank: Rank) -> Option<u64> {
         let mut history = self.0.lock().await;
         let (rules, now) = (context.clock.rules(), context.clock.slot());
@@ -58,7 +59,8 @@ impl GasLimitSearch {
     }
 }
 
-/// Returns the first multiple of one of the [`STEPS`], up to [`MAX_GAS_LIMIT`], for which `fits` holds.
+/// Tries round gas limits (multiples of the [`STEPS`], up to [`MAX_GAS_LIMIT`]), and returns the first for
+/// which `fits` returns `true`.
 async fn search_round_numbers(
     context: &Context,
     priority: Priority,

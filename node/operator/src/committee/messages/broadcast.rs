@@ -36,8 +36,8 @@ impl Outgoing {
         Self { id: run.id, scope: run.scope, message, can_wait, rank: run.duty.rank }
     }
 
-    /// Adds a warning to the duty's record that this message was dropped. Without that warning, the duty's
-    /// failure reason would blame the other operators.
+    /// Adds a warning to the duty's record that this node dropped the message without sending it. Without
+    /// that warning, a failure of the duty would be blamed on the other operators.
     pub(crate) fn note_unsent(&self, context: &Context) {
         context.note_warning(self.scope, Warning::NotPublished);
     }
@@ -83,8 +83,8 @@ impl Broadcaster {
         sent.into_iter().map(|(id, _, message)| (id, message)).collect()
     }
 
-    /// Signs SSV messages with the operator key. They are signed at the priority of the committee's best
-    /// cluster, because that cluster's messages may be queued behind them.
+    /// Signs SSV messages with the operator key. The job gets the highest priority of any cluster (one
+    /// owner's validators) in the committee, because that cluster's messages may be queued behind these.
     async fn sign(&self, all: Vec<Outgoing>, priority: Priority) -> Vec<(RunId, Scope, SignedSsvMessage)> {
         let of_committee = self.context.ranks.table().committee_rank(self.committee);
         let rank = all.iter().map(|one| one.rank).fold(of_committee, Rank::min);
@@ -139,8 +139,8 @@ impl Broadcaster {
         let committee = self.committee;
         let mut is_published = |slot: Slot| match outcomes.next().unwrap_or(Err(PublishError::Stopped)) {
             Ok(_) => true,
-            // A duplicate counts as published. Operators can build identical decided messages, so a peer has
-            // published this one first.
+            // Treat a message that gossip rejects as a duplicate as published. Operators can build identical
+            // decided messages, so a peer has already published this one.
             Err(PublishError::Duplicate) => {
                 tracing::debug!(%slot, %committee, "published by a peer");
                 true

@@ -19,16 +19,18 @@ use types::{SignedSsvMessage, Slot};
 use crate::committee::RunId;
 use crate::committee::duties::staggered_start::is_contract_triggered;
 
-/// Limit on one operator's buffered messages. The first messages of a slot are either one large bundle of
-/// partial signatures (5,048 signatures are 727 kB) or small messages for single validators.
+/// Limit on the early messages buffered from one operator. At the start of a slot, an operator sends either
+/// one large bundle of partial signatures (5,048 signatures take 727 kB) or many small messages for single
+/// validators.
 pub(crate) const QUOTA: Quota = Quota { messages: 64, bytes: 1 << 20 };
 /// Assumed maximum number of validators in one committee. It is taken from the SSV protocol's limit on a
 /// committee's aggregators.
 pub(crate) const MAX_VALIDATORS: usize = 3_000;
-/// Limit on one operator's buffered registration and exit messages. Each has one signature, and all
-/// validators of a committee may have one at once.
+/// Limit on the registration and exit messages buffered from one operator. Each message has one signature,
+/// and an operator may send one for every validator of the committee at once.
 const EVENT_QUOTA: Quota = Quota { messages: MAX_VALIDATORS, bytes: MAX_VALIDATORS << 10 };
-/// Number of ended registration and exit duties that are remembered.
+/// Number of ended registration and exit duties that are remembered, so that their late messages are not
+/// buffered.
 const MAX_ENDED_DUTIES: usize = 2 * MAX_VALIDATORS;
 
 /// The messages that one committee has received for duties that this node has not created yet.
@@ -36,7 +38,7 @@ pub(crate) struct EarlyMessages {
     messages: MessageQueue,
     /// The messages of validator registrations and exits.
     contract_triggered: MessageQueue,
-    /// The slot whose duties were prepared last. It decreases if the clock is set back.
+    /// The slot for which this node most recently created duties. It decreases if the clock is set back.
     prepared: Option<Slot>,
     /// The registration and exit duties that have ended, ordered by slot.
     ended: BTreeSet<RunId>,
@@ -99,8 +101,9 @@ impl EarlyMessages {
         let is_useless = if is_contract_triggered(&id) {
             self.ended.contains(&id)
         } else {
-            // Discard a message for an earlier slot only if the clock also says that the slot has passed. A
-            // clock that jumped ahead may be corrected, and the duties of the skipped slots are created then.
+            // Discard a message for a slot before the last one with duties only if the wall clock is past
+            // that slot too. If the clock jumped ahead and is then corrected, the skipped slots' duties are
+            // still created and need their messages.
             self.prepared == Some(id.slot)
                 || (id.slot < now && self.prepared.is_none_or(|last| id.slot < last))
         };

@@ -22,8 +22,8 @@ use crate::drops::DropReason;
 use crate::pool::Priority;
 use crate::state::ranks::Rank;
 
-/// Capacity of each queue: a registration or exit for every validator of the largest committee, and as many
-/// aggregation messages.
+/// Maximum number of messages in each outgoing queue. It allows two for every validator of the largest
+/// committee: one registration or exit, and one aggregation message.
 pub(crate) const QUEUE_CAPACITY: usize = 2 * MAX_VALIDATORS;
 /// Maximum number of selection proofs and registrations published together. Publishing them together wakes
 /// the threads of this node and its peers once, instead of once per message.
@@ -75,8 +75,8 @@ impl Outbox {
         queue.push_back(message);
     }
 
-    /// Drops a duty's queued QBFT messages of rounds before `round`. For duties that use this queue, rounds
-    /// are timed from the start of the slot. So the other operators have left the earlier rounds too.
+    /// Drops a duty's queued QBFT messages of rounds before `round`. The other operators no longer need them:
+    /// these duties time their rounds from the start of the slot, so all operators have left those rounds.
     pub(crate) fn drop_rounds_before(&mut self, id: RunId, round: Round) {
         let is_stale = |one: &Outgoing| one.id == id && one.round().is_some_and(|own| own < round);
         let [urgent, _, lower_urgent, _] = &mut self.queues;
@@ -101,8 +101,9 @@ impl Outbox {
     /// `None` if there is nothing to send. This method is cancel safe.
     pub(crate) async fn send_next_group(&mut self) -> Option<SignedMessages> {
         if self.sending.is_none() && !self.queues.iter().all(VecDeque::is_empty) {
-            // Let attestations go first: each message is also work for our peers, which attest at the same
-            // time. Meanwhile the messages stay queued, where they can still be dropped as obsolete.
+            // Wait for the committee's attestations before sending. Our peers attest at the same time, and
+            // each message that we send costs them CPU time too. Meanwhile the messages stay queued, where
+            // they can still be dropped if they become obsolete.
             let slot_millis = self.context.clock.rules().network.slot_millis();
             self.decided.yield_to_attestations(Duration::from_millis(slot_millis / YIELD_SLOT_DIVISOR)).await;
             let (burst, broadcaster) = (self.take_next_group(), self.broadcaster.clone());
@@ -115,8 +116,8 @@ impl Outbox {
     }
 
     /// Takes the next group of messages to send from the first non-empty queue, after dropping the messages
-    /// of expired duties. A group is published only when all of it is signed. So groups are small, except for
-    /// the non-urgent messages of top-priority validators.
+    /// of expired duties. A group is published only once all its messages are signed, so groups are kept
+    /// small. Only non-urgent messages of top-priority validators go in large groups.
     fn take_next_group(&mut self) -> Vec<Outgoing> {
         let (rules, now) = (&self.context.clock.rules().network, self.context.clock.slot());
         for queue in &mut self.queues {

@@ -21,19 +21,19 @@ use crate::committee::{Committee, RunId};
 /// Time after which peers have forgotten an exit's messages: 100 slots of 12 s. The Go node remembers 34
 /// slots, and Anchor 64.
 const PEER_MEMORY: Duration = Duration::from_mins(20);
-/// Time without any message for an exit after which we resend ours unprompted. It exceeds [`PEER_MEMORY`], so
-/// the other operators respond by resending theirs.
+/// If no operator has sent a message for an exit for this long, we resend our partial signature. This is
+/// longer than [`PEER_MEMORY`], so other Capstan nodes respond by resending theirs.
 const PAUSE: Duration = Duration::from_mins(21);
-/// Time after which we resend our exit message even if peers may penalise that. Otherwise one peer that keeps
-/// replaying a message could stop us from ever resending.
+/// Maximum time between two sends of our exit message, even if peers may penalise the repetition. Without
+/// this limit, one peer that keeps replaying a message could stop us from ever resending.
 const OVERDUE: Duration = Duration::from_hours(1);
 
 /// Our partial signature messages for the voluntary exits of one committee that have no quorum yet.
 #[derive(Default)]
 pub(crate) struct UnfinishedExits {
     waiting: BTreeMap<RunId, UnfinishedExit>,
-    /// The exits that have a quorum of partial signatures. The other operators may form it before our own
-    /// message is sent.
+    /// The exits that have a quorum of partial signatures. The other operators may reach that quorum before
+    /// we have sent our own partial signature.
     complete: BTreeSet<RunId>,
 }
 
@@ -43,13 +43,13 @@ struct UnfinishedExit {
     sent: Instant,
     /// When any operator's message for this exit was last sent or received.
     last: Instant,
-    /// Whether another operator's message arrived after [`PEER_MEMORY`] without any. Peers had forgotten our
-    /// message by then, so it can be resent now.
+    /// Whether another operator's message for this exit arrived after a silence of at least [`PEER_MEMORY`].
+    /// Peers have then forgotten our message, so we can resend it without a penalty.
     is_silence_broken: bool,
 }
 
 impl UnfinishedExits {
-    /// Records that our message for an exit was sent, and keeps it for repetition.
+    /// Records that we sent our partial signature for a voluntary exit, and stores the message for resending.
     pub(crate) fn note_sent(&mut self, id: RunId, message: Unsigned) {
         let now = Instant::now();
         self.waiting.insert(id, UnfinishedExit { message, sent: now, last: now, is_silence_broken: false });
@@ -73,8 +73,8 @@ impl UnfinishedExits {
         }
     }
 
-    /// Returns the exit message that should be resent next, if any is due. Also forgets the exits that are
-    /// complete or no longer wanted.
+    /// Returns our partial signature message for the voluntary exit that is next due for resending, if any.
+    /// Also removes the exits that are complete, or for which `is_wanted` returns `false`.
     pub(crate) fn next_resend(&mut self, is_wanted: impl Fn(&RunId) -> bool) -> Option<(RunId, Unsigned)> {
         self.waiting.retain(|id, _| is_wanted(id) && !self.complete.contains(id));
         self.complete.retain(is_wanted);
