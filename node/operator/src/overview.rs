@@ -46,8 +46,8 @@ pub struct Status {
     /// While this node searches for a duplicate instance of its operator, the number of peers that it is
     /// connected to for the search. `None` once it performs duties.
     pub searching: Option<usize>,
-    /// Whether the search for a duplicate instance of this operator is taking longer than expected, so that
-    /// duties are being missed.
+    /// Whether the search of gossip for a duplicate instance of this operator is overdue. This node performs
+    /// no duties during the search, so it is missing them.
     pub searches_in_vain: bool,
     /// Whether the first search for a duplicate instance of this operator has finished. The search is
     /// repeated after an interruption, such as a time without peers.
@@ -56,9 +56,9 @@ pub struct Status {
     pub ready_shares: usize,
     /// The health of our committees.
     pub committees: Arc<Committees>,
-    /// The number of validators that are still in the doppelganger check and were added while the node was
-    /// running, or whose cluster has a lower queue priority ([`Rank`]). It is 0 unless the node serves
-    /// several owners and some other validator has passed the check.
+    /// The number of validators still in the doppelganger check that were added while the node was running,
+    /// or whose cluster has a lower scheduling priority ([`Rank`]). They are counted only if the node serves
+    /// several owners and at least one validator has passed the check.
     pub watched_newcomers: usize,
     /// Shares that stopped signing because a write to the slashing protection database failed.
     pub stopped_shares: usize,
@@ -74,7 +74,7 @@ pub struct Status {
     pub drops: Vec<(&'static str, u64)>,
     /// Progress of the doppelganger check, or `None` if it is disabled.
     pub observation: Option<DoppelgangerStatus>,
-    /// The age of the last execution block synced into the registry.
+    /// How far our copy of the SSV contract's registry is behind: the age of the last execution block read.
     pub registry_age: RegistryAge,
     /// The offset of our clock from the beacon nodes' clocks.
     pub clock: ClockState,
@@ -84,12 +84,12 @@ pub struct Status {
     pub strange_blocks: u64,
     /// The outcomes of the latest committee duties.
     pub results: Results,
-    /// How long work waits for the processor.
+    /// How long this node's tasks wait for the CPU.
     pub lag: Lag,
     /// The number of key shares that cannot sign until the beacon nodes have confirmed our clock.
     pub waiting_shares: usize,
-    /// The number of key shares that are waiting for a beacon node to report the justified epoch. Until then,
-    /// slashing protection assumes a conservatively high minimum source epoch for them.
+    /// The number of key shares that are waiting for a beacon node to report the justified epoch. Meanwhile,
+    /// slashing protection refuses their attestations if the source epoch is below a cautious estimate.
     pub open_sources: usize,
     /// Validators that moved here from other operators and must still wait before they sign.
     pub held_after_moves: usize,
@@ -108,17 +108,16 @@ pub struct Status {
     /// The kind of duties (attester, proposer or sync committee) that the beacon nodes repeatedly fail to
     /// provide, if any.
     pub unknown_duties: Option<&'static str>,
-    /// The slot up to which this operator sends nothing, because it already sent messages for it while its
-    /// clock was ahead.
+    /// This operator sends nothing until this slot has passed, because it already sent messages for the slot
+    /// while its clock was ahead.
     pub silent_until: Option<Slot>,
     /// The beacon nodes' head slot, if our clock is more than a slot behind it. Comparing clocks does not
     /// reveal this when the beacon nodes run on our host.
     pub chain_ahead: Option<Slot>,
-    /// The slot that the other operators of one of our committees are working on, if our clock is more than a
-    /// slot behind it. This reveals a slow clock that our beacon node shares: that node rejects new blocks as
-    /// too early, so its head looks current to us.
+    /// The slot that other operators of one of our committees are working on, if our clock is more than a
+    /// slot behind it. This reveals a slow clock even if our beacon node's clock is equally slow.
     pub committee_ahead: Option<Slot>,
-    /// The error that makes writes to the slashing protection database fail.
+    /// The error of the slashing protection database, while writes to it are failing.
     pub history_failure: Option<String>,
     /// Proposals that failed since the node started.
     pub failed_proposals: u64,
@@ -155,9 +154,9 @@ impl Overview {
             SearchStage::Silent => Some(0),
             SearchStage::Active => None,
         });
-        // Only validators of clusters whose attestations are succeeding count. Fetching a new validator's
-        // duties takes time, so otherwise anyone could keep this node unready by registering a validator in
-        // every block.
+        // The readiness check requires known duties only for clusters whose attestations are succeeding.
+        // Fetching a new validator's duties takes time, so otherwise anyone could keep this node unready by
+        // registering a validator in every block.
         let ranks = self.rank_table();
         let asked = self.statuses.own_indices(&directory, |validator| {
             validator.attests_in(epoch)
@@ -167,8 +166,8 @@ impl Overview {
         let (findings, unknown_validators) =
             (**self.findings.load(), self.statuses.unknown_count(&directory, epoch));
         let validators_failure = self.statuses.failure();
-        // A validator of unknown status does not by itself make the duties unknown, because anyone can
-        // register one and its first lookup takes time.
+        // One validator with an unknown beacon chain status is not enough to report the duties as unknown.
+        // Anyone can register a validator, and fetching its status takes time.
         let lacks_statuses = unknown_validators > 0 && (asked.is_empty() || validators_failure.is_some());
         Status {
             known_validators: directory.known_validators(),
@@ -211,8 +210,8 @@ impl Overview {
         }
     }
 
-    /// Returns the number of key shares that cannot sign until our clock is confirmed. This is cheaper than
-    /// [`Self::status`], which iterates over all validators.
+    /// Returns the number of key shares that cannot sign until the beacon nodes have confirmed our clock.
+    /// This is cheaper than [`Self::status`], which iterates over all validators.
     #[must_use]
     pub fn waiting_shares(&self) -> usize {
         self.signing.as_ref().map_or(0, |context| context.signer.shares_awaiting_clock())
@@ -239,13 +238,13 @@ impl Overview {
         if signs { count } else { 0 }
     }
 
-    /// Returns the current queue priority (rank) of each cluster.
+    /// Returns the table of each cluster's current scheduling priority (rank).
     fn rank_table(&self) -> Arc<RankTable> {
         self.signing.as_ref().map(|context| Arc::clone(&context.ranks.table())).unwrap_or_default()
     }
 
     /// Returns the slot that other operators are working on, if our clock is more than a slot behind it. Only
-    /// committees whose attestations have been succeeding are believed.
+    /// messages in committees whose attestations have been succeeding are used as evidence.
     fn peer_slot_if_ahead(&self, directory: &Directory, now: Slot) -> Option<Slot> {
         let ranks = self.rank_table();
         self.guards.quorums.slot_of_peers_ahead(directory, now, |committee| {
@@ -253,15 +252,15 @@ impl Overview {
         })
     }
 
-    /// Returns the queue priority (rank) of an owner's cluster in a committee, or `None` if this node runs as
-    /// an observer.
+    /// Returns the scheduling priority (rank) of an owner's cluster in a committee, or `None` if this node
+    /// runs as an observer.
     #[must_use]
     pub fn rank(&self, committee: CommitteeId, owner: Address) -> Option<Rank> {
         Some(self.signing.as_ref()?.ranks.table().cluster_rank((committee, owner)))
     }
 
-    /// Returns the signatures, messages and CPU time that each owner's duties cost in the last
-    /// [`Cost::SLOTS`] slots.
+    /// Returns, for each validator owner, the signatures, messages and CPU time that this node spent on its
+    /// duties in the last [`Cost::SLOTS`] slots.
     #[must_use]
     pub fn costs(&self) -> BTreeMap<Address, Cost> {
         self.signing.as_ref().map(|context| context.costs.by_owner(self.clock.slot())).unwrap_or_default()
@@ -304,7 +303,8 @@ impl Overview {
         self.signing.as_ref().map(|context| context.signer.stopped_shares()).unwrap_or_default()
     }
 
-    /// Returns our validators ordered by public key, followed by those removed since the node started.
+    /// Returns the status of each validator assigned to this operator, ordered by public key. Validators
+    /// removed since the node started come last.
     #[must_use]
     pub fn validators(&self) -> Vec<Assigned> {
         let mut all =
@@ -316,8 +316,7 @@ impl Overview {
         all
     }
 
-    /// Returns how many times one of our validators has changed to the status `condition` since the node
-    /// started.
+    /// Counts how often our validators have entered the status `condition` since the node started.
     #[must_use]
     pub fn entered(&self, condition: Condition) -> u64 {
         self.guards.conditions.times_entered(condition)
@@ -329,13 +328,13 @@ impl Overview {
         self.statuses.all()
     }
 
-    /// Returns the counts of gossip validation verdicts since the node started.
+    /// Returns how many gossip messages were accepted, ignored and rejected since the node started.
     #[must_use]
     pub fn gossip(&self) -> GossipCounts {
         self.verdicts.counts()
     }
 
-    /// Returns the outcome and latency metrics of duties since the node started.
+    /// Returns the duty metrics (`Figures`): the outcomes and latencies of duties since the node started.
     #[must_use]
     pub fn figures(&self) -> Figures {
         self.ledger.figures()
@@ -356,8 +355,8 @@ impl Overview {
         self.ledger.records_from_memory_or_journal(slot, &self.log)
     }
 
-    /// Returns the duties of a recent slot that were skipped, without a duty record, because their key shares
-    /// could not sign yet.
+    /// Returns the duties that this node skipped in a recent slot because their key shares could not sign
+    /// yet. Such duties have no duty record.
     #[must_use]
     pub fn waiting_duties(&self, slot: Slot) -> Vec<(types::ValidatorIndex, journal::DutyRole)> {
         self.ledger.waiting_in(slot)

@@ -1,4 +1,5 @@
-//! Exposes the health of our committees, and accepts evidence about it from the rest of the node.
+//! Reports the health of our committees. The rest of the node supplies two inputs here: committees known not
+//! to work, and subnets on which we receive no gossip.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -30,8 +31,9 @@ impl Overview {
         self.guards.committees.acknowledge(committees);
     }
 
-    /// Records the subnets on which this node probably receives no gossip, so that the operators there are
-    /// not reported as offline. If our clock is far off, all subnets count. Call once per slot.
+    /// Records the subnets on which this node probably receives no gossip ("is deaf"), so that their
+    /// operators are not reported as offline. If our clock is far off, every subnet is recorded. Call once
+    /// per slot.
     pub fn note_deafness(&self, fork: SsvFork, is_cut_off: impl Fn(SubnetId) -> bool) {
         let (directory, now) = (self.directory.load(), self.clock.slot());
         let is_clock_out_of_sync = self.is_clock_out_of_sync(&directory, now);

@@ -27,13 +27,13 @@ impl Status {
         reasons
     }
 
-    /// Returns the problems that keep key shares from signing.
+    /// Returns the readiness problems (reasons) that keep key shares from signing.
     fn key_share_reasons(&self) -> Vec<Reason> {
         let DoppelgangerStatus { watched, alive, is_unanswered } = self.observation.unwrap_or_default();
         let is_checking = watched > self.watched_newcomers;
         let (waiting, blocked) = (self.waiting_shares, self.blocked_shares);
-        // Take the maximum rather than the sum, because one share can be both blocked by slashing protection
-        // and in the doppelganger check.
+        // Estimate how many key shares cannot sign. Take the maximum rather than the sum, because a share in
+        // the doppelganger check may also be blocked by slashing protection.
         let silent = waiting.saturating_add(blocked).max(if is_checking { watched } else { 0 });
         let are_most_silent = silent > self.own_validators / 2;
         let found = [
@@ -88,8 +88,8 @@ impl Status {
     /// Returns the problems to report if the node has no peers, or is still searching for a duplicate
     /// instance.
     fn network_reasons(&self, peers: usize) -> impl Iterator<Item = Reason> {
-        // While it searches for a duplicate instance, the node connects under a temporary peer id, so count
-        // those peers too.
+        // While the node searches for a duplicate instance of its operator, it connects under a temporary
+        // peer id. Take the peers of those connections into account.
         let peers = self.searching.map_or(peers, |heard| peers.max(heard));
         // Peers are discovered by subnet, so a node without validators needs none.
         let needs_peers = self.own_validators > 0;
@@ -104,8 +104,8 @@ impl Status {
         found.into_iter().flatten()
     }
 
-    /// Returns an overload problem if duties are failing because tasks wait for the CPU, even if the wait is
-    /// too short to count as overload by itself.
+    /// Returns `Reason::Overloaded` if duties are failing because tasks wait for the CPU. This applies even
+    /// if the measured CPU lag is below the overload threshold.
     fn overload_reason(&self) -> Option<Reason> {
         let slow = self.results.slow.filter(|slow| slow.party == Party::Cpu)?;
         Some(Reason::Overloaded { millis: slow.millis })

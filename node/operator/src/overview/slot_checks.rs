@@ -1,5 +1,5 @@
-//! Status checks that run once per slot, because they are too slow for every status request or must fail
-//! repeatedly before they count.
+//! Status checks that run once per slot in the background. Some are too slow to run for every status request,
+//! and others report a problem only if it persists.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,8 +23,8 @@ pub(crate) struct CheckResults {
     pub silent_until: Option<Slot>,
     /// The lowest head slot among the synced beacon nodes.
     pub reached: Option<Slot>,
-    /// The kind of duties (attester, proposer or sync committee) that had not been fetched at this check, if
-    /// some were missing at the previous check too.
+    /// The kind of duties (attester, proposer or sync committee) that has not been fetched for this epoch.
+    /// Set only if duties were missing in two consecutive slots.
     pub unknown_duties: Option<&'static str>,
 }
 
@@ -80,8 +80,8 @@ impl Overview {
     /// otherwise never become ready to take over.
     async fn count_blocked_shares(&self, context: &Context, checks_run: u64) -> usize {
         let (epoch, directory) = (self.clock.epoch(), self.directory.load_full());
-        // Include validators whose status is still unknown. Otherwise the node would report itself ready
-        // between the lookup of their status and the next check.
+        // Include validators whose beacon chain status has not been fetched yet. Otherwise the node could
+        // report itself ready after their status arrives, before their key shares have been checked.
         let attests = |key| {
             self.statuses.get(key).map_or_else(|| !self.statuses.is_absent(key), |one| one.attests_in(epoch))
         };
@@ -90,8 +90,8 @@ impl Overview {
         let (mut source, count) = (context.attestation_data.source_epoch_in(epoch), shares.len());
         let mut holds =
             source.is_none() && context.attestation_data.source_epoch_in(epoch.saturating_sub(1)).is_some();
-        // We normally learn the source epoch from attestation data. If no duty has fetched any for an epoch,
-        // it must be requested here.
+        // The chain's source epoch normally comes from the attestation data that duties fetch. If they have
+        // fetched none for an epoch, request it from the beacon nodes here.
         let is_overdue = checks_run >= self.clock.slots_per_epoch() && source.is_none() && !holds;
         if is_overdue && count > 0 && context.identity.claimed_slots().is_none() {
             source = self.fetch_source_epoch(context).await;
@@ -111,8 +111,9 @@ impl Overview {
 
     /// Returns the current epoch if slashing protection forbids all of our remaining attestations in it.
     ///
-    /// Returns `None` if all those validators are newly registered and still in their initial waiting period,
-    /// since their whole committee waits too. They are recognised by being unable to sign blocks as well.
+    /// Returns `None` if all those attestations are of newly registered validators in their initial waiting
+    /// period, since their whole committee waits too. Such validators may not sign blocks either, which is
+    /// how they are recognised.
     async fn unattestable_epoch(&self, context: &Context) -> Option<Epoch> {
         let (now, directory) = (self.clock.slot(), self.directory.load_full());
         let network = &self.clock.rules().network;
@@ -125,8 +126,8 @@ impl Overview {
         let shares: Vec<_> = coming.filter_map(|duty| Some(directory.own(&duty.public_key)?.share)).collect();
         let watermarks = context.signer.share_watermarks(shares.clone()).await;
         let is_not_new = |share: &_| watermarks.block_watermark(*share) < network.last_slot(epoch);
-        // If a new slot began meanwhile, its attestation may have raised the slashing protection watermarks,
-        // which would look like a forbidden epoch.
+        // Trust the result only if the slot has not changed. An attestation in the new slot may have raised
+        // the slashing protection watermarks, making it seem that this epoch's attestations are forbidden.
         let is_certain = self.clock.slot() == now;
         (is_certain
             && shares.iter().any(is_not_new)

@@ -10,17 +10,19 @@ use crate::intake::last_seen::LastSeenSlots;
 use crate::state::directory::{Committee, Directory};
 use crate::state::ranks::Rank;
 
-/// Minimum number of operators outside our committees that another committee needs for its silence to suggest
-/// that we are cut off from the subnet. Three is the quorum of the smallest committee.
+/// When a subnet is silent, other committees on it serve as a cross-check of our connectivity. Such a
+/// committee needs at least this many operators that are not in our committees there. Three is the quorum of
+/// the smallest committee.
 const MIN_INDEPENDENT_OPERATORS: usize = 3;
 
 /// Expected and received gossip on one subnet of our committees.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SubnetActivity {
-    /// The other operators in those of our committees on this subnet that recently had duties.
+    /// The operators with which we share a committee on this subnet. Only committees with recent duties
+    /// count.
     pub fellows: BTreeSet<OperatorId>,
-    /// A message for this slot or a later one should have arrived by now. It refers to the committee, among
-    /// ours on this subnet, from which we received a message most recently.
+    /// We should by now have received a message on this subnet for this slot or a later one. The slot is
+    /// taken from the duties of our committee that most recently sent a message here.
     pub due: Option<Slot>,
     /// The newest slot for which another operator of our committees on this subnet sent a message.
     pub heard: Option<Slot>,
@@ -35,17 +37,18 @@ pub struct SubnetSilence {
     /// The newest slot for which another committee sent a message on this subnet. Only committees with an
     /// active validator count, since anyone can create a committee without one.
     pub others_heard: Option<Slot>,
-    /// The number of other committees from which messages are expected on this subnet in every epoch. They
-    /// have an active validator and at least three operators outside our committees on the subnet.
+    /// The number of other committees that should send messages on this subnet in every epoch. Each has an
+    /// active validator, and at least three operators that are not in our committees on the subnet.
     pub witnesses: usize,
-    /// The newest slot for which the operators of our silent committee sent a message on any subnet. Only
-    /// operators that we have seen in that committee before count.
+    /// The newest slot for which an operator of our silent committee sent a message on any subnet. This helps
+    /// to distinguish offline operators from a subnet that we are cut off from. Operators that never sent a
+    /// message in that committee are ignored.
     pub heard_elsewhere: Option<Slot>,
 }
 
 impl Overview {
-    /// Returns the activity on each subnet of our committees in `fork`. Empty while our clock is so wrong
-    /// that timely messages are refused.
+    /// Returns the expected and received gossip on each subnet of our committees in `fork`. The result is
+    /// empty while our clock is so wrong that timely messages fail validation.
     ///
     /// Call at most once per slot: while a subnet is silent, this iterates over all validators of the
     /// network.
@@ -86,8 +89,8 @@ impl Overview {
     }
 }
 
-/// Removes the committees whose owner is configured to be served last ([`Rank::Last`]). Such an owner could
-/// trigger the silent-subnet alert at will, by stopping its operators.
+/// Removes the committees whose owner is configured to have the lowest priority ([`Rank::Last`]). Otherwise
+/// such an owner could trigger our alert about a silent subnet at will, by stopping its operators.
 ///
 /// Committees whose duties are failing ([`Rank::Unproven`]) stay, because an honest committee's duties fail
 /// too when we are cut off from its subnet.
@@ -120,8 +123,8 @@ fn subnet_activity(
         let one = all.entry(subnet).or_default();
         let Some(since) = due.get(&committee.id) else { continue };
         one.fellows.extend(committee.members.iter().copied().filter(is_other));
-        // Judge the subnet by the committee from which we last received a message. Otherwise the duties of an
-        // offline committee would make the subnet look silent between the duties of a working one.
+        // If several of our committees share the subnet, use the one from which we last received a message.
+        // Otherwise one offline committee would make the whole subnet look silent.
         if (newest(committee.id), *since) > (one.heard, one.due) {
             (one.heard, one.due) = (newest(committee.id), *since);
             last_heard.insert(subnet, committee.id);

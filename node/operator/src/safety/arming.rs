@@ -64,8 +64,8 @@ pub struct ShareArmer {
 }
 
 impl ShareArmer {
-    /// Creates the loader of key shares for `vault`. `evidence` returns the beacon nodes' current head slots
-    /// and clock offsets, against which our clock is checked.
+    /// Creates the service that loads key shares into `vault` for signing. `evidence` returns the beacon
+    /// nodes' current head slots and clock offsets, against which our clock is checked.
     #[must_use]
     pub fn new(
         vault: Arc<Vault>,
@@ -84,8 +84,9 @@ impl ShareArmer {
         Self { gap: millis.checked_div(self.clock.rules().network.slot_millis()).unwrap_or(0), ..self }
     }
 
-    /// Keeps the justified epoch up to date and retries pending database work ([`Self::retry_pending`]), once
-    /// per slot. Returns only when the slashing protection database has failed permanently.
+    /// Runs the background loop that follows the chain's justified epoch and retries pending database work
+    /// ([`Self::retry_pending`]), once per slot. Returns only when the slashing protection database has
+    /// failed permanently.
     pub async fn follow(self: Arc<Self>, beacon: BeaconNodes) -> HistoryError {
         let slot = Duration::from_millis(self.clock.rules().network.slot_millis());
         let asking = async {
@@ -104,7 +105,8 @@ impl ShareArmer {
                 tokio::time::sleep(slot).await;
             }
         };
-        // A separate loop, so that a hanging beacon node does not delay the recovery of the database.
+        // Retry the database work in its own loop, so that a hanging request to a beacon node does not delay
+        // the recovery of the slashing protection database.
         let looking = async {
             loop {
                 let armer = Arc::clone(&self);
@@ -134,13 +136,15 @@ impl ShareArmer {
         self.vault.complete_floors(floor.map(|floor| (floor.target, floor.slot)), self.justified.get())
     }
 
-    /// Raises the slashing protection watermarks of all loaded key shares to the present. Used when this node
-    /// takes over from another instance of the operator, whose signatures it does not know.
+    /// Raises the slashing protection watermarks of all loaded key shares to the current epoch and the next
+    /// slot. Used when this node takes over from another instance of the operator, whose signatures it does
+    /// not know.
     ///
     /// # Errors
-    /// The clock is in doubt, or the database failed.
+    /// The beacon nodes do not confirm our clock, or the slashing protection database failed.
     pub fn raise_to_present(&self) -> Result<(), ArmFailed> {
-        // Shares stopped by a failed write count too, as they will sign again after the recovery.
+        // Skip the work only if no key share is loaded. Shares that a failed database write has stopped need
+        // new watermarks too, because they will sign again once the database recovers.
         if self.vault.ready() == 0 && self.vault.stopped().is_empty() {
             return Ok(());
         }
@@ -148,10 +152,10 @@ impl ShareArmer {
         Ok(self.recovered_vault().raise_all(self.floor_without_history(now, self.justified.get()))?)
     }
 
-    /// Returns the vault after trying to recover it from a failed write. A caller that retries a write thus
-    /// need not wait for the next [`Self::retry_pending`].
+    /// Tries to recover the slashing protection database from a failed write, and returns the vault. This
+    /// lets a caller retry its write without waiting for the next [`Self::retry_pending`].
     fn recovered_vault(&self) -> &Vault {
-        // If the database still fails, the caller's write reports the error.
+        // Ignore a failed recovery: the caller's next database write will return the error.
         let _ = self.vault.recover();
         &self.vault
     }
@@ -171,8 +175,8 @@ impl ShareArmer {
         current_slot(self.clock.rules(), unix_millis(), last_block, &(self.evidence)(), self.gap)
     }
 
-    /// Returns temporary slashing protection watermarks for a key share that cannot sign until our clock is
-    /// confirmed.
+    /// Returns the minimum slashing protection watermarks (floor) that a key share has until the beacon nodes
+    /// confirm our clock. The share cannot sign until then.
     ///
     /// A newly assigned share has a waiting period that starts at the block timestamp `since`. Returns `None`
     /// for such a share if the timestamp is missing or implausible.
@@ -189,16 +193,18 @@ impl ShareArmer {
         Some(Floor::waiting(&rules.network, since))
     }
 
-    /// Returns the minimum slashing protection watermarks for a key share that is enabled for signing at slot
-    /// `now`. `since` is the timestamp of the execution block that assigned the share to us.
+    /// Returns the minimum slashing protection watermarks (floor) for a key share that is loaded for signing
+    /// ("armed") at slot `now`. `since` is the timestamp of the execution block that assigned the share to
+    /// us.
     fn initial_floor(&self, now: Slot, since: Option<u64>, arming: Arming) -> Floor {
         let (rules, justified) = (self.clock.rules(), self.justified.get());
         let epoch = rules.network.epoch_of(now);
         let since = match (arming, since) {
             (Arming::Resume, _) => return self.floor_without_history(now, justified),
             (Arming::Anew, None) => Some(epoch),
-            // A share assigned before genesis needs no waiting period, as nothing was signed then. A share
-            // from an old block whose timestamp was not fetched is treated the same way.
+            // A newly assigned key share normally waits before it signs. One assigned before genesis need not
+            // wait, as nothing was signed then. The same applies to a share from an old execution block whose
+            // timestamp was not fetched.
             (Arming::Anew, Some(time)) => rules.epoch_at(time.saturating_mul(1_000)),
         };
         since.map_or_else(
@@ -217,14 +223,14 @@ fn permanent_failure(error: HistoryError) -> Option<HistoryError> {
     None
 }
 
-/// Converts the registry's pair of validator and share public keys to the vault's.
+/// Converts a (validator public key, share public key) pair from the registry's type to the vault's.
 const fn to_signer(place: &SharePlace) -> Signer {
     Signer { validator: place.validator, share: place.share }
 }
 
 impl Armer for ShareArmer {
-    /// Records which validator each key share belongs to, and returns the shares that already belong to
-    /// another validator.
+    /// Claims each key share for its validator in the slashing protection database. Returns the shares that
+    /// already belong to another validator.
     fn claim(&self, places: &[SharePlace]) -> Result<Vec<SharePlace>, ArmFailed> {
         let signers: Vec<Signer> = places.iter().map(to_signer).collect();
         let foreign = self.recovered_vault().bind_shares(&signers)?;
@@ -236,7 +242,8 @@ impl Armer for ShareArmer {
         Ok(self.recovered_vault().rebind(&places.iter().map(to_signer).collect::<Vec<_>>())?)
     }
 
-    /// Loads key shares into the vault for signing, each with its initial slashing protection watermarks.
+    /// Loads key shares into the vault for signing ("arms" them), each with its initial slashing protection
+    /// watermarks.
     fn arm(&self, shares: Vec<ShareToArm>, arming: Arming) -> Result<(), ArmFailed> {
         let now = self.checked_slot(shares.iter().filter_map(|share| share.since).max());
         let (mut plain, mut encrypted) = (Vec::new(), Vec::new());
@@ -269,8 +276,8 @@ impl Armer for ShareArmer {
         Ok(())
     }
 
-    /// Unloads key shares from the vault, so that they no longer sign. Their slashing protection watermarks
-    /// are kept.
+    /// Unloads ("disarms") key shares from the vault, so that they no longer sign. Their slashing protection
+    /// watermarks are kept.
     fn disarm(&self, places: &[SharePlace]) -> Result<(), ArmFailed> {
         self.recovered_vault().disarm(&places.iter().map(to_signer).collect::<Vec<_>>())?;
         Ok(())
@@ -293,8 +300,8 @@ impl Armer for ShareArmer {
                     tracing::info!(validator = %exit.validator, slot = %exit.slot, "the owner requested a voluntary exit");
                 }
                 Ok(_) => {}
-                // Too many stored exits is only logged, because an error would stop the registry from
-                // processing blocks.
+                // If the limit on stored exit requests is reached, drop this request and log it. Returning an
+                // error would stop the registry from processing blocks.
                 Err(error @ ExitError::TooMany) => {
                     tracing::error!(validator = %exit.validator, %error, "exit request lost: the owner must request the exit again");
                 }
@@ -304,7 +311,8 @@ impl Armer for ShareArmer {
         Ok(())
     }
 
-    /// Returns the id and generation of the slashing protection database, for comparison at the next start.
+    /// Returns the version (id and generation) of the slashing protection database. The registry compares it
+    /// at the next start to detect a replaced or restored database.
     fn history_version(&self) -> HistoryVersion {
         let history_version = self.vault.history_version();
         HistoryVersion { id: history_version.id, generation: history_version.generation }

@@ -19,15 +19,16 @@ use types::{ChainRules, Slot};
 
 use crate::safety::clock_offset::ClockState;
 
-/// Maximum number of epochs by which the chain may be reported ahead of our clock before the clock check
-/// fails. It also caps how long the chain may go without a block before we suspect that our clock is ahead.
+/// The clock check fails if the chain is reported more than this many epochs ahead of our clock. This is also
+/// the upper limit on how far our clock may be ahead of the newest block.
 const TOLERATED_EPOCHS: u64 = 8;
 
-/// A stored "last used" slot is ignored if it is more than this many epochs in the future. This limits how
-/// long a slot stored under a wrong clock, or from a faulty beacon node, can pause this node's duties.
+/// The stored slot in which this operator last sent messages is ignored if it is more than this many epochs
+/// in the future. This limits how long a wrong clock or a faulty beacon node can pause our duties.
 pub(crate) const REACH_EPOCHS: u64 = 2;
 
-/// Why our clock cannot be trusted. Each message tells the operator what to check.
+/// Why checking our clock against the beacon nodes failed. Each message tells the administrator what to
+/// check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ClockCheckError {
     #[error(
@@ -68,10 +69,11 @@ pub struct TimeEvidence {
 }
 
 impl TimeEvidence {
-    /// Collects the current head slots and clock offsets of the beacon nodes that are on our chain.
+    /// Builds the `TimeEvidence` from the beacon nodes' status: the head slots and clock offsets of the nodes
+    /// that are on our chain.
     #[must_use]
     pub fn of(status: &Status) -> Self {
-        // A beacon node has a score only once it is known to be on our chain.
+        // Skip beacon nodes without a health score: they are not yet known to be on our chain.
         let nodes = status.nodes.iter().filter(|node| node.score.is_some());
         let heads = nodes.clone().filter_map(|node| Some((node.head_slot?, node.syncing)));
         Self { clocks: nodes.filter_map(|node| node.clock).collect(), ..Self::from_heads(&heads) }
@@ -90,16 +92,17 @@ impl TimeEvidence {
         }
     }
 
-    /// Returns the highest head slot among the beacon nodes, or `None` if nothing else supports it. It is
-    /// supported if it is at most one slot after the lowest head slot, or after `dated`, the current slot
-    /// according to the clocks.
+    /// Returns the highest head slot among the beacon nodes, or `None` if it may come from a faulty node. It
+    /// is accepted if it is at most one slot after the lowest head slot, or at most one slot after `dated`
+    /// (the current slot according to the clocks).
     pub(crate) fn undisputed_head(&self, dated: Slot) -> Option<Slot> {
         self.newest_block
             .filter(|head| self.common_block.is_none_or(|common| *head <= common.max(dated).next()))
     }
 
     /// Discards the measured clock offsets unless at least half of the `nodes` beacon nodes have been
-    /// measured. A fast clock is measured sooner than a correct one, so the first measurements are biased.
+    /// measured. The offset of a fast clock becomes known sooner than that of a correct one, so the first
+    /// results are biased.
     pub(crate) fn drop_offsets_if_too_few(mut self, nodes: usize) -> Self {
         if self.clocks.len() < nodes.div_ceil(2) {
             self.clocks.clear();
@@ -150,7 +153,8 @@ impl SigningHorizon {
         let dates = ClockState::default().next_state(&evidence.clocks);
         let ahead = dates.ahead_millis.filter(|ahead| dates.is_off && *ahead > 0);
         let ahead = ahead.map_or(0, |ahead| ahead.unsigned_abs().saturating_sub(dates.error_millis));
-        // The newest block is a lower bound of the time, in case the beacon nodes' clocks are the wrong ones.
+        // The chain has reached at least the slot of its newest block, even if the beacon nodes' clocks are
+        // slow.
         let chain = slot_at(now.saturating_sub(ahead)).max(evidence.newest_block.unwrap_or_default());
         let (own, end_of_epoch) = (slot_at(now), rules.network.last_slot(rules.network.epoch_of(chain)));
         Self { attestations: own.min(end_of_epoch), blocks: own.min(chain.next()) }
@@ -185,8 +189,8 @@ pub(crate) fn current_slot(
     let dates = ClockState::default().next_state(&evidence.clocks);
     let is_off = dates.is_off_by(Duration::from_millis(rules.network.slot_millis()));
     let ahead_millis = dates.ahead_millis.filter(|_| is_off).unwrap_or(0);
-    // A head block in this or the previous slot confirms our clock. It outweighs the measured offset, which
-    // comes from HTTP `Date` headers that a proxy may have set.
+    // If the head block is from this or the previous slot, our clock is not ahead, whatever offset was
+    // measured. The offset comes from HTTP `Date` headers, which a proxy may have set.
     if ahead_millis > 0 && head.next() < slot_at(now) {
         return Err(ClockCheckError::AheadOfBeaconClocks { millis: ahead_millis.unsigned_abs() });
     }
@@ -202,7 +206,8 @@ pub(crate) fn current_slot(
     if latest > head.saturating_add(gap.max(rules.network.slots_per_epoch()).min(tolerated)) {
         return Err(ClockCheckError::Ahead { now: latest, block: head });
     }
-    // A single faulty beacon node must not raise a share's watermarks far into the future.
+    // Reject a slot far ahead of our clock. Otherwise one faulty beacon node could raise a key share's
+    // slashing protection watermarks far into the future.
     if latest > ours.saturating_add(tolerated) {
         return Err(ClockCheckError::Behind { now: ours, reported: latest });
     }

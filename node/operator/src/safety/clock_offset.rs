@@ -24,7 +24,7 @@ const ALARM_OFFSET: Duration = Duration::from_millis(100);
 /// Clock difference that beacon nodes tolerate in gossip (`MAXIMUM_GOSSIP_CLOCK_DISPARITY`, consensus-specs).
 const MAX_GOSSIP_DISPARITY: Duration = Duration::from_millis(500);
 
-/// The offset of our clock from the beacon nodes' clocks, and whether the alarm is raised.
+/// The offset of our clock from the beacon nodes' clocks, and whether it is large enough to raise an alarm.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct ClockState {
     /// How far our clock is ahead of the beacon nodes' clocks, in milliseconds; negative if it is behind.
@@ -36,7 +36,7 @@ pub struct ClockState {
     pub is_off: bool,
 }
 
-/// A change of the clock alarm between two measurements.
+/// Whether the alarm about our clock's offset from the beacon nodes was raised or cleared by a measurement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum AlarmChange {
     /// The alarm was raised.
@@ -59,7 +59,8 @@ impl ClockState {
         }
     }
 
-    /// Returns how the clock alarm changes from this state to `next`, if it does.
+    /// Returns whether the clock offset alarm is raised or cleared in going from this state to `next`, or
+    /// `None` if it is unchanged.
     pub(crate) const fn alarm_change(self, next: Self) -> Option<AlarmChange> {
         match (self.is_off, next.is_off) {
             (false, true) => Some(AlarmChange::Raised),
@@ -76,13 +77,13 @@ impl ClockState {
         known.unwrap_or(0).clamp(most.saturating_neg(), most)
     }
 
-    /// Returns the delay in milliseconds for a slot's first messages, so that peers do not reject them as too
-    /// early when our clock is ahead.
+    /// Returns how many milliseconds to delay a slot's first messages when our clock is ahead, so that peers
+    /// do not discard them as too early.
     pub(crate) fn send_delay_ms(self) -> u64 {
         u64::try_from(self.known_ahead_millis()).unwrap_or(0)
     }
 
-    /// Returns `true` if the clock offset minus its measurement error exceeds `bound`.
+    /// Returns `true` if our clock is off by more than `bound`, even after subtracting the measurement error.
     pub(crate) fn is_off_by(self, bound: Duration) -> bool {
         let ahead = self.ahead_millis.map_or(0, i64::unsigned_abs);
         Duration::from_millis(ahead.saturating_sub(self.error_millis)) > bound
@@ -98,14 +99,15 @@ impl ClockState {
                 .is_some_and(|ahead| Duration::from_millis(ahead.unsigned_abs()) > MAX_GOSSIP_DISPARITY)
     }
 
-    /// Returns the measured clock offset if the alarm is raised.
+    /// Returns our clock's offset from the beacon nodes if it is large enough to be a problem (the alarm is
+    /// raised).
     #[must_use]
     pub fn problem(&self) -> Option<health::ClockOffset> {
         let ahead_millis = self.ahead_millis.filter(|_| self.is_off)?;
         Some(health::ClockOffset { ahead_millis, error_millis: self.error_millis })
     }
 
-    /// Returns the health reason to report if the clock alarm is raised.
+    /// Returns the problem (`Reason`) for the readiness check if our clock's offset has raised the alarm.
     #[must_use]
     pub fn reason(&self, slot_millis: u64) -> Option<Reason> {
         let offset = self.problem()?;

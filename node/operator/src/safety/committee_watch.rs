@@ -17,7 +17,7 @@ use crate::state::directory::Directory;
 use crate::state::validator_statuses::ValidatorStatuses;
 
 /// Every committee with an active validator should have had a duty within this many epochs of this node's
-/// first duty. This allows for the epoch that key shares skip when the slashing protection database is new.
+/// first duty. The margin covers a new slashing protection database, with which key shares skip an epoch.
 const FIRST_EPOCHS: u64 = 3;
 
 /// The inputs for evaluating the health of our committees.
@@ -57,8 +57,8 @@ impl CommitteeWatch {
         self.acknowledged.store(committees);
     }
 
-    /// Evaluates the health of each of our committees and logs the changes. It also tells the record of duty
-    /// outcomes (the ledger) which committees are expected to fail, so that their failures raise no alert.
+    /// Evaluates the health of each of our committees and logs the changes. It also mutes the duty failure
+    /// alerts of committees that are expected to fail.
     pub(crate) fn evaluate(&self, sources: HealthInputs<'_>, now: Slot) {
         let HealthInputs { rules, directory, quorums, ledger, .. } = sources;
         let mut counts = count_validators(sources, now);

@@ -33,10 +33,11 @@ use duty::runner::ShareObject;
 use sha2::{Digest, Sha256};
 use types::{BeaconRole, Epoch, Root, ValidatorIndex};
 
-/// Number of epochs without liveness after which a validator passes the doppelganger check.
+/// A validator passes the doppelganger check after the beacon nodes report it as not live in this many
+/// consecutive epochs.
 const QUIET_EPOCHS: u8 = 2;
 
-/// The current slot's position in its epoch, for scheduling liveness queries.
+/// The per-slot input of the doppelganger check: the current epoch, and whether this is its last slot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct EpochTick {
     /// The current epoch.
@@ -71,15 +72,16 @@ impl ValidatorCheck {
         self.remaining == 0 || self.saw_quorum
     }
 
-    /// Counts an epoch in which the validator was not live.
+    /// Records an epoch in which the validator was not live, which brings it one epoch closer to passing the
+    /// doppelganger check.
     fn record_quiet_epoch(&mut self) {
         self.remaining = self.remaining.saturating_sub(1);
         self.alive = false;
     }
 }
 
-/// Returns the duty role of `object` if it must not be signed until its validator has passed the doppelganger
-/// check. Returns `None` if it may always be signed.
+/// Returns the duty role of `object` if doppelganger protection withholds its signature until the validator
+/// has passed the check. Returns `None` if the object may always be signed.
 pub(crate) const fn withheld_role(object: &ShareObject) -> Option<BeaconRole> {
     match object {
         ShareObject::Randao(_) | ShareObject::Block(_) | ShareObject::Envelope(_) => {
@@ -100,7 +102,7 @@ pub(crate) const fn withheld_role(object: &ShareObject) -> Option<BeaconRole> {
 /// The progress of the doppelganger check over all our validators.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct DoppelgangerStatus {
-    /// Number of validators that have not passed the check, and so sign nothing slashable.
+    /// Number of validators that have not passed the doppelganger check, and so sign nothing slashable.
     pub watched: usize,
     /// Number of validators still in the doppelganger check that were live although this node did not sign
     /// for them.
@@ -146,8 +148,9 @@ impl Doppelganger {
         self.build_query(tick.epoch)
     }
 
-    /// Builds and records the liveness query for the epoch before `now`. Returns `None` if all validators
-    /// have passed the doppelganger check, or at genesis, where the missing epoch counts as not live.
+    /// Builds the liveness query for the epoch before `now`, and marks it as pending. Returns `None` if all
+    /// validators have passed the doppelganger check. At genesis there is no previous epoch: all validators
+    /// count as not live, and no query is sent.
     fn build_query(&mut self, now: Epoch) -> Option<LivenessQuery> {
         let open: Vec<_> = self.validators.iter().filter(|(_, watched)| !watched.is_safe()).collect();
         let validators: Vec<_> = open.into_iter().map(|(index, _)| *index).collect();
@@ -197,7 +200,7 @@ impl Doppelganger {
         self.validators.get(&index).copied().is_some_and(ValidatorCheck::is_safe)
     }
 
-    /// Returns a hash of the indices of all tracked validators.
+    /// Returns a hash of the indices of all validators that doppelganger protection tracks.
     fn indices_hash(&self) -> Root {
         let hash = self
             .validators
@@ -285,8 +288,9 @@ impl DoppelgangerWatch {
         }
     }
 
-    /// Returns a hash of our validators' indices if they have all passed the doppelganger check, so that a
-    /// standby node can skip it. Returns `None` otherwise, or if the protection is disabled.
+    /// Returns a hash of our validators' indices if all have passed (cleared) the doppelganger check. A
+    /// standby node with the same validators can then skip the check. Returns `None` otherwise, or if the
+    /// protection is disabled.
     pub(crate) fn cleared_digest(&self) -> Option<Root> {
         self.lock().filter(|rules| rules.status().watched == 0).map(|rules| rules.indices_hash())
     }

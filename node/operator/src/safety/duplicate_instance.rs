@@ -46,14 +46,15 @@ const MAX_SENT_MESSAGES: usize = 1 << 17;
 
 type Digest = [u8; 32];
 
-/// The message by which a duplicate instance of this operator was detected.
+/// Evidence of a duplicate instance of this operator: details of a message that is signed with our operator
+/// key but was not sent by this process.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DuplicateInstance {
     /// This operator.
     pub operator: OperatorId,
-    /// The slot of the message's duty.
+    /// The duty slot of the message that revealed the duplicate instance.
     pub slot: Slot,
-    /// The role of the message's duty.
+    /// The duty role of the message that revealed the duplicate instance.
     pub role: RunnerRole,
     /// The peer that relayed the message.
     pub from: String,
@@ -79,12 +80,14 @@ struct SentMessages {
     by_slot: BTreeMap<Slot, HashSet<Digest>>,
     count: usize,
     bound: usize,
-    /// Messages sent up to this slot may come from an earlier process of this operator.
+    /// Messages sent up to this slot are not taken as proof of a duplicate instance, because they may come
+    /// from this node before its restart.
     start: Slot,
     /// The time at which duplicate detection was enabled, by the monotonic clock and in Unix milliseconds.
     /// Used to notice jumps of the wall clock.
     begun: Option<(Instant, u64)>,
-    /// The latest slot whose message digests were dropped because the record was full.
+    /// The latest slot whose digests were evicted to stay within the capacity. Messages sent up to this slot
+    /// can no longer be recognised as ours, so they are not checked.
     forgotten: Slot,
 }
 
@@ -102,8 +105,8 @@ impl SentMessages {
         }
     }
 
-    /// Records a sent message's digest. If the record then exceeds its capacity, the oldest slots are
-    /// dropped.
+    /// Records the digest of a message that this process sent. Evicts the oldest slots' digests if the
+    /// capacity is exceeded.
     fn record_sent(&mut self, slot: Slot, digest: Digest) {
         if self.by_slot.entry(slot).or_default().insert(digest) {
             self.count = self.count.saturating_add(1);
@@ -140,7 +143,8 @@ pub(crate) fn earliest_send_slot(rules: &ChainRules, role: RunnerRole, slot: Slo
 pub(crate) enum SearchStage {
     /// Searching for a duplicate instance under a temporary peer id, while connected to `peers` peers.
     Hidden { peers: usize },
-    /// The node is connected under its permanent peer id, but does not perform duties yet.
+    /// The node is connected under its permanent peer id, rather than the temporary one used to search for a
+    /// duplicate instance, but does not perform duties yet.
     Silent,
     /// Performing duties.
     Active,
@@ -172,8 +176,8 @@ impl Default for DuplicateDetector {
 impl DuplicateDetector {
     /// Enables the detection of a duplicate instance, for messages sent after the slot `start`.
     ///
-    /// Call it again for each search. Otherwise a node that started with a fast clock would detect nothing
-    /// until that future slot.
+    /// Call it again at the start of each search. If the clock was fast at an earlier call, `start` would
+    /// otherwise stay in the future, and nothing would be detected until then.
     pub(crate) fn detect_after(&self, start: Slot) {
         let mut sent = self.sent.lock();
         (sent.start, sent.begun) = (start, Some((Instant::now(), unix_millis())));
@@ -191,7 +195,7 @@ impl DuplicateDetector {
         if slots > rules.network.slots_per_epoch() { slots } else { 0 }
     }
 
-    /// Publishes this node's stage in the search for a duplicate instance.
+    /// Sets this node's stage in the search for a duplicate instance, and notifies the subscribers.
     pub(crate) fn set_stage(&self, stage: SearchStage) {
         self.has_worked.fetch_or(stage == SearchStage::Active, Ordering::Relaxed);
         self.stage.send_replace(stage);
@@ -214,8 +218,8 @@ impl DuplicateDetector {
         }
     }
 
-    /// Returns `true` if a duplicate instance sent the message. Unlike [`Self::check_received`], it does not
-    /// report the duplicate.
+    /// Returns `true` if the message is foreign: sent by a duplicate instance of this operator. Unlike
+    /// [`Self::check_received`], it does not notify the subscribers.
     pub(crate) fn is_foreign(&self, message: &SsvMessage, (slot, from): (Slot, Slot)) -> bool {
         self.sent.lock().is_foreign(slot, from, &message.signed_digest())
     }

@@ -28,8 +28,8 @@ use types::{Address, PublicKeyBytes, Slot};
 use crate::clock::SlotClock;
 use crate::safety::handover::Handovers;
 
-/// The registry's age limit must exceed the follow distance by at least this many slots. That lets us sign a
-/// block even if the two slots before it were empty.
+/// The maximum registry age that allows signing must exceed the execution follow distance by at least this
+/// many slots. That lets us sign a block even if the two slots before it were empty.
 const MIN_MARGIN_SLOTS: u64 = 3;
 
 /// Returns the slot of the newest block that a beacon node knows.
@@ -79,9 +79,9 @@ impl Freshness {
         self.coverage(&self.registry.borrow(), |tip| !tip.leaving.contains(validator)).covers(slot)
     }
 
-    /// Creates the check that delays signing for validators that moved here from other operators. It is
-    /// disabled if the registry's age limit exceeds an epoch: with that setting, the node's administrator
-    /// accepts that the old and new committees may sign at the same time.
+    /// Creates the `Handovers` check, which delays signing for validators that moved here from other
+    /// operators. It is disabled if the registry's age limit exceeds an epoch: with that setting, the node's
+    /// administrator accepts that the old and new committees may sign at the same time.
     pub(crate) fn handovers(&self) -> Handovers {
         let epoch = self.slots_to_secs(self.clock.rules().network.slots_per_epoch());
         let registry = (self.limit.as_secs() <= epoch).then(|| self.registry.clone());
@@ -101,22 +101,24 @@ impl Freshness {
         self.registry.borrow().tip.iter().flat_map(|tip| &tip.recipients).copied().collect()
     }
 
-    /// Returns the registry's age at the current slot.
+    /// Returns how old our copy of the registry is: the time from the last execution block read to the start
+    /// of the current slot.
     #[must_use]
     pub fn age(&self) -> RegistryAge {
         self.age_at_slot(self.clock.slot())
     }
 
-    /// Returns the registry's age at the start of `slot`, together with what keeps it from being more recent.
+    /// Returns the registry's age at the start of `slot`, and what its sync is waiting for (such as the
+    /// execution client).
     fn age_at_slot(&self, slot: Slot) -> RegistryAge {
         let status = self.registry.borrow().clone();
         let coverage = self.coverage(&status, |_| true);
         RegistryAge { awaited: self.sync_blocker(&status, coverage.read), ..coverage.age_at(slot) }
     }
 
-    /// Returns the time span in which the registry is recent enough to sign. It follows from the last applied
-    /// execution block. Later blocks that are read but not applied extend it, if `counts` returns `true` for
-    /// them.
+    /// Returns the time span in which our copy of the registry is recent enough to sign, measured from the
+    /// last applied execution block. Later blocks that are read but not applied (the tip) extend the span if
+    /// `counts` returns `true` for them.
     fn coverage(&self, status: &RegistryStatus, counts: impl FnOnce(&Tip) -> bool) -> Coverage<'_> {
         let limit = self.limit.as_secs();
         let by_cursor = Coverage { clock: &self.clock, read: status.block_time, limit };
@@ -128,20 +130,21 @@ impl Freshness {
         let until = cursor.saturating_add(limit).max(self.signable_until(tip.block_time));
         match until.checked_sub(read) {
             Some(limit) => Coverage { read: Some(read), limit, ..by_cursor },
-            // With a follow distance of more than an epoch, signing may end before the newest unapplied
-            // block's own slot. Use the last applied block alone then.
+            // If the follow distance exceeds an epoch, the deadline for signing can be earlier than the
+            // newest block that was read. In that case, compute the registry's age from the last applied
+            // block.
             None => by_cursor,
         }
     }
 
-    /// Returns the start of the last slot (Unix seconds) that may be signed on the strength of an execution
-    /// block that is read but not applied yet. `time` is that block's timestamp.
+    /// Returns the start (Unix seconds) of the last slot that we may sign for, given that the registry has
+    /// read, but not yet applied, an execution block with the timestamp `time`.
     fn signable_until(&self, time: u64) -> u64 {
         let (network, limit) = (&self.clock.rules().network, self.limit.as_secs());
         let settled = self.slot_at(time).saturating_sub(network.follow_distance);
         let last = network.last_slot(network.epoch_of(settled).next());
-        // If the configured age limit exceeds one epoch, the node's administrator accepts that we may sign
-        // alongside a moved validator's new committee for the extra time.
+        // A registry age limit above one epoch extends the deadline by the excess. With that setting, the
+        // administrator accepts that a moved validator's old and new committees may both sign for that long.
         let accepted = limit.saturating_sub(self.slots_to_secs(network.slots_per_epoch()));
         time.saturating_add(limit).min(slot_start_secs(&self.clock, last).saturating_add(accepted))
     }
@@ -212,7 +215,7 @@ impl Coverage<'_> {
         !self.age_at(slot).is_too_old()
     }
 
-    /// Returns the registry's age at the start of `slot`, with the applicable limit.
+    /// Returns the registry's age at the start of `slot`, and the maximum age at which signing is allowed.
     fn age_at(&self, slot: Slot) -> RegistryAge {
         let seconds = self.read.map(|read| slot_start_secs(self.clock, slot).saturating_sub(read));
         RegistryAge { seconds, limit_seconds: self.limit, ..RegistryAge::default() }
@@ -238,15 +241,15 @@ pub(crate) mod tests {
         (sender, Freshness::new(Arc::new(SlotClock::new(Arc::clone(rules))), registry, None))
     }
 
-    /// If we miss a validator's removal, in whichever slot, our last signature precedes its new operators'
-    /// first epoch.
+    /// Even if we miss a validator's removal from our committee, we stop signing before its new operators
+    /// start.
     #[test]
     fn nothing_is_signed_for_the_epochs_of_a_validators_next_operators() {
         let rules = crate::committee::tests::chain();
         let per_epoch = rules.network.slots_per_epoch();
         let clock = SlotClock::new(Arc::clone(&rules));
         for removed in 10 * per_epoch..11 * per_epoch {
-            // The last block that we read is the one just before the removal.
+            // The registry stops one block short of the block that removes the validator.
             let read = clock.start_of(Slot(removed - 1)) / 1_000;
             let (_registry, freshness) = read_until(&rules, Some(read));
             let signed = (removed..removed + 3 * per_epoch).filter(|slot| freshness.covers(Slot(*slot)));

@@ -40,8 +40,8 @@ use crate::state::validator_statuses::ValidatorStatuses;
 /// (`ssv doppelganger/doppelganger.go`).
 const LIVENESS_GRACE_MS: u64 = 100;
 
-/// The state that the safety checks and health monitors share: doppelganger protection, clock offset, CPU
-/// lag, committee health and recent duty outcomes.
+/// The shared state of the safety checks and health monitors ("guards"): doppelganger protection, clock
+/// offset, CPU lag, committee health and recent duty outcomes.
 #[derive(Default)]
 pub(crate) struct Guards {
     pub watch: DoppelgangerWatch,
@@ -223,7 +223,7 @@ impl Monitors {
         age.is_too_old()
     }
 
-    /// Updates the status of each of our validators, and logs the changes.
+    /// Recomputes the status of each of our validators, and logs the changes.
     fn update_validator_statuses(&self) {
         let directory = self.directory.load();
         let now = condition::own_conditions(&directory, &self.statuses, &(self.stopped)());

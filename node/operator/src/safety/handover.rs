@@ -30,17 +30,17 @@ use crate::clock::SlotClock;
 /// If more than one in this many slots is empty, we suspect a chain split. On mainnet about one slot in a
 /// hundred is empty.
 const SLOTS_PER_EMPTY: u64 = 16;
-/// The wait of a validator that moved here from other operators is never restarted for this many empty slots
-/// or fewer, however few slots were counted.
+/// Up to this many empty slots are always tolerated: they do not restart the waiting period of a validator
+/// that moved here from other operators.
 const FREE_EMPTY_SLOTS: u64 = 4;
-/// Length, in slots, of the window in which empty slots are counted to detect a chain split. In a shorter
-/// window, a branch with four fifths of the stake would sometimes look like the whole chain.
+/// Length, in slots, of the window in which empty slots are counted to detect a chain split. With a shorter
+/// window, a split in which our branch has 80% of the stake would sometimes go unnoticed.
 const COUNTED_SLOTS: u64 = 128;
 /// The window in which empty slots are counted slides forward in steps of at least this many slots.
 const STEP_SLOTS: u64 = 32;
-/// A validator that moved here waits for a chain with few empty slots only during this many epochs after its
-/// removal from its old operators. After that, a justified epoch later than the removal is enough, because
-/// some testnets always have too many empty slots.
+/// For this many epochs after a validator leaves its old operators, it may start signing here only if the
+/// chain has few empty slots (no sign of a chain split). After that, any justified epoch later than its
+/// removal is enough, because some testnets always have many empty slots.
 const WATCHED_EPOCHS: u64 = 256;
 
 /// The number and slot of an execution block.
@@ -59,8 +59,8 @@ pub struct Handover {
     removed: Epoch,
     /// The first epoch in which the validator may sign.
     from: Epoch,
-    /// The execution blocks at which the window for counting empty slots starts now (the first one) and will
-    /// start later.
+    /// The first entry is the execution block at which the window for counting empty slots starts. The others
+    /// become the start in turn as the window slides forward.
     starts: VecDeque<BlockAt>,
 }
 
@@ -86,24 +86,25 @@ impl Handover {
         let (is_only_branch, is_in_doubt) = if epoch < self.removed.saturating_add(WATCHED_EPOCHS) {
             let (slots, empty) = self.count_empty_slots(network, slot, newest);
             let is_recent = source.is_none_or(|source| source.saturating_add(2) >= epoch);
-            // Any excess of empty slots postpones signing, even one too small to restart the wait. This does
-            // not apply on testnets with short epochs, where a single empty slot would be an excess at first.
+            // Postpone signing whenever the proportion of empty slots is above the limit, even if they are
+            // too few to restart the waiting period. Testnets with short epochs are exempt, because there a
+            // single empty slot could exceed the limit.
             let is_in_doubt = empty > slots / SLOTS_PER_EMPTY && network.slots_per_epoch() > SLOTS_PER_EMPTY;
             (empty <= FREE_EMPTY_SLOTS.max(slots / SLOTS_PER_EMPTY) && is_recent, is_in_doubt)
         } else {
             (source.is_none_or(|source| source > self.removed), false)
         };
         if !is_only_branch {
-            // Restart the wait. Count it from no later than the epoch after the newest block, so that a fast
-            // clock does not prolong it.
+            // The chain may have split, so restart the validator's two-epoch waiting period. It starts no
+            // later than the epoch after the newest block's, so that a fast clock does not prolong it.
             let now = epoch.min(network.epoch_of(newest.slot).next());
             self.from = self.from.max(now.saturating_add(2));
         }
         is_only_branch && !is_in_doubt && epoch >= self.from
     }
 
-    /// Slides the window of recent slots forward, and returns its length in slots and how many of them have
-    /// no block.
+    /// Counts the empty slots in a sliding window of recent slots. Advances the window, and returns (its
+    /// length in slots, the number of empty slots).
     fn count_empty_slots(&mut self, network: &NetworkRules, slot: Slot, newest: BlockAt) -> (u64, u64) {
         let lies_back = |block: &BlockAt, slots| block.slot.saturating_add(slots) <= newest.slot;
         if self.starts.back().is_none_or(|last| lies_back(last, STEP_SLOTS)) {
@@ -132,15 +133,17 @@ enum WaitState {
 /// **Bound**: one entry for each move that the registry lists.
 #[derive(Default)]
 struct MovedValidators {
-    /// The registry's list of moved validators as of the last update of `stages`.
+    /// The validators that moved here from other operators, as the registry listed them when `stages` was
+    /// last updated.
     moves: Arc<BTreeMap<PublicKeyBytes, Move>>,
     stages: BTreeMap<PublicKeyBytes, WaitState>,
-    /// Whether the warning about waiting validators has been logged.
+    /// Whether we have logged the warning that validators moved from other operators cannot sign yet.
     is_logged: bool,
 }
 
 impl MovedValidators {
-    /// Drops the entries of validators that were removed, or have moved again, since the last call.
+    /// Drops the waiting state of validators that have left this operator, or have moved again, since the
+    /// last call.
     fn drop_outdated(&mut self, moves: &Arc<BTreeMap<PublicKeyBytes, Move>>) {
         if !Arc::ptr_eq(&self.moves, moves) {
             let before = std::mem::replace(&mut self.moves, Arc::clone(moves));
@@ -148,12 +151,14 @@ impl MovedValidators {
         }
     }
 
-    /// Returns the states of the moved validators that were not allowed to sign their last duty.
+    /// Returns the states of the validators that moved here from other operators and were not yet allowed to
+    /// sign their last duty.
     fn waiting_states(&self) -> impl Iterator<Item = &WaitState> {
         self.stages.values().filter(|stage| matches!(stage, WaitState::Waiting { is_held: true, .. }))
     }
 
-    /// Logs when the first moved validator starts to wait, and when the last one stops.
+    /// Logs a warning when validators that moved here from other operators start having to wait before they
+    /// sign, and a notice when none is waiting any more.
     fn log_change(&mut self, validator: PublicKeyBytes, is_held: bool) {
         if is_held && !self.is_logged {
             self.is_logged = true;
@@ -210,14 +215,16 @@ impl Handovers {
         });
         let WaitState::Waiting { handover, is_held } = stage else { return true };
         let is_allowed = handover.allows(network, slot, source, newest);
-        // The wait ends for good once the validator has attested. Only the slashing protection database shows
-        // that, because a later check may have refused an attestation that was allowed here.
+        // A moved validator's waiting period ends permanently with its first attestation here. Look that up
+        // in the slashing protection database, because an attestation allowed by this function may still have
+        // been refused by a later check.
         if !is_allowed && last_target(&signer.share) >= Some(begins) {
             *stage = WaitState::Over;
             table.log_change(signer.validator, false);
             return true;
         }
-        // Every newly registered validator waits until the epoch `begins`, so only a longer wait is reported.
+        // Every newly registered validator must wait until the epoch `begins` before it signs. Report this
+        // validator as waiting only if it still cannot sign in that epoch or later.
         let is_waiting = !is_allowed && network.epoch_of(slot) >= begins;
         *is_held = is_waiting;
         table.log_change(signer.validator, is_waiting);

@@ -12,7 +12,8 @@ use crate::safety::lease::{ClaimedSlots, Lease};
 
 /// A remote signer that holds the operator's RSA key.
 pub trait MessageSigner: Send + Sync {
-    /// Signs a message to the other operators. Blocks for a bounded time.
+    /// Asks the remote signer to sign an SSV message with the operator's RSA key. Blocks the thread for a
+    /// bounded time.
     ///
     /// # Errors
     /// [`SignError::Remote`].
@@ -29,7 +30,7 @@ pub enum OperatorKey {
 }
 
 impl OperatorKey {
-    /// Signs a message with the operator's RSA key. Blocks.
+    /// Signs a message with the operator's RSA key, blocking the calling thread.
     ///
     /// # Errors
     /// [`SignError`].
@@ -59,7 +60,7 @@ pub struct Identity {
     own_slots: Option<Arc<ClaimedSlots>>,
 }
 
-/// Why a message was not signed.
+/// Why an SSV message could not be signed with the operator's RSA key.
 #[derive(Debug, thiserror::Error)]
 pub enum SignError {
     /// The RSA library returned an error.
@@ -105,8 +106,9 @@ impl Identity {
         matches!(self.key, OperatorKey::Local(_))
     }
 
-    /// Runs a job that signs with the operator key. A local key uses the crypto pool. A remote signer uses a
-    /// blocking thread, so that waiting for it does not delay gossip verification.
+    /// Runs `work`, a job that signs with the operator key. With a local key it runs on the crypto thread
+    /// pool. With a remote signer it runs on a blocking thread, so that waiting for the signer does not delay
+    /// gossip verification.
     pub(crate) async fn run<T: Send + 'static>(
         &self,
         pool: &CryptoPool,

@@ -17,7 +17,7 @@ use crate::pool::{CryptoPool, Priority};
 use crate::safety::guards::Guards;
 
 const SAMPLES_PER_SLOT: u64 = 4;
-/// Number of lag measurements that are averaged: four slots' worth.
+/// Number of CPU lag measurements that are averaged: four slots' worth.
 const SAMPLES: usize = 16;
 /// A single measurement of CPU lag counts as at most the slot length divided by this, so that one stall of
 /// the process is not reported as overload.
@@ -29,14 +29,14 @@ const STARVED_SLOT_DIVISOR: u64 = 24;
 /// s slots.
 const STRAINED_SLOT_DIVISOR: u64 = 96;
 
-/// How long tasks wait for the CPU.
+/// CPU lag: how long this node's tasks wait before they get to run.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Lag {
-    /// The mean wait over the last four slots, in milliseconds.
+    /// The mean time that tasks waited for the CPU over the last four slots, in milliseconds.
     pub millis: u64,
-    /// Whether the wait is long enough to explain late duties.
+    /// Whether tasks wait for the CPU long enough to explain late duties.
     pub is_strained: bool,
-    /// Whether the wait is so long that duties cannot finish in time.
+    /// Whether tasks wait for the CPU so long that duties cannot finish in time.
     pub is_starved: bool,
 }
 
@@ -56,7 +56,7 @@ impl Lag {
         }
     }
 
-    /// Returns the health reason to report if the CPU is overloaded.
+    /// Returns the problem (`Reason`) for the readiness check if the CPU is overloaded.
     #[must_use]
     pub fn reason(&self) -> Option<Reason> {
         self.is_starved.then_some(Reason::Overloaded { millis: self.millis })
@@ -70,7 +70,8 @@ pub(crate) async fn monitor(guards: Arc<Guards>, pool: CryptoPool, journal: Jour
     loop {
         let start = Instant::now();
         sleep(Duration::from_millis(pause)).await;
-        // The elapsed time is the measurement, whether the job finished or timed out.
+        // Queue an empty job to measure how long it waits for the CPU. Only the elapsed time matters, so a
+        // timeout is not an error.
         let _ = timeout(Duration::from_millis(longest), pool.run_at(Priority::Later, || ())).await;
         samples.truncate(SAMPLES.saturating_sub(1));
         samples

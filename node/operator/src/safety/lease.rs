@@ -16,13 +16,13 @@ use types::{CommitteeId, OperatorId, Root, RunnerRole, Slot, Thresholds};
 const KEPT_CLAIMS: usize = 128;
 
 /// A node's claim to perform one slot's duties for its standby group (several nodes that run one operator).
-/// It carries the state that the next active node needs.
+/// It includes the results of safety checks, so that a node that takes over need not repeat them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SlotClaim {
     /// The slot.
     pub slot: Slot,
-    /// Whether a search found no duplicate instance outside the standby group, and the group has been active
-    /// ever since.
+    /// Whether this operator is known to have no duplicate instance outside its standby group: a search found
+    /// none, and the group has been active ever since.
     pub is_alone: bool,
     /// A hash of our validators' indices, if all of them have passed the doppelganger check.
     pub cleared: Option<Root>,
@@ -30,7 +30,8 @@ pub struct SlotClaim {
 
 /// The lease that makes one node of a standby group (several nodes that run one operator) the active one.
 pub trait Lease: Send + Sync {
-    /// Returns `true` if this node holds the lease, as far as it knows.
+    /// Returns `true` if this node believes that it holds the lease, which makes it the active node of its
+    /// standby group.
     fn is_held(&self) -> bool;
 
     /// Returns the latest slot claim of any member of the standby group.
@@ -40,16 +41,17 @@ pub trait Lease: Send + Sync {
     /// that slot's duties.
     fn claim(&self, claim: SlotClaim) -> Pin<Box<dyn Future<Output = bool> + Send + '_>>;
 
-    /// Tells the lease that the duty scheduler is alive and has reached a new slot. A node whose scheduler is
-    /// stuck must not keep the lease.
+    /// Sends the duty scheduler's heartbeat to the lease, once per slot. A node whose scheduler is stuck must
+    /// not keep the lease.
     fn tick(&self);
 
-    /// Reports that an honest operator's message was received for this slot's committee duty. The members of
-    /// the standby group compare these slots to find one that is cut off from the network.
+    /// Reports to the lease that this node received ("heard") committee duty messages for `slot` from f + 1
+    /// operators. The members of the standby group compare these slots to find a member that is cut off from
+    /// the network.
     fn heard_committee(&self, slot: Slot);
 
-    /// Reports a duplicate instance of this operator outside the standby group. The next lease holder must
-    /// search for it before it starts duties.
+    /// Reports to the lease that this node detected a duplicate instance of this operator outside the standby
+    /// group. The next lease holder must search for it before it starts duties.
     fn heard_duplicate_instance(&self);
 }
 
@@ -67,14 +69,14 @@ struct ClaimState {
     /// The latest slot in which an earlier lease holder took part in a committee duty. It may be in the
     /// future if that node's clock was wrong.
     last_consensus: Option<Slot>,
-    /// The latest slot in which a newly started instance of this operator sent a probe message to find
-    /// duplicates, and this node left the answer to another member of the standby group.
+    /// The latest slot in which another instance of this operator probed for duplicates at its start-up, and
+    /// this node did not answer because that was up to another member of the standby group.
     last_probe: Option<Slot>,
-    /// The latest slot for which we told the lease that other operators' messages are arriving
-    /// ([`Lease::heard_committee`]).
+    /// The latest slot for which we reported to the standby group that this node receives other operators'
+    /// messages ([`Lease::heard_committee`]).
     last_reported: Option<Slot>,
-    /// For each committee and operator, the slot of the latest committee duty for which a message was
-    /// received. A committee is dropped once none of its slots is later than `last_reported`.
+    /// The latest committee duty slot for which each operator sent us a message, by committee. A committee is
+    /// dropped once all its slots are at or before `last_reported`.
     senders: BTreeMap<CommitteeId, BTreeMap<OperatorId, Slot>>,
 }
 
@@ -140,9 +142,9 @@ impl ClaimedSlots {
         }
     }
 
-    /// Returns `true` if no duplicate instance can be running outside the standby group: `claim` says so, and
-    /// no instance has sent a probe message to find duplicates since. If the lease holder failed, such a
-    /// probe may have gone unanswered, and its sender may have started.
+    /// Returns `true` if no duplicate instance of this operator can be running outside the standby group.
+    /// That requires `claim.is_alone`, and that no starting instance has probed for duplicates since the
+    /// claim. A failed lease holder may have left such a probe unanswered, letting its sender start duties.
     pub(crate) fn rules_out_duplicate(&self, claim: SlotClaim) -> bool {
         claim.is_alone && self.claimed.lock().last_probe < Some(claim.slot)
     }
@@ -157,8 +159,8 @@ impl ClaimedSlots {
 
     /// Returns `true` if no other member of the standby group can have sent a message for this role and slot.
     ///
-    /// That holds only for committee duties. A node that takes over restarts exits, registrations and
-    /// proposer preferences with their original slots.
+    /// This can be known only for committee duties. For exits, registrations and proposer preferences, a node
+    /// that takes over sends messages with the duty's original slot.
     pub(crate) fn is_sole_sender(&self, role: RunnerRole, slot: Slot) -> bool {
         let claimed = self.claimed.lock();
         role == RunnerRole::Committee && Some(slot) > claimed.last_consensus && claimed.slots.contains(&slot)

@@ -21,8 +21,8 @@ use validation::{Candidate, Content};
 
 use crate::state::directory::{Committee, Directory};
 
-/// Number of consecutive committee duties that an operator must miss to count as offline. One may be bad
-/// luck.
+/// Number of consecutive committee duties that an operator must miss to count as offline. A single miss may
+/// be a coincidence.
 const SILENT_DUTIES: usize = 2;
 /// Number of slots after which all messages for a duty should have arrived.
 const DUTY_OVER_SLOTS: u64 = 2;
@@ -38,7 +38,7 @@ const KEPT_SLOTS: usize = SILENT_DUTIES + 2;
 struct RecentSlots(VecDeque<Slot>);
 
 impl RecentSlots {
-    /// Appends a slot, and drops the oldest ones beyond the capacity.
+    /// Appends `slot` to the recent slots, and drops the oldest ones if there are more than [`KEPT_SLOTS`].
     fn add(&mut self, slot: Slot) {
         // Drop any entries for this or a later slot. Later ones exist only if the clock was set back.
         self.0.retain(|known| *known < slot);
@@ -47,32 +47,34 @@ impl RecentSlots {
         self.0.drain(..surplus);
     }
 
-    /// Returns the slot of the oldest of the last [`SILENT_DUTIES`] finished duties, or `None` if there are
-    /// fewer. An operator that has sent nothing since that slot counts as offline.
+    /// Returns the cutoff slot for counting an operator as offline: it must have sent a message for this slot
+    /// or a later one. This is the oldest of the last [`SILENT_DUTIES`] finished duties, or `None` if fewer
+    /// have finished.
     fn offline_cutoff_slot(&self, now: Slot) -> Option<Slot> {
         self.finished(now).nth(SILENT_DUTIES.saturating_sub(1))
     }
 
-    /// Returns the slots whose duties have finished, latest first.
+    /// Returns the recorded slots that are at least [`DUTY_OVER_SLOTS`] old, so that their duties have
+    /// finished. The latest comes first.
     fn finished(&self, now: Slot) -> impl Iterator<Item = Slot> {
         self.0.iter().rev().copied().filter(move |slot| slot.saturating_add(DUTY_OVER_SLOTS) <= now)
     }
 }
 
-/// The recent duties, decisions and messages of one committee.
+/// One committee's recent activity: its duties, its consensus decisions and its operators' messages.
 #[derive(Debug, Default)]
 struct Activity {
     evidence: Evidence,
-    /// Whether the committee was found to be online but unable to reach consensus, and has been failing ever
-    /// since.
+    /// Whether the committee failed to reach consensus although its operators were online, and has not
+    /// recovered since.
     was_stuck: bool,
     /// The latest slot for which each operator sent a message, in any role.
     last_sent: BTreeMap<OperatorId, Slot>,
     duties: RecentSlots,
     /// The slots of the committee duties that this node saw decided.
     decisions: RecentSlots,
-    /// The last slot in which this node left a consensus round early because its leader was offline. `None`
-    /// unless enough other operators left the round too.
+    /// The last slot in which this node skipped a QBFT round because its leader was offline. `None` if too
+    /// few other operators skipped that round too.
     skipped_together: Option<Slot>,
     /// The last slot in which a starting operator sent a probe message to find duplicate instances of itself.
     probed: Option<Slot>,
@@ -92,8 +94,8 @@ impl Activity {
         self.duties.0.back().is_some_and(|last| last.saturating_add(MAX_IDLE_SLOTS) >= now)
     }
 
-    /// Updates the committee's last decided slot, and each operator's first missed duty, from the messages
-    /// received so far.
+    /// Updates the evidence for the committee's health from the messages received so far: the last decided
+    /// slot, and the first duty that each operator has missed since its last message.
     fn update_evidence(&mut self, members: &[OperatorId], now: Slot) {
         let evidence = &mut self.evidence;
         // Discard evidence for future slots, in case the clock was set back.
@@ -145,12 +147,13 @@ impl QuorumWatch {
         });
     }
 
-    /// Records that the committee duty of `slot` is late and undecided, through no fault of this node.
+    /// Records that the committee has not reached consensus on its duty of `slot` in time, through no fault
+    /// of this node.
     pub(crate) fn record_no_decision(&self, committee: CommitteeId, slot: Slot) {
         self.update(committee, |activity| activity.evidence.fail_to_decide(slot));
     }
 
-    /// Records that this node may be missing these committees' messages, so that their operators are not
+    /// Records that this node may be cut off from these committees' gossip, so that their operators are not
     /// reported as offline.
     pub(crate) fn record_cut_off(&self, committees: &[CommitteeId], now: Slot) {
         for committee in committees {
@@ -164,16 +167,15 @@ impl QuorumWatch {
         self.update(committee, |activity| activity.skipped_together = together.then_some(slot));
     }
 
-    /// Records the probe message with which a starting operator looks for duplicate instances of itself. It
-    /// does not show that the operator performs duties, but other SSV clients count it as a QBFT round
-    /// change.
+    /// Records that a starting operator sent a probe message in `slot` to find duplicate instances of itself.
+    /// A probe does not show that the operator performs duties, but other SSV clients count it as a QBFT
+    /// round change.
     pub(crate) fn record_probe(&self, committee: CommitteeId, slot: Slot) {
         self.update(committee, |activity| activity.probed = activity.probed.max(Some(slot)));
     }
 
-    /// Returns `true` if enough other operators also leave a consensus round early when its leader is
-    /// offline. The proof is that the last such skip succeeded without any message from the offline operator
-    /// `silent`.
+    /// Returns `true` if enough other operators also skip a QBFT round whose leader is offline. This is
+    /// inferred from our last skip having succeeded with no message from the offline operator `silent`.
     pub(crate) fn others_skip_offline_leaders(&self, committee: CommitteeId, silent: OperatorId) -> bool {
         let last_sent = |activity: &Activity| activity.last_sent.get(&silent).copied().max(activity.probed);
         self.0.lock().get(&committee).is_some_and(|activity| activity.skipped_together > last_sent(activity))
@@ -235,8 +237,8 @@ impl QuorumWatch {
         }
     }
 
-    /// Returns `true` if `operator`'s message for the future `slot` is new evidence that our clock is behind.
-    /// It is no evidence if that operator's messages also arrive on time.
+    /// Returns `true` if `operator`'s message for a future `slot` is new evidence that our clock is behind.
+    /// Returns `false` if the slot is already recorded, or if that operator's messages also arrive on time.
     pub(crate) fn is_new_early_msg(
         &self,
         committee: CommitteeId,
@@ -260,9 +262,9 @@ impl QuorumWatch {
     /// Returns a slot, more than one after `now`, that f + 1 operators of a committee have reached: a sign
     /// that our clock is behind.
     ///
-    /// An operator counts only if it sent nothing on time for the last duty, since messages that it once
-    /// signed with a fast clock can be replayed. A committee counts only if `is_trusted` accepts it, since
-    /// all operators of an unknown committee may be Byzantine.
+    /// An operator is ignored if it sent a timely message for the last duty, because its early messages may
+    /// be replays from a time when its clock was fast. A committee is ignored unless `is_trusted` accepts it,
+    /// because all operators of an unknown committee may be Byzantine.
     pub(crate) fn slot_of_peers_ahead(
         &self,
         directory: &Directory,
@@ -327,12 +329,12 @@ impl QuorumWatch {
             let (evidence, due) = (&mut activity.evidence, activity.duties.offline_cutoff_slot(now));
             let mut health = evidence.judge(members, directory.operator, due, now);
             if matches!(health.state, State::NoQuorum | State::NotHeard) {
-                // These duties failed because too few operators were online. Forget them, so that the
-                // committee is not reported as unable to reach consensus once the operators are back. Keep
-                // them only if it was already unable to before.
+                // Too few operators were online, which explains the committee's undecided duties. Forget
+                // those duties, so that it is not reported as unable to reach consensus once the operators
+                // are back. Keep them if it was already failing to reach consensus with its operators online.
                 evidence.undecided = evidence.undecided.filter(|_| activity.was_stuck);
-                // If an attestation was included in a block, a quorum did sign. The operators were online
-                // then, and this node missed their messages.
+                // If one of the committee's attestations was included in a block, a quorum signed it. So the
+                // operators were online, and this node missed their messages.
                 if let Some(slot) =
                     activity.duties.finished(now).take(SILENT_DUTIES).find(|slot| is_in_chain(*id, *slot))
                 {

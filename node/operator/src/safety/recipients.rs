@@ -13,8 +13,8 @@ use crate::state::directory::Directory;
 /// Number of fee recipients that are remembered per owner.
 const KEPT: usize = 4;
 
-/// Maps each owner to its recent fee recipients, with the current one last. Each recipient has the last slot
-/// in which it was in effect, or was set in a block that the registry had not applied yet.
+/// Maps each owner to its recent fee recipients, with the current one last. Each is paired with the last slot
+/// in which it was in effect or pending (set in a block that the registry had not applied yet).
 type Seen = BTreeMap<Address, Vec<(Address, Slot)>>;
 
 /// The current and recent fee recipients of our validators' owners.

@@ -23,8 +23,8 @@ use types::{Address, BeaconDomain, OperatorId, PublicKeyBytes, Root, Slot, TreeH
 /// Gas limits that are or were common in builder registrations.
 pub(crate) const GAS_LIMITS: [u64; 7] =
     [30_000_000, 36_000_000, 45_000_000, 60_000_000, 100_000_000, 150_000_000, 200_000_000];
-/// The gas limits to try when no common one explains another operator's signing root, as (step, count): the
-/// multiples of 500,000 up to 200 million.
+/// Fallback guesses for the gas limit that another operator signed, as (step, count): the multiples of
+/// 500,000 up to 200 million. They are tried if no common gas limit reproduces its signing root.
 const ROUND_GAS_LIMITS: (u64, u64) = (500_000, 400);
 /// When searching for the timestamp of another operator's builder registration, this many epochs before and
 /// after our own timestamp are tried.
@@ -53,7 +53,8 @@ impl Difference {
         changed.into_iter().filter(|changed| *changed).count()
     }
 
-    /// Returns the kind of difference as a metric label.
+    /// Returns the name of the differing field (such as `gas_limit`), or `several` or `unknown`, for use as a
+    /// metric label.
     #[must_use]
     pub const fn name(&self) -> &'static str {
         match (self.fee_recipient.is_some(), self.gas_limit.is_some(), self.timestamp.is_some()) {
@@ -86,7 +87,7 @@ pub(crate) struct MismatchSearch {
     pub recipients: Vec<Address>,
     /// The length of an epoch in seconds.
     pub epoch_seconds: u64,
-    /// The signature domain of the message.
+    /// The signature domain of the builder registration or proposer preferences.
     pub domain: BeaconDomain,
 }
 
@@ -112,8 +113,8 @@ impl MismatchSearch {
         })
     }
 
-    /// Returns the first combination of gas limit, fee recipient and timestamp for which `is_match` returns
-    /// `true`. Combinations that differ least from `ours` are tried first.
+    /// Guesses the values that another operator signed: returns the first combination of gas limit, fee
+    /// recipient and timestamp that `is_match` accepts. Those closest to `ours` are tried first.
     fn find_difference(
         &self,
         ours: (u64, Address),
@@ -137,7 +138,8 @@ impl MismatchSearch {
         signing_root(registration.tree_hash_root(), self.domain)
     }
 
-    /// Returns the registration timestamps of the epochs around ours.
+    /// Returns the timestamps up to [`TIMESTAMP_EPOCHS`] whole epochs before and after our builder
+    /// registration's timestamp, `ours`.
     fn nearby_timestamps(&self, ours: u64) -> impl Iterator<Item = u64> {
         let seconds = self.epoch_seconds;
         (1..=TIMESTAMP_EPOCHS).flat_map(move |epochs| {
@@ -147,8 +149,8 @@ impl MismatchSearch {
     }
 }
 
-/// Returns the candidates for one field of a registration: first `None`, which means the same as ours, then
-/// each of `values` that differs from `ours`.
+/// Returns the alternative values to try for one field of a builder registration: first `None` (the same as
+/// ours), then each of `values` that differs from `ours`.
 fn alternatives<T: PartialEq + Copy>(
     values: impl IntoIterator<Item = T>,
     ours: T,
@@ -172,13 +174,13 @@ fn with_difference(ours: &ValidatorRegistration, difference: &Difference) -> Val
 pub struct Disagreement {
     /// The operator.
     pub operator: OperatorId,
-    /// The differing fields in the latest mismatch.
+    /// The fields in which the other operator's latest mismatching message differed from ours.
     pub difference: Difference,
-    /// The validator of the latest mismatch.
+    /// The validator for which the other operator most recently signed different values than we did.
     pub validator: PublicKeyBytes,
-    /// The slot of the latest mismatch.
+    /// The slot in which the other operator most recently signed different values than we did.
     pub slot: Slot,
-    /// Number of mismatches of this kind.
+    /// How many times the other operator signed values with this kind of difference from ours.
     pub count: u64,
 }
 
@@ -207,7 +209,7 @@ impl Disagreements {
         }
     }
 
-    /// Returns all recorded mismatches, sorted by operator.
+    /// Returns all recorded mismatches of builder registrations and proposer preferences, sorted by operator.
     pub(crate) fn all(&self) -> Vec<Disagreement> {
         self.0.lock().values().copied().collect()
     }

@@ -19,9 +19,10 @@ use crate::safety::slowness::SlowParty;
 
 /// Number of slots with committee duties whose outcomes are kept.
 const KEPT_SLOTS: usize = 8;
-/// Minimum number of slots with failed duties before failures are reported. One may be bad luck.
+/// The readiness check reports failing duties only if they failed in at least this many slots. A single
+/// failure may be a coincidence.
 const MIN_FAILED_SLOTS: usize = 2;
-/// Failures are reported only if at least one in this many recent duties failed.
+/// The readiness check reports failing duties only if at least one in this many recent duties failed.
 const FAILURE_RATE_DIVISOR: u64 = 4;
 /// Number of slots for which a failed duty still counts as recent in the readiness check, even if later
 /// duties succeed.
@@ -35,9 +36,9 @@ pub(crate) struct Failure {
     pub is_own: bool,
     /// The operators whose messages were missing.
     pub missing: Vec<OperatorId>,
-    /// Set only if the duty failed because our beacon nodes rejected the head block that another operator
-    /// proposed as leader. The value is the number of faulty operators that the committee tolerates. If more
-    /// leaders than that are rejected, our beacon nodes are at fault.
+    /// The number of faulty operators (f) that the committee tolerates. Set only if the duty failed because
+    /// our beacon nodes rejected the head block that another operator proposed as leader. If that happens
+    /// with more than f leaders, our beacon nodes are at fault.
     pub tolerated_leaders: Option<usize>,
     /// The slow dependency (beacon node, remote signer, disk, etcd or CPU) that explains a failure of this
     /// node.
@@ -45,7 +46,7 @@ pub(crate) struct Failure {
 }
 
 impl Failure {
-    /// Returns a duty failure that this node caused.
+    /// Creates the record of a duty failure that is this node's own fault.
     pub(crate) const fn own(reason: FailureReason) -> Self {
         Self { reason, is_own: true, missing: Vec::new(), tolerated_leaders: None, slow: None }
     }
@@ -60,8 +61,8 @@ pub struct Results {
     pub failed_here: u64,
     /// Number of recent committee duties that failed or were late because of other operators.
     pub failed_elsewhere: u64,
-    /// The most common reason of this node's failures, if they are frequent and recent enough to make it not
-    /// ready.
+    /// The most common reason for the duty failures that this node caused. Set only if they are frequent and
+    /// recent enough to make the node unready.
     pub reason: Option<FailureReason>,
     /// The dependency (such as the disk) that was slow in at least half of the failures that this node
     /// caused, with its latest measured time. Set only if `reason` is.
@@ -109,8 +110,8 @@ impl OutcomeTracker {
         self.0.lock().retain(|slot, _| slot.saturating_add(RECENT_SLOTS) >= now);
     }
 
-    /// Summarises the recent duty outcomes as of slot `now`. Outcomes older than two epochs are dropped,
-    /// because any active validator would have produced a newer one.
+    /// Summarises the recent duty outcomes as of slot `now`. Outcomes older than two epochs are dropped: an
+    /// active validator attests in every epoch, so they no longer reflect the node's state.
     pub(crate) fn summarise(&self, now: Slot, slots_per_epoch: u64) -> Results {
         let mut all = self.0.lock();
         // Outcomes for future slots were recorded before the clock was set back, and are dropped too.
@@ -155,14 +156,14 @@ fn is_our_fault(all: &Outcomes, committee: &CommitteeId, failure: &Failure) -> b
     let others = all.values().filter_map(|duties| duties.get(committee)?.as_ref());
     let leaders: BTreeSet<_> =
         others.filter(|other| other.tolerated_leaders.is_some()).flat_map(|other| &other.missing).collect();
-    // Blame our beacon nodes if they rejected the head blocks of more leaders than can be faulty. With few
-    // validators or many committees, too few different leaders are on record for that, so also blame them if
-    // every recent duty failed.
+    // Blame our beacon nodes if they rejected the head blocks proposed by more than f different leaders,
+    // since at most f can be faulty. Also blame them if every recent duty failed: with few validators or many
+    // committees, the recent outcomes may not cover that many leaders.
     leaders.len() > tolerated
         || (all.len() >= MIN_FAILED_SLOTS && all.values().flat_map(BTreeMap::values).all(Option::is_some))
 }
 
-/// Counts the items, as a `u64`.
+/// Returns the number of items in the iterator, as a `u64`.
 fn count<T>(all: impl Iterator<Item = T>) -> u64 {
     u64::try_from(all.count()).unwrap_or(u64::MAX)
 }
@@ -177,6 +178,7 @@ fn main_slow_dependency(failures: &[(Slot, &Failure)]) -> Option<SlowParty> {
     of(party).next_back().filter(|_| of(party).count().saturating_mul(2) >= failures.len())
 }
 
+/// Returns the failure reason that occurs most often among these failed duties.
 fn most_common_reason(failures: &[(Slot, &Failure)]) -> Option<FailureReason> {
     let times =
         |reason: &FailureReason| failures.iter().filter(|(_, failure)| failure.reason == *reason).count();

@@ -14,21 +14,24 @@ use crate::safety::waits::CallTimer;
 /// slots.
 pub(crate) const SLOW_SLOT_DIVISOR: u64 = 12;
 
-/// A dependency (beacon node, remote signer, disk, etcd or CPU) that was slow enough to explain failed
-/// duties.
+/// A dependency ("party": beacon node, remote signer, disk, etcd or CPU) that was slow enough to explain
+/// failed duties.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SlowParty {
     /// The dependency.
     pub party: Party,
-    /// The duration of its longest call in milliseconds; for the CPU, how long tasks wait to run.
+    /// The duration of the longest call to the dependency, in milliseconds. For the CPU, this is how long
+    /// tasks wait to run.
     pub millis: u64,
 }
 
 impl SlowParty {
-    /// Returns the slow dependency that explains a committee duty's failure with `reason`, if there is one.
+    /// Finds the slow dependency (such as the disk or a beacon node) that explains why a committee duty
+    /// failed with `reason`, if there is one.
     pub(crate) fn find(reason: FailureReason, waited: Waited, lag: Lag, slot_millis: u64) -> Option<Self> {
         let is_slow = |wait: &Wait| match wait.party {
-            // Moderate CPU lag must not hide a more specific cause, such as an unreachable beacon node.
+            // If the failure already has a specific cause on our side, such as an unreachable beacon node,
+            // blame the CPU only when it is severely overloaded.
             Party::Cpu if reason.is_own() && reason != FailureReason::NeverStarted => lag.is_starved,
             Party::Cpu => lag.is_strained,
             Party::BeaconNode | Party::RemoteSigner | Party::Disk | Party::Etcd => {

@@ -15,8 +15,8 @@ use crate::safety::clock_check::{REACH_EPOCHS, TimeEvidence, slot_by_clocks};
 /// The slots in which this operator may already have sent messages, and must not send again. Clones share the
 /// state.
 ///
-/// The default value is empty. Members of a standby group use it, because their slot claims serve the same
-/// purpose.
+/// The default value marks no slot as used. Members of a standby group start with it, because claiming each
+/// slot already keeps them from sending twice.
 #[derive(Clone, Default)]
 pub(crate) struct UsedSlots {
     last: Arc<Mutex<Option<Slot>>>,
@@ -52,25 +52,27 @@ impl UsedSlots {
         Self { last: Arc::new(Mutex::new(last)), reach }
     }
 
-    /// Returns the last slot in which messages may have been sent. `now` is the current slot.
+    /// Returns the last used slot: the latest one in which this operator may already have sent messages.
+    /// `now` is the current slot.
     pub(crate) fn last(&self, now: Slot) -> Option<Slot> {
         *self.lock_last_used(now)
     }
 
-    /// Returns `true` if messages may already have been sent in the current slot `now` or later.
+    /// Returns `true` if the current slot `now` is used: this operator may already have sent messages in it
+    /// or in a later slot.
     pub(crate) fn contains(&self, now: Slot) -> bool {
         self.last(now) >= Some(now)
     }
 
-    /// Records that messages are sent in the current slot `now`.
+    /// Marks the current slot `now` as used, because this operator is sending messages in it.
     pub(crate) fn add(&self, now: Slot) {
         let mut last = self.lock_last_used(now);
         *last = (*last).max(Some(now));
     }
 
-    /// Locks and returns the last slot in which messages may have been sent. A slot more than
-    /// [`REACH_EPOCHS`] after `now` is erased. If it were only ignored, the node would pause its duties once
-    /// that slot came closer.
+    /// Locks and returns the last slot in which this operator may have sent messages. A slot more than
+    /// [`REACH_EPOCHS`] after `now` is implausible, and is erased. Otherwise it would pause the node's duties
+    /// once the clock came near it.
     fn lock_last_used(&self, now: Slot) -> MutexGuard<'_, Option<Slot>> {
         let mut last = self.last.lock();
         last.take_if(|last| *last > now.saturating_add(self.reach));

@@ -9,15 +9,15 @@ use std::time::Duration;
 use common::sync::Mutex;
 use tokio::time::Instant;
 
-/// Number of finished calls whose times are kept. A slot with one batch of attestations makes fewer calls
-/// than this.
+/// Number of finished calls whose start and end times a [`CallTimer`] keeps. This exceeds the number of calls
+/// in a slot with one batch of attestations.
 const KEPT: usize = 64;
 
-/// Measures the durations of running and recently finished calls. Clones share the data.
+/// Times the running and recently finished calls to one dependency, such as the disk. Clones share the data.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct CallTimer(Arc<Mutex<Calls>>);
 
-/// The start and end times of running and recently finished calls.
+/// The start and end times of the calls to one dependency (such as the disk) that a [`CallTimer`] measures.
 #[derive(Debug, Default)]
 struct Calls {
     /// The start times of the running calls, keyed by sequence number.
@@ -48,8 +48,8 @@ impl CallTimer {
         self.0.lock().running.values().next().map(|since| since.elapsed()).unwrap_or_default()
     }
 
-    /// Returns how long the oldest running call has taken so far, minus the time during which a call of
-    /// `inner` was running.
+    /// Returns the age of the oldest running call, excluding the time spent in calls that the timer `inner`
+    /// measures (such as etcd requests within a database write).
     pub(crate) fn oldest_excluding(&self, inner: &Self) -> Duration {
         let (since, now) = (self.0.lock().running.values().next().copied(), Instant::now());
         since.map(|since| duration_excluding((since, now), &inner.spans(now))).unwrap_or_default()
@@ -58,8 +58,8 @@ impl CallTimer {
     /// Returns the longest duration among the calls that are running or ended within the last `within`, not
     /// counting the time during which a call of `inner` was running.
     ///
-    /// The `inner` call may be nested in the measured call, or ahead of it in a queue. Calls of `inner` must
-    /// not overlap.
+    /// A call timed by `inner` may be nested in the measured call, or ahead of it in a queue. The calls timed
+    /// by `inner` must not overlap each other.
     pub(crate) fn longest_excluding(&self, inner: &Self, within: Duration) -> Option<Duration> {
         let now = Instant::now();
         let inner = inner.spans(now);
