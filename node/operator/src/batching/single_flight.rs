@@ -35,8 +35,8 @@ impl<K: PartialEq, V: Clone, E: Clone> SingleFlight<K, V, E> {
     ///
     /// # Errors
     /// The error of `ask`, which all callers that waited for it receive.
-    pub(crate) async fn get(&self, request: K, ask: impl Future<Output = Result<V, E>>) -> Result<V, E> {
-        self.get_since(request, None, ask).await
+    pub(crate) async fn get(&self, key: K, fetch: impl Future<Output = Result<V, E>>) -> Result<V, E> {
+        self.get_since(key, None, fetch).await
     }
 
     /// Like [`Self::get`], but does not reuse a response that was requested before `since`.
@@ -45,12 +45,12 @@ impl<K: PartialEq, V: Clone, E: Clone> SingleFlight<K, V, E> {
     /// The error of `ask`, which all callers that waited for it receive.
     pub(crate) async fn get_since(
         &self,
-        request: K,
+        key: K,
         since: Option<Instant>,
-        ask: impl Future<Output = Result<V, E>>,
+        fetch: impl Future<Output = Result<V, E>>,
     ) -> Result<V, E> {
-        let cell = self.shared_result(request, since);
-        let answer = cell.get_or_init(|| ask).await.clone();
+        let cell = self.shared_result(key, since);
+        let answer = cell.get_or_init(|| fetch).await.clone();
         if answer.is_err() {
             self.0.lock().retain(|(_, _, other)| !Arc::ptr_eq(other, &cell));
         }
@@ -59,9 +59,9 @@ impl<K: PartialEq, V: Clone, E: Clone> SingleFlight<K, V, E> {
 
     /// Returns the cell in which all callers of this request receive its result. Creates a new cell if there
     /// is none, or if the cached request was made before `since`.
-    fn shared_result(&self, request: K, since: Option<Instant>) -> SharedResult<V, E> {
+    fn shared_result(&self, key: K, since: Option<Instant>) -> SharedResult<V, E> {
         let mut kept = self.0.lock();
-        let newest = kept.iter().rfind(|(known, ..)| *known == request);
+        let newest = kept.iter().rfind(|(known, ..)| *known == key);
         if let Some((.., cell)) = newest.filter(|(_, asked, _)| Some(*asked) >= since) {
             return Arc::clone(cell);
         }
@@ -69,7 +69,7 @@ impl<K: PartialEq, V: Clone, E: Clone> SingleFlight<K, V, E> {
             kept.pop_front();
         }
         let cell = SharedResult::default();
-        kept.push_back((request, Instant::now(), Arc::clone(&cell)));
+        kept.push_back((key, Instant::now(), Arc::clone(&cell)));
         cell
     }
 }
