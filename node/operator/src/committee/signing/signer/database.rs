@@ -54,12 +54,12 @@ impl Signer {
         &self,
         keys: Vec<(CommitteeId, RunnerRole)>,
         slot: Slot,
-        used_reach: Option<u64>,
+        max_slots_ahead: Option<u64>,
     ) -> Vec<ConsensusStart> {
         let (vault, reach, _wait) =
             (Arc::clone(&self.vault), self.latest_plausible_slot(), self.waits.begin());
-        let write = move || match used_reach {
-            Some(used_reach) => vault.record_slot_and_starts(slot, used_reach, &keys, reach),
+        let write = move || match max_slots_ahead {
+            Some(max_slots_ahead) => vault.record_slot_and_starts(slot, max_slots_ahead, &keys, reach),
             None => vault.begin_consensus_within(&keys, slot, reach),
         };
         match tokio::task::spawn_blocking(write).await {
@@ -75,9 +75,9 @@ impl Signer {
     /// Records that this node sends messages in `slot` ([`Vault::record_slot`]). Returns `false` if the write
     /// failed. The database then refuses all writes until it recovers, so no consensus begins and nothing
     /// slashable is signed.
-    pub(crate) async fn record_slot(&self, slot: Slot, reach: u64) -> bool {
+    pub(crate) async fn record_slot(&self, slot: Slot, max_slots_ahead: u64) -> bool {
         let (vault, _wait) = (Arc::clone(&self.vault), self.waits.begin());
-        let written = tokio::task::spawn_blocking(move || vault.record_slot(slot, reach)).await;
+        let written = tokio::task::spawn_blocking(move || vault.record_slot(slot, max_slots_ahead)).await;
         if let Ok(Err(error)) = &written {
             tracing::error!(%error, "the slashing protection database cannot be written");
         }
