@@ -1,6 +1,6 @@
-//! The schedule hands each of our committees its duties in every slot. Proposals, selection proofs,
-//! registrations and exits start with the slot. Committee duties (attestations and sync committee messages)
-//! start on the slot's head event, or a third into the slot.
+//! In every slot, the scheduler sends each of our SSV committees its duties. Proposals, selection proofs,
+//! registrations and exits start at the beginning of the slot. Committee duties (attestations and sync
+//! committee messages) start on the slot's head event, or a third into the slot.
 //!
 //! [`crate::schedule::plan`] determines the duties. A duty counts as scheduled once it has a record in the
 //! duty ledger, which tracks the outcome of every duty.
@@ -27,7 +27,7 @@ use crate::committee::blocks::settings::REGISTRATION_EPOCHS;
 use crate::committee::consensus::starts::record_consensus_starts;
 use crate::committee::context::Context;
 use crate::committee::duties::deadlines;
-use crate::committee::duties::run::RunId;
+use crate::committee::duties::run::{Assignment, RunId};
 use crate::committee::duties::staggered_start;
 use crate::committee::routes::Routes;
 use crate::committee::signing::signer::ShareWatermarks;
@@ -76,7 +76,8 @@ pub(crate) struct PreparedCommitteeDuty {
 }
 
 /// After being suspended or without peers for this many slots, the node repeats its check for a duplicate
-/// instance (a second node with our operator key). The operator may have started one as a replacement.
+/// instance (a second node with our operator key). The administrator may have started a replacement node in
+/// the meantime.
 const MAX_ABSENCE_SLOTS: u64 = 3;
 /// The times in an epoch's last slot at which to check the duty cache for new proposer duties, in twelfths of
 /// the slot.
@@ -87,7 +88,7 @@ const SEARCHING: &str = "the duplicate instance check had not passed yet";
 /// The reason recorded for aggregates and contributions that are skipped under load.
 const OVERLOADED: &str = "the machine was overloaded, and attestations and blocks have priority";
 
-/// The outcome of every duty that the schedule skips.
+/// The outcome recorded for every duty that the scheduler skips.
 const NEVER_STARTED: duty::End = duty::End::Failed(FailureReason::NeverStarted);
 
 /// Tracks the signs that a duplicate instance (a second node with our operator key) may have started since
@@ -112,13 +113,13 @@ impl DuplicateRisk {
     }
 }
 
-/// What the schedule does next, given the current slot.
+/// The scheduler's next step: to wait for a slot to begin, or to run a slot's duties.
 #[derive(Debug, PartialEq, Eq)]
 enum NextStep {
-    /// Wait for this slot to begin. If the clock was set back, it is earlier than the slot that the schedule
-    /// had been waiting for.
+    /// Wait for this slot to begin. After our clock was set back, this can be an earlier slot than the one
+    /// that the scheduler was waiting for.
     Wait(Slot),
-    /// Run `slot`. The slots `missed..slot` passed while the node was suspended.
+    /// Run the duties of `slot`. The slots `missed..slot` passed while the node was suspended.
     Run { missed: Slot, slot: Slot },
 }
 
@@ -165,8 +166,8 @@ impl Schedule {
                         next = first;
                         continue;
                     }
-                    // If the clock was set back only a little, do not run the slot in which we already sent
-                    // the probe for a duplicate instance.
+                    // If the clock was set back only a little, do not go back to a slot before `first`. This
+                    // node may already have sent its probe for a duplicate instance in such a slot.
                     next = if self.searcher.is_some() { slot.max(first) } else { slot };
                     clock.try_sleep_until(clock.start_of(next)).await;
                     continue;
@@ -226,8 +227,8 @@ impl Schedule {
         }
     }
 
-    /// Returns the first slot whose duties the node performs. That is at least the next slot, since the
-    /// current slot's consensus is already under way.
+    /// Waits until the node may perform duties, and returns the first slot in which it does. That is at least
+    /// the next slot, since the current slot's consensus is already under way.
     ///
     /// If enabled, the search for a duplicate instance runs first, for a whole slot. While the node has no
     /// peers, the search is repeated, since no duty could succeed anyway. If that lasts more than a few
@@ -264,8 +265,9 @@ impl Schedule {
         let watermarks = self.share_watermarks(slot, &snapshot).await;
         for (committee, plan) in self.plan(slot, &snapshot, &watermarks) {
             self.fail_duties(slot, committee, &plan.duties().cloned().collect::<Vec<_>>(), why);
-            // Count the miss as a committee duty failure in the node's status only if `why` is `None`. The
-            // status already reports the other reasons separately.
+            // Count the missed committee duty as a failure in the node's status only if the node was
+            // suspended (`why` is `None`). The status reports the other reasons for skipping a slot
+            // separately.
             if why.is_none() && !plan.committee_duties.is_empty() {
                 self.context.record_committee_duty_result(slot, committee, NEVER_STARTED);
             }
@@ -298,13 +300,13 @@ impl Schedule {
         }
     }
 
-    /// Sends every committee its duties, and starts those that begin with the slot. Returns the committee
-    /// duties, which wait for the head event.
+    /// Plans the duties of `slot`, sends them to the committees' tasks, and starts all but the committee
+    /// duties (attestations and sync committee messages). Those are returned, to start on the head event.
     ///
     /// No duties are sent in a fork that this node does not support, because its signatures would be invalid
     /// or harmful. No duties are sent either if `slot` is far ahead of the beacon nodes. Peers would ignore
-    /// our messages, and once the slot was stored as used, this node would send nothing until that slot
-    /// really arrived.
+    /// our messages. This node would also store that future slot as used, and then send nothing until the
+    /// chain reached it.
     pub(crate) async fn prepare(&mut self, slot: Slot) -> Vec<PreparedCommitteeDuty> {
         if self.is_ahead_of_chain(slot) {
             return Vec::new();
@@ -337,7 +339,8 @@ impl Schedule {
         is_invented || !signer.horizon().includes(slot)
     }
 
-    /// Sends these plans to their committees. Returns the committee duties, which have not been started yet.
+    /// Builds the duty runners for `plans` and sends them to the committees' tasks. Starts all of them except
+    /// the committee duties (attestations and sync committee messages), which it returns.
     async fn dispatch(
         &self,
         slot: Slot,
@@ -354,8 +357,7 @@ impl Schedule {
             for (duty, refusal) in refused {
                 tracing::error!(%slot, committee = %id, validator = %duty.validator_index, role = ?duty.role, %refusal, "duty refused");
             }
-            let name = |assignment: &crate::committee::duties::run::Assignment| assignment.id();
-            let begin: Vec<_> = at_once.iter().map(name).collect();
+            let begin: Vec<_> = at_once.iter().map(Assignment::id).collect();
             let waits = committee_duty.as_ref().map(|duty| (duty.id(), duty.rank));
             let duties: Vec<_> = at_once.into_iter().chain(committee_duty).collect();
             let entries: Vec<_> = duties.iter().flat_map(|duty| duty.runner.duties()).cloned().collect();
@@ -383,15 +385,15 @@ impl Schedule {
         assigned.sort_by_key(|(id, _)| order.committee_rank(*id));
     }
 
-    /// Delays the slot's first messages if our clock is ahead. They are sent only once, and peers drop
-    /// messages that are early by their own clocks.
+    /// Delays the slot's first messages if our clock is ahead of our peers' clocks. Peers drop messages that
+    /// arrive too early, and we send these messages only once.
     async fn wait_for_peers_clocks(&self, slot: Slot) {
         self.context.clock.sleep_until_slot_offset(slot, self.context.guards.clock().send_delay_ms()).await;
     }
 
-    /// Stores on disk that this node sends messages in `slot`, and which QBFT instances it starts in it. This
-    /// is one write, before the slot's first message. In a standby group the slot's use is not stored here,
-    /// because the group's slot claim already records it.
+    /// Stores on disk that this node sends messages in `slot`, and which QBFT instances it starts in it. Both
+    /// are stored in one write, before the slot's first message. A node in a standby group stores only the
+    /// QBFT instances, because it has already claimed the slot in the group.
     async fn persist_slot_start(&self, slot: Slot, assigned: &mut [(CommitteeId, SlotAssignments)]) {
         let is_used = !assigned.is_empty() && self.context.identity.claimed_slots().is_none();
         let mut duties = Vec::new();
@@ -401,8 +403,8 @@ impl Schedule {
         record_consensus_starts(&self.context.signer, slot, is_used.then_some(self.used.reach), duties).await;
     }
 
-    /// Records `duties` as scheduled in the duty ledger, each under its own slot. That can be a past slot for
-    /// a duty triggered by a contract event.
+    /// Records `duties` as scheduled in the duty ledger, each under its own slot. A duty that a contract
+    /// event triggered can have a slot in the past.
     fn record_scheduled(&self, committee: CommitteeId, duties: &[ValidatorDuty]) {
         let slots: BTreeSet<_> = duties.iter().map(|duty| duty.slot).collect();
         for slot in slots {
@@ -426,8 +428,9 @@ impl Schedule {
         plan::plan_recipient_changes(&self.plan_inputs(snapshot), &due, slot)
     }
 
-    /// Plans proposer preferences for proposals after `slot`: once each, and again if the dependent root
-    /// changes. Skips proposals in a fork that this node does not support.
+    /// Plans the signing of proposer preferences for our proposals after `slot`. Each proposal is planned
+    /// once, and again if its dependent root changes. Skips proposals in a fork that this node does not
+    /// support.
     fn plan_preferences(&mut self, slot: Slot, snapshot: &Snapshot) -> BTreeMap<CommitteeId, Plan> {
         let forks = self.context.beacon.fork_notices();
         let mut proposals = self.preferences.filter_unstarted(slot, self.duty_cache.proposals_after(slot));
@@ -445,8 +448,8 @@ impl Schedule {
         plans
     }
 
-    /// Adds the voluntary exits that are due. An exit waits while the beacon chain does not know its
-    /// validator.
+    /// Adds the voluntary exits that are due to `plans`. An exit is postponed while the beacon chain does not
+    /// know its validator.
     fn add_exits(&self, slot: Slot, snapshot: &Snapshot, plans: &mut BTreeMap<CommitteeId, Plan>) {
         let due = self.context.exits.take_due(slot);
         for (exit, planned) in plan::plan_exits(&self.plan_inputs(snapshot), &due) {
@@ -523,7 +526,7 @@ impl Schedule {
             _ = &mut clock_says => None,
         };
         // A head event for a later slot means that our clock is behind. The duties still start at once, but
-        // as if by the timer, without using that head.
+        // ignore that head, as if their timer had fired.
         let head = first.filter(|head| head.slot == slot);
         let start = head.map_or(Start::CLOCK, |head| Start {
             cause: StartCause::HeadEvent,
@@ -537,9 +540,9 @@ impl Schedule {
         }
     }
 
-    /// Starts the committee duties in order of priority. Clusters with the highest priority
-    /// ([`Rank::Established`]) start at once, and the others wait for them to finish, for at most a twelfth
-    /// of a slot.
+    /// Starts the committee duties in order of priority. Duties with the highest priority
+    /// ([`Rank::Established`]) start at once. The others start when those have finished, or after a twelfth
+    /// of a slot at the latest.
     pub(crate) async fn begin_by_priority(
         &self,
         slot: Slot,
@@ -559,6 +562,7 @@ impl Schedule {
         }
     }
 
+    /// Returns the epoch that contains `slot`.
     fn epoch_of(&self, slot: Slot) -> Epoch {
         self.context.clock.epoch_of(slot)
     }
@@ -592,8 +596,9 @@ impl Schedule {
         plan::plan(&known, slot)
     }
 
-    /// Returns the inputs for planning duties that are not slashable. Their `may_attest` and `may_propose`
-    /// always return `false`, so a caller that plans attestations or blocks must replace these two.
+    /// Returns the inputs for planning duties that are not slashable. The `may_attest` and `may_propose`
+    /// callbacks in the result always return `false`, so a caller that plans attestations or blocks must
+    /// replace these two.
     fn plan_inputs<'a>(&'a self, Snapshot { directory, statuses }: &'a Snapshot) -> PlanInputs<'a> {
         let rules = self.context.clock.rules();
         PlanInputs {

@@ -48,7 +48,7 @@ pub(crate) struct SlotAssignments {
 
 impl RunnerFactory<'_> {
     /// Builds the runners for all duties of `plan`. From the Boole fork on, one runner does the aggregation
-    /// for the whole committee. Before that fork, each validator has its own.
+    /// for the whole committee. Before that fork, each validator has its own aggregation runner.
     pub(crate) fn assign(&self, plan: &Plan) -> SlotAssignments {
         let mut assigned = SlotAssignments::default();
         if !plan.committee_duties.is_empty() {
@@ -138,8 +138,8 @@ impl RunnerFactory<'_> {
         }
     }
 
-    /// Adds a runner for a duty without consensus: a payload attestation, or `preferences` for a later
-    /// proposal.
+    /// Adds a runner for a duty that is signed without QBFT consensus. The duty signs the proposer
+    /// preferences in `preferences` if that is `Some`, and a payload attestation otherwise.
     fn add_sign_only(
         &self,
         plan: &Plan,
@@ -213,7 +213,8 @@ impl RunnerFactory<'_> {
         }
     }
 
-    /// Returns the configuration of a runner. `slot` is the duty's slot, which for an exit may be long past.
+    /// Returns the configuration of a duty runner for `role`. `slot` is the duty's slot, which for an exit
+    /// may be long past.
     pub(crate) fn runner_setup(
         &self,
         role: RunnerRole,
@@ -256,7 +257,8 @@ fn domains_for(rules: &ChainRules, epoch: Epoch) -> Domains {
 
 type Signers = Arc<HashMap<ValidatorIndex, vault::Signer>>;
 
-/// Returns the public keys and the signing shares of the validators of these duties.
+/// Returns the public keys of these duties' validators, and the identifiers of our key shares that sign for
+/// them.
 fn keys_and_signers<'a>(
     duties: impl Iterator<Item = &'a ValidatorDuty>,
     plan: &Plan,

@@ -1,8 +1,9 @@
 //! Tracks the proposer preferences duties that have been started. Each is started once, and again only if its
 //! dependent root changes, because peers penalise repeated messages.
 //!
-//! Duties are not repeated after a restart either. The duty journal on disk lists those that the previous run
-//! started. It lacks their dependent roots, so they are assumed to have used the current root.
+//! Proposer preferences duties are not repeated after a restart. The duty journal on disk lists those that
+//! the previous run started. The journal lacks their dependent roots, so these duties are assumed to have
+//! used the current root.
 //!
 //! **Bound**: the proposals of two epochs.
 
@@ -35,12 +36,14 @@ pub(crate) fn read_preference_records(log: &DutyLog, network: &NetworkRules, now
 }
 
 impl StartedPreferences {
-    /// Restores the state from the records returned by [`read_preference_records`].
+    /// Restores the set of started proposer preferences duties from the records returned by
+    /// [`read_preference_records`].
     pub(crate) fn from_records(records: &[DutyRecord]) -> Self {
         Self(records.iter().map(|record| ((record.slot, record.validator_index), None)).collect())
     }
 
-    /// Filters `proposals` down to those whose preferences have not been started with that dependent root.
+    /// Returns the `proposals` for which no proposer preferences duty has been started with the given
+    /// dependent root. Also forgets the proposals up to slot `now`.
     pub(crate) fn filter_unstarted(
         &mut self,
         now: Slot,
@@ -54,7 +57,7 @@ impl StartedPreferences {
         proposals
     }
 
-    /// Records that the preferences for this proposal were started with this dependent root.
+    /// Records that the proposer preferences duty for this proposal was started with this dependent root.
     pub(crate) fn mark_started(&mut self, proposal: Slot, validator: ValidatorIndex, root: Root) {
         self.0.insert((proposal, validator), Some(root));
     }

@@ -4,11 +4,13 @@
 //! * All operators use the same duty slot: four slots after the event's block
 //!   (`operator/duties/validator_registration.go` of the Go node). The duty starts in that slot or the first
 //!   one after it.
-//! * Registrations are built from the [`crate::Directory`], so a change waits until that includes its block.
-//!   Otherwise the previous recipient would be signed.
-//! * Peers accept a validator's registrations only in slot order. Of several changes of one owner that are
-//!   due together, the newest wins, and later changes with an earlier slot are dropped.
-//! * A change whose registration duty has expired is left to the validators' next periodic registration.
+//! * Registrations are built from the [`crate::Directory`], the registry snapshot, so a change waits until
+//!   the snapshot includes the change's block. Otherwise the previous recipient would be signed.
+//! * Peers accept a validator's registrations only in slot order. If several changes of one owner are due
+//!   together, only the newest is registered. A change is dropped if the owner's registration has already
+//!   started for the same or a later slot.
+//! * If a change's registration duty has expired, builders learn the new fee recipient from the validators'
+//!   next periodic registration.
 //!
 //! **Bounds**: [`MAX_PENDING_CHANGES`] changes; beyond that the oldest is dropped with a warning. Started
 //! duties are remembered until they expire.
@@ -49,8 +51,9 @@ impl FeeRecipientChanges {
         Self { events, waiting: BTreeSet::new(), begun: BTreeMap::new() }
     }
 
-    /// Returns the owners whose validators must be registered now, each with the duty's slot, and records
-    /// them as started. `block` is the last execution block applied to the registry snapshot.
+    /// Returns the owners whose new fee recipient must be registered with builders now, each with the slot of
+    /// the registration duty. Records these duties as started. `block` is the last execution block applied to
+    /// the registry snapshot.
     pub(crate) fn take_due(&mut self, rules: &ChainRules, block: u64, now: Slot) -> BTreeMap<Address, Slot> {
         self.drain_events(rules);
         let is_over = |slot| deadlines::expired(&rules.network, RunnerRole::ValidatorRegistration, slot, now);
@@ -72,7 +75,7 @@ impl FeeRecipientChanges {
         due
     }
 
-    /// Queues the changes that the registry has reported since the last call.
+    /// Queues the fee recipient changes that the registry has reported since the last call.
     fn drain_events(&mut self, rules: &ChainRules) {
         loop {
             match self.events.try_recv() {

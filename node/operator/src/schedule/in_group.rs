@@ -17,19 +17,19 @@ use crate::safety::lease::{ClaimedSlots, SlotClaim};
 /// it the active instance.
 const LEASE_POLLS_PER_SLOT: u64 = 96;
 
-/// Returns `true` if the standby group's last claim of a slot is within [`MAX_ABSENCE_SLOTS`] of `slot`. Only
-/// then are the results of the safety checks that the claim carries still trusted.
+/// Returns `true` if the slot that the standby group's active instance last claimed for its duties is within
+/// [`MAX_ABSENCE_SLOTS`] of `slot`. The safety check results stored in an older claim are not trusted.
 fn is_claim_recent(claim: &SlotClaim, slot: Slot) -> bool {
     slot.get().abs_diff(claim.slot.get()) <= MAX_ABSENCE_SLOTS
 }
 
 impl Schedule {
-    /// Runs the scheduler forever as a member of a standby group. In each slot it either performs the duties
-    /// or stands by.
+    /// Runs the scheduler forever as a member of a standby group. In each slot, this instance performs the
+    /// duties if it is the group's active one, and otherwise stands by.
     pub(super) async fn run_in_group(mut self, own: &ClaimedSlots) {
         let clock = Arc::clone(&self.context.clock);
         let (mut last, mut risk) = (clock.now(), DuplicateRisk::default());
-        // The slot in which this instance's last search found no duplicate.
+        // The slot in which the last search found no duplicate instance of this operator.
         let mut silent = None;
         loop {
             let Some(slot) = clock.now().filter(|now| Some(*now) != last) else {
@@ -71,7 +71,7 @@ impl Schedule {
     }
 
     /// Waits until this instance holds the standby group's lease, which makes it the active one. Returns
-    /// `false` if it does not by a third into the slot, when attestations are due.
+    /// `false` if it has not obtained the lease by a third into the slot, when attestations are due.
     async fn wait_for_lease(&self, own: &ClaimedSlots, slot: Slot) -> bool {
         let clock = &self.context.clock;
         let (start, slot_millis) = (clock.start_of(slot), clock.slot_millis());
@@ -85,15 +85,15 @@ impl Schedule {
         clock.slot() == slot
     }
 
-    /// Returns the latest slot in which any instance of the group took part in a committee duty.
+    /// Returns the latest slot in which any instance of the standby group took part in a committee duty.
     async fn last_committee_duty_slot(&self) -> Option<Slot> {
         let committees = self.context.directory.load().own_committees().map(|own| own.id).collect();
         self.context.signer.last_committee_duty_slots(committees).await.into_iter().flatten().max()
     }
 
-    /// Searches for a duplicate instance of this operator outside the standby group. Each probe message needs
-    /// a claimed slot, so the search stops if a claim fails. Returns the slot in which the search found no
-    /// duplicate, or `None` if it did not get that result.
+    /// Searches for a duplicate instance of this operator outside the standby group. This instance must claim
+    /// a slot in the group before it sends a probe message in it, so the search stops if a claim fails.
+    /// Returns the slot in which the search found no duplicate, or `None` if it did not get that result.
     async fn search_for_duplicate(&self, searcher: &DuplicateSearcher, own: &ClaimedSlots) -> Option<Slot> {
         let claim_next = || async move {
             let slot = self.context.clock.slot().next();
@@ -127,9 +127,9 @@ impl Schedule {
         silent
     }
 
-    /// Handles a slot in which this instance is not the active one. Marks the registrations and proposer
-    /// preferences that the active instance starts as started here too, so that they are not sent again after
-    /// a takeover.
+    /// Handles a slot in which another instance of the standby group is active. That instance starts the
+    /// slot's registrations and proposer preferences. This one records them as started, so that it does not
+    /// send them again after a takeover.
     async fn stand_by(&mut self, slot: Slot, recent: Option<SlotClaim>) {
         self.context.guards.results.expire_on_standby(slot);
         if recent.is_some_and(|claim| claim.slot == slot && (claim.is_alone || self.searcher.is_none())) {

@@ -4,10 +4,10 @@
 //!
 //! * validators whose cluster is liquidated or that are not active on the beacon chain
 //!   (`protocol/v2/types/ssvshare.go` of the Go node);
-//! * attestations of a share that may not sign the epoch's target, as after a registration, restore or
-//!   takeover, because that share would make the node refuse its whole committee's beacon vote;
-//! * aggregates of a validator whose whole committee is in the waiting period;
-//! * blocks of a share that may not sign yet.
+//! * attestations of a key share that slashing protection does not yet allow to sign, as after a
+//!   registration, restore or takeover (the node would otherwise refuse the whole committee's beacon vote);
+//! * aggregates of a newly registered validator, for which none of the operators attests yet;
+//! * blocks of a key share that slashing protection does not yet allow to sign.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -181,8 +181,8 @@ pub(crate) fn withheld_duties(inputs: &PlanInputs<'_>, slot: Slot) -> Vec<(Valid
     attestations.chain(blocks.map(|duty| (duty.validator_index, DutyRole::Proposer))).collect()
 }
 
-/// Returns each voluntary exit with its committee and a plan for it. These are `None` if the validator is not
-/// ours, or not yet known to the beacon chain.
+/// Plans the duty of each voluntary exit. Returns each exit with its committee and plan, or with `None` if
+/// the validator is not ours, or not yet known to the beacon chain.
 pub(crate) fn plan_exits(
     inputs: &PlanInputs<'_>,
     exits: &[PendingExit],
@@ -213,7 +213,7 @@ pub(crate) fn plan_recipient_changes(
     now: Slot,
 ) -> BTreeMap<CommitteeId, Plan> {
     let mut plans = Plans::default();
-    // Fast path: nearly all slots have no changes.
+    // Fast path: in nearly all slots, no fee recipient has changed.
     if changes.is_empty() {
         return plans.0;
     }
@@ -228,6 +228,7 @@ pub(crate) fn plan_recipient_changes(
 }
 
 impl PlanInputs<'_> {
+    /// Returns the epoch that contains `slot`.
     fn epoch_of(&self, slot: Slot) -> Epoch {
         self.rules.network.epoch_of(slot)
     }
@@ -250,9 +251,9 @@ impl PlanInputs<'_> {
     }
 
     /// Plans the slot's attestations, and an aggregation duty for every attester in case it is selected. If
-    /// only our key share may not attest in this epoch, the aggregation is still planned, since aggregates
-    /// are not slashable. Without it, this node as QBFT leader would leave the validator out of the
-    /// committee's aggregates.
+    /// slashing protection forbids our key share to attest while the other operators can, the aggregation is
+    /// still planned, since aggregates are not slashable. Otherwise this node as QBFT leader would leave the
+    /// validator out of the committee's aggregates.
     fn add_attestations(&self, slot: Slot, plans: &mut Plans) {
         let epoch = self.epoch_of(slot);
         for duty in self.duty_cache.attesters(epoch, slot) {
@@ -270,14 +271,15 @@ impl PlanInputs<'_> {
     }
 
     /// Returns `true` if none of the operators attests for the validator: in epoch 0, or in the waiting
-    /// period after its registration. That period is recognised by the share not being allowed to propose
-    /// either ([`vault::Floor::assigned`]), which works even after a restart. A restore or a takeover, which
-    /// affects only this node, forbids blocks for just one slot.
+    /// period after its registration. During that period, slashing protection also forbids the key share to
+    /// propose ([`vault::Floor::assigned`]), so this function checks for that. A restore or a takeover
+    /// affects only this node, and forbids blocks for just one slot.
     fn no_operator_attests(&self, own: &OwnValidator, slot: Slot) -> bool {
         self.epoch_of(slot) == Epoch(0) || !(self.may_propose)(own.share, slot)
     }
 
-    /// Plans the slot's sync committee messages and contribution candidates.
+    /// Plans the slot's sync committee messages, and a contribution duty for every member in case it is
+    /// selected as an aggregator.
     ///
     /// In the last slot of a sync committee period, the next period's members sign, because the messages go
     /// into that period's first block. A newly registered validator starts in the next epoch, as on the other
@@ -345,7 +347,8 @@ impl PlanInputs<'_> {
         }
     }
 
-    /// Returns our validators that register with builders.
+    /// Returns our validators that send validator registrations to builders: those that are not liquidated
+    /// and will be active in [`REGISTRATION_EPOCHS`] epochs. Empty if builders are disabled.
     fn registrants(&self, now: Slot) -> impl Iterator<Item = (&Arc<OwnValidator>, ValidatorIndex)> {
         let ahead = self.epoch_of(now).saturating_add(REGISTRATION_EPOCHS);
         let running = self.directory.own_validators().filter(|own| self.proposals.builder && !own.liquidated);
@@ -356,15 +359,16 @@ impl PlanInputs<'_> {
         })
     }
 
-    /// Returns the number of slots since the validator's last periodic registration slot.
+    /// Returns the number of slots since the validator's periodic registration with builders was last due.
     fn slots_since_registration(&self, index: ValidatorIndex, now: Slot) -> Option<u64> {
         let cycle = self.rules.network.slots_per_epoch().saturating_mul(REGISTRATION_EPOCHS);
         let turn = index.get().checked_rem(cycle)?;
         now.get().saturating_add(cycle).saturating_sub(turn).checked_rem(cycle)
     }
 
-    /// Plans one validator registration with duty slot `slot`, unless that is in Gloas or later, where
-    /// proposer preferences replace it. The gas limit is that of the current slot `now`, as in the Go node.
+    /// Plans one validator registration with duty slot `slot`, unless that slot is in Gloas or later, where
+    /// proposer preferences replace registrations. The gas limit is that of the current slot `now`, as in the
+    /// Go node.
     fn add_registration(
         &self,
         own: &Arc<OwnValidator>,

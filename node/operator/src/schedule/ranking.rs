@@ -12,12 +12,12 @@ use crate::state::costs::Cost;
 use crate::state::directory::Directory;
 use crate::state::ranks::{Cluster, Rank, TrackRecords};
 
-/// A committee duty's outcome counts towards its cluster's priority this many slots after the duty's slot,
-/// when the following slot has ended too.
+/// A committee duty's outcome is counted towards its cluster's scheduling priority this many slots after the
+/// duty's slot. By then, the slot after the duty has ended too.
 const SCORE_AFTER_SLOTS: u64 = 2;
 
-/// Keeps each cluster's scheduling priority ([`Rank`]) up to date, and with it the subnets that the network
-/// layer prefers.
+/// Keeps each cluster's scheduling priority ([`Rank`]) up to date. Also tells the network layer to prioritise
+/// the subnets of the highest-priority clusters.
 pub(crate) struct Ranking {
     serve_last: watch::Receiver<BTreeSet<Address>>,
     records: TrackRecords,
@@ -56,8 +56,8 @@ impl Ranking {
         }
     }
 
-    /// Adds the duty outcomes of the slot [`SCORE_AFTER_SLOTS`] before `now` to each cluster's track record
-    /// and costs.
+    /// Records each cluster's duty outcomes from [`SCORE_AFTER_SLOTS`] slots ago. They determine the
+    /// cluster's scheduling priority, and count towards the work that it has caused.
     fn score_slot(&mut self, context: &Context, directory: &Directory, now: Slot) {
         let (slot, mut duties) = (now.saturating_sub(SCORE_AFTER_SLOTS), Vec::new());
         context.ledger.update_slot(slot, |entry, _| {

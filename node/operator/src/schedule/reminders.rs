@@ -1,9 +1,10 @@
 //! Resends the fee recipients of our upcoming proposals to the beacon nodes. A beacon node forgets them on
 //! restart, and a proxy may switch to another node unnoticed.
 //!
-//! * In the slot before a proposal, before its payload is prepared: its fee recipient and signed proposer
-//!   preferences.
-//! * When a beacon node may have restarted, or none accepted them: the preferences of all upcoming proposals.
+//! * In the slot before a proposal, its fee recipient and signed proposer preferences are resent, before the
+//!   beacon node prepares the payload.
+//! * The proposer preferences of all upcoming proposals are resent when a beacon node may have restarted, or
+//!   when no beacon node accepted them.
 
 use std::sync::Arc;
 
@@ -15,8 +16,8 @@ use crate::committee::context::Context;
 use crate::state::duty_cache::DutyCache;
 
 /// The times in each slot at which to check whether fee recipients or proposer preferences must be resent, in
-/// twelfths of the slot. The first is before 8/12, when beacon nodes start to prepare the next payload. The
-/// second covers a beacon node that was offline at the first.
+/// twelfths of the slot. The first check comes before beacon nodes start to prepare the next payload, at
+/// 8/12. The second is for a beacon node that was offline during the first.
 const LOOKS: [u64; 2] = [6, 11];
 
 /// The task that resends fee recipients and proposer preferences to the beacon nodes.
@@ -26,7 +27,7 @@ pub(crate) struct Reminders {
 }
 
 impl Reminders {
-    /// Runs forever, checking twice per slot whether anything must be resent.
+    /// Runs forever, checking twice per slot whether fee recipients or proposer preferences must be resent.
     pub(crate) async fn run(self) {
         let (clock, uninformed) = (&self.context.clock, self.context.beacon.uninformed());
         let (mut known, mut reminded) = (*uninformed.borrow(), None);
@@ -89,8 +90,8 @@ impl Context {
                 && let Err(error) = self.beacon.submit_proposer_preferences(preferences).await
             {
                 tracing::debug!(%error, count = preferences.len(), "proposer preferences not taken again");
-                // Do not resend preferences that were rejected, because a beacon node may reject those that
-                // it already has.
+                // Do not resend proposer preferences that the beacon nodes rejected, because a beacon node
+                // may reject them as duplicates of those that it already has.
                 if !error.is_refused() {
                     self.preferences.mark_for_resubmission();
                 }

@@ -1,8 +1,8 @@
 //! The condition of each of our validators: whether this node can sign for it, and if not, why.
 //!
-//! It is derived from the contract (share, liquidation, removal), the vault (a share that stopped signing
-//! after a database error) and the beacon chain (activation, exit). Problems that only the owner can fix take
-//! precedence: an unusable share is reported even before the deposit arrives.
+//! A validator's condition is derived from the contract (share, liquidation, removal), the vault (a share
+//! that stopped signing after a database error) and the beacon chain (activation, exit). Problems that only
+//! the owner can fix take precedence: an unusable share is reported even before the deposit arrives.
 
 use std::collections::{BTreeMap, HashSet, VecDeque};
 use std::fmt;
@@ -17,7 +17,8 @@ use crate::state::validator_statuses::ValidatorStatuses;
 
 /// Maximum number of removed validators to remember. The oldest is forgotten first.
 const REMOVED_KEPT: usize = 1024;
-/// Maximum number of validators that one update logs individually. The rest are only counted.
+/// Maximum number of validators that get their own log line when many change their condition at once. For the
+/// rest, only their number is logged.
 const MAX_LOGGED_VALIDATORS: usize = 32;
 
 types::named_enum! {
@@ -28,7 +29,7 @@ types::named_enum! {
         Ready => "ready",
         /// This operator's share of the validator cannot sign.
         ShareUnusable => "share_unusable",
-        /// Its cluster is liquidated.
+        /// The validator's cluster is liquidated.
         Liquidated => "liquidated",
         /// The validator is not activated yet, or no beacon node has reported its status.
         NotYetActive => "not_yet_active",
@@ -53,7 +54,8 @@ pub enum Unusable {
 impl fmt::Display for Unusable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            // For these faults the error text already says what to do, so append no advice.
+            // The error text of these key share faults already tells the user what to do, so append no
+            // advice.
             Self::Share(fault) if fault.waits() => fault.fmt(f),
             Self::Share(fault) => write!(
                 f,
@@ -80,7 +82,7 @@ pub enum Cause {
     Liquidated,
     /// No beacon node has reported the validator's status yet, so it may be active.
     NotAsked,
-    /// No deposit was seen.
+    /// The beacon chain has not processed a deposit for the validator.
     UnknownToTheChain,
     /// The validator awaits activation. Holds the activation epoch if that is known.
     Pending(Option<Epoch>),
@@ -100,7 +102,8 @@ pub enum Cause {
 }
 
 impl Cause {
-    /// Returns the [`Condition`] that this cause results in.
+    /// Returns the broad validator [`Condition`] (ready, liquidated, exiting and so on) for this detailed
+    /// reason.
     #[must_use]
     pub const fn condition(self) -> Condition {
         match self {
@@ -115,7 +118,7 @@ impl Cause {
         }
     }
 
-    /// Returns the cause that corresponds to the validator's status on the beacon chain.
+    /// Converts a validator's beacon chain status to the reason why it does or does not have duties.
     const fn from_status(known: Validator) -> Self {
         match known.status {
             ValidatorStatus::ActiveOngoing => Self::Active,
@@ -159,7 +162,7 @@ impl fmt::Display for Cause {
     }
 }
 
-/// A validator assigned to this operator, with its current condition.
+/// A validator assigned to this operator, with the reason why this node does or does not perform its duties.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Assigned {
     /// The validator's public key.
@@ -179,8 +182,8 @@ pub struct Assigned {
 }
 
 impl Assigned {
-    /// Returns a sentence for the user that explains the validator's condition. It also mentions a slashing
-    /// or an ongoing doppelganger check.
+    /// Returns a sentence for the user that explains why this node does or does not perform the validator's
+    /// duties. It also mentions a slashing or an ongoing doppelganger check.
     #[must_use]
     pub fn because(&self) -> String {
         if self.slashed && self.cause != (Cause::Left { slashed: true }) {
@@ -200,7 +203,8 @@ impl Assigned {
     }
 }
 
-/// Returns the condition of each of our validators, ordered by public key.
+/// Returns each of our validators with its condition (ready, liquidated, exiting and so on), ordered by
+/// public key. `stopped` holds the key shares that stopped signing after a database error.
 pub(crate) fn own_conditions(
     directory: &Directory,
     statuses: &ValidatorStatuses,
@@ -269,11 +273,12 @@ impl ConditionHistory {
 pub(crate) struct Conditions(Mutex<ConditionHistory>);
 
 impl Conditions {
-    /// Stores the current conditions, and logs what has changed since the last update. `is_removed` means
-    /// that this operator was removed from the contract.
+    /// Stores our validators' current conditions (ready, liquidated and so on), and logs what has changed
+    /// since the last update. `is_removed` means that this operator was removed from the contract.
     pub(crate) fn update(&self, now: Vec<Assigned>, is_removed: bool) {
         let mut seen = self.0.lock();
-        // Fast path: both lists are ordered by key, and in most slots nothing has changed.
+        // Fast path: in most slots no condition has changed. The old and the new list of validators are both
+        // ordered by key, so they can be compared directly.
         if seen.last.values().eq(&now) {
             return;
         }

@@ -36,12 +36,12 @@ impl Cost {
     /// Maximum number of slots over which costs are summed.
     pub const SLOTS: u64 = BUCKET_SLOTS * BUCKETS;
 
-    /// Returns the cost of one sent message whose signing took `took`.
+    /// Returns the cost of sending one SSV message. `took` is the time spent signing it.
     pub(crate) fn for_sending(took: Duration) -> Self {
         Self { sent: 1, micros: micros(took), ..Self::default() }
     }
 
-    /// Returns the cost of one received message whose validation took `took`.
+    /// Returns the cost of receiving one SSV message. `took` is the time spent validating it.
     pub(crate) fn for_receiving(took: Duration) -> Self {
         Self { received: 1, micros: micros(took), ..Self::default() }
     }
@@ -57,6 +57,7 @@ impl Cost {
         }
     }
 
+    /// Adds each field of `other` to this cost, saturating on overflow.
     fn add(&mut self, other: Self) {
         *self = self.combine(other, u64::saturating_add);
     }
@@ -77,7 +78,8 @@ type Buckets = BTreeMap<u64, HashMap<Payer, Cost>>;
 pub(crate) struct Costs(Mutex<Buckets>);
 
 impl Costs {
-    /// Adds `cost` to the costs of `payer` in the current slot.
+    /// Records `cost` as work (duties, messages, processor time) that the cluster or committee `payer` caused
+    /// in the slot `now`.
     pub(crate) fn charge(&self, now: Slot, payer: Payer, cost: Cost) {
         self.recent_buckets(now)
             .entry(now.get() / BUCKET_SLOTS)
@@ -87,7 +89,8 @@ impl Costs {
             .add(cost);
     }
 
-    /// Charges the cost of a message to the committee or cluster whose duty it belongs to.
+    /// Records the work of signing or validating a message, under the committee or cluster whose duty it
+    /// belongs to.
     pub(crate) fn charge_message(&self, now: Slot, directory: &Directory, id: &MessageId, cost: Cost) {
         if id.role().is_committee_role() {
             self.charge(now, (id.committee_id(), None), cost);
@@ -96,8 +99,8 @@ impl Costs {
         }
     }
 
-    /// Returns the costs of each owner. A committee's shared costs are divided in proportion to its owners'
-    /// duties.
+    /// Returns the work that each owner's duties have recently caused. Work for a whole committee is divided
+    /// among its owners in proportion to their number of duties.
     pub(crate) fn by_owner(&self, now: Slot) -> BTreeMap<Address, Cost> {
         let (mut sums, mut duties) = (HashMap::<Payer, Cost>::new(), HashMap::<CommitteeId, u64>::new());
         for (payer, cost) in self.recent_buckets(now).values().flatten() {
@@ -119,8 +122,8 @@ impl Costs {
         owners
     }
 
-    /// Locks and returns the cost buckets. First drops the expired ones, and any for future slots, which
-    /// remain after our clock was set back.
+    /// Locks and returns the recorded costs, grouped in buckets of [`BUCKET_SLOTS`] slots. First drops the
+    /// expired ones, and any for future slots, which remain after our clock was set back.
     fn recent_buckets(&self, now: Slot) -> MutexGuard<'_, Buckets> {
         let mut buckets = self.0.lock();
         buckets

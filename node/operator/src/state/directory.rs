@@ -120,7 +120,7 @@ impl Directory {
 
     /// Returns the subnets of our committees in `fork`. A node without committees joins the subnet derived
     /// from its operator id alone, so that it has peers and relays messages from the start. The Go node picks
-    /// that subnet at random (`operator/node.go`). Deriving it keeps our subscription the same across
+    /// such a subnet at random (`operator/node.go`). Deriving it keeps our subscription the same across
     /// restarts.
     pub(crate) fn subnets(&self, fork: SsvFork) -> BTreeSet<SubnetId> {
         let own: BTreeSet<_> =

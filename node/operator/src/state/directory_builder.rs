@@ -17,7 +17,7 @@ use crate::state::condition::Unusable;
 use crate::state::directory::{Committee, Directory, OwnValidator, Registered};
 use crate::state::selection::{Selected, Selection};
 
-/// Builds successive [`Directory`] snapshots from the registry, reusing what has not changed.
+/// Builds successive registry snapshots ([`Directory`]), reusing the parsed keys that have not changed.
 #[derive(Default)]
 pub struct DirectoryBuilder {
     /// Each operator's registered key text, with the parsed key or the parse error.
@@ -161,7 +161,8 @@ impl DirectoryBuilder {
         Committee { id, members, keys, validators, ours }
     }
 
-    /// Builds the entry for one of our validators. Returns `None` if this operator has no share of it.
+    /// Builds the registry snapshot's entry for one of our validators, or returns why our key share is
+    /// unusable. Returns `None` if this operator has no share of it.
     fn own_validator(
         &self,
         set: &ValidatorSet,

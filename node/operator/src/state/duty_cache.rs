@@ -36,7 +36,8 @@ pub(crate) enum Coverage {
 }
 
 impl Coverage {
-    /// Returns [`Self::AtLeast`] if our validators belong to several owners, and [`Self::Exactly`] otherwise.
+    /// Returns the rule for reusing cached duties: [`Self::AtLeast`] if our validators belong to several
+    /// owners, and [`Self::Exactly`] otherwise.
     pub(crate) const fn for_registry(directory: &Directory) -> Self {
         if directory.has_several_owners { Self::AtLeast } else { Self::Exactly }
     }
@@ -62,14 +63,14 @@ struct EpochEntry<T> {
 }
 
 /// A cache of one kind of duties, by epoch. It keeps the [`KEPT_EPOCHS`] epochs nearest to the one written
-/// last. Keeping the highest epochs instead would fail after our clock was far ahead, because those entries
-/// would never be evicted.
+/// last. If it kept the highest epochs instead, entries written while our clock was far ahead would never be
+/// evicted.
 #[derive(Debug, Default)]
 struct EpochCache<T>(BTreeMap<Epoch, EpochEntry<T>>);
 
 impl<T> EpochCache<T> {
-    /// Stores the duties of `epoch`, fetched for the validators `indices`. Evicts the farthest epoch if the
-    /// cache is full.
+    /// Stores the duties of `epoch`, fetched for the validators `indices`. If the cache is full, evicts the
+    /// epoch farthest from `epoch`.
     fn put(&mut self, epoch: Epoch, dependent_root: Root, indices: IndexSet, duties: T) {
         self.0.insert(epoch, EpochEntry { dependent_root, is_stale: false, indices, duties });
         while u64::try_from(self.0.len()).unwrap_or(u64::MAX) > KEPT_EPOCHS {
@@ -87,8 +88,8 @@ impl<T> EpochCache<T> {
         self.0.get(&epoch).filter(|page| !page.is_stale)
     }
 
-    /// Makes the epoch's entry stale unless its dependent root is one of `roots`. Returns `true` if it became
-    /// stale.
+    /// Marks the epoch's cached duties as stale unless their dependent root is one of `roots`. Returns `true`
+    /// if this call made them stale.
     fn invalidate(&mut self, epoch: Epoch, roots: &[Root]) -> bool {
         let page = self.0.get_mut(&epoch).filter(|page| !roots.contains(&page.dependent_root));
         page.is_some_and(|page| !std::mem::replace(&mut page.is_stale, true))
@@ -167,15 +168,16 @@ impl DutyCache {
             }
         }
         // For the next epoch's proposer duties, a beacon node may report its head at the time of the request
-        // as the dependent root, so comparing that root proves nothing. These duties really depend on
-        // `current`, so treat them as stale only when it changes.
+        // as the dependent root, so comparing that root proves nothing. These duties really depend on the
+        // head event's `current_duty_dependent_root`, so treat them as stale only when that root changes.
         let before = cached.decisive.replace((epoch, current));
         let is_reorg = before.is_some_and(|(of, root)| of == epoch && root != current);
         if (is_reorg || stale.contains(&next)) && cached.proposers.invalidate(next, &[current]) {
             stale.insert(next);
         }
-        // Accept either root. From Fulu on, proposers are known an epoch ahead, so a beacon node may report
-        // the same dependent root for them as for attester duties.
+        // The current epoch's proposer duties may match either of the head event's dependent roots. From Fulu
+        // on, proposers are known an epoch ahead, so a beacon node may report the same dependent root for
+        // them as for attester duties.
         if cached.proposers.invalidate(epoch, &[previous, current]) {
             stale.insert(epoch);
         }
@@ -196,8 +198,8 @@ impl DutyCache {
         self.write().proposers.put(epoch, duties.dependent_root, BTreeSet::new(), duties.duties);
     }
 
-    /// Returns `true` if the proposer duties of `epoch` from which proposer preferences are built are cached
-    /// and not stale.
+    /// Returns `true` if the proposer duties that proposer preferences need are cached for `epoch` and are
+    /// not stale.
     pub(crate) fn has_preference_duties(&self, epoch: Epoch) -> bool {
         self.read().preferences.fresh(epoch).is_some()
     }
@@ -320,10 +322,12 @@ impl DutyCache {
         self.read().periods.get(&period).map(|page| page.duties.clone()).unwrap_or_default()
     }
 
+    /// Locks the cached duties for reading.
     fn read(&self) -> RwLockReadGuard<'_, CachedDuties> {
         self.0.read().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Locks the cached duties for writing.
     fn write(&self) -> RwLockWriteGuard<'_, CachedDuties> {
         self.0.write().unwrap_or_else(PoisonError::into_inner)
     }

@@ -36,9 +36,9 @@ pub(crate) struct DutyFetcher {
     pub wake_fetcher: Arc<Notify>,
 }
 
-/// The last request of one kind that was sent to the beacon nodes: its epoch, the counter
-/// [`BeaconNodes::uninformed`] at the time, and its content. The counter rises whenever a beacon node may
-/// have lost such data, as on a restart. The request is sent again when any of the three changes.
+/// The fee recipients or subscriptions last sent to the beacon nodes, with the epoch and the value of the
+/// [`BeaconNodes::uninformed`] counter at that time. The counter rises whenever a beacon node may have lost
+/// such data, as on a restart. The request is sent again when the data, epoch or counter changes.
 type LastRequest<T> = Option<(Epoch, u64, T)>;
 
 /// The fee recipients and subnet subscriptions that were last sent to the beacon nodes.
@@ -129,14 +129,14 @@ impl DutyFetcher {
         }
     }
 
-    /// Publishes the current registry and validator statuses to gossip validation.
+    /// Updates the snapshot of the registry and the validator statuses that gossip validation reads.
     fn update_gossip_view(&self) {
         DirectoryView::update(&self.registry_view, &self.directory, &self.statuses);
     }
 
-    /// Waits for the wake-up signal `wakeup`, and returns `true` if it came. If the last request failed,
-    /// returns `false` after half a slot without a signal, so that the caller retries. A retry in the next
-    /// slot would be too late for a proposal in that slot.
+    /// Waits for the signal `wakeup`, and returns `true` when it arrives. If the last request failed, returns
+    /// `false` after half a slot without a signal, so that the caller retries. A retry in the next slot would
+    /// be too late for a proposal in that slot.
     async fn wait_for_wakeup(&self, wakeup: &Notify, has_failed: bool) -> bool {
         if has_failed {
             let half = Duration::from_millis(self.clock.slot_millis() / 2);
@@ -146,7 +146,8 @@ impl DutyFetcher {
         true
     }
 
-    /// Sends one kind of request whenever it is woken, and retries after a failure.
+    /// Runs forever, sending one kind of beacon node request whenever its wake-up signal arrives. Retries
+    /// once after a failure.
     async fn request_loop(&self, wakeups: &Wakeups, page: RequestKind) {
         let (mut sent, mut has_failed) = (LastSent::default(), false);
         loop {
@@ -179,14 +180,14 @@ impl DutyFetcher {
         }
     }
 
-    /// Sends our fee recipients to the beacon nodes in every epoch, on a change, and when a node may have
-    /// lost them. Beacon nodes forget them after two epochs and on restart.
+    /// Sends our fee recipients to the beacon nodes in every epoch, when they change, and when a beacon node
+    /// may have lost them. Beacon nodes forget them after two epochs and on restart.
     async fn prepare_proposers(&self, epoch: Epoch, sent: &mut LastSent) -> Result<(), BeaconError> {
         let uninformed = *self.beacon.uninformed().borrow();
         let (directory, known) = (self.directory.load_full(), self.statuses.all());
         let now = (epoch, uninformed, fee_recipients(&directory, &known, epoch));
-        // With several owners, do not resend the list if its only change is that validators were removed.
-        // Otherwise one owner could force a resend in every block.
+        // If the node serves several owners, do not resend the list of fee recipients if its only change is
+        // that validators were removed. Otherwise one owner could force a resend in every block.
         let has_all = |told: &[_]| now.2.iter().all(|one| told.binary_search(one).is_ok());
         let is_told = sent.recipients.as_ref().is_some_and(|told| {
             *told == now
@@ -199,8 +200,9 @@ impl DutyFetcher {
         Ok(())
     }
 
-    /// Subscribes the beacon nodes to the attestation and sync committee subnets of our duties. Repeated in
-    /// every epoch, on a change, and when a beacon node may have lost the subscriptions.
+    /// Subscribes the beacon nodes to the attestation and sync committee subnets of our duties. The
+    /// subscriptions are resent in every epoch, when the duties change, and when a beacon node may have lost
+    /// the subscriptions.
     async fn subscribe(&self, epoch: Epoch, sent: &mut LastSent) -> Result<(), BeaconError> {
         // Send the sync committee subscriptions even if the attestation subscriptions fail.
         let committees = self.subscribe_committees(epoch, &mut sent.committees).await;
@@ -305,8 +307,8 @@ impl DutyFetcher {
         std::iter::once(epoch).chain(next).filter(move |epoch| rules.beacon.fork_at(*epoch).is_gloas())
     }
 
-    /// Fetches the payload attestation duties. Errors before the fork are tolerated, because not every beacon
-    /// node serves the first Gloas epoch in advance.
+    /// Fetches the payload attestation duties. Errors before the Gloas fork are ignored, because not every
+    /// beacon node serves the first Gloas epoch in advance.
     async fn update_ptc_duties(&self, now: Epoch) -> Result<(), BeaconError> {
         for epoch in self.gloas_epochs(now) {
             match self.fetch_ptc_duties(epoch).await {
@@ -372,7 +374,8 @@ impl DutyFetcher {
         }
     }
 
-    /// Fetches our attester duties of `epoch`, unless one is already cached for every active validator.
+    /// Fetches our attester duties of `epoch`, unless the cache already holds a duty for every active
+    /// validator.
     async fn fetch_attesters(&self, epoch: Epoch) -> Result<(), BeaconError> {
         let asked = self.statuses.own_indices(&self.directory.load(), |status| status.attests_in(epoch));
         let attesters = self.statuses.attesters(&self.directory.load(), epoch);
@@ -448,8 +451,8 @@ fn fee_recipients(directory: &Directory, known: &Statuses, epoch: Epoch) -> Vec<
 
 /// Returns the epochs for which to request sync committee duties: `epoch`, and one in the next period when
 /// that is near. The next period is needed early because its members already sign in the last slot before it.
-/// No period gets two epochs: they could have different eligible validators, and each request would then
-/// replace the other's cache entry.
+/// At most one epoch per period is returned. Two epochs could have different eligible validators, and their
+/// responses would keep replacing each other in the cache.
 fn sync_request_epochs(network: &NetworkRules, epoch: Epoch) -> Vec<Epoch> {
     let ahead = epoch.saturating_add(PERIOD_AHEAD_EPOCHS);
     let next = (network.sync_period_of(ahead) != network.sync_period_of(epoch)).then_some(ahead);

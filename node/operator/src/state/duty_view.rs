@@ -7,7 +7,7 @@ use validation::{DutyKnowledge, DutyView};
 use crate::state::duty_cache::DutyCache;
 use crate::state::exits::Exits;
 
-/// The cached duties and the exits announced on the contract, as gossip validation sees them.
+/// Gives gossip validation read access to the cached duties and to the exits requested on the contract.
 pub(crate) struct DutyCacheView<'a> {
     pub duty_cache: &'a DutyCache,
     /// The requested voluntary exits. `None` in an observer node, which tracks no exits and ignores their

@@ -4,9 +4,10 @@
 use types::{ChainRules, Epoch, Slot};
 
 /// The number of epochs over which one refresh of all other operators' validators is spread. The beacon chain
-/// schedules an activation five epochs ahead, so this is short enough to notice it in time.
+/// schedules an activation five epochs ahead, so we learn of it before the validator becomes active.
 const PASS_EPOCHS: usize = 4;
-/// Minimum batch size: fewer validators are not worth a separate request.
+/// Minimum number of validators in a background request to the beacon nodes. Fewer are not worth a separate
+/// request.
 const MIN_BATCH_VALIDATORS: usize = 64;
 
 /// A point in time, described by its position in the epoch and in the slot.
@@ -23,7 +24,7 @@ pub(crate) struct EpochPosition {
 }
 
 impl EpochPosition {
-    /// Returns the position of the time `unix_millis`.
+    /// Returns where the time `unix_millis` falls within its epoch and slot.
     pub(crate) fn at(rules: &ChainRules, unix_millis: u64) -> Self {
         let (network, slot) = (&rules.network, rules.slot_at(unix_millis).unwrap_or(Slot(0)));
         let epoch = network.epoch_of(slot);
@@ -43,7 +44,8 @@ impl EpochPosition {
         rules.slot_start_millis(slot).saturating_add(rules.network.slot_millis().saturating_mul(5) / 6)
     }
 
-    /// Returns `true` if this is a good time to request data about other operators' validators.
+    /// Returns `true` if non-urgent beacon node requests may be sent now: the slot's duties are done, and it
+    /// is not one of the epoch's busy slots.
     pub(crate) fn allows_background_requests(self) -> bool {
         self.is_quiet && self.is_off_peak_slot(self.slot_index)
     }
@@ -56,8 +58,8 @@ impl EpochPosition {
             && slot_index != self.slots / 2
     }
 
-    /// Returns how many validators to request per slot in order to cover all of them in [`PASS_EPOCHS`]
-    /// epochs.
+    /// Returns how many validators to look up per slot, so that all `foreign` validators (those of other
+    /// operators) are looked up within [`PASS_EPOCHS`] epochs.
     pub(crate) fn batch_size(self, foreign: usize) -> usize {
         let turns = (0..self.slots).filter(|index| self.is_off_peak_slot(*index)).count() * PASS_EPOCHS;
         foreign.div_ceil(turns.max(1)).max(MIN_BATCH_VALIDATORS)

@@ -3,8 +3,9 @@
 //! A request is stored in the slashing protection database and becomes a duty at its slot. The committee
 //! signs the exit, and it is submitted until a beacon node accepts it. Then the request is deleted.
 //!
-//! * The event is seen only once, so the registry has the request stored before it moves past the event's
-//!   block ([`crate::ShareArmer`]). The notification received here only prompts a read of the database.
+//! * The contract event is seen only once, so the request is stored in the database before the registry moves
+//!   past the event's block ([`crate::ShareArmer`]). The notification received here only prompts a read of
+//!   the database.
 //! * All operators use the same duty slot: four slots after the event's block
 //!   (`operator/duties/voluntary_exit.go` of the Go node). After a restart, the duty starts again with that
 //!   slot.
@@ -12,12 +13,12 @@
 //!   ([`crate::schedule::exits`]). The other operators may have completed it without us, and will not resend
 //!   their partial signatures.
 //! * A request is cancelled when its validator is removed, or a request of a later epoch replaces it. The
-//!   database deletes it, and this module follows.
+//!   database deletes the request, and this module then drops it from memory.
 //! * Requests for other operators' validators are remembered for [`KEPT_SLOTS`] slots, because gossip
-//!   validation accepts only messages of announced exits.
+//!   validation accepts messages only for exits that were requested on the contract.
 //!
-//! **Bounds**: [`vault::MAX_PENDING`] requests for our validators, and [`MAX_ANNOUNCEMENTS`] announcements,
-//! beyond which the oldest is dropped.
+//! **Bounds**: [`vault::MAX_PENDING`] requests for our validators, and [`MAX_ANNOUNCEMENTS`] requests
+//! remembered for gossip validation, beyond which the oldest is dropped.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -53,8 +54,9 @@ pub(crate) struct Exits {
     requests: Mutex<Requests>,
     /// Limits exit submissions to the beacon nodes to [`MAX_CONCURRENT_SUBMISSIONS`] at a time.
     pub offers: Semaphore,
-    /// Allows only one deletion of finished exit requests at a time, so that the others are batched.
-    /// Thousands of separate commits would delay every signature that needs the slashing protection database.
+    /// Allows only one deletion of finished exit requests at a time, so that requests which finish meanwhile
+    /// are deleted in one batch. Thousands of separate commits would delay every signature that needs the
+    /// slashing protection database.
     erasing: Semaphore,
 }
 
@@ -129,9 +131,9 @@ impl Exits {
         }
     }
 
-    /// Adds the exit requests that `read` finds in the slashing protection database to the pending ones. They
-    /// are read from there and not from the contract event, because the database may have refused a request,
-    /// or hold a newer one for the same validator.
+    /// Adds the exit requests that `read` finds in the slashing protection database to the pending ones. The
+    /// database is used instead of the contract event, because it may have refused a request, or hold a newer
+    /// one for the same validator.
     async fn load_pending(
         self: &Arc<Self>,
         read: impl FnOnce(&Vault) -> Result<Vec<PendingExit>, HistoryError> + Send + 'static,
@@ -142,7 +144,7 @@ impl Exits {
             Ok(Err(error)) => {
                 tracing::error!(%error, "cannot read pending exits; retrying at the next start");
             }
-            // The node stops.
+            // The read task was cancelled at shutdown, or panicked.
             Err(_) => {}
         }
     }
@@ -185,6 +187,7 @@ impl Exits {
         found.map(|(exit, _)| *exit)
     }
 
+    /// Returns `true` if this exit request is for one of our validators and is not done yet.
     pub(crate) fn is_pending(&self, exit: PendingExit) -> bool {
         self.requests.lock().pending.contains(&exit)
     }
@@ -262,7 +265,8 @@ impl Exits {
 }
 
 impl Requests {
-    /// Counts an exit request seen on the contract. Evicts the oldest beyond [`MAX_ANNOUNCEMENTS`].
+    /// Records an exit request seen on the contract, for gossip validation. At most [`MAX_ANNOUNCEMENTS`]
+    /// requests are kept, and the oldest is dropped first.
     fn record_request(&mut self, exit: PendingExit) {
         let count = self.announced.entry((exit.slot, exit.validator)).or_default();
         *count = count.saturating_add(1);

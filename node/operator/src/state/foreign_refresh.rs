@@ -2,8 +2,8 @@
 //! without a known status is requested at once, since its messages cannot be validated without one. The rest
 //! are refreshed in repeated passes over all of them, one batch per slot.
 //!
-//! **Bound**: the keys that have never been requested. A status is dropped when its validator is removed, or
-//! by the next pass when its committee is no longer on our subnets.
+//! **Bound**: one queued key for each validator whose status has never been requested. A status is dropped
+//! when its validator is removed, or by the next pass when its committee is no longer on our subnets.
 
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
@@ -69,6 +69,7 @@ impl ForeignStatusRefresh {
         self.never_asked.extend(come);
     }
 
+    /// Returns `true` if the validator's committee uses one of our gossip subnets.
     fn is_on_our_subnets(&self, key: &PublicKeyBytes) -> bool {
         self.directory.validators.get(key).is_some_and(|of| self.on_our_subnets.contains(&of.committee))
     }

@@ -1,5 +1,5 @@
-//! Decides when to refresh the beacon chain status of our validators: each once per epoch, spread over its
-//! slots.
+//! Decides when to refresh the beacon chain status of our validators. Each is refreshed once per epoch, and
+//! the requests are spread over the epoch's slots.
 //!
 //! **Bound**: one entry for each of our validators.
 
@@ -13,8 +13,8 @@ use crate::state::epoch_position::EpochPosition;
 use crate::state::registrations::slot_offset_for;
 use crate::state::validator_statuses::Statuses;
 
-/// Validators are refreshed in groups of this size, one group per slot. Groups grow if there would be more of
-/// them than slots in an epoch.
+/// Validator statuses are refreshed in groups of about this size, one group per slot. The groups are larger
+/// if there would otherwise be more groups than slots in an epoch.
 const VALIDATORS_PER_GROUP: usize = 32;
 
 /// The epoch in which the status of each of our validators was last fetched.
@@ -30,8 +30,8 @@ impl OwnStatusRefresh {
     /// * all others once per epoch, at the end of the slot assigned to their group, when its duties are done.
     ///
     /// If the node serves several owners, new validators also wait until the end of the slot. A new validator
-    /// causes a refetch of everyone's duties, and its registration arrives just when the others attest. The
-    /// delay is harmless, because its own duties begin more than an epoch later.
+    /// causes a refetch of everyone's duties, and its registration arrives just when the other owners'
+    /// validators attest. The delay is harmless, because its own duties begin more than an epoch later.
     pub(crate) fn keys_to_fetch(
         &mut self,
         directory: &Directory,

@@ -3,7 +3,7 @@
 //! kept here for [`crate::schedule::reminders`] to resend. The duty records preserve them across a restart of
 //! this node.
 //!
-//! **Bound**: the proposals of two epochs, each with the few versions that peers accept.
+//! **Bound**: the proposals of two epochs. Peers accept only a few versions of the preferences for each.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -40,7 +40,7 @@ impl Preferences {
         is_new
     }
 
-    /// Drops the preferences for earlier slots, and returns those for `slot` and later.
+    /// Returns the signed proposer preferences for `slot` and later slots. Drops those for earlier slots.
     pub(crate) fn upcoming(&self, slot: Slot) -> Vec<SignedProposerPreferences> {
         let mut held = self.held.lock();
         held.retain(|one| one.message.proposal_slot >= slot);
@@ -52,7 +52,8 @@ impl Preferences {
         self.needs_resubmit.store(true, Ordering::Relaxed);
     }
 
-    /// Returns `true` if the preferences were flagged by [`Self::mark_for_resubmission`], and clears the flag.
+    /// Returns `true` if the preferences were flagged by [`Self::mark_for_resubmission`], and clears the
+    /// flag.
     pub(crate) fn take_resubmit_flag(&self) -> bool {
         self.needs_resubmit.swap(false, Ordering::Relaxed)
     }

@@ -2,8 +2,8 @@
 //! (`decisions/0151-owners-are-served-by-rank.md`).
 //!
 //! Each cluster has its own rank. A rank per committee could be abused, because anyone can register
-//! validators with a working committee. So could a rank per owner, because an owner with one working cluster
-//! can add hundreds that never reach a quorum. Ranks only reorder work; none is dropped.
+//! validators with a working committee. A rank per owner could be abused too, because an owner with one
+//! working cluster can add hundreds that never reach a quorum. Ranks only reorder work, and never drop any.
 //!
 //! **Bound**: one entry for each of our clusters and committees.
 
@@ -23,8 +23,8 @@ const MAX_WARNINGS: u64 = 32;
 /// One owner's validators in one committee.
 pub(crate) type Cluster = (CommitteeId, Address);
 
-/// The scheduling priority of a cluster's work, on a node that serves several owners. A higher priority
-/// compares as less.
+/// The scheduling priority of a cluster's work, on a node that serves several owners. Sorting in ascending
+/// order puts the highest priority first.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Rank {
     /// The highest priority: the cluster's attestation duties are succeeding.
@@ -37,7 +37,7 @@ pub enum Rank {
 }
 
 impl Rank {
-    /// Returns the rank's name in API responses and metrics.
+    /// Returns this scheduling priority's name in API responses and metrics.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -120,15 +120,15 @@ impl RankTable {
 #[derive(Debug, Clone, Copy)]
 struct TrackRecord {
     is_established: bool,
-    /// `true` if the last duty failed although the cluster has the highest priority, or succeeded although it
-    /// has not. A second such result changes the priority.
+    /// `true` if the last duty's result contradicts the cluster's priority: a failure at the highest
+    /// priority, or a success at a lower one. A second such result changes the priority.
     is_in_doubt: bool,
     judged: Option<Slot>,
 }
 
 impl TrackRecord {
-    /// Creates a cluster's track record. If the cluster existed when the node started (`was_there`), it
-    /// begins with the highest priority, but loses it on its first failure.
+    /// Creates the record of a cluster's recent duty results. If the cluster existed when the node started
+    /// (`was_there`), it begins with the highest priority, but loses it on its first failure.
     const fn new(was_there: bool) -> Self {
         Self { is_established: was_there, is_in_doubt: was_there, judged: None }
     }
@@ -159,7 +159,7 @@ impl TrackRecords {
         if completed.values().any(|is_completed| *is_completed) {
             self.last_completed = Some(slot);
         }
-        // Clamp to `slot`, because the clock may have been set back.
+        // Limit the slot of the last success to `slot`, because our clock may have been set back.
         self.last_completed = self.last_completed.min(Some(slot));
         for (cluster, is_completed) in completed {
             let Some(record) = self.clusters.get_mut(cluster) else { continue };

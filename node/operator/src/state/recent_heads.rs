@@ -1,5 +1,5 @@
-//! The recent verified heads of our beacon nodes, used to check the parent of a block that a QBFT leader
-//! proposes.
+//! The recent non-optimistic head blocks of our beacon nodes, used to check the parent of a block that a QBFT
+//! leader proposes.
 //!
 //! A proposer may reorg out a single block that arrived late. A timely block, or a chain of two, has more
 //! attestations than proposer boost can outweigh, so a proposal that skips it would be orphaned.
@@ -31,10 +31,11 @@ pub(crate) struct RecentHead {
 pub(crate) enum ParentCheck {
     /// Our recent heads give no reason to reject the parent.
     Plausible,
-    /// The parent is outdated: one timely block, or any two blocks, have been built after it.
+    /// The proposed block's parent is outdated: one timely block, or any two blocks, have been built after
+    /// it.
     Old,
-    /// The parent is none of our recent head blocks. Nor can it be a newer block that we have yet to see,
-    /// because we already have a block for the slot before the proposal.
+    /// The proposed block's parent is not among our recent head blocks. It also cannot be a newer block that
+    /// we have yet to see, because we already have a block for the slot before the proposal.
     Unknown,
 }
 
@@ -43,8 +44,9 @@ pub(crate) enum ParentCheck {
 pub(crate) struct RecentHeads(Mutex<VecDeque<RecentHead>>);
 
 impl RecentHeads {
-    /// Adds a head block, replacing the stored ones of the same and later slots. A block that is already
-    /// stored or is much older is ignored, since it comes from a beacon node that is catching up.
+    /// Adds a head block, replacing the stored ones of the same and later slots. A block is ignored if it is
+    /// already stored or is much older than the newest stored one, since it comes from a beacon node that is
+    /// catching up.
     pub(crate) fn insert(&self, head: RecentHead) {
         let mut heads = self.0.lock();
         if heads
@@ -78,8 +80,8 @@ impl RecentHeads {
     pub(crate) fn check_parent(&self, parent: Root, slot: Slot) -> ParentCheck {
         let heads = self.0.lock();
         let newest_first = || heads.iter().rev().filter(|head| head.slot < slot);
-        // A proposer must build on the head, or on the head's parent if the head arrived late. In the latter
-        // case, an unknown parent can be ruled out only if we know the two newest blocks.
+        // A proposer must build on the head, or on the head's parent if the head arrived late. So after a
+        // late head, we can reject an unknown parent only if we also know the block before that head.
         let has_two = newest_first().nth(1).is_some();
         match newest_first().position(|head| head.root == parent) {
             Some(age) if age > 1 || newest_first().take(age).any(|head| head.is_timely) => ParentCheck::Old,

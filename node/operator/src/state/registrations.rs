@@ -18,7 +18,7 @@ use crate::state::directory::Directory;
 pub(crate) struct Registrations(Mutex<BTreeMap<PublicKeyBytes, SignedValidatorRegistration>>);
 
 impl Registrations {
-    /// Stores a registration, unless a newer one of the same validator is stored.
+    /// Stores a signed builder registration, unless a newer one of the same validator is stored.
     pub(crate) fn insert(&self, registration: SignedValidatorRegistration) {
         let key = registration.message.pubkey;
         let mut held = self.0.lock();
@@ -28,8 +28,8 @@ impl Registrations {
         }
     }
 
-    /// Returns the registrations to resend in `slot`, so that each is sent once per epoch. Drops those that
-    /// are no longer `wanted`.
+    /// Returns the builder registrations to resend in `slot`, so that each is sent once per epoch. Drops
+    /// those that are no longer `wanted`.
     pub(crate) fn due_for_resend(
         &self,
         slot: Slot,

@@ -33,7 +33,7 @@ pub(crate) struct DirectoryView {
 struct ValidatorLookup(SharedMap<u64, (PublicKeyBytes, Registered, ValidatorStanding)>);
 
 impl ValidatorLookup {
-    /// Folds a public key into 8 bytes with XOR.
+    /// Returns an 8-byte hash of a public key: the XOR of its 8-byte words.
     fn key_hash(key: &PublicKeyBytes) -> u64 {
         key.0.as_chunks().0.iter().fold(0, |short, word| short ^ u64::from_le_bytes(*word))
     }
@@ -48,6 +48,7 @@ impl ValidatorLookup {
         };
     }
 
+    /// Returns the validator's registration and status, or `None` if this index does not hold them.
     fn get(&self, key: &PublicKeyBytes) -> Option<(Registered, ValidatorStanding)> {
         let (of, registered, standing) = self.0.get(&Self::key_hash(key))?;
         (of == key).then_some((*registered, *standing))
@@ -113,8 +114,8 @@ impl DirectoryView {
     /// proportional to the number of changes.
     fn updated_to(&self, directory: Arc<Directory>, statuses: Statuses) -> Self {
         let (mut indices, mut lookup) = (self.indices.clone(), self.lookup.clone());
-        // The indexes hold only validators with a known status, so skip the registry's changes while there is
-        // none. This saves time on the first registry snapshot, in which every validator is new.
+        // The indexes hold only validators with a known status, so skip the registry's changes while no
+        // status is known. This saves time on the first registry snapshot, in which every validator is new.
         if !self.statuses.is_empty() {
             for (key, before, after) in self.directory.validators.changes_to(&directory.validators) {
                 let known = self.statuses.get(&key);
@@ -153,10 +154,12 @@ const fn to_standing(validator: Validator) -> ValidatorStanding {
 }
 
 impl RegistryView for DirectoryView {
+    /// Returns `true` if the operator is registered on the SSV contract with a valid public key.
     fn has_operator(&self, id: OperatorId) -> bool {
         self.directory.operators.contains(&id)
     }
 
+    /// Returns the committee's operators and validators, for gossip validation.
     fn committee(&self, id: &CommitteeId) -> Option<CommitteeView<'_>> {
         let committee = self.directory.committee(*id)?;
         Some(CommitteeView {
@@ -166,6 +169,7 @@ impl RegistryView for DirectoryView {
         })
     }
 
+    /// Returns the validator's committee, liquidation state and beacon chain status, for gossip validation.
     fn validator(&self, key: &PublicKeyBytes) -> Option<ValidatorView<'_>> {
         let (Registered { committee, liquidated }, standing) = self.lookup.get(key).or_else(|| {
             let standing = self.statuses.get(key).copied().map_or(ValidatorStanding::Unknown, to_standing);

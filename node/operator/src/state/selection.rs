@@ -24,7 +24,7 @@ pub enum Selection {
 }
 
 impl Selection {
-    /// Returns `true` if this is an observer's selection.
+    /// Returns `true` if the node only observes the selected validators, without performing their duties.
     #[must_use]
     pub const fn is_observer(&self) -> bool {
         matches!(self, Self::Observed { .. })
@@ -62,7 +62,8 @@ pub struct Selected {
 }
 
 impl Selected {
-    /// Returns the selected validators of `set`, ordered by key. `selection` must be the same in every call.
+    /// Updates the cache to the validator set `set`, and returns the validators that match `selection`,
+    /// ordered by key. `selection` must be the same in every call.
     pub fn of(
         &mut self,
         selection: &Selection,

@@ -10,8 +10,8 @@ use types::{Epoch, OperatorId, SsvFork, SubnetId};
 use crate::state::directory::Directory;
 
 /// The SSV forks whose gossip topics we subscribe to. Whenever this value changes, the subscriptions are sent
-/// to the network layer again. It includes the epoch so that this happens every epoch, which refreshes the
-/// topics' peer scoring parameters.
+/// to the network layer again. It includes the epoch, so that they are resent every epoch, which refreshes
+/// the topics' peer scoring parameters.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Subscriptions {
     epoch: Epoch,
@@ -22,7 +22,7 @@ pub(crate) struct Subscriptions {
 }
 
 impl Subscriptions {
-    /// Returns the subscriptions for the current fork state.
+    /// Returns the SSV forks whose gossip topics this node should subscribe to now.
     pub(crate) fn current(forks: &ForkWatch) -> Self {
         let announced = forks.current();
         let others = forks.subscribed().into_iter().filter(|fork| *fork != announced);

@@ -1,11 +1,12 @@
 //! Finds the sync committee members among the validators on our subnets, which gossip validation needs.
 //!
 //! A sync committee never changes within its period, so each validator's sync duties are requested once per
-//! period. Ahead of the period this is done in one batch per slot. If the period is near or has begun, it is
-//! done at once. In case a response omits a member, the duty fetcher also reads the full member list once per
-//! epoch.
+//! period. Well before the period, one batch of validators is requested per slot. If the period is near or
+//! has begun, all are requested at once. In case a response omits a member, the duty fetcher also reads the
+//! full member list once per epoch.
 //!
-//! **Bound**: the indices not yet requested, for this period and the next.
+//! **Bound**: the validator indices whose sync duties have not been requested yet, for this period and the
+//! next.
 
 use std::collections::BTreeMap;
 
@@ -85,7 +86,7 @@ impl SyncMembership {
         None
     }
 
-    /// Records that the request last returned by [`Self::next_batch`] succeeded.
+    /// Records that the sync committee duties request last returned by [`Self::next_batch`] succeeded.
     pub(crate) fn mark_fetched(&mut self, request: &SyncDutiesRequest, now: EpochPosition) {
         if let Some(PeriodQueue { open, .. }) = self.periods.get_mut(&request.period) {
             open.truncate(open.len().saturating_sub(request.indices.len()));

@@ -72,9 +72,9 @@ impl ValidatorStatuses {
         self.failure.load().as_deref().map(|(_, failure)| failure.clone())
     }
 
-    /// Counts our validators whose status is unknown, so that we may be missing their duties. These are the
-    /// ones that no beacon node has answered about. If status requests have been failing for over an epoch,
-    /// the ones last seen without an activation epoch count too.
+    /// Counts our validators whose status no beacon node has reported. We may be missing their duties. If
+    /// status requests have been failing for over an epoch, validators that had no activation epoch in the
+    /// last response count too.
     pub(crate) fn unknown_count(&self, directory: &Directory, epoch: Epoch) -> usize {
         let KnownStatuses { found, absent, .. } = &**self.answers.load();
         let is_outdated = self.failure.load().as_deref().is_some_and(|(since, _)| since.next() < epoch);
@@ -90,7 +90,7 @@ impl ValidatorStatuses {
         self.answers.load().found.clone()
     }
 
-    /// Returns a snapshot of the requested validators that the beacon chain does not know.
+    /// Returns a snapshot of the validators that the beacon nodes reported as unknown to the beacon chain.
     pub(crate) fn absent(&self) -> SharedMap<PublicKeyBytes, ()> {
         self.answers.load().absent.clone()
     }
@@ -105,7 +105,7 @@ impl ValidatorStatuses {
         self.answers.load().leaving.contains_key(&index)
     }
 
-    /// Returns `true` if the validator was requested and the beacon chain does not know it.
+    /// Returns `true` if a beacon node reported that the beacon chain does not know the validator.
     pub(crate) fn is_absent(&self, key: &PublicKeyBytes) -> bool {
         self.answers.load().absent.contains_key(key)
     }
@@ -165,9 +165,9 @@ impl ValidatorStatuses {
         own.filter(|validator| takes_part(validator)).map(|validator| validator.index).collect()
     }
 
-    /// Returns our validators that must have an attester duty in `epoch`. Those whose exit epoch has come are
-    /// excluded whatever their status. The status can still be "exiting" then, because it was fetched while
-    /// the head was in the previous epoch.
+    /// Returns our validators that must have an attester duty in `epoch`. Validators that have reached their
+    /// exit epoch are excluded. Their cached status can still be "exiting", if it was fetched while the head
+    /// was in the previous epoch.
     pub(crate) fn attesters(&self, directory: &Directory, epoch: Epoch) -> BTreeSet<ValidatorIndex> {
         self.own_indices(directory, |validator| validator.attests_in(epoch) && epoch < validator.exit_epoch)
     }

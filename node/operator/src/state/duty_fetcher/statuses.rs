@@ -136,15 +136,15 @@ impl DutyFetcher {
         }
     }
 
-    /// Keeps the cached sync committee members on our subnets up to date, forever. Checks them against the
-    /// full committee once per epoch.
+    /// Keeps the cached sync committee members on our subnets up to date, forever. Once per epoch, compares
+    /// them with the beacon node's full list of members.
     pub(super) async fn sync_member_loop(&self, wakeups: &Wakeups) {
         let (mut seats, mut checked) = (SyncMembership::default(), None);
         loop {
             wakeups.seats.notified().await;
             if let Err(error) = self.fetch_sync_members(&mut seats).await {
-                // Debug level is enough: our own validators' sync duties are fetched separately, with a
-                // warning on failure.
+                // Log this failure only at debug level, because our own validators' sync duties are fetched
+                // separately, with a warning on failure.
                 tracing::debug!(%error, "the sync committee positions of other validators are not known yet");
             }
             let now = self.epoch_position();
@@ -178,7 +178,8 @@ impl DutyFetcher {
         Ok(())
     }
 
-    /// Sends the sync committee duty requests that `seats` has due, and caches the members that they reveal.
+    /// Requests the sync committee duties of the validators that `seats` lists as due, and caches which of
+    /// them are members.
     async fn fetch_sync_members(&self, seats: &mut SyncMembership) -> Result<(), BeaconError> {
         loop {
             let (rules, now, known) =
