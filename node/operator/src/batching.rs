@@ -1,4 +1,5 @@
-//! Generic helpers that handle concurrent requests together. They know nothing about duties.
+//! Generic helpers that combine concurrent requests into batches, or let them share one response. They
+//! contain no duty logic.
 
 pub(crate) mod batcher;
 pub(crate) mod single_flight;
@@ -12,7 +13,7 @@ use tokio::sync::mpsc;
 
 /// Maximum number of requests queued for a batching task. Further callers wait for room.
 const QUEUE_CAPACITY: usize = 1024;
-/// Number of requests at which a batch stops waiting for more.
+/// Maximum number of requests in a batch. A full batch is processed without further waiting.
 const MAX_BATCH_SIZE: usize = 256;
 
 /// Collects the next batch: waits for a first request, then adds the requests that arrive within `window`.

@@ -1,7 +1,7 @@
 //! The slot clock: the current slot and epoch, and waiting for a point in time.
 //!
 //! Slots are defined by wall clock time, so a wait reads the wall clock again whenever it wakes. If the
-//! system clock is changed during the wait, the wait follows the change.
+//! system clock is changed during the wait, the wait ends by the new time.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -132,7 +132,8 @@ impl SlotClock {
 }
 
 /// Number of slots between the block of an SSV contract event and the exit or registration duty that it
-/// triggers. Same as in the Go node (`operator/duties/{voluntary_exit,validator_registration}.go`).
+/// triggers. The value is the same as in the Go SSV node
+/// (`operator/duties/{voluntary_exit,validator_registration}.go`).
 const SLOTS_TO_POSTPONE: u64 = 4;
 
 /// Returns the slot of the exit or registration duty that an SSV contract event triggers. `timestamp` is that

@@ -19,7 +19,7 @@
 //! | 4 ↩ | `attestations/fetch.rs` | Gets attestation data (`data.rs`) and the shares' watermarks. |
 //! | 5 | `messages/broadcast.rs` | Signs and publishes QBFT messages. `consensus/timers.rs` ends rounds. |
 //! | 6 ↩ | `signing/requests.rs` | Requests partial signatures for the decided beacon vote. |
-//! | | `signing/signer/attestations.rs` | Applies the guards and slashing protection, and signs. |
+//! | | `signing/signer/attestations.rs` | Applies safety checks and slashing protection, and signs. |
 //! | 7 | `messages/broadcast.rs` | Publishes the partial signatures. |
 //! | 8 ↩ | `signing/recombine.rs` | Recombines a quorum of them, and verifies the result (`recombiner.rs`). |
 //! | 9 ↩ | `attestations/submit.rs` | Submits the attestations to the beacon nodes. |
@@ -64,8 +64,8 @@ pub(crate) use duties::run::{Assignment, Run, RunId};
 pub(crate) use effects::{Interpreter, Origin};
 pub(crate) use mailbox::{CommitteeEvent, Mailbox, Start, WeakMailbox};
 
-/// Maximum number of events taken from the mailbox at once. Queued outgoing messages are sent only after all
-/// these events are handled, so that the messages which they cause are published together.
+/// Maximum number of events that a committee's task takes from its mailbox at once. It handles all of them
+/// before it sends queued outgoing messages, so that those messages are published together.
 const EVENT_BATCH_SIZE: usize = 64;
 
 /// The state of the task that runs all duties of one SSV committee.
@@ -75,12 +75,14 @@ struct Committee {
     interpreter: Interpreter,
     runs: BTreeMap<RunId, Run>,
     early: EarlyMessages,
-    /// Counts each operator's messages in the mailbox. Shared with the [`Mailbox`].
+    /// Counts how many messages from each operator are queued for this task. The [`Mailbox`] uses the counts
+    /// to limit each sender.
     quotas: Arc<Mutex<Quotas>>,
     gas: GasLimitAdoption,
 }
 
-/// Starts the task of a committee and returns its mailbox. If the task panics, its duties end as failed.
+/// Spawns the task that runs an SSV committee's duties, and returns the handle for sending it events. If the
+/// task panics, its duties end as failed.
 pub(crate) fn spawn(id: CommitteeId, context: Arc<Context>) -> Mailbox {
     let (sender, events) = mpsc::channel(MAILBOX_CAPACITY);
     let mailbox = Mailbox::new(sender);
@@ -125,7 +127,8 @@ impl Committee {
             }
             self.handle_events(batch.drain(..)).await;
         }
-        // A duty may have been created after the `Leave` event. It must be recorded as failed too.
+        // Fail the remaining duties. This is needed even after a `Leave` event, because a duty may have been
+        // created since.
         self.fail_all_duties(reason);
     }
 
@@ -137,8 +140,8 @@ impl Committee {
         self.interpreter.failed.log(self.id, || self.context.may_warn_about(self.id));
     }
 
-    /// Feeds the messages that this node has just sent to its own duty runners, which count them towards a
-    /// quorum like any other operator's.
+    /// Delivers this node's outgoing messages to its own duty runners, so that they count towards a quorum
+    /// like other operators' messages.
     async fn feed_own_messages(&mut self, sent: SignedMessages) {
         for (id, message) in sent {
             self.feed_input(id, Input::Message(message)).await;

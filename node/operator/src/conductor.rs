@@ -81,8 +81,8 @@ pub struct Parts {
     pub network: NetworkHandle,
     /// Incoming messages and peer events from the gossip network.
     pub events: mpsc::Receiver<NetworkEvent>,
-    /// Configuration for joining the gossip network under a temporary peer id. Without it, a duplicate
-    /// instance of this operator that has the same network key cannot be detected.
+    /// Configuration for joining the gossip network under a temporary peer id, to search for a duplicate
+    /// instance of this operator. If `None`, a duplicate that uses the same network key cannot be detected.
     pub stranger: Option<NetworkConfig>,
     /// The current operators and validators of the SSV contract, updated on every change.
     pub directories: watch::Receiver<Arc<Directory>>,
@@ -111,8 +111,8 @@ pub struct Safety {
     pub doppelganger: bool,
     /// Whether the node stops when it detects a duplicate instance of this operator.
     pub second_copy: bool,
-    /// Maximum age of the last execution block whose SSV contract events we have synced. Beyond it, no
-    /// attestation or block is signed. `None` means one epoch.
+    /// Maximum age of the last execution block whose SSV contract events we have synced. If that block is
+    /// older, this node signs no attestations or blocks. `None` means one epoch.
     pub registry_max_age: Option<Duration>,
 }
 
@@ -262,8 +262,9 @@ fn restore_used_slots(parts: &Parts, clock: &SlotClock) -> Result<(Slot, UsedSlo
     if safety.second_copy {
         let now = clock.slot();
         identity.duplicate_detector().detect_after(now.max(spoken).max(used.last(now).unwrap_or(now)));
-        // Stay silent until the search for a duplicate instance is done. This is not needed before genesis,
-        // when no instance is active, nor in a standby group, where only the lease holder searches.
+        // Send no messages until the search for a duplicate instance of this operator is done. Skip this
+        // before genesis, when no instance is active. Also skip it in a standby (failover) group, where only
+        // the node that holds the lease searches.
         if clock.now().is_some() && identity.claimed_slots().is_none() {
             let presence =
                 if stranger.is_some() { SearchStage::Hidden { peers: 0 } } else { SearchStage::Silent };
@@ -440,7 +441,7 @@ async fn follow_registry(
             }
         } else if is_new || joined.as_ref() != Some(&subscriptions) {
             let done = subscriptions.join(&context.network, joined.as_ref(), &directory).await;
-            // After a failure `joined` is `None`, so the subscription is retried in the next slot.
+            // If subscribing failed, `joined` becomes `None`, so that the next slot retries it.
             joined = done
                 .inspect_err(|error| tracing::error!(%error, "cannot announce this node's gossip topics and SSV fork to peers"))
                 .ok()
@@ -452,7 +453,7 @@ async fn follow_registry(
                 Ok(()) => is_new = true,
                 Err(_) => return,
             },
-            // `changed` cannot fail here: `context` owns the sender.
+            // `presence.changed()` cannot fail, because `context` keeps the channel's sender alive.
             _ = presence.changed() => is_new = false,
             _ = clock.try_sleep_until(next) => is_new = false,
         }

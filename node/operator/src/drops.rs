@@ -18,8 +18,8 @@ types::named_enum! {
         PeerShareFull => "peer_share_full",
         /// Too many gossip messages are waiting for validation.
         IntakeFull => "intake_full",
-        /// A block was not checked for our duties: the inclusion tracker fell too far behind, or the beacon
-        /// node did not return the block.
+        /// A block was not checked for the inclusion of our duties. Either the inclusion tracker fell too far
+        /// behind, or the beacon node did not return the block.
         BlockNotSeen => "block_not_seen",
         /// Too many outgoing messages are waiting to be signed.
         OutboxFull => "outbox_full",

@@ -1,5 +1,5 @@
-//! Performs an operator's duties: slot clock, schedule, one task per committee, safety guards and duty
-//! ledger.
+//! Performs an operator's duties: slot clock, schedule, one task per committee, safety checks and duty
+//! records.
 //!
 //! ```text
 //! state (registry, beacon nodes)                         intake (network)
@@ -66,7 +66,8 @@ pub use state::ranks::Rank;
 pub use state::selection::{Selected, Selection};
 pub use state::validator_statuses::Statuses;
 
-/// The pure rules for the QBFT rounds of a block proposal, exported for the model in `node/models`.
+/// The rules, free of I/O, for the QBFT rounds of a block proposal. They are exported for the model checks in
+/// `node/models`.
 pub mod block_rounds {
     pub use crate::committee::blocks::check::Objection;
     pub use crate::committee::blocks::first_round::{FirstRound, Heard, Held, OwnBlock, Verdict};
@@ -74,26 +75,26 @@ pub mod block_rounds {
     pub use crate::committee::duties::deadlines::cut_off;
 }
 
-/// Earlier names of safety-related types, kept for compatibility.
+/// Deprecated aliases of safety-related types, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::{
     DoppelgangerStatus as Observation, DuplicateInstance as SecondCopy, JustifiedEpoch as Justified,
     ShareArmer as Armory, SlowParty as Slow, TimeEvidence as ChainWitness,
 };
 
-/// Earlier name of [`DirectoryBuilder`].
+/// Deprecated alias of [`DirectoryBuilder`], kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use DirectoryBuilder as Surveyor;
-/// Earlier name of [`SubnetActivity`].
+/// Deprecated alias of [`SubnetActivity`], kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use SubnetActivity as Hearing;
-/// Earlier name of [`SubnetSilence`].
+/// Deprecated alias of [`SubnetSilence`], kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use SubnetSilence as Unheard;
 
 #[doc(hidden)]
 impl DirectoryBuilder {
-    /// Earlier name of [`Self::build`].
+    /// Deprecated alias of [`Self::build`], kept for compatibility with earlier releases.
     pub fn survey(&mut self, set: &registry::ValidatorSet) -> std::sync::Arc<Directory> {
         self.build(set)
     }
@@ -101,7 +102,7 @@ impl DirectoryBuilder {
 
 #[doc(hidden)]
 impl Overview {
-    /// Earlier name of [`Self::subnet_activity`].
+    /// Deprecated alias of [`Self::subnet_activity`], kept for compatibility with earlier releases.
     pub fn hearing(
         &self,
         fork: types::SsvFork,
@@ -112,13 +113,13 @@ impl Overview {
 
 #[doc(hidden)]
 impl dry_run::DryRun {
-    /// Earlier name of [`Self::DECISION_TIMEOUT_SLOTS`].
+    /// Deprecated alias of [`Self::DECISION_TIMEOUT_SLOTS`], kept for compatibility with earlier releases.
     pub const PATIENCE_SLOTS: u64 = Self::DECISION_TIMEOUT_SLOTS;
 }
 
 #[doc(hidden)]
 impl ShareArmer {
-    /// Earlier name of [`Self::retry_pending`].
+    /// Deprecated alias of [`Self::retry_pending`], kept for compatibility with earlier releases.
     pub fn look(&self) -> Result<(), vault::HistoryError> {
         self.retry_pending()
     }
@@ -131,7 +132,7 @@ impl ClockState {
         self.next_state(nodes)
     }
 
-    /// Earlier name of [`Self::exceeds_gossip_disparity`].
+    /// Deprecated alias of [`Self::exceeds_gossip_disparity`], kept for compatibility with earlier releases.
     #[must_use]
     pub fn is_unfit(&self) -> bool {
         self.exceeds_gossip_disparity()
@@ -140,7 +141,7 @@ impl ClockState {
 
 #[doc(hidden)]
 impl Conductor {
-    /// Earlier name of [`Self::duplicate_instance`].
+    /// Deprecated alias of [`Self::duplicate_instance`], kept for compatibility with earlier releases.
     #[must_use]
     pub fn second_copy(&self) -> tokio::sync::watch::Receiver<Option<DuplicateInstance>> {
         self.duplicate_instance()

@@ -22,11 +22,11 @@ pub(crate) enum Priority {
     First,
     /// Work for the other duties, such as aggregation. It runs only when no `First` job is queued.
     Later,
-    /// Work for clusters that are new or whose attestations have been failing. Their block proposals are
-    /// exempt.
+    /// Work for clusters that are new or whose attestations have been failing. Their block proposals keep the
+    /// highest priority.
     Unproven,
     /// Work for the validator owners that the operator has configured to be served last. Their block
-    /// proposals are exempt.
+    /// proposals keep the highest priority.
     Last,
 }
 
@@ -56,12 +56,13 @@ impl Priority {
 #[error("a crypto worker returned no result")]
 pub struct PoolClosed;
 
-/// The threads of the crypto pool could not be started.
+/// The error returned when the threads of the crypto pool cannot be started.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot start the crypto worker threads: {0}")]
 pub struct PoolError(#[from] std::io::Error);
 
-/// Threads for the cryptography of our duties, and separate threads for validating relayed gossip.
+/// The thread pool for cryptography. It has one set of threads for our own duties, and another for validating
+/// gossip that we only relay.
 #[derive(Debug, Clone)]
 pub struct CryptoPool {
     pub(crate) duties: Arc<PriorityThreads>,
@@ -111,8 +112,8 @@ impl PriorityThreads {
     /// in the job is caught and logged, so that a peer's message cannot crash the node.
     pub(crate) fn spawn(&self, priority: Priority, work: impl FnOnce() + Send + 'static) {
         self.waiting.lock().0[priority as usize].push_back(Box::new(work));
-        // Spawn one blocking task per job. When the task gets a thread, it runs the most urgent queued job,
-        // which need not be this one.
+        // Spawn one blocking Tokio task per job. When that task gets a thread, it runs the most urgent queued
+        // job, which need not be this one.
         let waiting = Arc::clone(&self.waiting);
         let guarded = move || {
             let mut jobs = waiting.lock();
@@ -146,8 +147,8 @@ impl CryptoPool {
     /// Maximum number of queued and running jobs per priority.
     pub const QUEUE: usize = 1024;
 
-    /// Starts one thread per core for duties, and one per two cores for relaying, so that a gossip flood
-    /// leaves half of the host's cores free.
+    /// Starts one thread per core for our own duties, and half as many for validating relayed gossip. A
+    /// gossip flood can therefore occupy only half of the cores.
     ///
     /// # Errors
     /// [`PoolError`] if the threads cannot be started.

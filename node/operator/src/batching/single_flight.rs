@@ -17,7 +17,7 @@ const CAPACITY: usize = 136;
 /// The result of one request, set by its first caller and awaited by the others.
 type SharedResult<V, E> = Arc<OnceCell<Result<V, E>>>;
 
-/// The remembered requests, oldest first, each with the time at which it was first made.
+/// The cached requests, oldest first, each with the time at which it was first made.
 type Entries<K, V, E> = VecDeque<(K, Instant, SharedResult<V, E>)>;
 
 /// A cache of responses by request key, in which concurrent callers share one request.
@@ -30,11 +30,11 @@ impl<K, V, E> Default for SingleFlight<K, V, E> {
 }
 
 impl<K: PartialEq, V: Clone, E: Clone> SingleFlight<K, V, E> {
-    /// Returns the response for a key. Only the first caller's `ask` future is polled; later callers wait for
-    /// its result.
+    /// Returns the cached response for `key`, or else awaits `fetch` and caches its response. Concurrent
+    /// callers with the same key wait for the first caller's `fetch`.
     ///
     /// # Errors
-    /// The error of `ask`, which all callers that waited for it receive.
+    /// The error of `fetch`, which all callers that waited for it receive.
     pub(crate) async fn get(&self, key: K, fetch: impl Future<Output = Result<V, E>>) -> Result<V, E> {
         self.get_since(key, None, fetch).await
     }
@@ -42,7 +42,7 @@ impl<K: PartialEq, V: Clone, E: Clone> SingleFlight<K, V, E> {
     /// Like [`Self::get`], but does not reuse a response that was requested before `since`.
     ///
     /// # Errors
-    /// The error of `ask`, which all callers that waited for it receive.
+    /// The error of `fetch`, which all callers that waited for it receive.
     pub(crate) async fn get_since(
         &self,
         key: K,
@@ -57,8 +57,8 @@ impl<K: PartialEq, V: Clone, E: Clone> SingleFlight<K, V, E> {
         answer
     }
 
-    /// Returns the cell in which all callers of this request receive its result. Creates a new cell if there
-    /// is none, or if the cached request was made before `since`.
+    /// Returns the `OnceCell` in which all callers with this key receive the result. Creates a new cell if
+    /// there is none, or if the cached request was made before `since`.
     fn shared_result(&self, key: K, since: Option<Instant>) -> SharedResult<V, E> {
         let mut kept = self.0.lock();
         let newest = kept.iter().rfind(|(known, ..)| *known == key);

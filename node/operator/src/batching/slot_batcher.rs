@@ -18,14 +18,14 @@ use types::Slot;
 
 use super::{MAX_BATCH_SIZE, QUEUE_CAPACITY};
 
-/// Maximum time for which a batch waits for requests that callers have announced but not sent yet.
+/// Maximum time for which a batch waits for requests that callers have reserved a place for, but not sent
+/// yet.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct MaxWait {
-    /// How long the batch waits after its newest request, for each announced request that is still missing.
-    /// So a few callers that never arrive cause only a short delay.
+    /// Waiting time per reserved request that has not arrived, counted from the batch's newest request. A few
+    /// missing requests therefore delay the batch only briefly.
     pub per_missing: Duration,
-    /// Maximum time that the batch waits after its first request, however many announced requests are
-    /// missing.
+    /// Maximum time that the batch waits after its first request, however many reserved requests are missing.
     pub total: Duration,
 }
 
@@ -38,12 +38,13 @@ pub(crate) struct SlotBatcher<Q, A> {
     list: Reservations,
 }
 
-/// Counts, for each slot, the requests that a batch should wait for. Clones share the counts.
+/// A shared counter, per slot, of the requests that callers will send soon. The slot's batch waits for those
+/// requests.
 #[derive(Clone, Default)]
 pub(crate) struct Reservations(Arc<ReservationCounts>);
 
-/// For each slot, the number of announced requests that have not arrived. Shared between the callers and the
-/// batching task.
+/// For each slot, the number of requests that callers have reserved but not sent yet. Shared between the
+/// callers and the batching task.
 #[derive(Default)]
 struct ReservationCounts {
     by_slot: Mutex<BTreeMap<Slot, Outstanding>>,
@@ -51,7 +52,7 @@ struct ReservationCounts {
     released: Notify,
 }
 
-/// The announced requests of one slot that have not arrived yet: their number, and how long to wait for them.
+/// The number of requests that a slot's batch is still waiting for, and the deadline of that wait.
 #[derive(Clone, Copy)]
 struct Outstanding {
     count: u32,
@@ -59,8 +60,8 @@ struct Outstanding {
     until: Instant,
 }
 
-/// The announcement of a coming request. The slot's batch waits for that request until this value is dropped
-/// or its deadline passes.
+/// Makes a slot's batch wait for a request that the holder will send soon. The wait ends when this value is
+/// dropped or its deadline passes.
 pub(crate) struct Reservation {
     list: Reservations,
     slot: Slot,
@@ -68,7 +69,8 @@ pub(crate) struct Reservation {
 }
 
 impl Reservations {
-    /// Announces a request for `slot`, for which the batch should wait at most until `until`.
+    /// Makes the batch of `slot` wait for one more request, which the caller will send soon. `until` is the
+    /// deadline of that wait.
     pub(crate) fn reserve(&self, slot: Slot, until: Instant) -> Reservation {
         let mut all = self.0.by_slot.lock();
         let outstanding = all.entry(slot).or_insert(Outstanding { count: 0, until });
@@ -98,7 +100,8 @@ impl Drop for Reservation {
 }
 
 impl<Q: Send + 'static, A: Send + 'static> SlotBatcher<Q, A> {
-    /// Starts the task, which passes each slot's batch to `work`. The task ends when the handle is dropped.
+    /// Starts the batching task, which passes each slot's batch to `work`. The task ends when the handle is
+    /// dropped.
     pub(crate) fn start<F>(
         max_wait: MaxWait,
         work: impl Fn(Vec<PendingRequest<Q, A>>) -> F + Send + 'static,
@@ -111,7 +114,7 @@ impl<Q: Send + 'static, A: Send + 'static> SlotBatcher<Q, A> {
         Self { requests, list }
     }
 
-    /// Returns the reservations of this batcher, with which callers announce their requests.
+    /// Returns the reservations of this batcher, with which a caller makes a batch wait for its request.
     pub(crate) const fn reservations(&self) -> &Reservations {
         &self.list
     }
@@ -147,7 +150,7 @@ struct OpenBatch<T> {
 }
 
 impl<T> OpenBatch<T> {
-    /// Returns when this batch should be processed, given the announced requests that have not arrived yet.
+    /// Returns when this batch should be processed, given the requests that it is still waiting for.
     fn due_at(&self, outstanding: Option<&Outstanding>, max_wait: MaxWait) -> Instant {
         let Some(outstanding) = outstanding.filter(|_| self.requests.len() < MAX_BATCH_SIZE) else {
             return self.oldest;
@@ -166,8 +169,8 @@ async fn run_batches<T, F: Future<Output = ()> + Send + 'static>(
 ) {
     let (mut slots, mut first) = (BTreeMap::<Slot, OpenBatch<T>>::new(), None);
     loop {
-        // Read the reservations before the queue: a caller whose reservation is gone has already queued its
-        // request.
+        // Read the reservations before the request queue. A caller queues its request before it releases its
+        // reservation, so in this order no request is missed.
         let (outstanding, now) = (list.0.by_slot.lock().clone(), Instant::now());
         let more = std::iter::from_fn(|| asked.try_recv().ok()).take(QUEUE_CAPACITY);
         for (slot, request) in first.take().into_iter().chain(more) {

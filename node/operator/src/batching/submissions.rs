@@ -1,6 +1,6 @@
-//! Collects submissions of single duties, and sends them to the beacon nodes in one request. Before the Boole
-//! fork each validator aggregates in its own duty, so an operator has as many aggregates to submit at once as
-//! it has aggregators.
+//! Collects the signed objects that separate duties submit, and sends them to the beacon nodes in one
+//! request. Before the Boole fork each validator aggregates in its own duty, so an operator has as many
+//! aggregates to submit at once as it has aggregators.
 //!
 //! **Bound**: at most [`QUEUE_CAPACITY`] submissions are queued; further callers wait for room. A batch has
 //! at most [`super::MAX_BATCH_SIZE`] submissions.

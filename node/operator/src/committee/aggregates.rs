@@ -21,10 +21,11 @@ use crate::committee::attestations::decided::DecidedAttestation;
 use crate::committee::duties::deadlines;
 use crate::committee::{Context, Interpreter, Run};
 
-/// Aggregates wait at most 1/4 of a slot (3 s of 12 s) for the committee's own attestations to be submitted.
+/// Before it fetches aggregates, a duty waits at most 1/4 of a slot (3 s of 12 s) for the SSV committee's own
+/// attestations to be submitted.
 const MAX_WAIT_SLOT_DIVISOR: u64 = 4;
-/// If the duty also has sync committee contributions, it waits only 1/12 of a slot for the committee's
-/// attestations. Contributions must reach the next slot's block.
+/// An aggregation duty with sync committee contributions waits only 1/12 of a slot for the SSV committee's
+/// attestations, because contributions must be in time for the next slot's block.
 const MAX_SYNC_WAIT_SLOT_DIVISOR: u64 = 12;
 
 /// The beacon committees and sync subcommittees for which a duty's validators aggregate in a slot.
@@ -62,14 +63,15 @@ impl Interpreter {
 }
 
 impl WantedAggregates {
-    /// Fetches aggregates for the `decided` attestation data, or else for our beacon node's attestation data.
+    /// Fetches aggregates for the attestation data that QBFT decided. Falls back to our beacon node's data if
+    /// there is no decision, or if nothing is found for it.
     pub(crate) async fn fetch(
         &self,
         context: &Context,
         decided: Option<DecidedAttestation>,
         note: &ErrorRecorder<'_>,
     ) -> Option<Fetched> {
-        // A duty that has only contributions needs the head, but no attestation data.
+        // A duty with only sync committee contributions needs the head block root, but no attestation data.
         if let Some(DecidedAttestation { attestation, head, ended }) = decided
             && let Some(data) =
                 attestation.or_else(|| self.committees.is_empty().then(AttestationData::default))

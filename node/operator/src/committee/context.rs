@@ -94,16 +94,16 @@ impl Context {
         Some(Topic { fork, subnet: SubnetId::of(fork, members) })
     }
 
-    /// Returns the milliseconds since the start of `slot`, corrected by the known offset to the beacon nodes'
-    /// clocks.
+    /// Returns the milliseconds since the start of `slot`, corrected by the measured offset between our clock
+    /// and the beacon nodes' clocks.
     pub(crate) fn millis_into_slot(&self, slot: Slot) -> u64 {
         let ahead = self.guards.clock().known_ahead_millis();
         unix_millis().saturating_add_signed(ahead.saturating_neg()).saturating_sub(self.clock.start_of(slot))
     }
 
-    /// Makes the partial signatures of one duty, in the order of its tasks. Low-priority validators (of new
-    /// or failing clusters, for example) are kept out of the shared batch: once a batch runs, an attestation
-    /// cannot interrupt it.
+    /// Makes the partial signatures of one duty, and returns them in the order requested. If `can_wait`, they
+    /// are batched with other duties' signatures. Low-priority validators (of new or failing clusters, for
+    /// example) never join that batch, because a running batch cannot be interrupted for an attestation.
     pub(crate) async fn sign(&self, job: SignJob, can_wait: bool, rank: Rank) -> Vec<SignResult> {
         if rank != Rank::Established {
             let _turn = self.precedence.acquire(rank).await;
@@ -115,9 +115,9 @@ impl Context {
         }
     }
 
-    /// Records on disk that this node is about to send messages in `slot`, so that after a restart it sends
-    /// none in that slot, whatever its settings. A node in a standby group skips the write, because it claims
-    /// its slots in the group instead. Returns `false` if the write failed.
+    /// Records on disk that this node is about to send messages in `slot`, so that it does not send in that
+    /// slot again after a restart. A node in a standby (failover) group skips the write, because the group
+    /// records which node uses each slot. Returns `false` if the write failed.
     pub(crate) async fn record_slot(&self, slot: Slot, used: &UsedSlots) -> bool {
         self.identity.claimed_slots().is_some() || self.signer.record_slot(slot, used.reach).await
     }
@@ -134,8 +134,8 @@ impl Context {
 /// Aggregates and contributions are collected for 1/600 of a slot (20 ms of 12 s) before they are submitted.
 const AGGREGATE_BATCH_SLOT_DIVISOR: u64 = 600;
 
-/// Registrations are collected for 1/24 of a slot (0.5 s of 12 s): they come by the thousand, and are not
-/// urgent.
+/// Validator registrations are collected for 1/24 of a slot (0.5 s of 12 s) before they are submitted,
+/// because there can be thousands and they are not urgent.
 const REGISTRATION_BATCH_SLOT_DIVISOR: u64 = 24;
 
 /// Starts the tasks that submit aggregates, contributions and validator registrations in batches.

@@ -27,7 +27,8 @@ use crate::committee::messages::unfinished_exits::UnfinishedExits;
 use crate::committee::{Context, Run, RunId, WeakMailbox};
 use crate::pool::Priority;
 
-/// Carries out the effects of one committee's duty runners, and holds the state that those effects change.
+/// Executes the effects (sign, publish, set a timer, submit) that one committee's duty runners request, and
+/// holds the state for that.
 pub(crate) struct Interpreter {
     pub committee: CommitteeId,
     pub context: Arc<Context>,
@@ -43,15 +44,15 @@ pub(crate) struct Interpreter {
 }
 
 /// Details of the event that triggered a runner's step, such as the beacon node that sent the head. They are
-/// needed to carry out the step's effects.
+/// needed to execute the step's effects.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Origin<'a> {
     /// The beacon node whose head event started the duty. It has that head, so it is asked for data first.
     pub head_source: Option<NodeId>,
-    /// Makes the shared submission batch wait for this duty. Present if the input carries a committee duty's
-    /// recombined signatures.
+    /// A reservation that makes the next batch of beacon node submissions wait for this duty. Present if the
+    /// runner's input contains a committee duty's recombined signatures.
     pub submit_reservation: Option<&'a Reservation>,
-    /// Whether the input contains partial signatures whose broadcast is not urgent.
+    /// Whether the runner's input contains partial signatures whose broadcast is not urgent.
     pub is_deferrable: bool,
     /// Whether the duty had its attestation data in time, as of this step.
     pub data: DataStatus,
@@ -83,7 +84,8 @@ impl Interpreter {
         }
     }
 
-    /// Carries out one effect of `run`, and records it in the duty ledger.
+    /// Executes one effect that a duty's runner has requested, such as signing or publishing, and updates the
+    /// duty's records.
     pub(crate) async fn run_effect(&mut self, run: &mut Run, effect: Effect, origin: Origin<'_>) -> Followup {
         let id = run.id;
         match effect {
@@ -119,7 +121,8 @@ impl Interpreter {
                 }
             }
             Effect::PublishDecided(message) => {
-                // A failure does no harm: the other operators build their own decided message.
+                // Ignore a failure to publish the decided message, because each operator builds its own from
+                // the commits.
                 let _is_published = self.broadcaster.publish(vec![(id.slot, &message)], false).await;
             }
             Effect::SignCommitteeDuty(request) => self.sign_committee_duty(run, request),
@@ -152,7 +155,8 @@ impl Interpreter {
         Followup::Nothing
     }
 
-    /// Runs `work` in a background task, and sends its result, if any, to the runner of duty `id`.
+    /// Spawns a background task that runs `work`, and sends its result, if any, as an input to the runner of
+    /// duty `id`.
     pub(crate) fn spawn_input_task<F>(&self, id: RunId, work: impl FnOnce(Arc<Context>) -> F)
     where
         F: Future<Output = Option<Input>> + Send + 'static,

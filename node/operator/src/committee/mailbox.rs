@@ -18,14 +18,14 @@ use crate::committee::gas_limit::follow::GasLimitEvent;
 use crate::committee::messages::early::MAX_VALIDATORS;
 use crate::committee::{Assignment, RunId};
 
-/// Capacity in events: enough for four operators to send a message for each validator of the largest
-/// committee.
+/// Maximum number of events in a committee's mailbox. It is enough for four operators to send one message per
+/// validator of the largest allowed committee.
 pub(crate) const MAILBOX_CAPACITY: usize = RESERVED + 4 * MAX_VALIDATORS;
 /// Number of mailbox entries that SSV messages cannot use. New duties, results and timers must always find
 /// room. Otherwise a flood of messages in one committee would block the scheduler, and so all committees.
 pub(super) const RESERVED: usize = 128;
-/// Limit on one operator's messages in the mailbox: as many as the largest committee has validators, and in
-/// total no more bytes than the largest SSV message.
+/// Limits the messages that one operator may have queued in the mailbox. Their number is at most the maximum
+/// number of validators per committee, and their total size at most the maximum size of one SSV message.
 pub(super) const QUOTA: Quota =
     Quota { messages: (MAILBOX_CAPACITY - RESERVED) / 4, bytes: SignedSsvMessage::MAX_SSZ_LEN };
 
@@ -39,20 +39,21 @@ pub(crate) enum CommitteeEvent {
     Message { id: RunId, message: SignedSsvMessage },
     /// The timer of a QBFT round has expired.
     Timeout { id: RunId, round: Round },
-    /// This round may be skipped now, if its leader is still silent.
+    /// This QBFT round may be skipped now, if its leader still appears to be offline.
     MaySkip { id: RunId, round: Round },
-    /// Time has passed, so a block proposal must decide again whether to stay in its first round.
+    /// A timer has fired for a block proposal duty, which must check again whether to skip its first QBFT
+    /// round.
     RecheckBlock(RunId),
     /// Our beacon node's block pays the wrong fee recipient, and a second block is being requested.
     BlockRequestedAgain(RunId),
     /// The result of an effect that ran in the background, as an input for the duty's runner.
     Answer { id: RunId, input: Input },
-    /// The recombined signatures of a committee duty. The reservation makes the shared submission batch wait
-    /// for them.
+    /// The recombined signatures of a committee duty. The reservation makes the next batch of beacon node
+    /// submissions wait for them.
     BatchRecombined { id: RunId, input: Input, reservation: Reservation },
-    /// The other operators' gas limit was found, or the wait for it has expired.
+    /// The search for the gas limit that the other operators signed has produced a result, or has timed out.
     GasLimit { id: RunId, event: GasLimitEvent },
-    /// A new slot has begun: expired duties are given up.
+    /// A new slot has begun, so the committee's task gives up its expired duties.
     Tick { slot: Slot },
     /// Removes a duty whose result is already on chain, or that was cancelled. Its outcome is already
     /// recorded.
@@ -80,7 +81,7 @@ impl Start {
 #[derive(Clone)]
 pub(crate) struct Mailbox {
     pub(super) events: mpsc::Sender<CommitteeEvent>,
-    /// Counts each operator's queued messages against [`QUOTA`].
+    /// Counts each operator's queued messages, to enforce the limit [`QUOTA`].
     pub(super) quotas: Arc<Mutex<Quotas>>,
 }
 
@@ -89,8 +90,8 @@ impl Mailbox {
         Self { events, quotas: Arc::new(Mutex::new(Quotas::of(QUOTA))) }
     }
 
-    /// Queues an SSV message without waiting, after removing any unused `full_data`. Returns `false` if the
-    /// mailbox or the sender's quota is full.
+    /// Queues an SSV message for the committee's task without waiting. Returns `false` if the mailbox or the
+    /// sending operator's quota is full. Any `full_data` that the message does not need is removed first.
     pub(crate) fn try_send_message(&self, id: RunId, message: SignedSsvMessage) -> bool {
         let message = qbft::without_unused_full_data(message);
         if self.events.capacity() <= RESERVED {
@@ -140,7 +141,7 @@ impl WeakMailbox {
         }
     }
 
-    /// Queues the result of an effect as an input for the runner of duty `id`.
+    /// Queues the result of background work as an input for the runner of duty `id`.
     pub(crate) async fn send_input(&self, id: RunId, input: Input) {
         self.send(CommitteeEvent::Answer { id, input }).await;
     }

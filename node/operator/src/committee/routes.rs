@@ -16,7 +16,8 @@ use crate::state::directory::Directory;
 pub(crate) struct Routes(Mutex<HashMap<CommitteeId, Mailbox>>);
 
 impl Routes {
-    /// Returns a committee's mailbox. Starts its task if there is none, or if the previous one panicked.
+    /// Returns the mailbox of a committee's task. Spawns the task first if it is not running yet, or has
+    /// panicked.
     pub(crate) fn get_or_spawn(&self, id: CommitteeId, context: &Arc<Context>) -> Mailbox {
         let mut routes = self.0.lock();
         if let Some(mailbox) = routes.get(&id).filter(|mailbox| !mailbox.is_closed()) {
@@ -38,7 +39,7 @@ impl Routes {
         self.0.lock().insert(id, mailbox);
     }
 
-    /// Sends the tick of a new slot to every committee's task.
+    /// Notifies every committee's task that a new slot has begun.
     pub(crate) async fn send_slot_tick(&self, slot: Slot) {
         let mailboxes: Vec<_> = self.0.lock().values().cloned().collect();
         for mailbox in mailboxes {

@@ -46,7 +46,8 @@ impl Interpreter {
     }
 }
 
-/// Submits a block, a payload, or objects of one kind, and returns the result for each object.
+/// Sends a signed block, an execution payload, or other signed objects of one kind to the beacon nodes.
+/// Returns the result for each object.
 pub(crate) async fn submit(
     context: &Context,
     scope: Scope,
@@ -120,7 +121,8 @@ async fn submit_objects(
             }
             ShareObject::RequestAuth(message) => context.store_auth(validator, &message.sign(signature)),
             ShareObject::Exit(message) => submit_exit(context, slot, &message.sign(signature)).await?,
-            // These are never submitted here: they only become part of a block, a payload or an aggregate.
+            // These signatures are never submitted on their own. They only become part of a block, an
+            // execution payload or an aggregate.
             ShareObject::Randao(_)
             | ShareObject::Block(_)
             | ShareObject::SlotSelection(_)
@@ -129,8 +131,9 @@ async fn submit_objects(
         }
     }
     if !aggregates.iter().all(|aggregate| aggregate.fits(fork)) {
-        // The leader proposed aggregates of another fork. A beacon node refuses the whole request that
-        // contains them, so they are not batched with other duties' aggregates.
+        // The QBFT leader proposed aggregates in the format of a different fork than the slot's. A beacon
+        // node refuses the whole request that contains them, so they are not batched with other duties'
+        // aggregates.
         return context.beacon.submit_aggregates(fork, &aggregates).await.map(|done| done.refused);
     }
     if !aggregates.is_empty() {
@@ -167,8 +170,8 @@ async fn submit_exit(context: &Context, slot: Slot, exit: &SignedVoluntaryExit) 
     let validator = exit.message.validator_index;
     let request = context.exits.request_for_duty(slot, validator);
     loop {
-        // Waiting for our turn to submit can take minutes if a beacon node hangs. So check only afterwards
-        // whether the exit is still requested.
+        // Acquiring the semaphore that limits exit submissions can take minutes if a beacon node hangs. So
+        // check whether the exit is still requested only after acquiring it.
         let turn = context.exits.offers.acquire().await;
         let Some(request) = request.filter(|request| context.exits.is_pending(*request)) else {
             let cancelled =
@@ -195,8 +198,8 @@ async fn submit_exit(context: &Context, slot: Slot, exit: &SignedVoluntaryExit) 
     }
 }
 
-/// Groups the submitted objects by their result, and passes the beacon node's error for each failed one to
-/// `note`.
+/// Groups the IDs of submitted objects by whether the beacon nodes accepted them. Calls `note` with the error
+/// message for each object that failed.
 pub(crate) fn group_results<K: Copy + PartialEq>(
     all: Vec<K>,
     result: Result<Refused, BeaconError>,

@@ -11,15 +11,15 @@ use crate::committee::effects::Followup;
 use crate::committee::{Committee, CommitteeEvent, Interpreter, Origin, Run, RunId};
 
 impl Committee {
-    /// Feeds one input to the runner of duty `id`. If the resulting effects have immediate results, feeds
-    /// those too.
+    /// Feeds one input to the runner of duty `id`. Executes the effects that the runner returns, and feeds
+    /// their immediate results back to it.
     pub(crate) async fn feed_input(&mut self, id: RunId, input: Input) {
         self.drive_runner(id, Some(input), Origin::default()).await;
     }
 
     /// Drives the runner of duty `id` until it is idle, and removes the duty if it has ended. Without an
-    /// `input`, this only checks whether to leave a QBFT round, or to pass on a block that was withheld from
-    /// QBFT.
+    /// `input`, this only checks whether to skip the current QBFT round, or to give the runner a leader's
+    /// block proposal that was held back.
     pub(crate) async fn drive_runner(&mut self, id: RunId, input: Option<Input>, origin: Origin<'_>) {
         let Some(run) = self.runs.get_mut(&id) else { return };
         let mut inputs = VecDeque::from_iter(input);
@@ -50,9 +50,9 @@ impl Committee {
 }
 
 impl Interpreter {
-    /// Returns the runner's next input. Queued inputs come first, except a faulty block that `BlockWatch`
-    /// withholds. Next is a timeout that skips a silent leader's round, and last an input that `BlockWatch`
-    /// produces.
+    /// Returns the next input for a duty's runner, or `None` if there is none. Queued inputs come first, but
+    /// a leader's block proposal that fails our checks is held back. If the queue is empty, the input may be
+    /// an early timeout for an offline leader's round, or else comes from [`Self::next_block_input`].
     fn next_input(&self, run: &mut Run, queued: &mut VecDeque<Input>) -> Option<Input> {
         while let Some(input) = queued.pop_front() {
             let Some(watch) = &mut run.block_watch else { return Some(input) };
@@ -63,11 +63,12 @@ impl Interpreter {
         self.skip_silent_leader(run).or_else(|| self.next_block_input(run))
     }
 
-    /// For a block proposal, returns the input that leaves the first round or passes on a withheld block, if
-    /// either is due. Otherwise schedules another check if one is needed.
+    /// For a block proposal duty, returns an input that skips the first QBFT round or delivers a leader's
+    /// proposal that was held back. If neither is due yet, it may schedule a later check.
     fn next_block_input(&self, run: &mut Run) -> Option<Input> {
         // The leader's proposal can arrive before our duty begins. The runner cannot change rounds that
-        // early, and would send a prepare for the faulty block. So keep withholding it.
+        // early, and would send a prepare even for a block that fails our checks. So keep such a proposal
+        // from the runner for now.
         if !run.has_consensus_answer {
             return None;
         }

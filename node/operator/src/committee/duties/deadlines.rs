@@ -4,7 +4,8 @@
 use types::rules::{ChainRules, NetworkRules, RoundBase};
 use types::{Round, RunnerRole, Slot};
 
-/// Returns for how many slots after its own a duty is still useful, or `None` if it never expires.
+/// Returns the number of slots that a duty stays useful after its scheduled slot, or `None` if it never
+/// expires.
 ///
 /// | Role | Slots | Because |
 /// |---|---|---|
@@ -44,8 +45,8 @@ pub(crate) fn due_millis(rules: &ChainRules, role: RunnerRole, slot: Slot) -> u6
     }
 }
 
-/// Returns the QBFT round at which a duty's consensus stops. Peers accept no message beyond a role's maximum
-/// round.
+/// Returns the cutoff round, at which a duty's QBFT instance stops. It is at most one above the highest round
+/// for which peers accept messages of this role.
 pub fn cut_off(rules: &ChainRules, role: RunnerRole, slot: Slot) -> Round {
     let last = rules.role_rules(slot, role).and_then(|rules| rules.max_round);
     let cut_off = rules.network.timeouts.cutoff_round;

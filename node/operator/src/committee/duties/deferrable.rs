@@ -16,7 +16,7 @@ pub(crate) const fn batching_delay(slot_millis: u64) -> Duration {
     Duration::from_millis(slot_millis / DELAY_SLOT_DIVISOR)
 }
 
-/// Returns `true` if this stage of a duty can be delayed by some hundred milliseconds without harm. That
+/// Returns `true` if this stage of a duty can be delayed by a few hundred milliseconds without harm. That
 /// holds for aggregators' selection proofs and for validator registrations.
 pub(crate) const fn can_wait(role: RunnerRole, stage: Stage) -> bool {
     match role {

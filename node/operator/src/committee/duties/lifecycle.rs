@@ -13,8 +13,8 @@ use crate::committee::{Assignment, Committee, Origin, Run, RunId, Start};
 use crate::drops::DropReason;
 
 impl Committee {
-    /// Creates the state of these duties without starting them, or updates a duty that already exists. Then
-    /// feeds them the messages that arrived early.
+    /// Registers these duties with the committee's task without starting them, and delivers the messages that
+    /// arrived for them early. A duty that is already registered is updated.
     pub(crate) async fn prepare_duties(&mut self, slot: Slot, duties: Vec<Assignment>) {
         for assignment in duties {
             let mut run = Run::new(self.id, assignment);
@@ -35,7 +35,7 @@ impl Committee {
         }
     }
 
-    /// Starts a prepared duty.
+    /// Starts a duty that [`Self::prepare_duties`] has registered, and records what triggered the start.
     pub(crate) async fn begin_duty(&mut self, id: RunId, start: Start) {
         let Some(run) = self.runs.get(&id) else { return };
         self.context.note_start(run.scope, start);
@@ -61,12 +61,12 @@ impl Committee {
         }
     }
 
-    /// Does the work of each new slot: reports late committee duties, gives up expired duties, drops old
-    /// early messages, and resends our partial signature of a voluntary exit if one is due.
+    /// Does the work of each new slot: reports late committee duties, gives up expired duties, drops stale
+    /// buffered messages, and resends our partial signature of a voluntary exit if one is due.
     pub(crate) async fn handle_slot_tick(&mut self, slot: Slot) {
         let rules = Arc::clone(&self.context.clock.rules().network);
-        // The slot tick arrives a third into the slot, and may skip slots. So check the duties of all earlier
-        // slots.
+        // The scheduler sends its tick a third into the slot, and may miss some slots. So look for overdue
+        // duties in all earlier slots, not only the previous one.
         for run in self.runs.values_mut().filter(|run| run.id.slot < slot) {
             if let Some(reason) = run.take_delay_reason() {
                 self.context.report_duty_health(run, End::Failed(reason));

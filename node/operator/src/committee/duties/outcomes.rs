@@ -1,5 +1,5 @@
-//! Records how duties end. Failures get one log line for all validators of a duty. The result of each
-//! committee duty also goes to the node's health checks, with the party that caused a failure.
+//! Records how duties end. A failed duty is logged once for all its validators. The result of each committee
+//! duty is also reported to the node's health checks, together with the cause of any failure.
 
 use std::time::Duration;
 
@@ -14,12 +14,12 @@ use crate::safety::slowness::SlowParty;
 use crate::state::ranks::Rank;
 
 /// The duties that failed while a batch of events was handled, collected for logging. Each entry has the
-/// number of affected validators and the index of the first.
+/// number of affected validators and the first one's validator index.
 #[derive(Default)]
 pub(crate) struct FailedDuties(Vec<((Slot, RunnerRole, FailureReason), usize, ValidatorIndex)>);
 
 impl FailedDuties {
-    /// Counts the failure of one validator's duty.
+    /// Adds one validator's failed duty to the list that is logged later.
     fn add(&mut self, slot: Slot, role: RunnerRole, reason: FailureReason, validator: ValidatorIndex) {
         match self.0.iter_mut().find(|(duty, ..)| *duty == (slot, role, reason)) {
             Some((_, count, _)) => *count = count.saturating_add(1),
@@ -52,9 +52,9 @@ impl Context {
         }
     }
 
-    /// Returns `true` if a failed committee duty suggests a problem with this node. That always holds for
-    /// clusters that have been attesting successfully. For other clusters it does not if the node serves
-    /// several owners and has completed a committee duty in the last two epochs.
+    /// Returns `true` if a failed committee duty suggests a problem with this node. A failure always counts
+    /// if the cluster had been attesting successfully. A low-priority cluster's failure is ignored if this
+    /// node serves several owners and has completed a committee duty in the last two epochs.
     pub(crate) fn counts_as_node_failure(&self, rank: Rank, slot: Slot) -> bool {
         let lately = slot.saturating_sub(self.clock.rules().network.slots_per_epoch().saturating_mul(2));
         rank == Rank::Established || !self.ranks.table().any_succeeded_after(lately)
@@ -72,9 +72,9 @@ impl Context {
             return;
         }
         let failure = match end {
-            // These outcomes say nothing about the node's health. Waiting for doppelganger protection, or
-            // after a validator's move from other operators, has its own readiness check. A removed committee
-            // or a stopping node has no duty to fail.
+            // These outcomes say nothing about the node's health. Separate readiness checks cover validators
+            // that wait for doppelganger protection, or that wait after a move from other operators. Duties
+            // are also expected to abort when their committee is removed or the node stops.
             End::NotSelected
             | End::Failed(
                 FailureReason::Doppelganger
@@ -89,8 +89,8 @@ impl Context {
             {
                 Some(Failure::own(FailureReason::NoAttestationData))
             }
-            // Our copy of the SSV registry is up to date, so signing was refused because the validator is
-            // being removed from this operator. That is no failure.
+            // Our copy of the SSV registry is up to date, so our signer refused only because the validator is
+            // being removed from this operator. Do not count that as a failure.
             End::Failed(FailureReason::RegistryTooOld) if !self.freshness.age().is_too_old() => return,
             End::Submitted => None,
             End::Failed(reason) => Some(self.attribute_failure(reason, slot, committee)),
@@ -118,8 +118,9 @@ impl Context {
         }
         let has_participated = |operator: &OperatorId| match micros.decided {
             Some(_) => heard.post_signatures.contains_key(operator),
-            // Before a decision, any message shows that an operator took part. We cannot require its round
-            // change, which may still be in transit: overdue duties are checked just as a new round begins.
+            // If QBFT has not decided, count an operator as present if it sent any message. Do not require a
+            // round change message: this check runs just as a new round begins, so that message may still be
+            // in transit.
             None => heard.any_of(*operator),
         };
         let mut missing = operators.clone();

@@ -14,8 +14,8 @@ use types::{CommitteeId, Slot};
 
 use crate::state::ranks::Rank;
 
-/// Low-priority validators wait at most 1/12 of a slot (1 s of 12 s) for other committees' attestations. If
-/// their own committee duty was started by the slot clock, half of its first round is then left.
+/// Low-priority validators wait at most 1/12 of a slot (1 s of 12 s) for other committees' attestations. That
+/// leaves them half of their first QBFT round, if the slot clock rather than a head event started their duty.
 const YIELD_SLOT_DIVISOR: u32 = 12;
 /// Maximum number of concurrent signing jobs for each of the two low priority levels (`Rank::Unproven` and
 /// `Rank::Last`).
@@ -25,8 +25,8 @@ const MAX_CONCURRENT_JOBS: usize = 2;
 struct AttestingCommittees {
     slot: Slot,
     committees: BTreeSet<CommitteeId>,
-    /// When low-priority work stops waiting for these attestations. If they take longer, the CPU is not what
-    /// delays them.
+    /// The time at which low-priority work stops waiting for these attestations. Attestations that take
+    /// longer are not short of CPU, so further waiting would not help them.
     until: Instant,
 }
 
@@ -60,7 +60,8 @@ impl SigningPrecedence {
         self.attesting.send_replace(Some(AttestingCommittees { slot, committees, until }));
     }
 
-    /// Records that a committee's attestations were submitted or have failed.
+    /// Records that a committee's attestations were submitted or have failed, so that low-priority signing
+    /// jobs stop waiting for them.
     pub(crate) fn end_attesting(&self, slot: Slot, committee: CommitteeId) {
         self.attesting.send_if_modified(|attesting| {
             let attesting = attesting.as_mut().filter(|attesting| attesting.slot == slot);
@@ -91,9 +92,9 @@ impl SigningPrecedence {
         self.acquire_from(&self.for_other_duties, rank).await
     }
 
-    /// Waits until an SSV message of an attestation or block may be signed. Works like [`Self::acquire`], but
-    /// uses separate semaphores. Otherwise the QBFT round could expire while hundreds of selection proofs or
-    /// exits queue at a remote signer, and the committee's task would be blocked meanwhile.
+    /// Waits for a semaphore permit to sign an SSV message of an attestation or block duty. These messages do
+    /// not share the semaphores of [`Self::acquire`], where hundreds of selection proofs or exits may be
+    /// queued. Waiting behind those would block the committee's task, and the QBFT round could expire.
     pub(crate) async fn acquire_for_attestation(&self, rank: Rank) -> Option<SemaphorePermit<'_>> {
         self.acquire_from(&self.for_attestations, rank).await
     }

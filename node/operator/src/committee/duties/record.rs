@@ -37,7 +37,7 @@ impl Context {
         self.ledger.update_records(scope, |record| record.note_answer(error));
     }
 
-    /// Records when and why a duty started.
+    /// Records when a duty started, and whether the slot clock or a head event triggered it.
     pub(crate) fn note_start(&self, scope: Scope, start: Start) {
         let now = self.micros_since(scope.slot);
         self.ledger.update_records(scope, |record| {
@@ -45,8 +45,8 @@ impl Context {
             record.start_cause = Some(start.cause);
             record.head_event_unix_micros = start.head_event_unix_micros;
         });
-        // Record the disk's latency too, because the duty could not start before its start was written to the
-        // database. Skip this for validator registrations: they come by the thousand, and are not urgent.
+        // Also record the disk's latency, because the duty had to wait for a database write before it could
+        // start. Skip this for validator registrations, which are numerous and not urgent.
         if scope.role != RunnerRole::ValidatorRegistration {
             self.note_signing_times(scope, Duration::from_micros(self.micros_since(scope.slot)));
         }
@@ -91,7 +91,7 @@ impl Context {
         tracing::warn!(%slot, %committee, %operator, %validator, "invalid partial signature from an operator");
     }
 
-    /// Records and logs that an operator signed another pre-consensus root than this node. For a validator
+    /// Records and logs that an operator signed a pre-consensus root that differs from ours. For a validator
     /// registration or proposer preferences, this also tries to find out which field differs.
     pub(crate) fn note_root_mismatch(&self, run: &Run, operator: OperatorId, theirs: SignatureId) {
         let Scope { slot, committee, .. } = run.scope;
@@ -124,7 +124,8 @@ impl Context {
     }
 
     /// Adds the recent latency of the disk, etcd, the remote signer and the CPU to a duty's records. The
-    /// values are node-wide, measured over the last `within`, because duties share these calls.
+    /// values are measured for the whole node, because duties share these calls. `within` is how far back to
+    /// look.
     pub(crate) fn note_signing_times(&self, scope: Scope, within: Duration) {
         let waited = self.signer.times.longest_waits(within, self.guards.lag());
         self.ledger.update_records(scope, |record| waited.all().for_each(|wait| record.waits.note(wait)));

@@ -36,16 +36,17 @@ pub(crate) struct Assignment {
     pub runner: DutyRunner,
     /// The parsed public keys of the duty's validators and of their shares.
     pub keys: Arc<CommitteeKeys>,
-    /// This operator's share of each validator.
+    /// This operator's key share for each validator of the duty.
     pub signers: Shares,
     /// Whether the start of consensus was recorded in the slashing protection database in advance, when this
     /// duty was scheduled.
     pub is_start_recorded: bool,
-    /// The other operators' votes on the gas limit. Present only if the duty may adopt their gas limit.
+    /// Tracks which gas limit the other operators have signed. Present only if this node may adopt their gas
+    /// limit for the duty.
     pub gas_votes: Option<Box<GasLimitVotes>>,
     /// The duty's scheduling priority, which is the highest priority among its validators.
     pub rank: Rank,
-    /// The validators with a lower priority than the duty's. They take part in the duty's consensus and
+    /// The duty's validators whose scheduling priority is below `rank`. They share the duty's consensus and
     /// messages, but their signatures are recombined separately.
     pub lower_ranked: BTreeSet<ValidatorIndex>,
 }
@@ -78,7 +79,8 @@ impl Assignment {
         attesters.filter_map(|duty| Some(self.signers.get(&duty.validator_index)?.share)).collect()
     }
 
-    /// Updates proposer preferences from a newer assignment of the same duty, as is needed after a reorg.
+    /// Updates a proposer preferences duty from `newer`, the same duty as scheduled again after a reorg. Does
+    /// nothing for duties that run consensus.
     pub(crate) fn renew(&mut self, newer: &Self) {
         let DutyRunner::SignOnly(runner) = &mut self.runner else { return };
         if let DutyRunner::SignOnly(newer) = &newer.runner {
@@ -99,20 +101,20 @@ pub(crate) struct Run {
     /// The key of this duty's records in the duty ledger.
     pub scope: Scope,
     pub duty: Assignment,
-    /// This committee duty's reservations, which make the shared signing and recombination batches wait for
-    /// it.
+    /// Reservations that make the signing and recombination batches, which all committees share, wait for
+    /// this committee duty.
     pub reservations: BatchReservations,
     /// Whether our partial signatures for a committee duty are still being made. The duty is kept until they
     /// are published, even if the other operators have completed it by then.
     pub is_signing: bool,
-    /// The last round that was skipped because of a silent leader, or is about to be.
+    /// The latest QBFT round that this node has skipped, or is about to skip, because its leader is offline.
     pub skipped: Round,
     /// Present for block proposals.
     pub block_watch: Option<Box<BlockWatch>>,
     /// Whether a [`crate::committee::CommitteeEvent::RecheckBlock`] is already scheduled.
     pub is_recheck_pending: bool,
-    /// Whether the runner has been told if it may join consensus ([`Input::ConsensusPermitted`]), whatever
-    /// the answer.
+    /// Whether the runner has received [`Input::ConsensusPermitted`], which either allows or forbids it to
+    /// join consensus.
     pub has_consensus_answer: bool,
     /// Whether consensus has decided. Shared with the task that requests the block.
     pub is_decided: Arc<AtomicBool>,
@@ -131,7 +133,8 @@ struct ReportedResults {
     local_cause: bool,
 }
 
-/// Whether a duty received its attestation data in time. Duties that need none count as `InTime`.
+/// Whether a duty received its attestation data in time, late or not at all. Duties that need none count as
+/// `InTime`.
 #[derive(Clone, Copy, Default)]
 pub(crate) enum DataStatus {
     #[default]
@@ -208,9 +211,9 @@ impl Run {
         self.reported.submission && !self.duty.lower_ranked.is_empty()
     }
 
-    /// Returns why an overdue committee duty has not finished, and marks that as reported. Returns `None` if
-    /// it was reported before. A cause within this node is preferred, and is reported even after an external
-    /// cause. For example, a duty may first wait for a decision, and then refuse the decided value.
+    /// Returns why an overdue committee duty has not finished, or `None` if a reason was already reported.
+    /// The first local cause is returned even if an external one was reported before. For example, a duty may
+    /// first lack a QBFT decision (external), and then refuse the decided value (local).
     pub(crate) fn take_delay_reason(&mut self) -> Option<FailureReason> {
         let DutyRunner::Committee(runner) = &self.duty.runner else { return None };
         let obstacles = runner.pending_failures().filter(|reason| *reason != FailureReason::SlashingBrake);
@@ -230,13 +233,13 @@ impl Run {
         }
     }
 
-    /// Feeds one input to the runner, and tracks what the input says about the duty's progress.
+    /// Feeds one input to the runner, and updates the duty's progress flags from that input.
     pub(crate) fn step(&mut self, input: Input) -> Step {
         self.has_consensus_answer |= matches!(input, Input::ConsensusPermitted(_));
         self.is_signing &= !matches!(input, Input::CommitteeDutySigned(_) | Input::GiveUp);
         self.has_data |= matches!(input, Input::AttestationData(Some(_)));
-        // All our partial signatures were refused, so this duty will reach its quorum later. Stop the shared
-        // batches from waiting for it.
+        // Our signer refused every partial signature, so this duty's quorum depends on the other operators
+        // and will come later. Do not let other committees' batches wait for it.
         if matches!(&input, Input::CommitteeDutySigned(all) if all.iter().all(|one| one.signature.is_err())) {
             self.reservations = BatchReservations::default();
         }

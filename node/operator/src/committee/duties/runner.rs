@@ -64,7 +64,8 @@ impl DutyRunner {
         }
     }
 
-    /// Returns `true` for payload attestations and proposer preferences.
+    /// Returns `true` for the Gloas duties that sign without QBFT consensus: payload attestations and
+    /// proposer preferences.
     pub(crate) const fn is_sign_only(&self) -> bool {
         matches!(self, Self::SignOnly(_))
     }

@@ -19,8 +19,8 @@ pub(crate) const fn is_contract_triggered(id: &RunId) -> bool {
     matches!(id.role(), RunnerRole::ValidatorRegistration | RunnerRole::VoluntaryExit)
 }
 
-/// Starts a committee's duties, and spreads registrations and exits over time. Their first batch and all
-/// other duties start at once. A background task starts the remaining batches.
+/// Starts a committee's duties. Validator registrations and exits start in batches: the first batch
+/// immediately, and the others at intervals from a background task. All other duties start immediately.
 pub(crate) async fn begin_duties(mailbox: &Mailbox, duties: Vec<RunId>, slot_millis: u64) {
     let (following, mut at_once): (Vec<_>, Vec<_>) = duties.into_iter().partition(is_contract_triggered);
     let (first, rest) = following.split_at(following.len().min(BATCH_SIZE));

@@ -14,14 +14,14 @@ use crate::pool::Priority;
 use crate::state::ranks::Rank;
 
 /// Number of epochs for which a committee is left out of the shared verification batch after one of its
-/// signatures was invalid. Each validator attests once per epoch, so one that keeps failing keeps its
-/// committee out.
+/// signatures was invalid. Each validator attests once per epoch, so a validator whose signatures stay
+/// invalid renews this exclusion before it ends.
 const ISOLATION_EPOCHS: u64 = 64;
 
 impl Interpreter {
-    /// Takes the committee out of the shared verification batch if `input` reports an invalid signature.
-    /// Searching for the bad partial signature would delay every committee in that batch. Low-priority
-    /// validators are ignored, because they are never in the shared batch.
+    /// If `input` reports an invalid signature, makes this committee verify its signatures separately from
+    /// other committees for a while. In a shared batch, the search for the bad partial signature would delay
+    /// all of them. Low-priority validators are ignored, because they are never in the shared batch.
     pub(crate) fn isolate_on_bad_signature(
         &mut self,
         slot: Slot,
@@ -87,8 +87,9 @@ impl Interpreter {
     }
 }
 
-/// Splits tasks into one batch per signing root, so that attestations (one root from Electra on) need not
-/// wait for sync committee messages. With more than [`MAX_SEPARATE_ROOTS`] roots, all stay in one batch.
+/// Splits recombination tasks into one batch per signing root, so that attestations (one root from Electra
+/// on) need not wait for sync committee messages. With more than [`MAX_SEPARATE_ROOTS`] roots, all stay in
+/// one batch.
 fn split_by_root(tasks: Vec<RecombineTask>) -> Vec<Vec<RecombineTask>> {
     let roots: BTreeSet<_> = tasks.iter().map(|task| task.id.root).collect();
     if roots.len() > MAX_SEPARATE_ROOTS { vec![tasks] } else { group_by(tasks, |task| task.id.root) }

@@ -12,8 +12,8 @@ use types::CommitteeId;
 use crate::batching::batcher::Batcher;
 use crate::pool::{CryptoPool, Priority};
 
-/// Maximum number of signing roots for which each root gets its own batch. Separate batches let the first
-/// root finish early, but cost more in total. With more roots than this, all go into one batch.
+/// A duty with at most this many signing roots recombines each root's signatures in a separate batch, so that
+/// the first results are ready sooner. A duty with more roots uses one batch, which needs less CPU in total.
 pub(crate) const MAX_SEPARATE_ROOTS: usize = 2;
 
 /// The partial signatures of one duty that are to be recombined, with the keys to verify them.
@@ -88,8 +88,9 @@ impl RecombineWorker {
     }
 
     /// Recombines all jobs in one batch. If several committees have failures, retries the failed jobs
-    /// separately for each committee. The reason is that a batch gives up on an operator with many invalid
-    /// partial signatures, even in a committee that needs its valid ones for a quorum.
+    /// separately for each committee. A batch stops using an operator's partial signatures once many of them
+    /// are invalid. Without the retry, a committee that needs that operator's valid signatures would miss its
+    /// quorum.
     fn recombine_isolating_failures(&self, all: &[RecombineJob]) -> Vec<Vec<Recombined>> {
         let mut results = self.recombine_batch(&all.iter().collect::<Vec<_>>());
         let failed = all.iter().zip(&results).filter(|(_, results)| has_failure(results));

@@ -1,4 +1,5 @@
-//! Runs a runner's signing requests in the background, and records why a partial signature was withheld.
+//! Runs a runner's signing requests in the background, and records why this node refused to make a partial
+//! signature.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,8 +26,8 @@ impl Interpreter {
         let mut reservation = run.reservations.signing.take();
         self.spawn_input_task(run.id, |context| async move {
             if context.signer.has_optimistic_block(&request) {
-                // Leave the shared batch, so that other committees do not wait while the execution client
-                // verifies our head block.
+                // Release our reservation in the signing batch, so that other committees do not wait while
+                // the execution client verifies our head block.
                 reservation = None;
                 context.signer.wait_until_verified(&request).await;
             }
@@ -34,8 +35,8 @@ impl Interpreter {
             let job = (signers, request);
             let signed = context.batches.signing.call(slot, job, reservation).await.unwrap_or_default();
             context.note_signing_times(scope, began.elapsed());
-            // Report a refusal to sign as a failure, even if the other operators complete the duty. Without
-            // our signature, the committee tolerates one fault fewer.
+            // If our signer refused to sign, report a failure even if the other operators complete the duty.
+            // Without our signature, the committee tolerates one fault fewer.
             let mut withheld = signed.iter().filter_map(|one| one.signature.err());
             if let Some(withheld) = withheld.find(|why| *why != Withheld::SlashingBrake)
                 && context.counts_as_node_failure(rank, slot)

@@ -33,15 +33,17 @@ use crate::state::directory::Directory;
 pub(crate) use attestations::{MAX_VERIFICATION_POLLS, VERIFICATION_POLLS_PER_SLOT};
 pub(crate) use database::ShareWatermarks;
 
-/// This operator's share of each of a duty's validators.
+/// This operator's key share for each validator of a duty.
 pub(crate) type Shares = Arc<HashMap<ValidatorIndex, vault::Signer>>;
 /// A partial signature from the vault, or the vault's reason for refusing it.
 type VaultResult = Result<vault::Signed, vault::Refused>;
-/// A signing request of any duty but the committee duty, with the shares that it may use.
+/// A request to sign anything other than attestations and sync committee messages, with the key shares to
+/// use.
 pub(crate) type SignJob = (Shares, ShareRequest);
-/// The signing request of a decided committee duty, with the shares that it may use.
+/// A request to sign the attestations and sync committee messages that QBFT has decided, with the key shares
+/// to use.
 pub(crate) type AttestationJob = (Shares, SignRequest);
-/// A partial signature, or the reason why it was withheld.
+/// A partial signature, or the reason why this node did not make it.
 pub(crate) type SignResult = Result<SignatureBytes, Withheld>;
 
 /// Makes partial signatures with validator key shares, after slashing protection and the other safety checks,
@@ -58,9 +60,10 @@ pub(crate) struct Signer {
     directory: Arc<ArcSwap<Directory>>,
     /// The thread pool for non-urgent signatures, or `None` if a remote signer makes them.
     pool: Option<CryptoPool>,
-    /// Times the database writes, including any etcd and remote signer calls that are part of them.
+    /// Measures the duration of slashing protection database writes, including any etcd and remote signer
+    /// calls that are part of them.
     waits: CallTimer,
-    /// Times the calls to the disk, etcd and the remote signer separately.
+    /// Measures the duration of calls to the disk, etcd and the remote signer separately.
     pub times: SigningTimes,
 }
 
@@ -102,18 +105,20 @@ impl Signer {
         self.directory.load().own(validator).is_some_and(|own| self.vault.is_braked(own.owner))
     }
 
-    /// Returns what the beacon nodes know about the current time.
+    /// Returns the beacon nodes' evidence of the current time, against which the local clock is checked
+    /// before signing.
     fn time_evidence(&self) -> TimeEvidence {
         self.beacon.as_ref().map(|beacon| TimeEvidence::of(&beacon.status())).unwrap_or_default()
     }
 
-    /// Returns the latest slots for which attestations and blocks may be signed now.
+    /// Returns the signing horizon: the highest slots for which attestations and blocks may be signed at
+    /// present.
     pub(crate) fn horizon(&self) -> SigningHorizon {
         SigningHorizon::at(self.clock.rules(), unix_millis(), &self.time_evidence())
     }
 
-    /// Returns the latest slot that is plausible in a stored record of a consensus start. A record of a later
-    /// slot was written under a wrong clock, and is ignored.
+    /// Returns the highest slot in which this node can plausibly have joined consensus. A stored record with
+    /// a higher slot was written while the clock was wrong, and is ignored.
     pub(crate) fn latest_plausible_slot(&self) -> Slot {
         clock_check::max_plausible_slot(self.clock.rules(), unix_millis(), &self.time_evidence())
     }
@@ -126,7 +131,8 @@ impl Signer {
             && self.time_evidence().newest_block.is_none_or(|block| slot <= block.saturating_add(near))
     }
 
-    /// Returns `true` if our beacon nodes know this block only optimistically.
+    /// Returns `true` if our beacon nodes have imported this block only optimistically, without a verified
+    /// execution payload.
     fn is_optimistic(&self, head: Root) -> bool {
         self.beacon.as_ref().is_some_and(|beacon| beacon.is_unverified(head))
     }
@@ -143,13 +149,13 @@ impl Signer {
         self.vault.ready()
     }
 
-    /// Returns how many shares cannot sign until the local clock is confirmed.
+    /// Returns how many key shares cannot sign until a beacon node confirms that the local clock is right.
     pub(crate) fn shares_awaiting_clock(&self) -> usize {
         self.vault.count_open_floors(Certainty::OpenTime)
     }
 
-    /// Returns how many shares have only an estimate of the lowest source epoch that they may sign. It is
-    /// replaced when a beacon node reports the justified epoch.
+    /// Returns how many key shares still wait for a beacon node to report the justified epoch. Until then,
+    /// the lowest source epoch that they may sign is an estimate.
     pub(crate) fn shares_awaiting_source(&self) -> usize {
         self.vault.count_open_floors(Certainty::OpenSource)
     }
@@ -159,7 +165,8 @@ impl Signer {
         self.handovers.waiting_count()
     }
 
-    /// Returns the shares that stopped signing because their watermarks could not be written.
+    /// Returns the key shares that stopped signing because their slashing protection watermarks could not be
+    /// written.
     pub(crate) fn stopped_shares(&self) -> HashSet<PublicKeyBytes> {
         self.vault.stopped().into_iter().collect()
     }
@@ -182,15 +189,15 @@ impl Signer {
     }
 
     /// Returns `true` if a recent slashing protection write, with its signing, took long enough to explain a
-    /// late duty. Only the last `within` is considered.
+    /// late duty. `within` is how far back to look.
     pub(crate) fn had_slow_write(&self, within: Duration) -> bool {
         self.waits.longest(within)
             > Some(Duration::from_millis(self.clock.rules().network.slot_millis() / SLOW_SLOT_DIVISOR))
     }
 }
 
-/// Converts the vault's reason for refusing to sign into the runner's. It distinguishes only remote signer
-/// failures from all other refusals.
+/// Converts the key vault's reason for refusing to sign into `Withheld`, the duty runner's type for it.
+/// Remote signer failures become `SignerFailed`, and all others `Refused`.
 const fn to_withheld(why: vault::Refused) -> Withheld {
     let is_remote = matches!(why, vault::Refused::SignerDown | vault::Refused::SignerRefused);
     if is_remote { Withheld::SignerFailed } else { Withheld::Refused }

@@ -13,11 +13,12 @@ use super::{AttestationJob, Shares, Signer, VaultResult, log_refusals, to_withhe
 
 /// How often per slot a committee duty checks whether the execution client has verified its head.
 pub(crate) const VERIFICATION_POLLS_PER_SLOT: u64 = 120;
-/// A committee duty waits at most a third of a slot for its head to be verified.
+/// A committee duty waits at most a third of a slot for an execution client to verify its head block.
 pub(crate) const MAX_VERIFICATION_POLLS: u64 = VERIFICATION_POLLS_PER_SLOT / 3;
 
 impl Signer {
-    /// Returns `true` if our beacon nodes know the request's head or target block only optimistically.
+    /// Returns `true` if the head or target block to be signed is optimistic: no beacon node of ours has
+    /// verified its execution payload.
     pub(crate) fn has_optimistic_block(&self, request: &SignRequest) -> bool {
         let blocks = |task: &SigningTask| match task.object {
             SigningObject::Attestation(data) => [data.beacon_block_root, data.target.root],
@@ -27,8 +28,9 @@ impl Signer {
         blocks.into_iter().any(|block| self.is_optimistic(block))
     }
 
-    /// Waits up to a third of a slot for the request's head and target to be verified. An optimistic beacon
-    /// node may announce a block just before a healthy one has verified it.
+    /// Delays signing, by up to a third of a slot, until our beacon nodes no longer report the head or target
+    /// block as optimistic. One beacon node may import a block optimistically just before another has
+    /// verified it.
     pub(crate) async fn wait_until_verified(&self, request: &SignRequest) {
         let pause =
             Duration::from_millis(self.clock.rules().network.slot_millis() / VERIFICATION_POLLS_PER_SLOT);
@@ -76,7 +78,7 @@ impl Signer {
                 (!self.watch.is_safe(validator)).then_some(Withheld::Doppelganger)
             }
         };
-        // Sync committee messages are not slashable, so they are refused only if their head block is
+        // Sync committee messages are not slashable, so we refuse to sign them only if their head block is
         // optimistic.
         let sync_guard = is_unverified.then_some(Withheld::HeadUnverified);
         let (mut tasks, mut withheld) = (Vec::new(), Vec::new());
@@ -96,10 +98,12 @@ impl Signer {
     }
 }
 
-/// The index of a job in its batch, and one validator of that job.
+/// Identifies one validator in a batch of signing jobs: the job's index in the batch, and the validator
+/// index.
 type JobValidator = (usize, ValidatorIndex);
 
-/// Signs all tasks of `jobs`, blocking the thread. Each result comes with the index of its job.
+/// Signs all attestations and sync committee messages of `jobs`, blocking the thread. Each result comes with
+/// the index of its job.
 fn sign_with_vault(vault: &Vault, now: Slot, jobs: &[AttestationJob]) -> Vec<(usize, Signed)> {
     let (mut attesters, mut requests) = (Vec::new(), Vec::new());
     let mut by_block: BTreeMap<(Slot, Root), (Vec<JobValidator>, Vec<vault::Signer>)> = BTreeMap::new();
@@ -153,7 +157,8 @@ fn sign_attestations(
     signed
 }
 
-/// Converts the vault's answer for one validator into the runner's type, paired with the index of its job.
+/// Converts one validator's signing result from the key vault into a `Signed` for the duty runner. Also
+/// returns the index of its signing job.
 fn to_signed((job, validator): JobValidator, role: BeaconRole, answer: VaultResult) -> (usize, Signed) {
     (job, Signed { validator, role, signature: answer.map(|signed| signed.signature).map_err(to_withheld) })
 }

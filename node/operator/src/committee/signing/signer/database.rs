@@ -23,11 +23,11 @@ impl ShareWatermarks {
     }
 
     /// Counts the shares that cannot attest because their watermarks are ahead of the chain. Either the
-    /// source watermark is above the chain's `source`, or the target watermark is too far beyond `epoch` for
-    /// a normal wait after activation.
+    /// source watermark is above the chain's `source` epoch, or the target watermark is further beyond
+    /// `epoch` than that of a newly activated share would be.
     pub(crate) fn count_blocked_shares(&self, source: Option<Epoch>, epoch: Epoch) -> usize {
-        // A share that must wait for a later target epoch anyway does not count while the chain keeps
-        // justifying epochs. The chain's source will have caught up by the time it signs.
+        // Ignore a high source watermark if the share cannot attest in this epoch anyway and the chain is
+        // justifying normally. The justified epoch will have caught up by the time the share may sign.
         let is_ahead = |watermarks: &Watermarks, source: Epoch| {
             watermarks.source > source && (watermarks.target < epoch || source.next() < epoch)
         };
@@ -46,10 +46,10 @@ impl ShareWatermarks {
 }
 
 impl Signer {
-    /// Records in one write that this node joins these consensus instances of `slot`, and returns the answers
-    /// in order. The result is empty if the write failed: then the node must send no consensus message. If
-    /// `used_reach` is given, the write also records that this node sends messages in `slot`, like
-    /// [`Self::record_slot`].
+    /// Records in the slashing protection database that this node starts these QBFT instances of `slot`.
+    /// Returns, for each instance in order, whether it may start. The result is empty if the write failed:
+    /// then the node must send no consensus message. If `max_slots_ahead` is given, the write also records
+    /// that this node sends messages in `slot`, like [`Self::record_slot`].
     pub(crate) async fn record_starts(
         &self,
         keys: Vec<(CommitteeId, RunnerRole)>,
@@ -106,8 +106,9 @@ impl Signer {
         .await
     }
 
-    /// Reads the attestation watermarks of each list of shares, in order. A share without watermarks gets the
-    /// highest possible ones, which refuse every attestation.
+    /// Reads the highest signed source and target epochs (watermarks) of each share from the slashing
+    /// protection database, in order. A share without watermarks gets the highest possible ones, which refuse
+    /// every attestation.
     pub(crate) async fn read_watermarks(&self, lists: Vec<Vec<PublicKeyBytes>>) -> Vec<Vec<Watermark>> {
         const CLOSED: Watermark = Watermark { source: Epoch(u64::MAX), target: Epoch(u64::MAX) };
         let share_watermarks = self.share_watermarks(lists.concat()).await;

@@ -13,7 +13,8 @@ use crate::pool::Priority;
 use crate::safety::doppelganger::withheld_role;
 
 impl Signer {
-    /// Makes the partial signatures of one urgent duty, and returns them in the order of its tasks.
+    /// Makes the partial signatures of one urgent duty, such as a block proposal, and returns them in the
+    /// order requested.
     pub(crate) async fn sign_objects(&self, job: SignJob) -> Vec<SignResult> {
         let work = self.signing_work(vec![job]);
         tokio::task::spawn_blocking(work).await.unwrap_or_default().pop().unwrap_or_default()
@@ -52,8 +53,8 @@ impl Signer {
             if task.object.head().is_some_and(|head| unverified.contains(&head)) {
                 return Some(Withheld::HeadUnverified);
             }
-            // Check the registry's age against the later of the two slots, because the decided block may name
-            // a later slot than its duty.
+            // Check that our copy of the SSV registry is recent enough for both the duty's slot and the
+            // block's slot. The decided block may have a later slot than its duty.
             if let ShareObject::Block(header) = &task.object
                 && !signer.freshness.covers_validator(duty.max(header.slot), &task.public_key)
             {
@@ -69,8 +70,8 @@ impl Signer {
     }
 }
 
-/// Signs each task, unless `withheld` returns a reason to refuse it. Returns one result for each task of each
-/// job, in order.
+/// Signs each requested object with its key share, unless the `withheld` callback returns a reason to refuse
+/// it. Returns one result per object of each job, in order.
 fn sign_with_vault(
     vault: &Vault,
     withheld: impl Fn(&ShareTask, Slot) -> Option<Withheld>,
@@ -118,7 +119,8 @@ fn sign_blocks(vault: &Vault, now: Slot, blocks: &[BlockRequest]) -> Vec<VaultRe
     vault.permit_blocks(now, blocks).into_iter().map(|permit| permit.and_then(sign)).collect()
 }
 
-/// Converts an object to the vault's type. Returns `None` for a block, which must go through [`sign_blocks`].
+/// Converts an object to be signed, such as a RANDAO reveal or an exit, to the key vault's type. Returns
+/// `None` for a block, which must go through [`sign_blocks`].
 fn to_vault_object(object: &ShareObject) -> Option<Object> {
     Some(match object {
         ShareObject::Block(_) => return None,
