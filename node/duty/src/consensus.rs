@@ -9,7 +9,8 @@
 //!
 //! # Deviation
 //! A decided message for this slot that arrives before our start is accepted if the duty can check its value
-//! (`can_check_value`), and is buffered otherwise. ssv-spec accepts it at once, and can then neither start nor sign.
+//! (`can_check_value`), and is buffered otherwise. ssv-spec accepts it at once, and can then neither start
+//! nor sign.
 
 use std::sync::Arc;
 
