@@ -66,7 +66,7 @@ impl Instance {
 
 /// Returns the highest prepared round and the first round change that has it, or `None` if no round change
 /// has a prepared value.
-fn highest_prepared<'a>(
+fn highest_prepared_round_change<'a>(
     round_changes: impl Iterator<Item = &'a ProcessingMessage>,
 ) -> Option<(Round, &'a ProcessingMessage)> {
     let mut highest = None;
