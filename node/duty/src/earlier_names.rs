@@ -73,6 +73,7 @@ impl crate::runner::RunnerSetup {
     }
 }
 
+#[cfg(feature = "restore")]
 #[doc(hidden)]
 impl crate::Runner {
     /// Deprecated alias of [`Self::into_previous_duty`], kept for compatibility with earlier releases.
