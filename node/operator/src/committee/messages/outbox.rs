@@ -121,7 +121,7 @@ impl Outbox {
     fn take_next_group(&mut self) -> Vec<Outgoing> {
         let (rules, now) = (&self.context.clock.rules().network, self.context.clock.slot());
         for queue in &mut self.queues {
-            drop_stale(queue, &self.context, |one| is_over(rules, one.id.role(), one.id.slot, now));
+            drop_stale(queue, &self.context, |one| expired(rules, one.id.role(), one.id.slot, now));
         }
         let next = self
             .queues
