@@ -60,7 +60,7 @@ impl Brake {
 
     /// Encodes this signing pause after a slashing as a row of the etcd database that an operator's active
     /// and standby nodes share.
-    pub(crate) fn to_shared_row(&self) -> SharedRow {
+    pub(crate) fn encode_shared_row(&self) -> SharedRow {
         SharedRow { key: self.db_key(&[SHARED]), value: vec![self.is_released.into()] }
     }
 }
@@ -191,7 +191,7 @@ impl Vault {
             let mut rows = Vec::new();
             for brake in brakes {
                 if tables.merge_brake(brake)? {
-                    rows.push(brake.to_shared_row());
+                    rows.push(brake.encode_shared_row());
                 }
             }
             self.fence.as_ref().map_or(Ok(()), |fence| tables.replicate(&**fence, rows))
