@@ -15,7 +15,7 @@ use types::Round;
 
 use crate::committee::attestations::decided::DecidedAttestations;
 use crate::committee::duties::deadlines::expired;
-use crate::committee::messages::broadcast::{Broadcaster, MESSAGES_PER_JOB, Outgoing, Sent};
+use crate::committee::messages::broadcast::{Broadcaster, MESSAGES_PER_JOB, Outgoing, SignedMessages};
 use crate::committee::messages::early::MAX_VALIDATORS;
 use crate::committee::{Context, RunId};
 use crate::drops::DropReason;
