@@ -195,8 +195,8 @@ mod tests {
             beacon_block_root: Root::repeat_byte(byte),
             ..AttestationData::default()
         };
-        attestation_data.remember(data(64, 1));
-        attestation_data.remember(data(63, 2));
+        attestation_data.store_if_newest(data(64, 1));
+        attestation_data.store_if_newest(data(63, 2));
         assert_eq!(
             attestation_data.earlier_beacon_vote(Slot(65)).unwrap().beacon.block_root,
             Root::repeat_byte(1)
