@@ -241,7 +241,7 @@ mod tests {
     fn found(change: impl Fn(&mut ValidatorRegistration)) -> Difference {
         let mut theirs = ours();
         change(&mut theirs);
-        new_search().difference(&ours(), new_search().root(&theirs))
+        new_search().difference(&ours(), new_search().signing_root(&theirs))
     }
 
     #[test]
