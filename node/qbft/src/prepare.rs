@@ -36,7 +36,7 @@ impl Instance {
         if message.root() != root {
             return Err(RefusalCode::ProposedDataMismatch.into());
         }
-        self.check_single_member(message)?;
+        self.check_single_committee_signer(message)?;
         Ok(())
     }
 

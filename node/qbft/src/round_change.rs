@@ -38,7 +38,7 @@ impl Instance {
         }
         message.single_signer()?;
         message.validate()?;
-        self.check_single_member(message)?;
+        self.check_single_committee_signer(message)?;
         match message.prepared_round() {
             // The sender has prepared no value, so the root, full data and justification are not checked.
             None => Ok(()),
@@ -151,7 +151,7 @@ impl Instance {
             return None;
         }
         let all = self.state.round_changes.of_round(round);
-        let with_all = all.iter().find_map(|message| self.build_candidate(message, all.to_vec()));
+        let with_all = all.iter().find_map(|message| self.build_proposal_candidate(message, all.to_vec()));
         with_all.or_else(|| {
             let mut latest: Vec<_> = all.iter().collect();
             latest.sort_by_key(|message| Reverse(message.prepared_round()));
@@ -160,14 +160,14 @@ impl Instance {
                     other.prepared_round().is_none()
                         || (message.prepared_round().is_some() && other.root() == message.root())
                 };
-                self.build_candidate(message, all.iter().filter(agrees).cloned().collect())
+                self.build_proposal_candidate(message, all.iter().filter(agrees).cloned().collect())
             })
         })
     }
 
     /// Builds a proposal candidate from the round change `message`: its prepared value, or our own value if
     /// it has none. Returns `None` unless `round_changes` and the prepares in `message` justify that value.
-    fn build_candidate(
+    fn build_proposal_candidate(
         &self,
         message: &ProcessingMessage,
         round_changes: Vec<Arc<ProcessingMessage>>,

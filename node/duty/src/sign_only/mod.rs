@@ -70,7 +70,7 @@ pub struct Setup {
 /// A message that the validator must sign in this duty (for example, a payload attestation), with its partial
 /// signature type and signing root.
 #[derive(Debug, Clone)]
-struct RequestedObject {
+struct MessageToSign {
     object: ShareObject,
     kind: PartialSignatureType,
     /// The validator and signing root under which this object's partial signatures are stored.
@@ -92,7 +92,7 @@ pub struct SignOnly {
     begun: bool,
     /// The objects for which the duty currently needs the validator's signature. A restart of the duty
     /// replaces them.
-    asked: Vec<RequestedObject>,
+    asked: Vec<MessageToSign>,
     /// The partial signatures that we have requested from our key share, including those not yet created.
     signed: BTreeMap<SignatureId, PartialSignatureType>,
     /// The signatures that were submitted to the beacon nodes.
@@ -196,7 +196,7 @@ impl SignOnly {
 
     /// Returns the partial signature type under which an object is sent, or `None` if the object belongs to
     /// another role or slot than this duty's.
-    fn signature_type_of(&self, object: &ShareObject) -> Option<PartialSignatureType> {
+    fn signature_type_for(&self, object: &ShareObject) -> Option<PartialSignatureType> {
         let (kind, role, slot): (_, _, Slot) = match object {
             ShareObject::PayloadAttestation(data) => {
                 (PartialSignatureType::PayloadAttestation, BeaconRole::PayloadAttester, data.slot)

@@ -2,7 +2,7 @@
 
 use types::{BeaconRole, MsgType, PartialSignatureType, RefusalCode, SignatureBytes, SignedSsvMessage};
 
-use super::{MAX_PREFERENCES, RequestedObject, SignOnly};
+use super::{MAX_PREFERENCES, MessageToSign, SignOnly};
 use crate::acceptance::validate_message;
 use crate::answer::{SubmitError, Withheld};
 use crate::bundle;
@@ -75,19 +75,19 @@ impl SignOnly {
         }
         let validator = self.duty.validator_index;
         let asked = objects.into_iter().map(|object| {
-            let kind = self.signature_type_of(&object).ok_or(Refusal::WrongPhase)?;
+            let kind = self.signature_type_for(&object).ok_or(Refusal::WrongPhase)?;
             let root = self.setup.domains.signing_root(&object);
-            Ok(RequestedObject { object, kind, id: SignatureId { validator, root } })
+            Ok(MessageToSign { object, kind, id: SignatureId { validator, root } })
         });
         self.asked = asked.collect::<Result<_, Refusal>>()?;
         self.begun = true;
         let is_preferences = |kind: &PartialSignatureType| *kind == PartialSignatureType::ProposerPreferences;
         let is_at_limit = self.signed.values().filter(|kind| is_preferences(kind)).count() >= MAX_PREFERENCES;
-        let is_left_out = |asked: &RequestedObject| {
+        let is_left_out = |asked: &MessageToSign| {
             self.signed.contains_key(&asked.id) || (is_at_limit && is_preferences(&asked.kind))
         };
         let fresh: Vec<_> = self.asked.iter().filter(|asked| !is_left_out(asked)).collect();
-        let task = |asked: &&RequestedObject| ShareTask::new(&self.duty, asked.object.clone());
+        let task = |asked: &&MessageToSign| ShareTask::new(&self.duty, asked.object.clone());
         let tasks: Vec<_> = fresh.iter().map(task).collect();
         let ids: Vec<_> = fresh.iter().map(|asked| (asked.id, asked.kind)).collect();
         self.signed.extend(ids);
