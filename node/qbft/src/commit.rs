@@ -51,9 +51,9 @@ impl Instance {
 
     /// Stores a valid commit, and decides the instance if that completes a quorum.
     ///
-    /// Only commits with identical signed bytes count towards the same quorum, because all signatures in a
-    /// decided message must cover one message body. Two valid commits for the same value can still differ, in
-    /// fields that validation ignores.
+    /// Two valid commits for the same value can differ in fields that validation ignores. Only byte-identical
+    /// commits count towards one quorum, because the decided message that we build from them has a single
+    /// body, which every signature must cover.
     pub(crate) fn accept_commit(
         &mut self,
         message: &Arc<ProcessingMessage>,

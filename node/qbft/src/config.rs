@@ -48,8 +48,8 @@ impl Committee {
         self.thresholds.has_quorum(operators)
     }
 
-    /// Returns `true` if `operators` is at least f + 1, so that any set of that many distinct operators
-    /// includes an honest one.
+    /// Returns `true` if `operators`, a count of distinct operators, reaches the partial quorum of f + 1. At
+    /// most f operators are faulty, so such a group includes an honest one.
     #[must_use]
     pub fn has_partial_quorum(&self, operators: usize) -> bool {
         self.thresholds.has_partial_quorum(operators)
@@ -77,8 +77,8 @@ pub struct Config {
     pub capacity: usize,
 }
 
-/// The round at which a QBFT instance gives up on the public networks. The rounds before it (8 with a short
-/// timeout, then 3 with a long one) together last about one epoch.
+/// The cut-off round used on public networks: a QBFT instance that reaches this round gives up. The rounds
+/// before it (8 with a short timeout, then 3 with a long one) together last about one epoch.
 pub const CUT_OFF_ROUND: Round = RoundTimeouts::PUBLIC.cutoff_round;
 
 /// The number of QBFT instances that a controller keeps: one for the current duty, and one for the previous

@@ -68,16 +68,18 @@ impl Container {
         self.rounds.is_empty()
     }
 
-    /// Returns the set of messages for `root` in `round` that has the most signers, with no operator signing
-    /// twice (ssv-spec `LongestUniqueSignersForRoundAndRoot`). The search builds one set greedily from each
-    /// starting message. If several sets have the most signers, the first is returned.
+    /// Returns the messages for `root` in `round` that together have the most unique signers, with no
+    /// operator signing twice (ssv-spec `LongestUniqueSignersForRoundAndRoot`). As in ssv-spec, the search is
+    /// greedy: it starts from each message in turn, and adds every later message whose signers are all new.
+    /// On a tie, the first set found is returned.
     #[must_use]
     pub fn longest_unique_signers(&self, round: Round, root: Root) -> UniqueSigners<'_> {
         self.largest_subset(round, |message| message.root() == root)
     }
 
-    /// Returns stored messages with the same signed bytes as the message `like`, so that their signatures can
-    /// be aggregated. The returned set has the most signers, with no operator signing twice.
+    /// Returns the stored messages whose signed bytes are identical to those of `like`, so that their
+    /// signatures can be aggregated. If some of them share a signer, returns the subset that covers the most
+    /// operators without counting any twice.
     #[must_use]
     pub fn identical_messages(&self, like: &ProcessingMessage) -> UniqueSigners<'_> {
         self.largest_subset(like.round(), |message| message.signed().ssv_message == like.signed().ssv_message)

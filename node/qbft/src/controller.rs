@@ -13,7 +13,8 @@ use types::{MessageId, QbftMessageType, RefusalCode, Round, Slot};
 use crate::config::Config;
 use crate::{Effect, Input, Instance, InstanceInput, ProcessingMessage, Refusal, Step, Value, ValueCheck};
 
-/// Routes inputs to the QBFT instance of their height, and processes decided messages from other operators.
+/// The QBFT controller of one duty runner. It routes each input to the QBFT instance of its height (slot),
+/// and processes decided messages from other operators.
 #[derive(Debug, Clone)]
 pub struct Controller {
     config: Arc<Config>,
@@ -136,8 +137,8 @@ impl Controller {
         add_publish_decided_effect(instance.step(InstanceInput::Message(Arc::new(message))))
     }
 
-    /// Returns `true` if the message is a commit with a quorum of signers. Duplicate signers are refused
-    /// later, when the message is validated.
+    /// Returns `true` if the message is a decided message, that is, a commit that lists a quorum of signers.
+    /// This only counts the list: a message that repeats a signer is refused later, during validation.
     fn is_decided_message(&self, message: &ProcessingMessage) -> bool {
         message.kind() == QbftMessageType::Commit && self.config.committee.has_quorum(message.signers().len())
     }
@@ -190,8 +191,8 @@ impl Controller {
     }
 }
 
-/// If the step contains a decision, adds an effect that publishes the decided message. Operators who missed
-/// the commits can then decide too.
+/// If the QBFT instance decided in this `step`, adds an effect that publishes the decided message. Operators
+/// who missed the commits can then decide too.
 fn add_publish_decided_effect(mut step: Step) -> Step {
     let decided = step.effects.iter().find_map(|effect| match effect {
         Effect::Decided(message) => Some(message.clone()),

@@ -87,8 +87,9 @@ impl Instance {
         })
     }
 
-    /// Encodes the quorum of prepares that proves our prepared value, for use in a round change. Returns an
-    /// empty list if no quorum is stored, as ssv-spec does; other operators then refuse that round change.
+    /// Encodes the quorum of prepares that proves our prepared value, for use in a round change. If we have
+    /// stored fewer than a quorum, returns an empty list, as ssv-spec does. The round change then lacks its
+    /// proof, so other operators refuse it.
     fn encode_prepares(&self, prepared: Round, root: Root) -> Vec<Vec<u8>> {
         let prepares: Vec<&ProcessingMessage> = self
             .state

@@ -28,13 +28,13 @@ pub enum Effect {
     PublishDecided(SignedSsvMessage),
 }
 
-/// The result of feeding one input to the QBFT state machine.
+/// The result of one step of the QBFT state machine: the effects to perform, and the reason if the input was
+/// refused.
 ///
 /// The caller must perform the effects even if the input was refused, because the state may have changed
-/// before the refusal. For example, moving to the cut-off round (where the instance gives up) starts the
-/// round timer. The input is then refused with
-/// [`InstanceStoppedProcessingMessages`](types::RefusalCode::InstanceStoppedProcessingMessages), because the
-/// instance may no longer send its round change.
+/// before the refusal. For example, f + 1 round changes can move the instance to the cut-off round, where it
+/// gives up. The move emits a timer effect, but sending our own round change is then refused with
+/// [`InstanceStoppedProcessingMessages`](types::RefusalCode::InstanceStoppedProcessingMessages).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[must_use = "effects that are not carried out stop the consensus"]
 pub struct Step {

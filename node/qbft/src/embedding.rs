@@ -49,9 +49,9 @@ pub fn without_unused_full_data(message: SignedSsvMessage) -> SignedSsvMessage {
 }
 
 impl Instance {
-    /// Returns the message with its full data shared with a stored message that has the same value, or
-    /// stripped if QBFT does not use it. This saves memory: otherwise every round could add a copy of the
-    /// value for each operator.
+    /// Deduplicates the message's full data (the QBFT value): if a stored message has the same value, both
+    /// share one buffer. A round change without a prepared value has its unused full data removed. Otherwise
+    /// we could store the value, which may be a whole block, once per operator and round.
     pub(crate) fn deduplicate_full_data(&self, message: Arc<ProcessingMessage>) -> Arc<ProcessingMessage> {
         if message.full_data().is_empty() {
             return message;

@@ -13,8 +13,8 @@ use crate::{Effect, InstanceInput, ProcessingMessage, Refusal, State, Step, Unsi
 /// The effects collected so far while one input is processed.
 pub(crate) type Effects = Vec<Effect>;
 
-/// One run of QBFT, which decides one value for one identifier and height. See the [crate](crate)
-/// documentation.
+/// A QBFT instance: one run of the protocol, which decides one value for one message id and height (slot).
+/// See the [crate](crate) documentation.
 #[derive(Debug, Clone)]
 pub struct Instance {
     pub(crate) config: Arc<Config>,
@@ -24,8 +24,8 @@ pub struct Instance {
     /// Whether the instance was started before we had a value to propose.
     joined: bool,
     stopped: bool,
-    /// Whether we have sent our proposal, for the latest round that we lead and that has a quorum of round
-    /// changes.
+    /// Whether we have proposed or still owe a proposal. It refers to the latest round in which we are the
+    /// leader and have received a quorum of round changes.
     pub(crate) leader_status: Option<LeaderProposalStatus>,
 }
 
@@ -34,8 +34,8 @@ pub struct Instance {
 pub(crate) enum LeaderProposalStatus {
     /// We have proposed in this round, and must not propose again.
     Proposed(Round),
-    /// We lead this round but have not proposed, because the round changes received so far justify no value.
-    /// We try again when another round change arrives.
+    /// We lead this round and have a quorum of round changes, but they do not yet justify any value that we
+    /// could propose. We try again when another round change arrives.
     ProposalDue(Round),
 }
 
@@ -78,7 +78,7 @@ impl Instance {
         &self.state
     }
 
-    /// Returns the value that this node would propose as leader, if it has one yet.
+    /// Returns the start value, which is the value that this node would propose as leader, if it has one yet.
     #[must_use]
     pub fn start_value(&self) -> Option<&Value> {
         self.start_value.as_ref()

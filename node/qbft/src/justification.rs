@@ -41,8 +41,9 @@ impl Instance {
         }
     }
 
-    /// Checks that the proposed value matches `highest`, the round change with the highest prepared round,
-    /// and that a quorum of valid prepares from that round (`prepared`) supports the value.
+    /// Checks that a proposal has the highest prepared value. `highest` is the round change with the highest
+    /// prepared round (`prepared`). The proposed value must match its root, and `prepares` must be a valid
+    /// quorum for that root and round.
     fn check_highest_prepared(
         &self,
         highest: &ProcessingMessage,

@@ -13,8 +13,8 @@ use crate::Refusal;
 /// A QBFT value as encoded full data. Clones share the bytes, because a block can be megabytes.
 pub type Value = ByteList<MAX_FULL_DATA_LEN>;
 
-/// A signed SSV message together with the QBFT message decoded from it, as in ssv-spec. The signed form is
-/// kept so that it can be embedded in justifications.
+/// A QBFT message being processed (ssv-spec `ProcessingMessage`): the signed SSV message, and the QBFT
+/// message decoded from it. The signed form is kept so that it can be embedded in justifications.
 #[derive(Clone, PartialEq, Eq)]
 pub struct ProcessingMessage {
     signed: SignedSsvMessage,

@@ -20,9 +20,9 @@ struct ProposalCandidate {
 }
 
 impl Instance {
-    /// Checks that a message is a valid round change to `round`. The checks run in the same order as in
-    /// ssv-spec. `full_data` is the prepared value. A round change that is embedded in a proposal has no full
-    /// data, so the caller passes the proposal's.
+    /// Checks that a message is a valid round change to `round`, in the same order of checks as ssv-spec.
+    /// `full_data` is the value that the sender claims to have prepared. It is a separate argument because a
+    /// round change embedded in a proposal is stripped of its value, and is checked against the proposed one.
     pub(crate) fn check_round_change(
         &self,
         message: &ProcessingMessage,
@@ -92,8 +92,8 @@ impl Instance {
     ) -> Result<(), Refusal> {
         let round = message.round();
         if round > self.config.cut_off {
-            // Ignore round changes beyond the cut-off round. No honest operator sends them, and storing them
-            // would let a faulty one fill the message container.
+            // Ignore round changes beyond the cut-off round, at which every honest operator gives up. If we
+            // stored them, a faulty operator could send one for each higher round and fill our message store.
             return Ok(());
         }
         let had_quorum = self.has_round_change_quorum(round);
@@ -137,9 +137,10 @@ impl Instance {
     /// Returns a value to propose with its justification, if we lead `round` and it has a quorum of round
     /// changes.
     ///
-    /// We first try to justify a value with all of the round changes. If that fails, we try each value again,
-    /// leaving out the round changes that prepared a different value. That way one faulty operator cannot
-    /// block our proposal.
+    /// A proposal is valid only if all prepared round changes in its justification have the proposed value.
+    /// So a faulty operator could block our proposal with a round change that has a different prepared value.
+    /// We therefore first try all of the round changes together. If that fails, we try each value with only
+    /// the round changes that do not conflict with it, which must still form a quorum.
     fn find_value_to_propose(&self, round: Round) -> Option<ProposalCandidate> {
         let may_propose =
             round > self.state.round || (round == self.state.round && self.state.accepted_proposal.is_none());
@@ -165,8 +166,9 @@ impl Instance {
         })
     }
 
-    /// Builds a proposal candidate from the round change `message`: its prepared value, or our own value if
-    /// it has none. Returns `None` unless `round_changes` and the prepares in `message` justify that value.
+    /// Builds a proposal candidate from the round change `message`. The candidate's value is the one prepared
+    /// in `message`, or our own value if the sender prepared none. Returns `None` unless `round_changes` and
+    /// the prepares in `message` justify that value.
     fn build_proposal_candidate(
         &self,
         message: &ProcessingMessage,
@@ -185,8 +187,8 @@ impl Instance {
     /// Moves to the highest round that f + 1 operators (a partial quorum) have reached, and broadcasts our
     /// round change. Any f + 1 operators include an honest one.
     ///
-    /// Only each operator's highest round change counts. Otherwise an operator who sends a round change for
-    /// every round could limit us to advancing one round at a time.
+    /// An operator may have sent round changes for several rounds, and only its highest counts. If its lower
+    /// ones counted too, they could make us advance one round at a time instead of catching up at once.
     fn jump_to_partial_quorum_round(&mut self, effects: &mut Effects) -> Result<(), Refusal> {
         let mut reached: BTreeMap<OperatorId, Round> = BTreeMap::new();
         for message in self.state.round_changes.above(self.state.round) {

@@ -26,8 +26,8 @@ impl ConsensusRunner for CommitteeRunner {
     /// Passes a QBFT message to the committee duty's QBFT controller, and handles the effects that it
     /// returns.
     fn on_qbft_message(&mut self, message: ProcessingMessage, out: &mut Vec<Effect>) -> Result<(), Refusal> {
-        // A QBFT decided message is buffered until our own instance starts, because we need our beacon node's
-        // attestation data to check its value.
+        // If a QBFT decided message (a quorum of commits) arrives before our own instance starts, it is
+        // buffered. We cannot check the decided beacon vote until we have our beacon node's attestation data.
         let step = self.consensus.on_message(message, !self.is_finished(), false)?;
         self.apply_qbft_step(step, out)
     }
@@ -47,8 +47,8 @@ impl ConsensusRunner for CommitteeRunner {
             return Err(RefusalCode::NoRunningDuty.into());
         }
         let Some(decision) = &self.decision else { return Err(RefusalCode::NoDecidedValue.into()) };
-        // The next two checks can fail only for a duty that a test has restored from a snapshot. In a running
-        // node, a decided value is stored only after the QBFT instance has decided.
+        // We have a decided value, so in a running node the QBFT instance has started and decided. The next
+        // two checks can therefore fail only in tests, which restore a duty from an arbitrary snapshot.
         if !self.consensus.is_started() {
             return Err(RefusalCode::NoRunningConsensusInstance.into());
         }
@@ -62,9 +62,10 @@ impl ConsensusRunner for CommitteeRunner {
         Ok(())
     }
 
-    /// Runs the value check on the decided beacon vote and, if it passes, requests our partial signatures. A
-    /// quorum may have decided a vote that we must not sign. Such a vote is not stored, so other operators'
-    /// partial signatures for it are refused with [`RefusalCode::NoDecidedValue`], as in ssv-spec.
+    /// Handles a QBFT decision: runs our value check on the decided beacon vote and, if it passes, requests
+    /// our partial signatures. The check is needed because the other operators can decide, without us, a vote
+    /// that we must not sign. We do not store such a vote, so partial signatures for it are refused with
+    /// [`RefusalCode::NoDecidedValue`], as in ssv-spec.
     fn on_decided(&mut self, decided: &Decided, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let vote = self.decode_beacon_vote(&decided.message.full_data)?;
         out.push(Effect::Reached(Milestone::Decided { round: decided.round }));

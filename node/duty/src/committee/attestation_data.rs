@@ -13,11 +13,13 @@ pub struct LocalAttestationData {
     /// The slashing protection watermark of each attesting validator's share.
     pub watermarks: Vec<Watermark>,
     /// The root of the block proposed in the duty's slot, if our beacon node has reported one. From Gloas on,
-    /// the QBFT value check refuses a beacon vote that marks this block's payload as present.
+    /// an attestation to a block of its own slot must not mark the payload as present. The QBFT value check
+    /// needs this root to enforce that rule.
     pub slot_block: Option<Root>,
 }
 
-/// The highest source and target epochs that a share has attested to (EIP-3076, minimal strategy).
+/// A key share's slashing protection watermark: the highest source and target epochs that it has attested to
+/// (EIP-3076, minimal strategy).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Watermark {
     /// Highest source epoch.

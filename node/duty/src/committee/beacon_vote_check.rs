@@ -22,9 +22,10 @@ use crate::refusal::{refuse, refuse_without_code};
 impl LocalAttestationData {
     /// Combines our beacon vote with the slashing protection watermarks of the attesting shares.
     ///
-    /// If the vote is slashable for only some shares, their watermarks are left out, so that the other
-    /// validators can still attest. Slashing protection in the vault still refuses to sign with those shares.
-    /// If the vote is slashable for every share, all watermarks are kept, so that the QBFT value check fails.
+    /// The QBFT value check refuses a vote that is slashable under any one watermark, which would stop all of
+    /// the committee's validators from attesting. So if our vote is slashable for only some shares, their
+    /// watermarks are left out here. The slashing protection database still refuses those shares at signing
+    /// time. If the vote is slashable for every share, all watermarks are kept, and the value check fails.
     #[must_use]
     pub fn new(vote: impl Into<AnyBeaconVote>, watermarks: Vec<Watermark>) -> Self {
         let vote = vote.into();
@@ -60,16 +61,17 @@ impl BeaconVoteCheck {
         Self { own: data.vote, slot_block: data.slot_block, watermarks: data.watermarks.clone() }
     }
 
-    /// Keeps the root of this slot's block as it was known when QBFT started, by copying it from the value
-    /// check `started_with`. Otherwise, learning of the block during consensus could make us refuse to sign a
-    /// beacon vote for which we have already sent a prepare.
+    /// Copies `slot_block` (the root of the block proposed in the duty's slot, if known) from `started_with`,
+    /// the value check with which QBFT started. A vote must not mark that block's payload as present. If we
+    /// learned the root only during consensus and applied the rule then, we could refuse to sign a beacon
+    /// vote for which we have already sent a prepare.
     pub(super) fn with_slot_block_from(mut self, started_with: Option<&Self>) -> Self {
         self.slot_block = started_with.and_then(|earlier| earlier.slot_block);
         self
     }
 
-    /// Checks that a decoded beacon vote is valid, has our beacon node's source and target epochs, and is not
-    /// slashable. This is the QBFT value check without the decoding step.
+    /// Judges whether we may sign a beacon vote: it must be well formed, have our beacon node's source and
+    /// target epochs, and not be slashable. This is the QBFT value check without the decoding step.
     ///
     /// # Errors
     /// Returns the refusal for the first rule that the value breaks.

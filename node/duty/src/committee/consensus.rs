@@ -22,8 +22,9 @@ use crate::refusal::Refusal;
 use crate::step::{Effect, Milestone};
 
 impl CommitteeRunner {
-    /// Stores an earlier slot's attestation data as a fallback while our beacon node is slow. QBFT proposals
-    /// are checked against it until this slot's data arrives.
+    /// Stores an earlier slot's attestation data, so that we can take part in QBFT even if our beacon node is
+    /// slow to return this slot's data. Until it does, we check the source and target epochs of proposed
+    /// beacon votes against the earlier data.
     pub(super) fn on_earlier_attestation_data(
         &mut self,
         data: LocalAttestationData,
@@ -75,8 +76,10 @@ impl CommitteeRunner {
         if data.vote.index.is_some() == is_gloas { Ok(()) } else { Err(Refusal::Undecodable) }
     }
 
-    /// Starts QBFT once we have attestation data and our participation in this slot's consensus is recorded
-    /// on disk. Attestation data from an earlier slot is enough, unless we are the leader of round 1.
+    /// Starts QBFT consensus once we have attestation data, and have recorded on disk that we take part in
+    /// this slot (so that we send no conflicting messages after a restart). An earlier slot's attestation
+    /// data is enough to check the leader's proposal. If we lead round 1, we wait for this slot's data,
+    /// because we must propose it.
     pub(super) fn start_consensus_if_ready(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let earlier_data = self.earlier_data.as_ref().filter(|_| !self.leads_first_round());
         let data = self.local_data.as_ref().or(earlier_data);
@@ -112,8 +115,8 @@ impl CommitteeRunner {
         AnyBeaconVote::decode(bytes, self.setup.attestation_index.is_in_vote()).ok_or(Refusal::Undecodable)
     }
 
-    /// Stores the decided beacon vote and the signatures expected for it. Returns the request to create our
-    /// partial signatures for that vote.
+    /// Stores the decided beacon vote, and the signing root for which we expect each validator's partial
+    /// signatures. Returns the request to create our own partial signatures for that vote.
     pub(super) fn store_decision(&mut self, vote: AnyBeaconVote) -> SignRequest {
         let request = self.build_sign_request(&vote);
         let expected = self.expected_signatures(&request);

@@ -81,12 +81,13 @@ struct PendingDuty {
     withheld: Option<Withheld>,
     /// Whether a quorum of partial signatures was recombined into a signature that failed verification.
     saw_invalid: bool,
-    /// Whether the signed object was submitted and the beacon nodes have not answered yet.
+    /// Whether the attestation or sync committee message was submitted and the beacon nodes have not answered
+    /// yet.
     submitting: bool,
 }
 
-/// The beacon vote that QBFT decided, and the signatures expected for it. Each signature maps to the index of
-/// its validator's entry in the committee duty.
+/// The beacon vote that QBFT decided, and the signatures that the validators must produce for it. `expected`
+/// maps each signature's id (validator and signing root) to an index into the duty's `validator_duties`.
 #[derive(Debug)]
 struct DecidedBeaconVote {
     vote: AnyBeaconVote,
@@ -122,7 +123,8 @@ impl CommitteeRunner {
     }
 
     /// Creates a runner that reuses `earlier`, the QBFT controller from the committee's earlier slots. If
-    /// that controller has already reached the duty's slot, the runner will refuse to begin.
+    /// that controller has already started or decided an instance for the duty's slot or a later one, the
+    /// runner will refuse to begin the duty.
     ///
     /// # Errors
     /// Returns the same errors as [`CommitteeRunner::new`].
@@ -185,7 +187,8 @@ impl CommitteeRunner {
         self.decision.as_ref().map(|decision| decision.vote)
     }
 
-    /// Returns the number of messages that arrived too early and were dropped because the buffer was full.
+    /// Returns the number of dropped messages: those that arrived before the duty could process them, and did
+    /// not fit in the buffer for early messages.
     #[must_use]
     pub const fn dropped_messages(&self) -> u64 {
         self.waiting.dropped_count()

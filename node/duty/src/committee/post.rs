@@ -14,8 +14,8 @@ use crate::signature_exchange::BatchResults;
 use crate::step::{Effect, Milestone, Stage};
 
 impl CommitteeRunner {
-    /// Broadcasts the partial signatures that our key shares have created. They are sent in one message, in
-    /// the order of the validator duties.
+    /// Called when our key shares have signed the decided beacon vote. Broadcasts their partial signatures in
+    /// one message, in the order of the validator duties.
     pub(super) fn on_signed(&mut self, signed: &[Signed], out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let Some(decision) = &self.decision else { return Err(RefusalCode::NoDecidedValue.into()) };
         let signer = self.setup.common.committee.own();
@@ -45,9 +45,9 @@ impl CommitteeRunner {
         Ok(())
     }
 
-    /// Submits the attestations and sync committee messages whose recombined signatures are valid. For each
-    /// signature that failed verification, drops the invalid partial signatures, and recombines again if a
-    /// quorum remains.
+    /// Handles the results of signature recombination: submits the attestations and sync committee messages
+    /// whose signatures are valid. For each signature that failed verification, drops the invalid partial
+    /// signatures, and recombines again if a quorum remains.
     ///
     /// # Errors
     /// [`RefusalCode::ReconstructSignature`] if any signature failed verification. The valid signatures are

@@ -25,7 +25,8 @@ pub struct SigningTask {
     pub object: SigningObject,
 }
 
-/// The object that a share signs in a committee duty.
+/// The data that a key share signs in a committee duty: attestation data, or the block root of a sync
+/// committee message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum SigningObject {
     /// Attestation data. It is slashable, so slashing protection must approve the signature.
@@ -39,7 +40,7 @@ pub enum SigningObject {
 pub struct CommitteeSubmission {
     /// The slot of the duty.
     pub slot: Slot,
-    /// The signed objects: either only attestations, or only sync committee messages.
+    /// The messages to submit: either only attestations, or only sync committee messages.
     pub objects: Vec<SignedObject>,
 }
 
@@ -54,8 +55,8 @@ pub struct SignedObject {
     pub signature: SignatureBytes,
 }
 
-/// The outcome of one [`SigningTask`], successful or not: our partial signature, or the reason why this node
-/// did not sign.
+/// The result of asking a key share to sign one [`SigningTask`]: our partial signature, or the reason why
+/// this node did not sign.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Signed {
     /// The validator.

@@ -13,8 +13,8 @@ use crate::collector::SignatureId;
 use crate::consensus::Consensus;
 use crate::refusal::Refusal;
 
-/// A snapshot of a running committee duty's state, from which tests restore a runner (ssv-spec
-/// `ssv/runner_state.go`).
+/// A snapshot of a committee duty's progress (QBFT state, partial signatures, decided value), from which
+/// tests restore a runner (ssv-spec `ssv/runner_state.go`).
 #[derive(Debug)]
 pub struct Progress {
     /// The QBFT controller.
@@ -32,8 +32,9 @@ pub struct Progress {
 }
 
 impl CommitteeRunner {
-    /// Rebuilds the runner of a started duty from a snapshot. The rebuilt runner is allowed to send QBFT
-    /// messages. Effects from before the snapshot are not emitted again.
+    /// Restores the runner of a started committee duty from a snapshot, for tests. Unlike a runner after a
+    /// real node restart, it may always send QBFT messages. Effects from before the snapshot are not emitted
+    /// again.
     ///
     /// # Errors
     /// The errors of [`CommitteeRunner::new`], and [`Refusal::Undecodable`] if the decided value is not a

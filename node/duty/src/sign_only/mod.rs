@@ -73,7 +73,7 @@ pub struct Setup {
 struct MessageToSign {
     object: ShareObject,
     kind: PartialSignatureType,
-    /// The validator and signing root under which this object's partial signatures are stored.
+    /// The validator and signing root under which this message's partial signatures are stored.
     id: SignatureId,
 }
 
@@ -84,14 +84,14 @@ pub struct SignOnly {
     setup: Setup,
     duty: ValidatorDuty,
     id: MessageId,
-    /// The objects to sign when the duty next begins. Empty for a payload attestation, whose data comes from
-    /// the beacon node.
+    /// The proposer preferences and builder request authorisations to sign when the duty next begins. Empty
+    /// for a payload attestation, whose data comes from the beacon node.
     objects: Vec<ShareObject>,
     /// Whether payload attestation data has been requested from the beacon node.
     fetching: bool,
     begun: bool,
-    /// The objects for which the duty currently needs the validator's signature. A restart of the duty
-    /// replaces them.
+    /// The messages for which the duty currently needs the validator's signature. They are replaced when a
+    /// proposer preferences duty restarts, for example after a reorg.
     asked: Vec<MessageToSign>,
     /// The partial signatures that we have requested from our key share, including those not yet created.
     signed: BTreeMap<SignatureId, PartialSignatureType>,
@@ -167,9 +167,9 @@ impl SignOnly {
         self.ended && (self.objects.is_empty() || self.is_over)
     }
 
-    /// Updates this runner after a reorg with the proposer preferences of `newer`, a new runner for the same
-    /// duty. They are signed when the duty restarts. The caller keeps this runner and discards `newer`,
-    /// because only this runner has the record of what we have signed and received so far.
+    /// Renews this runner's proposer preferences after a reorg, by copying them from `newer`, a new runner
+    /// for the same duty. They are signed when the duty restarts. The caller keeps this runner and discards
+    /// `newer`, because only this runner knows which partial signatures we have created and received so far.
     pub fn renew(&mut self, newer: &Self) {
         if !newer.objects.is_empty() {
             self.objects.clone_from(&newer.objects);
@@ -194,8 +194,8 @@ impl SignOnly {
         }
     }
 
-    /// Returns the partial signature type under which an object is sent, or `None` if the object belongs to
-    /// another role or slot than this duty's.
+    /// Returns the partial signature type for a message to sign (`object`), or `None` if that message belongs
+    /// to another role or slot than this duty's.
     fn signature_type_for(&self, object: &ShareObject) -> Option<PartialSignatureType> {
         let (kind, role, slot): (_, _, Slot) = match object {
             ShareObject::PayloadAttestation(data) => {

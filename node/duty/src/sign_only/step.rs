@@ -66,8 +66,9 @@ impl SignOnly {
         Ok(())
     }
 
-    /// Begins or restarts the duty, and requests our partial signature for each of `objects` that we have not
-    /// signed yet.
+    /// Begins or restarts the duty with the messages to sign (`objects`), and requests our partial signature
+    /// for each one that we have not signed yet. At most [`MAX_PREFERENCES`] different proposer preferences
+    /// are signed.
     fn begin(&mut self, objects: Vec<ShareObject>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let is_payload_attestation = self.duty.role == BeaconRole::PayloadAttester;
         if is_payload_attestation && (self.begun || self.ended) {
@@ -99,7 +100,8 @@ impl SignOnly {
         Ok(())
     }
 
-    /// Broadcasts our partial signatures, in one message per partial signature type.
+    /// Called when our key share has signed. Broadcasts its partial signatures, in one message per partial
+    /// signature type.
     fn on_signed(
         &mut self,
         results: &[(ShareObject, Result<SignatureBytes, Withheld>)],
@@ -109,9 +111,9 @@ impl SignOnly {
         let mut entries = Vec::new();
         for (object, signature) in results {
             let Some(asked) = self.asked.iter().find(|asked| asked.object == *object) else {
-                // The duty restarted while this object was being signed and no longer needs it, so we do not
-                // broadcast the signature. Mark the object as unsigned, so that we sign it again if a later
-                // restart needs it.
+                // While our key share was signing this message, the duty restarted with different messages
+                // (for example, after a reorg). We discard the signature and forget that we signed, so that
+                // we sign the message again if a later restart needs it.
                 let root = self.setup.domains.signing_root(object);
                 self.signed.remove(&SignatureId { validator: self.duty.validator_index, root });
                 continue;
@@ -182,8 +184,9 @@ impl SignOnly {
         }
     }
 
-    /// Submits the objects whose recombined signatures are valid. A signature that failed verification is
-    /// recombined again if a quorum of partial signatures remains.
+    /// Handles the results of signature recombination: submits each message whose signature is valid to the
+    /// beacon nodes. If a signature failed verification, drops the invalid partial signatures, and recombines
+    /// again if a quorum remains.
     ///
     /// # Errors
     /// [`RefusalCode::ReconstructSignature`] if any signature failed verification. The valid signatures are
@@ -204,8 +207,8 @@ impl SignOnly {
         if failed.is_empty() { Ok(()) } else { Err(RefusalCode::ReconstructSignature.into()) }
     }
 
-    /// Marks the object for `id` as submitted, and returns it with its signature. Returns `None` if it is not
-    /// of type `kind`, or was already submitted.
+    /// Marks the message to sign that has this `id` as submitted, and returns it with its signature. Returns
+    /// `None` if its partial signature type is not `kind`, or if it was already submitted.
     fn take_for_submission(
         &mut self,
         kind: PartialSignatureType,
@@ -243,9 +246,9 @@ impl SignOnly {
         }
     }
 
-    /// Reports each operator who signed proposer preferences that differ from ours, and never signed our
-    /// current ones. An operator whose latest preferences match an earlier version of ours is only lagging,
-    /// and is not reported.
+    /// Reports each operator who disagrees with our proposer preferences: it signed different ones, and never
+    /// our current ones. If its latest preferences are ones that we also signed earlier (for example, before
+    /// a reorg), it has merely not caught up, and is not reported.
     fn report_disagreements(&self, out: &mut Vec<Effect>) {
         let ours = self.asked.iter().find(|asked| asked.kind == PartialSignatureType::ProposerPreferences);
         let Some(ours) = ours else { return };
