@@ -242,10 +242,7 @@ impl Instance {
 
     /// Checks that a message has exactly one signer and that this signer is a committee member. Returns the
     /// signer.
-    pub(crate) fn check_single_committee_signer(
-        &self,
-        message: &ProcessingMessage,
-    ) -> Result<OperatorId, Refusal> {
+    pub(crate) fn check_signer_is_member(&self, message: &ProcessingMessage) -> Result<OperatorId, Refusal> {
         let signer = message.single_signer()?;
         if self.committee().contains(signer) {
             return Ok(signer);

@@ -36,7 +36,7 @@ impl Instance {
         if message.root() != root {
             return Err(RefusalCode::ProposedDataMismatch.into());
         }
-        self.check_single_committee_signer(message)?;
+        self.check_signer_is_member(message)?;
         Ok(())
     }
 

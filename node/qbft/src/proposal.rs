@@ -12,7 +12,7 @@ impl Instance {
     /// ssv-spec.
     pub(crate) fn check_proposal(&self, message: &ProcessingMessage) -> Result<(), Refusal> {
         self.check_height(message)?;
-        let signer = self.check_single_committee_signer(message)?;
+        let signer = self.check_signer_is_member(message)?;
         if signer != self.leader(message.round()) {
             return Err(RefusalCode::ProposalLeaderInvalid.into());
         }

@@ -38,7 +38,7 @@ impl Instance {
         }
         message.single_signer()?;
         message.validate()?;
-        self.check_single_committee_signer(message)?;
+        self.check_signer_is_member(message)?;
         match message.prepared_round() {
             // The sender has prepared no value, so the root, full data and justification are not checked.
             None => Ok(()),
