@@ -50,7 +50,7 @@ impl Interpreter {
                 vote
             } else {
                 if let Some(vote) = context.attestation_data.earlier_beacon_vote(id.slot) {
-                    let data = with_watermarks(&context, &shares, id.slot, vote).await;
+                    let data = attestation_input(&context, &shares, id.slot, vote).await;
                     mailbox.send_input(id, Input::EarlierAttestationData(data)).await;
                 }
                 request.await
@@ -58,7 +58,7 @@ impl Interpreter {
             let half_a_slot = Duration::from_millis(slot_millis / 2);
             is_late.store(began.elapsed() > half_a_slot && context.clock.slot() > id.slot, Ordering::Relaxed);
             let data = match vote {
-                Some(vote) => Some(with_watermarks(&context, &shares, id.slot, vote).await),
+                Some(vote) => Some(attestation_input(&context, &shares, id.slot, vote).await),
                 None => None,
             };
             mailbox.send_input(id, Input::AttestationData(data)).await;
@@ -92,7 +92,7 @@ impl Interpreter {
 
 /// Builds the runner's attestation input from a beacon vote. Adds the slashing protection watermarks of
 /// `shares`, and whether the vote's head is the block of `slot` itself.
-async fn with_watermarks(
+async fn attestation_input(
     context: &Context,
     shares: &[PublicKeyBytes],
     slot: Slot,

@@ -94,14 +94,14 @@ pub(crate) fn submit_batch(beacon: &BeaconNodes, rules: &Arc<ChainRules>, batch:
 /// its part of the response.
 async fn submit_group(beacon: BeaconNodes, rules: Arc<ChainRules>, group: Vec<SubmitRequest>) {
     let all: Vec<_> = group.iter().flat_map(|(objects, _)| objects.iter().cloned()).collect();
-    let result = send_objects(&beacon, &rules, &all).await;
+    let result = send_to_beacon(&beacon, &rules, &all).await;
     if group.len() > 1 && result.as_ref().is_err_and(BeaconError::may_be_about_one) {
         // The beacon node's error does not say which attestation or message caused it, so resend each
         // committee's part in a separate request.
         let (beacon, rules) = (&beacon, &rules);
         let alone = |(objects, responder): SubmitRequest| async move {
             // The duty may have ended and dropped its receiver.
-            let _ = responder.send(send_objects(beacon, rules, &objects).await);
+            let _ = responder.send(send_to_beacon(beacon, rules, &objects).await);
         };
         join_all(group.into_iter().map(alone)).await;
     } else {
@@ -116,7 +116,7 @@ fn are_sync_messages(objects: &[SignedObject]) -> bool {
 }
 
 /// Sends attestations or sync committee messages to the beacon nodes, and returns those that were refused.
-async fn send_objects(
+async fn send_to_beacon(
     beacon: &BeaconNodes,
     rules: &ChainRules,
     objects: &[SignedObject],

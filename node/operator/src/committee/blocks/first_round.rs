@@ -120,7 +120,7 @@ impl FirstRound<'_> {
         let is_next_no_better = self.own == self.next_leader
             && (self.own_block == OwnBlock::Stale || (self.own_block == OwnBlock::Unpaid && !is_worthless));
         let thresholds = self.thresholds();
-        if !self.is_present(self.next_leader)
+        if !self.is_online(self.next_leader)
             || is_next_no_better
             || thresholds.has_quorum(self.heard.prepared.len())
             || (!is_worthless && self.now > self.times.last_round_change())
@@ -142,13 +142,13 @@ impl FirstRound<'_> {
         // one for its parent.
         let is_confirmed = objection == Objection::Payee || self.own_block != OwnBlock::Missing;
         let is_ready =
-            self.is_next_ready() || (self.heard.prepared.contains(&self.next_leader) && is_confirmed);
+            self.has_next_leader_block() || (self.heard.prepared.contains(&self.next_leader) && is_confirmed);
         if is_worthless {
             return if is_ready { Verdict::Leave } else { Verdict::Stay };
         }
         // Accept the block if fewer than f + 1 operators object to it. Fewer than f + 1 round changes cannot
         // move the other operators to the second round, and that few objectors could all be faulty.
-        let objectors = self.count_present(|one| one != self.leader && !self.heard.prepared.contains(&one));
+        let objectors = self.count_online(|one| one != self.leader && !self.heard.prepared.contains(&one));
         if !thresholds.has_partial_quorum(objectors) {
             return Verdict::Release;
         }
@@ -160,36 +160,38 @@ impl FirstRound<'_> {
     /// Returns `true` if the first QBFT round can no longer reach a decision because operators have left it,
     /// while the second round still can.
     fn is_round_lost(&self) -> bool {
-        if self.heard.left.contains(&self.leader) && self.heard.proposed.is_none() && self.is_next_ready() {
+        if self.heard.left.contains(&self.leader)
+            && self.heard.proposed.is_none()
+            && self.has_next_leader_block()
+        {
             return true;
         }
         let remaining =
-            self.count_present(|one| !self.heard.left.contains(&one) || self.heard.committed.contains(&one));
+            self.count_online(|one| !self.heard.left.contains(&one) || self.heard.committed.contains(&one));
         let thresholds = self.thresholds();
         !thresholds.has_quorum(remaining)
-            && thresholds.has_quorum(self.count_present(|_| true))
-            && self.is_present(self.next_leader)
+            && thresholds.has_quorum(self.count_online(|_| true))
+            && self.is_online(self.next_leader)
     }
 
     /// Returns `true` if the first round should be left because its timer has expired, and waiting longer for
     /// its leader would not help.
     fn should_leave_expired_round(&self) -> bool {
-        let is_leader_at_work = self.own != self.leader
-            && self.is_present(self.leader)
-            && !self.heard.left.contains(&self.leader);
+        let is_leader_at_work =
+            self.own != self.leader && self.is_online(self.leader) && !self.heard.left.contains(&self.leader);
         // If exactly a quorum of operators is online, the second round needs the first round's leader too.
         // That leader cannot join it before it has a block, so we keep waiting in the first round.
-        let is_needed = !self.thresholds().has_quorum(self.count_present(|one| one != self.own));
+        let is_needed = !self.thresholds().has_quorum(self.count_online(|one| one != self.own));
         let settled = self.heard.proposed.map_or(0, |proposed| self.times.commits_due(proposed));
         let waits_for_leader = is_leader_at_work
-            && (is_needed || !self.is_next_ready())
+            && (is_needed || !self.has_next_leader_block())
             && self.now < self.times.last_round_change().max(settled);
-        self.is_overdue && self.is_present(self.next_leader) && !waits_for_leader
+        self.is_overdue && self.is_online(self.next_leader) && !waits_for_leader
     }
 
     /// Returns `true` if the next (second) QBFT round's leader has a block to propose. Another operator is
     /// assumed to have one once it has sent a round change.
-    fn is_next_ready(&self) -> bool {
+    fn has_next_leader_block(&self) -> bool {
         if self.own == self.next_leader {
             return matches!(self.own_block, OwnBlock::Unpaid | OwnBlock::Sound);
         }
@@ -199,7 +201,7 @@ impl FirstRound<'_> {
     /// Returns `true` if an operator counts as online for this proposal: it has sent a message, or may still
     /// do so. Because clocks differ, an operator has the length of one QBFT round to send its first message.
     /// One that has been silent for many slots gets no such allowance.
-    fn is_present(&self, operator: OperatorId) -> bool {
+    fn is_online(&self, operator: OperatorId) -> bool {
         operator == self.own
             || self.heard.alive.contains(&operator)
             || (self.now < self.times.round && !self.silent.contains(&operator))
@@ -207,8 +209,8 @@ impl FirstRound<'_> {
 
     /// Counts the operators that are online for this block proposal, or may still be, and that match
     /// `predicate`.
-    fn count_present(&self, predicate: impl Fn(OperatorId) -> bool) -> usize {
-        self.members.iter().filter(|one| self.is_present(**one) && predicate(**one)).count()
+    fn count_online(&self, predicate: impl Fn(OperatorId) -> bool) -> usize {
+        self.members.iter().filter(|one| self.is_online(**one) && predicate(**one)).count()
     }
 
     /// Returns the quorum sizes of the committee.

@@ -48,12 +48,12 @@ fn validator_record_id(committee: CommitteeId, id: &MessageId) -> CommitteeId {
 }
 
 /// Records on disk, in one write, that this node joins the consensus of these duties of `slot`. Sets
-/// `is_start_recorded` in each duty that may take part. If `used_reach` is given, the write also records that
+/// `is_start_recorded` in each duty that may take part. If `slots_ahead` is given, the write also records that
 /// this node sends messages in `slot`.
 pub(crate) async fn record_consensus_starts(
     signer: &Signer,
     slot: Slot,
-    used_reach: Option<u64>,
+    slots_ahead: Option<u64>,
     duties: Vec<(CommitteeId, &mut Assignment)>,
 ) {
     let speaking =
@@ -64,10 +64,10 @@ pub(crate) async fn record_consensus_starts(
             ((key.record_id, key.role), duty)
         })
         .unzip();
-    if keys.is_empty() && used_reach.is_none() {
+    if keys.is_empty() && slots_ahead.is_none() {
         return;
     }
-    for (duty, answer) in duties.into_iter().zip(signer.record_starts(keys, slot, used_reach).await) {
+    for (duty, answer) in duties.into_iter().zip(signer.record_starts(keys, slot, slots_ahead).await) {
         duty.is_start_recorded = answer == ConsensusStart::Started;
     }
 }

@@ -26,11 +26,11 @@ const VALUES_PER_JOB: u64 = 1_000;
 /// Finds the gas limit that other operators signed, by trying values until the signing root matches. Each
 /// committee runs one search at a time.
 #[derive(Clone, Default)]
-pub(crate) struct GasLimitSearch(Arc<Mutex<SearchHistory>>);
+pub(crate) struct GasLimitSearch(Arc<Mutex<PastSearchResults>>);
 
 /// The results of a committee's earlier gas limit searches.
 #[derive(Default)]
-struct SearchHistory {
+struct PastSearchResults {
     found: Option<u64>,
     /// The slot of the last full search, if it found nothing.
     failed: Option<Slot>,
