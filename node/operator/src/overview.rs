@@ -194,7 +194,7 @@ impl Overview {
             results: guards.results.summarise(slot, self.clock.slots_per_epoch()),
             lag: guards.lag(),
             waiting_shares: self.waiting_shares(),
-            open_sources: signer.map_or(0, |signer| signer.shares_awaiting_source()),
+            open_sources: signer.map_or(0, |signer| signer.shares_awaiting_justified_epoch()),
             held_after_moves: signer.map_or(0, |signer| signer.waiting_moved_validators()),
             blocked_shares: findings.blocked_shares,
             sits_out: findings.sits_out == Some(epoch),

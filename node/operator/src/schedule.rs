@@ -380,7 +380,7 @@ impl Schedule {
     fn apply_ranks(&self, assigned: &mut [(CommitteeId, SlotAssignments)], directory: &Directory) {
         let order = self.context.ranks.table();
         for (_, SlotAssignments { at_once, committee_duty, .. }) in assigned.iter_mut() {
-            at_once.iter_mut().chain(committee_duty).for_each(|duty| duty.assign_rank(&order, directory));
+            at_once.iter_mut().chain(committee_duty).for_each(|duty| duty.set_priority(&order, directory));
         }
         assigned.sort_by_key(|(id, _)| order.committee_rank(*id));
     }

@@ -67,7 +67,7 @@ pub(crate) async fn record_consensus_starts(
     if keys.is_empty() && slots_ahead.is_none() {
         return;
     }
-    for (duty, answer) in duties.into_iter().zip(signer.record_starts(keys, slot, slots_ahead).await) {
+    for (duty, answer) in duties.into_iter().zip(signer.record_qbft_starts(keys, slot, slots_ahead).await) {
         duty.is_start_recorded = answer == ConsensusStart::Started;
     }
 }
@@ -107,7 +107,7 @@ async fn write_batches(signer: Signer, mut requests: mpsc::Receiver<Request>) {
         }
         for (slot, requests) in by_slot {
             let keys = requests.iter().map(|(key, _)| (key.record_id, key.role)).collect();
-            let answers = signer.record_starts(keys, slot, None).await;
+            let answers = signer.record_qbft_starts(keys, slot, None).await;
             for (place, (key, answer)) in requests.into_iter().enumerate() {
                 let begun = answers.get(place).copied();
                 if let Some(ConsensusStart::AlreadyStarted { last }) = begun {

@@ -35,18 +35,18 @@ struct AttestingCommittees {
 #[derive(Default)]
 pub(crate) struct SigningPrecedence {
     attesting: watch::Sender<Option<AttestingCommittees>>,
-    for_attestations: RankSemaphores,
-    for_other_duties: RankSemaphores,
+    for_attestations: JobSemaphores,
+    for_other_duties: JobSemaphores,
 }
 
 /// Semaphores that limit the concurrent signing jobs of low-priority validators, one for each low priority
 /// level.
-struct RankSemaphores {
+struct JobSemaphores {
     unproven: Semaphore,
     last: Semaphore,
 }
 
-impl Default for RankSemaphores {
+impl Default for JobSemaphores {
     fn default() -> Self {
         Self { unproven: Semaphore::new(MAX_CONCURRENT_JOBS), last: Semaphore::new(MAX_CONCURRENT_JOBS) }
     }
@@ -95,13 +95,13 @@ impl SigningPrecedence {
     /// Waits for a semaphore permit to sign an SSV message of an attestation or block duty. These messages do
     /// not share the semaphores of [`Self::acquire`], where hundreds of selection proofs or exits may be
     /// queued. Waiting behind those would block the committee's task, and the QBFT round could expire.
-    pub(crate) async fn acquire_for_attestation(&self, rank: Rank) -> Option<SemaphorePermit<'_>> {
+    pub(crate) async fn acquire_for_urgent_message(&self, rank: Rank) -> Option<SemaphorePermit<'_>> {
         self.acquire_from(&self.for_attestations, rank).await
     }
 
     /// Acquires the semaphore of this priority level, then waits for the attestations of top-priority
     /// committees. Returns `None` at once for a top-priority job.
-    async fn acquire_from<'a>(&self, permits: &'a RankSemaphores, rank: Rank) -> Option<SemaphorePermit<'a>> {
+    async fn acquire_from<'a>(&self, permits: &'a JobSemaphores, rank: Rank) -> Option<SemaphorePermit<'a>> {
         let permits = match rank {
             Rank::Established => return None,
             Rank::Unproven => &permits.unproven,

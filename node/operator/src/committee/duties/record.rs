@@ -48,7 +48,7 @@ impl Context {
         // Also record the disk's latency, because the duty had to wait for a database write before it could
         // start. Skip this for validator registrations, which are numerous and not urgent.
         if scope.role != RunnerRole::ValidatorRegistration {
-            self.note_signing_times(scope, Duration::from_micros(self.micros_since(scope.slot)));
+            self.note_recent_latencies(scope, Duration::from_micros(self.micros_since(scope.slot)));
         }
         if self.guards.clock().is_off {
             self.note_warning(scope, Warning::ClockOff);
@@ -126,7 +126,7 @@ impl Context {
     /// Adds the recent latency of the disk, etcd, the remote signer and the CPU to a duty's records. The
     /// values are measured for the whole node, because duties share these calls. `within` is how far back to
     /// look.
-    pub(crate) fn note_signing_times(&self, scope: Scope, within: Duration) {
+    pub(crate) fn note_recent_latencies(&self, scope: Scope, within: Duration) {
         let waited = self.signer.times.longest_waits(within, self.guards.lag());
         self.ledger.update_records(scope, |record| waited.all().for_each(|wait| record.waits.note(wait)));
     }

@@ -59,7 +59,7 @@ impl Assignment {
 
     /// Sets the duty's scheduling priority to the highest current priority of its validators. It stays fixed
     /// until the duty ends.
-    pub(crate) fn assign_rank(&mut self, order: &RankTable, directory: &Directory) {
+    pub(crate) fn set_priority(&mut self, order: &RankTable, directory: &Directory) {
         let role = self.id().role();
         let rank_of =
             |signer: &vault::Signer| order.validator_rank(directory, &signer.validator).for_role(role);

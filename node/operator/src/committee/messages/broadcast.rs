@@ -90,7 +90,7 @@ impl Broadcaster {
         let rank = all.iter().map(|one| one.rank).fold(of_committee, Rank::min);
         let precedence = &self.context.precedence;
         let _turn = if priority == Priority::First {
-            precedence.acquire_for_attestation(rank).await
+            precedence.acquire_for_urgent_message(rank).await
         } else {
             precedence.acquire(rank).await
         };

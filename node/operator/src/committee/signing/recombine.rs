@@ -44,10 +44,10 @@ impl Interpreter {
         };
         let lower_ranked: Vec<_> = tasks.extract_if(.., is_lower).collect();
         if lower_ranked.is_empty() || !tasks.is_empty() {
-            self.recombine_at_rank(run.duty.rank, run, stage, tasks);
+            self.recombine_at_priority(run.duty.rank, run, stage, tasks);
         }
         if !lower_ranked.is_empty() {
-            self.recombine_at_rank(run.duty.rank.max(Rank::Unproven), run, stage, lower_ranked);
+            self.recombine_at_priority(run.duty.rank.max(Rank::Unproven), run, stage, lower_ranked);
         }
     }
 
@@ -56,7 +56,7 @@ impl Interpreter {
     ///
     /// Pre-consensus signatures stay in one batch, because the runner determines the selected aggregators
     /// from the first result that it receives.
-    fn recombine_at_rank(&self, rank: Rank, run: &mut Run, stage: Stage, tasks: Vec<RecombineTask>) {
+    fn recombine_at_priority(&self, rank: Rank, run: &mut Run, stage: Stage, tasks: Vec<RecombineTask>) {
         let batches = if stage == Stage::Pre { vec![tasks] } else { split_by_root(tasks) };
         let id = run.id;
         let is_established = rank == Rank::Established;

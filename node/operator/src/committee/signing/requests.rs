@@ -34,7 +34,7 @@ impl Interpreter {
             let began = Instant::now();
             let job = (signers, request);
             let signed = context.batches.signing.call(slot, job, reservation).await.unwrap_or_default();
-            context.note_signing_times(scope, began.elapsed());
+            context.note_recent_latencies(scope, began.elapsed());
             // If our signer refused to sign, report a failure even if the other operators complete the duty.
             // Without our signature, the committee tolerates one fault fewer.
             let mut withheld = signed.iter().filter_map(|one| one.signature.err());
@@ -69,7 +69,7 @@ impl Interpreter {
                 context.sign((signers, request), can_wait, rank).await
             };
             if scope.role != RunnerRole::ValidatorRegistration {
-                context.note_signing_times(scope, began.elapsed());
+                context.note_recent_latencies(scope, began.elapsed());
             }
             for ((validator, role), signature) in duties.into_iter().zip(&signatures) {
                 if let Some(role) = role {

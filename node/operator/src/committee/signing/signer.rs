@@ -156,7 +156,7 @@ impl Signer {
 
     /// Returns how many key shares still wait for a beacon node to report the justified epoch. Until then,
     /// the lowest source epoch that they may sign is an estimate.
-    pub(crate) fn shares_awaiting_source(&self) -> usize {
+    pub(crate) fn shares_awaiting_justified_epoch(&self) -> usize {
         self.vault.count_open_floors(Certainty::OpenSource)
     }
 

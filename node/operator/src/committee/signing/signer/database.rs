@@ -50,7 +50,7 @@ impl Signer {
     /// Returns, for each instance in order, whether it may start. The result is empty if the write failed:
     /// then the node must send no consensus message. If `max_slots_ahead` is given, the write also records
     /// that this node sends messages in `slot`, like [`Self::record_slot`].
-    pub(crate) async fn record_starts(
+    pub(crate) async fn record_qbft_starts(
         &self,
         keys: Vec<(CommitteeId, RunnerRole)>,
         slot: Slot,
