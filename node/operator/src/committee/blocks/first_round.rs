@@ -142,7 +142,7 @@ impl FirstRound<'_> {
         // one for its parent.
         let is_confirmed = objection == Objection::Payee || self.own_block != OwnBlock::Missing;
         let is_ready =
-            self.has_next_leader_block() || (self.heard.prepared.contains(&self.next_leader) && is_confirmed);
+            self.next_has_block() || (self.heard.prepared.contains(&self.next_leader) && is_confirmed);
         if is_worthless {
             return if is_ready { Verdict::Leave } else { Verdict::Stay };
         }
@@ -160,10 +160,7 @@ impl FirstRound<'_> {
     /// Returns `true` if the first QBFT round can no longer reach a decision because operators have left it,
     /// while the second round still can.
     fn is_round_lost(&self) -> bool {
-        if self.heard.left.contains(&self.leader)
-            && self.heard.proposed.is_none()
-            && self.has_next_leader_block()
-        {
+        if self.heard.left.contains(&self.leader) && self.heard.proposed.is_none() && self.next_has_block() {
             return true;
         }
         let remaining =
@@ -184,14 +181,14 @@ impl FirstRound<'_> {
         let is_needed = !self.thresholds().has_quorum(self.count_online(|one| one != self.own));
         let settled = self.heard.proposed.map_or(0, |proposed| self.times.commits_due(proposed));
         let waits_for_leader = is_leader_at_work
-            && (is_needed || !self.has_next_leader_block())
+            && (is_needed || !self.next_has_block())
             && self.now < self.times.last_round_change().max(settled);
         self.is_overdue && self.is_online(self.next_leader) && !waits_for_leader
     }
 
     /// Returns `true` if the next (second) QBFT round's leader has a block to propose. Another operator is
     /// assumed to have one once it has sent a round change.
-    fn has_next_leader_block(&self) -> bool {
+    fn next_has_block(&self) -> bool {
         if self.own == self.next_leader {
             return matches!(self.own_block, OwnBlock::Unpaid | OwnBlock::Sound);
         }
