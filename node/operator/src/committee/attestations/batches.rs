@@ -28,16 +28,18 @@ use crate::state::ranks::Rank;
 pub(crate) struct BatchWaits {
     pub signing: MaxWait,
     pub recombining: MaxWait,
-    /// How long a batch waits for more committees before its attestations are submitted. This is the shortest
-    /// wait, because those committees already have their signatures and will join almost at once.
+    /// How long a batch waits for more committees before its attestations are submitted. This is shorter than
+    /// the waits before signing and recombining, because the awaited committees already have their full
+    /// signatures and will join almost at once.
     pub submitting: MaxWait,
 }
 
 impl BatchWaits {
-    /// Computes how long each attestation batch may wait for more committees, given the slot length. With 12
-    /// s slots, a batch waits 40 ms for each committee that has not joined it yet. In total it waits at most
-    /// 150 ms before signing, 250 ms before recombining and 50 ms before submitting. The wait before signing
-    /// is the shorter of the first two, because the other operators need our partial signatures.
+    /// Computes how long each attestation batch may wait for more committees, given the slot length.
+    ///
+    /// With slots of 12 s, a batch waits 40 ms for each committee that has not joined it yet. In total it
+    /// waits at most 150 ms before signing, 250 ms before recombining and 50 ms before submitting. Signing
+    /// waits less than recombining, because late partial signatures delay the other operators too.
     pub(crate) fn new(slot_millis: u64) -> Self {
         let part = |part: u32| Duration::from_millis(slot_millis) / part;
         let at_most = |longest| MaxWait { per_missing: part(300), total: part(longest) };
@@ -63,8 +65,9 @@ pub(crate) struct AttestationBatches {
     /// never waits for further committees.
     pub watermarks: SlotBatcher<Vec<PublicKeyBytes>, Vec<Watermark>>,
     pub signing: SlotBatcher<AttestationJob, Vec<Signed>>,
-    /// Recombines partial signatures into full signatures and verifies them. Each result comes with a
-    /// reservation in the submission batch, which then waits for that committee's attestations.
+    /// Recombines partial signatures into full signatures and verifies them. For each committee that it
+    /// finishes, it reserves a place in the submission batch, so that this batch waits for the committee's
+    /// attestations.
     pub recombining: SlotBatcher<(Slot, RecombineJob), (Vec<Recombined>, Reservation)>,
     pub submitting: SubmissionBatcher,
     clock: Arc<SlotClock>,
@@ -136,8 +139,8 @@ fn split_by_root(batch: Vec<RecombineRequest>) -> Vec<Vec<RecombineRequest>> {
 
 impl Interpreter {
     /// Marks a committee's attestations as in progress, so that its aggregation duties and queued outgoing
-    /// messages wait for them. A duty of the highest priority also reserves room in the shared signing and
-    /// recombination batches.
+    /// messages wait for them. If the duty has the highest scheduling priority, also makes the signing and
+    /// recombination batches, which all committees share, wait for it.
     pub(crate) fn mark_attestations_in_progress(&self, run: &mut Run) {
         self.decided.mark_in_progress(run.id.slot);
         if run.duty.rank == Rank::Established {

@@ -19,9 +19,9 @@ const MIN_RETRY_DELAY: Duration = Duration::from_millis(100);
 /// Maximum delay between two retries of a request for recent attestation data.
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// Number of slots for which a failed request for attestation data is retried quickly. Older requests are
-/// retried at most twice per slot, and only when a beacon node is ready, because an outage can leave one
-/// pending request for each slot of an epoch.
+/// Number of slots for which a failed request for attestation data is retried quickly. After that, it is
+/// retried at most twice per slot, and only when a beacon node is ready. A long outage leaves one pending
+/// request for each slot of an epoch, and retrying all of them quickly would flood the beacon nodes.
 const URGENT_SLOTS: u64 = 2;
 
 /// A callback that stores a beacon node's error message in the record of a duty.
@@ -85,8 +85,9 @@ impl AttestationDataCache {
     }
 
     /// Fetches the attestation data for `slot`, retrying for up to an epoch. Concurrent callers share one
-    /// request. If the slot ends without data, the beacon node's last error is passed to `note` for the
-    /// duty's record. Later errors are not recorded, because they may only say that the slot has passed.
+    /// request. If the slot ends without data, the callback `note` gets the beacon node's last error, to
+    /// store in the duty's record. Later errors are not stored, because they may only say that the slot has
+    /// passed.
     pub(crate) async fn get(
         &self,
         slot: Slot,
@@ -147,8 +148,9 @@ impl AttestationDataCache {
         }
     }
 
-    /// Stores `data` as the latest attestation data, unless newer data are stored. Stored data of a future
-    /// slot are always replaced: they were fetched while the clock was wrongly ahead.
+    /// Stores `data` as the latest attestation data, unless the stored data are of the same or a later slot.
+    /// Stored data of a slot that has not begun yet are always replaced, because they can only have been
+    /// fetched while our clock was wrongly ahead.
     fn store_if_newest(&self, data: AttestationData) {
         let is_replaced = |last: &AttestationData| last.slot < data.slot || last.slot > self.clock.slot();
         if self.last.load().as_deref().is_none_or(is_replaced) {

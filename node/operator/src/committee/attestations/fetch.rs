@@ -23,16 +23,17 @@ const DATA_TIMEOUT_SLOT_DIVISOR: u64 = 48;
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 impl Interpreter {
-    /// Requests attestation data in the background until a beacon node answers or the duty expires. If that
-    /// is slow, the runner first receives the data of an earlier slot of the same epoch.
+    /// Fetches attestation data in the background, until a beacon node answers or the duty expires. If the
+    /// answer is slow, the duty's runner first receives the data of an earlier slot of the same epoch, so
+    /// that it can start consensus in the meantime.
     pub(crate) fn fetch_attestation_data(&self, run: &Run, head_source: Option<NodeId>) {
         let Run { id, scope, .. } = *run;
         let (context, mailbox) = (Arc::clone(&self.context), self.mailbox.clone());
         let shares = run.duty.attesting_shares();
         let is_late = Arc::clone(&run.is_data_late);
-        // Skipping an offline leader's QBFT round can make this operator the leader sooner than usual. To
-        // avoid proposing an earlier slot's head, wait for this slot's attestation data until our round would
-        // have begun without the skip.
+        // If earlier QBFT rounds are skipped because their leaders are offline, we lead sooner than usual,
+        // possibly before this slot's attestation data arrive. Falling back to an earlier slot's data would
+        // make us propose an outdated head. So delay that fallback until our round would normally have begun.
         let leaders = SlotLeaders::if_any_silent(&context, self.committee, id.slot);
         let turn =
             leaders.and_then(|leaders| leaders.own_round_start_millis(context.clock.rules(), id.role()));
@@ -90,8 +91,8 @@ impl Interpreter {
     }
 }
 
-/// Builds the runner's attestation input from a beacon vote. Adds the slashing protection watermarks of
-/// `shares`, and whether the vote's head is the block of `slot` itself.
+/// Builds the attestation input for a duty's runner from a beacon vote. Adds the highest epochs that each key
+/// share has signed (its watermarks), and whether the vote's head is the block of `slot` itself.
 async fn attestation_input(
     context: &Context,
     shares: &[PublicKeyBytes],

@@ -75,10 +75,10 @@ pub(crate) fn submit_batch(beacon: &BeaconNodes, rules: &Arc<ChainRules>, batch:
         let key = match first.object {
             SigningObject::SyncMessage(head) => (true, head, None),
             SigningObject::Attestation(data) => {
-                // Before Electra, each SSV committee's attestations are sent in their own request. The
-                // conversion to that format drops an attestation whose position in its beacon committee is
-                // invalid. In a shared request, the beacon node's error indices would then point to the wrong
-                // attestations.
+                // Before Electra, send each SSV committee's attestations in a separate request. Converting to
+                // the pre-Electra format drops any attestation whose position in its beacon committee is
+                // invalid. The beacon node reports failures by index in the request, so in a shared request
+                // one dropped attestation would shift the failures onto other committees' attestations.
                 let is_single = rules.forks_at(data.slot).beacon.has_electra_attestations();
                 (false, data.beacon_block_root, (!is_single).then_some(number))
             }
@@ -110,7 +110,8 @@ async fn submit_group(beacon: BeaconNodes, rules: Arc<ChainRules>, group: Vec<Su
     }
 }
 
-/// Returns `true` if the objects are sync committee messages, and `false` if they are attestations.
+/// Returns `true` if a submission consists of sync committee messages, and `false` if it consists of
+/// attestations.
 fn are_sync_messages(objects: &[SignedObject]) -> bool {
     objects.first().is_some_and(|object| object.duty.role == BeaconRole::SyncCommittee)
 }

@@ -18,8 +18,8 @@ use crate::safety::clock_check::TimeEvidence;
 use crate::state::directory::OwnValidator;
 use crate::state::recent_heads::ParentCheck;
 
-/// Number of epochs for which a block may still pay an owner's previous fee recipient. MEV relays use the old
-/// recipient until the validator's next registration.
+/// Number of epochs after an owner changes its fee recipient during which a block may still pay the previous
+/// one. MEV relays keep using the previous recipient until the validator registers with them again.
 const FORMER_RECIPIENT_EPOCHS: u64 = REGISTRATION_EPOCHS + 2;
 
 /// Why this operator objects to a proposed block: the block has the wrong parent or the wrong fee recipient.
@@ -35,7 +35,8 @@ pub enum Objection {
 }
 
 impl Objection {
-    /// Returns the kind of block fault (parent or fee recipient) that is stored in the duty's record.
+    /// Converts this objection to the `Flaw` (wrong parent or wrong fee recipient) that is stored in the
+    /// duty's record.
     pub(crate) const fn to_flaw(self) -> Flaw {
         match self {
             Self::OldParent | Self::UnknownParent => Flaw::Parent,
@@ -81,9 +82,9 @@ impl BlockSummary {
 }
 
 impl Context {
-    /// Returns the fee recipients that this validator's block may pay: first the owner's current one, then
-    /// its recent and upcoming ones. Other operators may see a change of recipient earlier or later than this
-    /// node.
+    /// Returns the fee recipients that we accept in this validator's block, the owner's current one first.
+    /// The owner's recent and upcoming recipients are accepted too, because other operators may learn of a
+    /// change earlier or later than this node.
     pub(crate) fn accepted_fee_recipients(&self, own: &OwnValidator, slot: Slot) -> Vec<Address> {
         let window = self.clock.rules().network.slots_per_epoch().saturating_mul(FORMER_RECIPIENT_EPOCHS);
         let former = self.guards.recipients.used_since(own.owner, slot.saturating_sub(window));
@@ -93,9 +94,9 @@ impl Context {
         std::iter::once(own.fee_recipient).chain(others).collect()
     }
 
-    /// Returns the allowed fee recipients for a block that another operator proposes. Returns an empty list,
-    /// which disables the check, if this node is behind on contract events and may have missed a change of
-    /// recipient.
+    /// Returns the fee recipients that we enforce in another operator's block, which must pay one of them. If
+    /// this node is behind on SSV contract events, it may have missed a change of recipient. It then returns
+    /// an empty list, which allows any recipient.
     pub(crate) fn enforceable_fee_recipients(&self, own: &OwnValidator, slot: Slot) -> Vec<Address> {
         if self.freshness.has_caught_up(slot) { self.accepted_fee_recipients(own, slot) } else { Vec::new() }
     }
@@ -110,10 +111,11 @@ impl Context {
         }
     }
 
-    /// Returns `true` if our beacon nodes are stuck at block `parent` while the chain has moved on. They
-    /// count as stuck if the committee has since attested to other heads, in slots with at least f + 1
-    /// different first-round QBFT leaders. The beacon nodes' own view is not enough, because to them a stall
-    /// looks like a run of empty slots.
+    /// Returns `true` if our beacon nodes have stalled at block `parent` and are missing newer blocks.
+    ///
+    /// To the beacon nodes, a stall looks like a run of empty slots. So the evidence is that the committee
+    /// attested to other heads in slots after their newest block. Those slots must have at least f + 1
+    /// different first-round QBFT leaders, so that at least one of these leaders is honest.
     pub(crate) fn has_stalled_at(
         &self,
         parent: Root,

@@ -72,9 +72,9 @@ impl Context {
             .unwrap_or_default()
     }
 
-    /// Stores a signed builder authorisation for the upcoming block request. Also sends the proposer's
-    /// preferences, through our beacon nodes, to the builders that it authorises. These builders are asked
-    /// for a bid even if they did not get the preferences.
+    /// Stores a proposer's signed authorisation for a builder, to be used when the block is requested. Also
+    /// sends the proposer's builder preferences to that builder, through our beacon nodes. The builder is
+    /// later asked for a bid even if sending the preferences failed.
     pub(crate) fn store_auth(&self, validator: ValidatorIndex, auth: &SignedBuilderRequestAuth) {
         self.authorisations.store(self.clock.slot(), validator, auth);
         let (directory, slot) = (self.directory.load_full(), auth.message.slot);

@@ -41,8 +41,9 @@ impl Interpreter {
         let own = run.duty.signers.values().find_map(|signer| directory.own(&signer.validator).cloned());
         self.spawn_input_task(id, |context| async move {
             let note = |error: &str| context.note_beacon_error(scope, error);
-            // If the committee's mailbox is full, this event is lost. `BlockWatch` then assumes that our
-            // first block arrived when the second one did.
+            // Tell the proposal's `BlockWatch` when we discard our first block and request a second. If the
+            // committee's mailbox is full, this event is lost, and `BlockWatch` uses the second block's
+            // arrival time in place of the first's.
             let on_retry = || mailbox.try_send(CommitteeEvent::BlockRequestedAgain(id));
             let fetch =
                 BlockFetch { context: &context, scope, slot, randao, is_decided: &is_decided, note: &note };
@@ -63,9 +64,9 @@ pub(crate) struct BlockFetch<'a> {
 }
 
 impl BlockFetch<'_> {
-    /// Fetches a block for the validator `own`, and checks its fee recipient. If that is wrong and time
-    /// allows, this calls `on_retry`, sends the right recipient to the beacon nodes again, and requests a
-    /// second block.
+    /// Fetches a block for the validator `own`, and checks the block's fee recipient. If the recipient is
+    /// wrong and time allows, calls `on_retry`, resends the right recipient to the beacon nodes, and requests
+    /// a second block.
     async fn fetch_and_check_block(
         &self,
         own: Option<&OwnValidator>,
@@ -87,8 +88,9 @@ impl BlockFetch<'_> {
         let delay = BlockRequestTimes::new(&rules.network, fork, &context.proposals).delay;
         let took = now.saturating_sub(began.max(delay));
         let times = RoundTimes::of(&rules.network, fork, began);
-        // Go nodes leave the first QBFT round when their timers expire, even if the second round's leader is
-        // offline. If that leader seems offline, we must propose our block before those timers expire.
+        // Operators that run the Go SSV node leave the first QBFT round when their timers expire, even if the
+        // second round's leader is offline. If that leader seems offline, only the first round can succeed,
+        // so we must propose our block before those timers expire.
         let go_deadline = if is_only_leader.load(Ordering::Relaxed) {
             times.last_proposal_for_go_nodes()
         } else {
@@ -120,7 +122,8 @@ impl BlockFetch<'_> {
         let (start, rules) = (clock.start_of(slot), clock.rules());
         let times = BlockRequestTimes::new(&rules.network, rules.forks_at(slot).beacon, settings);
         clock.sleep_until(start.saturating_add(times.delay)).await;
-        // If the chain has a block of this slot, the other operators decided and we missed their messages.
+        // Stop requesting a block once our beacon nodes have imported one for this slot. That means that the
+        // other operators have already decided and published it, and we missed their messages.
         let is_wanted = || !is_decided.load(Ordering::Relaxed) && !context.guards.heads.has_block_at(slot);
         while is_wanted() && unix_millis() < start.saturating_add(rules.network.slot_millis() / 2) {
             let elapsed = unix_millis().saturating_sub(start);

@@ -12,8 +12,8 @@ use types::{OperatorId, Thresholds};
 use crate::committee::blocks::check::Objection;
 use crate::committee::blocks::round_times::RoundTimes;
 
-/// Records which operators have sent us which messages (any message, prepare, commit, round change) for one
-/// block proposal.
+/// The operators that we have *heard* (received a message) from during one block proposal, listed by type of
+/// message.
 #[derive(Debug, Default)]
 pub struct Heard {
     /// Operators that have sent any message. Every live operator sends its RANDAO partial signature as the
@@ -29,8 +29,8 @@ pub struct Heard {
     pub left: BTreeSet<OperatorId>,
 }
 
-/// Describes a block that is held back from QBFT for now, because its parent or fee recipient looks wrong.
-/// The block is the leader's proposal, or our own block if this operator leads.
+/// A block that this operator has *held* back from its QBFT instance, because the parent or fee recipient
+/// looks wrong. It is the leader's proposal, or our own block if this operator leads.
 #[derive(Debug, Clone, Copy)]
 pub struct Held {
     /// Why this operator considers the block wrong: its parent or its fee recipient.
@@ -40,8 +40,8 @@ pub struct Held {
     pub since: u64,
 }
 
-/// Whether our beacon node has returned a block that this operator could propose, and whether that block
-/// passed our checks.
+/// The state of this operator's own block, which it requests from its beacon node: missing, on an outdated
+/// parent, paying the wrong fee recipient, or fit to propose.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum OwnBlock {
     /// Our beacon node has not returned a block yet.
@@ -51,14 +51,16 @@ pub enum OwnBlock {
     Stale,
     /// The block pays the wrong fee recipient.
     Unpaid,
-    /// The block has passed all checks.
+    /// The block's parent and fee recipient are both acceptable.
     Sound,
 }
 
-/// What an operator should do in the first round of a block proposal.
+/// What an operator should do in a block proposal's first QBFT round: stay, accept a withheld block, or send
+/// a round change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
-    /// Stay in the first QBFT round. If a block failed our checks, keep withholding it from QBFT.
+    /// Stay in the first QBFT round. If a block's parent or fee recipient looks wrong, keep withholding that
+    /// block from our QBFT instance.
     Stay,
     /// Pass the withheld block to QBFT, although it failed our parent or fee recipient check.
     Release,
@@ -76,14 +78,15 @@ pub struct FirstRound<'a> {
     pub leader: OperatorId,
     /// The leader of the second round.
     pub next_leader: OperatorId,
-    /// The operators that have sent no message for many slots.
+    /// The operators that count as offline, because they sent no message in the committee's latest duties.
     pub silent: &'a [OperatorId],
     /// The messages received so far for this proposal.
     pub heard: &'a Heard,
-    /// Whether our beacon node has returned a block for this operator to propose, and whether it passed our
-    /// checks.
+    /// Whether our beacon node has returned a block for this operator to propose, and whether that block's
+    /// parent and fee recipient are acceptable.
     pub own_block: OwnBlock,
-    /// The block that failed its checks and is kept from QBFT for now, if there is one.
+    /// The first-round leader's block, if we withhold it from our QBFT instance because its parent or fee
+    /// recipient looks wrong.
     pub held: Option<Held>,
     /// Whether the first round's timer has expired.
     pub is_overdue: bool,
@@ -94,8 +97,8 @@ pub struct FirstRound<'a> {
 }
 
 impl FirstRound<'_> {
-    /// Decides whether to stay in the first round, move to the second, or accept a block that failed its
-    /// checks.
+    /// Decides whether to stay in a proposal's first QBFT round, move to the second, or accept the leader's
+    /// block although its parent or fee recipient looks wrong.
     pub fn verdict(&self) -> Verdict {
         match self.held.map_or(Verdict::Stay, |held| self.verdict_on_held_block(held)) {
             Verdict::Stay if self.is_round_lost() || self.should_leave_expired_round() => Verdict::Leave,
@@ -110,12 +113,12 @@ impl FirstRound<'_> {
         waits && self.now < self.times.due.max(self.times.round)
     }
 
-    /// Decides what to do about a block that failed its checks: keep it from QBFT, accept it anyway, or move
-    /// to the second round for a better block.
+    /// Decides what to do about a block that we hold back for a wrong parent or fee recipient: keep holding
+    /// it, accept it anyway, or move to the second QBFT round for a better block.
     fn verdict_on_held_block(&self, Held { objection, since }: Held) -> Verdict {
-        // A block on an old parent will be orphaned, so refusing it loses nothing. A block with any other
-        // fault still earns the proposer's consensus-layer reward. Refusing it risks that reward, because the
-        // second QBFT round may finish too late.
+        // A block on an outdated parent will be orphaned, so refusing it loses nothing. A block with a wrong
+        // fee recipient or an unknown parent can still earn the proposer's consensus-layer reward. Refusing
+        // such a block risks that reward, because the second QBFT round may finish too late.
         let is_worthless = objection == Objection::OldParent;
         let is_next_no_better = self.own == self.next_leader
             && (self.own_block == OwnBlock::Stale || (self.own_block == OwnBlock::Unpaid && !is_worthless));
@@ -128,26 +131,28 @@ impl FirstRound<'_> {
             return Verdict::Release;
         }
         if self.own == self.leader {
-            // The other operators may run the Go node, which ignores a single round change and waits for its
-            // own round timer. So we refuse our own block only if the slot has enough time left for that
-            // wait.
+            // We lead the first QBFT round and our own block is faulty. Operators that run the Go SSV node
+            // would ignore our lone round change, and join the second round only when their timers expire. If
+            // that would be too late for the slot, propose the faulty block anyway.
             if !is_worthless && !self.times.leaves_time_for_go_nodes(since) {
                 return Verdict::Release;
             }
             return if self.heard.alive.contains(&self.next_leader) { Verdict::Leave } else { Verdict::Stay };
         }
-        // A prepare from the second round's leader shows that it has a block to propose, because the Go node
-        // prepares only once it has its own block. But a Capstan node also prepares if its beacon node chose
-        // the same parent as the proposed block. So we wait for our own block before we refuse the proposed
-        // one for its parent.
+        // Leave the first QBFT round only if the second round's leader has a block to propose. Its prepare
+        // message is evidence of that, because the Go SSV node prepares only once it has fetched its own
+        // block. But a Capstan node also prepares when its beacon node chose the same parent as the proposed
+        // block. Ours may do so too, so we wait for our own block before we refuse the proposed one for its
+        // parent.
         let is_confirmed = objection == Objection::Payee || self.own_block != OwnBlock::Missing;
         let is_ready =
             self.next_has_block() || (self.heard.prepared.contains(&self.next_leader) && is_confirmed);
         if is_worthless {
             return if is_ready { Verdict::Leave } else { Verdict::Stay };
         }
-        // Accept the block if fewer than f + 1 operators object to it. Fewer than f + 1 round changes cannot
-        // move the other operators to the second round, and that few objectors could all be faulty.
+        // Accept the leader's block if fewer than f + 1 operators object to it (are online but have sent no
+        // prepare). It takes f + 1 round changes to make the other operators move to the second round, and f
+        // or fewer objectors could all be faulty.
         let objectors = self.count_online(|one| one != self.leader && !self.heard.prepared.contains(&one));
         if !thresholds.has_partial_quorum(objectors) {
             return Verdict::Release;
@@ -171,13 +176,14 @@ impl FirstRound<'_> {
             && self.is_online(self.next_leader)
     }
 
-    /// Returns `true` if the first round should be left because its timer has expired, and waiting longer for
-    /// its leader would not help.
+    /// Returns `true` if this operator should leave a proposal's first QBFT round because the round timer has
+    /// expired, and waiting longer for the leader's block would not help.
     fn should_leave_expired_round(&self) -> bool {
         let is_leader_at_work =
             self.own != self.leader && self.is_online(self.leader) && !self.heard.left.contains(&self.leader);
-        // If exactly a quorum of operators is online, the second round needs the first round's leader too.
-        // That leader cannot join it before it has a block, so we keep waiting in the first round.
+        // If only just a quorum of operators is online, the second QBFT round cannot decide without the first
+        // round's leader. That leader takes part in no round until it has fetched a block. Changing rounds
+        // would therefore gain nothing, so we keep waiting for its proposal.
         let is_needed = !self.thresholds().has_quorum(self.count_online(|one| one != self.own));
         let settled = self.heard.proposed.map_or(0, |proposed| self.times.commits_due(proposed));
         let waits_for_leader = is_leader_at_work
@@ -186,8 +192,8 @@ impl FirstRound<'_> {
         self.is_overdue && self.is_online(self.next_leader) && !waits_for_leader
     }
 
-    /// Returns `true` if the next (second) QBFT round's leader has a block to propose. Another operator is
-    /// assumed to have one once it has sent a round change.
+    /// Returns `true` if the leader of the next (second) QBFT round has a block to propose. If that leader is
+    /// another operator, we assume that it has a block once it has sent a round change.
     fn next_has_block(&self) -> bool {
         if self.own == self.next_leader {
             return matches!(self.own_block, OwnBlock::Unpaid | OwnBlock::Sound);
@@ -195,9 +201,9 @@ impl FirstRound<'_> {
         self.heard.left.contains(&self.next_leader)
     }
 
-    /// Returns `true` if an operator counts as online for this proposal: it has sent a message, or may still
-    /// do so. Because clocks differ, an operator has the length of one QBFT round to send its first message.
-    /// One that has been silent for many slots gets no such allowance.
+    /// Returns `true` if an operator counts as online for this block proposal, which it does once it has sent
+    /// any message. Because clocks differ, it is also presumed online for one QBFT round's length after the
+    /// slot starts, unless it was already silent in the committee's latest duties.
     fn is_online(&self, operator: OperatorId) -> bool {
         operator == self.own
             || self.heard.alive.contains(&operator)

@@ -44,8 +44,8 @@ pub(crate) async fn publish_block(
     Ok(Refused::new())
 }
 
-/// Counts one poll of the beacon nodes, and returns `true` if the block or payload should be published again.
-/// That is so at polls 1, 2, 4, 8 and so on (exponential backoff).
+/// Counts one poll of whether a beacon node has our block or payload. Returns `true` if publishing should be
+/// retried now, which is at polls 1, 2, 4, 8 and so on (exponential backoff).
 fn count_poll_for_retry(polls: &AtomicU32) -> bool {
     polls.fetch_add(1, Ordering::Relaxed).saturating_add(1).is_power_of_two()
 }
@@ -76,8 +76,9 @@ async fn publish_or_confirm<E: fmt::Display, K: Future<Output = bool>, W: Future
     }
 }
 
-/// Publishes the execution payload of a self-built block, and succeeds if a beacon node has it by the end of
-/// the slot. Operators that share a beacon node all have the payload, and that node refuses the duplicates.
+/// Publishes the execution payload of a self-built block. Succeeds if a beacon node has the payload by the
+/// end of the slot, even if it refused our request: another operator that uses the same beacon node may have
+/// published the payload first.
 pub(crate) async fn publish_payload(
     context: &Context,
     slot: Slot,

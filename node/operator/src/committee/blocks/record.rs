@@ -21,7 +21,8 @@ pub(crate) fn note_offers(record: &mut DutyRecord, offers: &[BlockOffer]) {
     record.block.get_or_insert_default().offers = offers.iter().map(kept).collect();
 }
 
-/// Records the block that the committee signed.
+/// Stores the root, fee recipient, origin and value of the block that the committee signed in the duty's
+/// record. `facts` holds the details of the block's execution payload.
 pub(crate) fn note_signed_block(record: &mut DutyRecord, root: Root, facts: PayloadFacts) {
     let block = record.block.get_or_insert_default();
     block.root = Some(root);

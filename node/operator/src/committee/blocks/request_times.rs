@@ -30,8 +30,8 @@ pub(crate) struct BlockRequestTimes {
     deadline: u64,
     /// Maximum time that the node waits for better blocks after it has sent the request.
     max_wait: u64,
-    /// Time into the slot after which only a locally built block can still reach the attesters before their
-    /// deadline.
+    /// Time into the slot at which a beacon node that has not answered is asked for a locally built block.
+    /// After this time, a builder's block would miss the attestation deadline.
     last_resort: u64,
     /// The length of a QBFT round. A beacon node gets at least this long to answer before it is asked for a
     /// locally built block instead.
@@ -45,9 +45,9 @@ impl BlockRequestTimes {
             rules.votes_due_millis(fork).saturating_sub(rules.slot_millis() / PROPAGATION_SLOT_DIVISOR);
         let building = rules.slot_millis() / BUILD_SLOT_DIVISOR;
         let delay = settings.gloas_delay_millis.filter(|_| fork.is_gloas()).unwrap_or(settings.delay_millis);
-        // An operator without an MEV relay gets its block quickly, and starts its QBFT round timer at that
-        // moment. It leaves the round when the timer expires, so the leader must not wait longer than one
-        // round for a better block.
+        // Wait less than one QBFT round for a better block. An operator without an MEV relay gets its own
+        // block quickly and starts its round timer at once. If we lead and wait longer, that operator leaves
+        // the round before our proposal arrives.
         let round = rules.timeouts.proposer_ms;
         let max_wait = if settings.boost_factor() == LOCAL {
             building / 2

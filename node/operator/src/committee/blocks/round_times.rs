@@ -11,13 +11,15 @@ use types::rules::NetworkRules;
 const MIN_HOP_SLOT_DIVISOR: u64 = 120;
 /// A published block needs 1/24 of a slot (0.5 s of 12 s) to reach the attesters.
 const PROPAGATION_SLOT_DIVISOR: u64 = 24;
-/// The Go node waits 1/6 of a slot (2 s of 12 s) for the leader's proposal, once it has its own block.
+/// The Go SSV node's first QBFT round of a block proposal lasts 1/6 of a slot (2 s of 12 s). Its timer starts
+/// when that node has fetched its own block.
 const GO_ROUND_SLOT_DIVISOR: u64 = 6;
 /// Number of network hops from a QBFT proposal to the signed block: proposal, prepare, commit and partial
 /// signature.
 const ROUND_HOPS: u64 = 4;
-/// Number of network hops until a second round begins. One operator sends a round change, other objectors
-/// follow it, and the remaining operators follow once they have seen f + 1 round changes.
+/// Number of network hops needed to start a second QBFT round. First, one operator sends a round change.
+/// Second, the others that object to the leader's block send theirs. Third, the remaining operators send
+/// theirs, having seen f + 1 round changes.
 const CHANGE_HOPS: u64 = 3;
 
 /// The timing of one block proposal's QBFT rounds, in milliseconds. Deadlines count from the start of the
@@ -34,9 +36,9 @@ pub struct RoundTimes {
 }
 
 impl RoundTimes {
-    /// Computes the QBFT round deadlines of a block proposal in a slot of `fork`. `quorum_millis` is the time
-    /// into the slot by which messages from a quorum of operators had arrived. It is used as the estimated
-    /// latency of one message.
+    /// Computes the QBFT round times of a block proposal in a slot of `fork`. `quorum_millis` is the time
+    /// into the slot by which a quorum of operators' first messages had arrived. Operators send those at the
+    /// start of the slot, so it serves as an estimate of the network latency.
     pub fn of(rules: &NetworkRules, fork: BeaconFork, quorum_millis: u64) -> Self {
         let slot = rules.slot_millis();
         let hop = quorum_millis.max(slot / MIN_HOP_SLOT_DIVISOR);
@@ -61,21 +63,22 @@ impl RoundTimes {
         proposed.saturating_add(self.hops(ROUND_HOPS - 1))
     }
 
-    /// Returns `true` if a second QBFT round can finish before attestations are due, even if Go nodes join it
-    /// only when their first-round timers expire. Those timers are assumed to start at time `built`, when the
-    /// Go nodes got their own blocks.
+    /// Returns `true` if the slot leaves time for Go SSV nodes to time out of the first QBFT round and finish
+    /// a second before attestations are due. Their timers are assumed to start `built` milliseconds into the
+    /// slot, when they got their own blocks.
     pub(crate) const fn leaves_time_for_go_nodes(self, built: u64) -> bool {
         built.saturating_add(self.slot / GO_ROUND_SLOT_DIVISOR).saturating_add(self.hops(ROUND_HOPS + 1))
             <= self.due
     }
 
-    /// Returns the latest time at which the first leader can propose, so that the round decides before any Go
-    /// node's round timer expires.
+    /// Returns the latest time at which the first QBFT round's leader can send its proposal, so that the
+    /// round decides before the round timer of any operator that runs the Go SSV node expires.
     pub(crate) const fn last_proposal_for_go_nodes(self) -> u64 {
         (self.slot / GO_ROUND_SLOT_DIVISOR).saturating_sub(self.hops(ROUND_HOPS - 1))
     }
 
-    /// Returns the estimated milliseconds for `count` messages between operators, sent one after another.
+    /// Returns the estimated duration of `count` network hops in milliseconds. A hop is one message's trip
+    /// from an operator to the others.
     pub(crate) const fn hops(self, count: u64) -> u64 {
         self.hop.saturating_mul(count)
     }

@@ -26,11 +26,11 @@ use crate::state::directory::{Committee, OwnValidator};
 /// two different proposals of each round's leader.
 const MAX_PROPOSALS: usize = 4;
 
-/// How often per slot a proposal reconsiders leaving its first QBFT round, while that depends on the time
-/// (every 0.1 s of 12 s).
+/// Number of times per slot (every 0.1 s of 12 s) that an operator re-evaluates whether to leave a block
+/// proposal's first QBFT round, while it is waiting for one of that round's deadlines.
 const RECHECKS_PER_SLOT: u64 = 120;
 
-/// A block that a QBFT leader has proposed, and the result of checking it.
+/// A block that a QBFT leader has proposed, and our objection to its parent or fee recipient, if any.
 struct ProposedBlock {
     leader: OperatorId,
     value: Value,
@@ -60,10 +60,11 @@ pub(crate) struct BlockWatch {
     /// sent no message).
     is_only_leader: Arc<AtomicBool>,
     own_block: OwnBlock,
-    /// When our beacon node returned a block with the wrong fee recipient, in milliseconds into the slot. Set
-    /// only if a second block was then requested.
+    /// The time, in milliseconds into the slot, at which our beacon node returned its first block. Set only
+    /// if that block had the wrong fee recipient and we requested a second one.
     first_built: Option<u64>,
-    /// The parent of our beacon node's block, unless that beacon node has stalled.
+    /// The parent root of the block that our beacon node built. `None` if there is no block yet, or if the
+    /// beacon node has stalled behind the head that the committee attests to.
     own_parent: Option<Root>,
     held: Option<(Held, Input)>,
     proposed: Vec<ProposedBlock>,
@@ -124,9 +125,9 @@ impl BlockWatch {
         None
     }
 
-    /// Records when our beacon node returned its first block. Called only when that block has the wrong fee
-    /// recipient and we request a second one. The other operators' QBFT round timers start at about this
-    /// time.
+    /// Records when our beacon node returned its first block, which had the wrong fee recipient and is being
+    /// requested again. The other operators get their blocks and start their QBFT round timers at about this
+    /// time, so it lets us estimate when those timers expire.
     pub(crate) fn note_first_block_built(&mut self) {
         self.first_built = Some(self.now());
     }
@@ -142,9 +143,9 @@ impl BlockWatch {
     /// is the current QBFT round, if consensus has begun.
     pub(crate) fn next_action(&mut self, round: Option<Round>) -> WatchAction {
         self.is_over |= round > Some(Round::FIRST);
-        // Once the first round is over, the withheld block can safely be passed to the runner. If it is the
-        // leader's proposal, QBFT rejects it as outdated. If it is our own block, QBFT needs it for the next
-        // round.
+        // After the first QBFT round, stop withholding the block whose parent or fee recipient looked wrong.
+        // If it is the leader's proposal, QBFT now rejects it as outdated. If it is our own block, QBFT needs
+        // it for the next round.
         if self.is_over || self.is_held_block_on_our_parent() {
             return self.release_held_input();
         }
@@ -184,8 +185,9 @@ impl BlockWatch {
         }
     }
 
-    /// Adds to the duty's record which leader's block was decided, the fee recipients that it should pay, and
-    /// which leaders proposed faulty blocks. `decided` is `None` if the duty ends without a decision.
+    /// Records the proposed blocks in the duty's record: whose block was decided, which fee recipients it was
+    /// allowed to pay, and which leaders proposed a wrong parent or fee recipient. `decided` is `None` if the
+    /// duty ends without a decision.
     pub(crate) fn record_blocks(&mut self, decided: Option<&Value>) {
         self.is_over = true;
         if std::mem::replace(&mut self.is_reported, true) {
@@ -202,14 +204,15 @@ impl BlockWatch {
         }
         for ProposedBlock { leader, value, claims, objection } in proposed {
             let was_signed = decided == Some(&value);
-            // Our beacon nodes' head events can be misleading. So we blame a leader for a wrong parent only
-            // if our beacon node built its own block on a different parent.
+            // We doubt a block's parent because of our beacon nodes' head events, which can be misleading. So
+            // record a wrong parent as the leader's fault only if our beacon node also built its own block on
+            // a different parent.
             let has_other_parent = self.own_parent.is_some_and(|parent| parent != claims.parent);
             let is_proven = |objection: &Objection| match objection {
                 Objection::Payee => true,
                 Objection::OldParent => has_other_parent,
-                // An unknown parent may mean that this node is on the wrong fork. So blame the leader only if
-                // the committee decided on another block.
+                // If we do not know the block's parent, our beacon nodes may be the ones on the wrong fork.
+                // So blame the leader only if the committee also decided on a different block.
                 Objection::UnknownParent => has_other_parent && decided.is_some() && !was_signed,
             };
             if let Some(objection) = objection.filter(is_proven) {
@@ -283,8 +286,9 @@ impl BlockWatch {
         objection
     }
 
-    /// Checks our beacon node's block and stores the result. Returns what is wrong with the block only if
-    /// this operator leads the first round.
+    /// Checks the parent and fee recipient of the block that our beacon node built, and stores the result.
+    /// Returns an objection only if this operator leads the first QBFT round, and so would propose that
+    /// block.
     fn check_our_block(&mut self, claims: BlockSummary, decided: &DecidedAttestations) -> Option<Objection> {
         let (context, slot) = (&self.context, self.scope.slot);
         let objection = if context.has_stalled_at(claims.parent, &self.committee.members, decided) {
@@ -303,9 +307,9 @@ impl BlockWatch {
         objection.filter(|_| self.leader(Round::FIRST) == context.identity.id)
     }
 
-    /// Returns `true` if we withhold the leader's block from QBFT because of its parent, but our own beacon
-    /// node built on the same parent. That choice of parent is more reliable than the head events that made
-    /// us doubt the block.
+    /// Returns `true` if the leader's block, which we hold back for a doubtful parent, has the same parent as
+    /// our own block. The doubt came from head events, and the parent that our beacon node builds on is
+    /// better evidence of its head. So the leader's block can be accepted.
     fn is_held_block_on_our_parent(&self) -> bool {
         let is_of_parent = |one: &ProposedBlock| {
             one.objection.is_some_and(|objection| objection != Objection::Payee)

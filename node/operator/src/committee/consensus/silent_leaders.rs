@@ -19,9 +19,9 @@ use crate::state::directory::Committee;
 /// Two operators' clocks are assumed to differ by at most half of a short QBFT round (1 s of 2 s).
 const CLOCK_MARGIN_ROUND_DIVISOR: u64 = 2;
 
-/// Number of operators in the smallest committee. Only such a committee skips a block proposal's first QBFT
-/// round when its leader is silent: once f + 1 operators have sent a round change, only one more has to
-/// follow for a quorum.
+/// Number of operators in the smallest committee. Only a committee of this size skips an offline leader's
+/// first QBFT round in a block proposal. With four operators, f + 1 is 2 and a quorum is 3. So once two
+/// operators have skipped, just one more must follow them to start the second round.
 const MIN_COMMITTEE_SIZE: usize = 4;
 
 /// Returns `true` if `millis` into `slot` is clearly before a committee duty's first QBFT round times out,
@@ -54,8 +54,8 @@ pub(crate) struct SlotLeaders {
 }
 
 impl SlotLeaders {
-    /// Returns the leaders of `slot` if another operator of the committee has been silent for many slots.
-    /// Returns `None` otherwise, or if skipping silent leaders is disabled.
+    /// Returns the QBFT leaders of `slot` if any other operator is silent (sent no message in the committee's
+    /// latest duties). Returns `None` if none is, or if skipping the rounds of silent leaders is disabled.
     pub(crate) fn if_any_silent(context: &Context, committee: CommitteeId, slot: Slot) -> Option<Self> {
         if !context.skips_silent_leaders {
             return None;
@@ -86,16 +86,17 @@ impl SlotLeaders {
             let is_ready = role != RunnerRole::Proposer || self.is_next_leader_ready(instance);
             return is_ready.then_some(Skip { round, leader, from: None });
         }
-        // Delay the skip until this round's scheduled start in the slot. Peers ignore a round change that is
-        // more than one round ahead of their clock, and we send it only once.
+        // Do not skip a silent leader's later QBFT round before the time at which it would normally begin.
+        // Peers ignore a round change that is more than one round ahead of what their clock expects, and we
+        // would not send ours again.
         let begins = self.round_end_millis(rules, role, Round(round.get().saturating_sub(1)))?;
         let from = begins.saturating_add(rules.network.timeouts.quick_ms / CLOCK_MARGIN_ROUND_DIVISOR);
         Some(Skip { round, leader, from: Some(from) })
     }
 
-    /// Returns when the QBFT round that this operator leads would begin if no round were skipped, in
-    /// milliseconds into the slot. Returns `None` unless that round directly follows an initial run of rounds
-    /// with silent leaders.
+    /// Returns when our own QBFT round (the one we lead) would start if no round were skipped, in
+    /// milliseconds into the slot. Returns `None` unless there are earlier rounds and all of them have silent
+    /// (offline) leaders.
     pub(crate) fn own_round_start_millis(&self, rules: &ChainRules, role: RunnerRole) -> Option<u64> {
         let rounds = (1..).map(Round).take(self.silent.len());
         let last = rounds.take_while(|round| self.silent.contains(&self.leader_of(*round))).last()?;
@@ -107,12 +108,13 @@ impl SlotLeaders {
         &self.silent
     }
 
-    /// Returns `true` if a block proposal's first round may be skipped.
+    /// Returns `true` if the next (second) QBFT round's leader is ready to propose a block, and the committee
+    /// can safely skip the first round. That leader shows that it has a block by sending its round change.
     ///
-    /// The second round is the last. Other clients start its timer when they enter it, so two operators that
-    /// enter it far apart in time would not overlap. The skip is therefore allowed only if at most one
-    /// operator has to follow our round change. The second leader must also have a block, which it shows by
-    /// sending its round change first.
+    /// A block proposal has no third round, and other SSV clients time the second from when they enter it. An
+    /// operator that enters it early may thus time out before a late one arrives. So we skip only in a
+    /// committee of four in which two operators (f + 1) are known to skip: just one more must then follow for
+    /// a quorum of three.
     fn is_next_leader_ready(&self, instance: &Instance) -> bool {
         if self.committee.members.len() > MIN_COMMITTEE_SIZE || !self.others_skip {
             return false;
@@ -162,8 +164,9 @@ impl Interpreter {
         None
     }
 
-    /// Records in which round a committee duty decided. From these records the node learns which operators
-    /// are silent, and whether the other operators skip silent leaders too.
+    /// Records that a committee duty decided, and whether skipping a silent leader's QBFT round made it
+    /// decide sooner. From these records the node learns which operators are offline, and whether the other
+    /// operators also skip the rounds of offline leaders.
     pub(crate) fn note_decided_round(&self, run: &Run, round: Round) {
         if run.id.role() != RunnerRole::Committee {
             return;

@@ -47,9 +47,9 @@ fn validator_record_id(committee: CommitteeId, id: &MessageId) -> CommitteeId {
     CommitteeId(digest.into())
 }
 
-/// Records on disk, in one write, that this node joins the consensus of these duties of `slot`. Sets
-/// `is_start_recorded` in each duty that may take part. If `slots_ahead` is given, the write also records that
-/// this node sends messages in `slot`.
+/// Records the consensus starts of these duties of `slot` in one write to the slashing protection database.
+/// Sets `is_start_recorded` in each duty that may send QBFT messages. If `slots_ahead` is given, the write
+/// also records that this node sends messages in `slot`, so that it does not do so again after a restart.
 pub(crate) async fn record_consensus_starts(
     signer: &Signer,
     slot: Slot,

@@ -63,12 +63,12 @@ impl Interpreter {
 }
 
 impl Committee {
-    /// Handles the expiry of a round timer.
+    /// Handles the timeout of a QBFT round, normally by telling the duty's runner to change rounds.
     ///
-    /// The timeout of a duty's last QBFT round is ignored, because peers accept no later round and the
-    /// missing operators may still join this one. A duty that is past its deadline does not change rounds
-    /// either; it ends at the next slot tick. Otherwise the extra rounds of a sync committee contribution
-    /// would compete with the next slot's attestations.
+    /// The timeout of a duty's last round is ignored, because peers accept no later round and the missing
+    /// operators may still join this one. A duty that is past its deadline does not change rounds either, and
+    /// ends at the next slot tick. This keeps a late sync committee contribution from using CPU time that the
+    /// next slot's attestations need.
     pub(crate) async fn handle_timeout(&mut self, id: RunId, round: Round) {
         let (clock, rules) = (&self.context.clock, self.context.clock.rules());
         let is_last = round.next() >= deadlines::cut_off(rules, id.role(), id.slot);

@@ -25,8 +25,9 @@ pub(crate) enum GasLimitEvent {
     WaitExpired,
 }
 
-/// A committee's state for adopting the gas limit that the other operators sign. It is kept between
-/// registration and preferences duties, and affects how long a duty waits, but never what it signs.
+/// What a committee remembers between duties in order to adopt the gas limit that the other operators sign.
+/// It affects how long a registration or proposer preferences duty waits for them, but never which gas limit
+/// the duty signs.
 #[derive(Default)]
 pub(crate) struct GasLimitAdoption {
     search: GasLimitSearch,
@@ -53,12 +54,12 @@ impl Committee {
         self.act_on_gas_votes(id).await;
     }
 
-    /// Returns how long a duty waits to learn which gas limit the other operators sign.
+    /// Returns the maximum time that a duty waits to learn which gas limit the other operators sign.
     ///
-    /// The usual wait is half a slot, because other clients sign at the start of the slot. If the other
-    /// operators signed a non-default gas limit last time, a registration waits up to half an epoch, because
-    /// operators see a new fee recipient at different times. Proposer preferences wait at most until the
-    /// building of the proposal's payload begins.
+    /// The usual wait is half a slot, because other clients sign at the start of the slot. A registration
+    /// waits up to half an epoch if the other operators signed a non-default gas limit last time. A change of
+    /// fee recipient triggers a registration, and they may see that change later than we do. Proposer
+    /// preferences wait at most until the building of the proposal's payload begins.
     fn max_gas_limit_wait(&self, id: RunId) -> Duration {
         let (network, now) = (&self.context.clock.rules().network, self.context.clock.slot());
         let is_long = self.gas.last.is_some() && id.role() == RunnerRole::ValidatorRegistration;
@@ -72,9 +73,9 @@ impl Committee {
         Duration::from_millis(millis.min(payload_begins.saturating_sub(unix_millis())))
     }
 
-    /// Handles a registration or preferences root that f + 1 other operators have signed. If it equals our
-    /// root, this node signs with its default gas limit. Otherwise it starts a search for the gas limit that
-    /// produces their root.
+    /// Acts on the gas limit votes once f + 1 other operators have signed the same registration or
+    /// preferences root. If their signing root equals ours, this node signs with its default gas limit.
+    /// Otherwise it starts a search for the gas limit that produces their root.
     pub(crate) async fn act_on_gas_votes(&mut self, id: RunId) {
         while let Some((action, draft)) =
             self.gas_votes(id).and_then(|poll| Some((poll.take_next_action()?, poll.draft())))

@@ -66,9 +66,9 @@ enum VoteStage {
     Waiting,
     /// This node has signed the message with its own gas limit.
     Signed,
-    /// This node has found that at least f + 1 other operators signed a different gas limit. The duty never
-    /// returns to the default after this, because the operators that signed the default adopt the new gas
-    /// limit too.
+    /// This node has found that at least f + 1 other operators signed a gas limit other than its own. The
+    /// choice is final: the duty does not fall back to the default, because Capstan operators that signed the
+    /// default adopt the new gas limit too.
     Closed,
 }
 
@@ -113,10 +113,12 @@ impl GasLimitVotes {
         }
     }
 
-    /// Adapts the gas limit votes to a node whose gas limit is fixed in its configuration. Returns `None` for
-    /// a registration, which is signed only once and so needs no votes. Proposer preferences are signed with
-    /// our gas limit first, and again with a different one if f + 1 other operators sign that. They also
-    /// contain the fee recipient, so reaching a quorum matters more than keeping our gas limit.
+    /// Adapts the counting of gas limit votes to a node whose gas limit is fixed in its configuration.
+    ///
+    /// Returns `None` for a registration, which is signed once, with the configured gas limit. Proposer
+    /// preferences are signed with the configured gas limit first, and again with a different one if f + 1
+    /// other operators sign that. Without a quorum on one gas limit, the fee recipient in the preferences
+    /// would not be published either.
     pub(crate) fn for_fixed_limit(self) -> Option<Self> {
         matches!(self.draft, Draft::Preferences(..)).then_some(Self { is_configured: true, ..self })
     }
@@ -180,8 +182,9 @@ impl GasLimitVotes {
         is_there
     }
 
-    /// Returns whether to sign our default gas limit or to search for the other operators' one, once f + 1 of
-    /// them have signed the same root. Each action is returned only once.
+    /// Returns the next action once f + 1 other operators have signed the same root: sign with our default
+    /// gas limit if the root equals ours, or else search for their gas limit. Each action is returned only
+    /// once.
     pub(crate) fn take_next_action(&mut self) -> Option<GasVoteAction> {
         if !matches!(self.stage, VoteStage::Waiting | VoteStage::Signed) {
             return None;
@@ -198,11 +201,12 @@ impl GasLimitVotes {
         (is_backed(&ours) && self.stop_waiting()).then_some(GasVoteAction::SignDefault)
     }
 
-    /// Accepts the other operators' gas limit, which a [`GasVoteAction::Search`] has found. Returns `true` if
-    /// this node should sign it now. A registration that is already signed is not signed again: peers accept
-    /// only one from each operator, whereas they accept several proposer preferences.
+    /// Adopts the other operators' gas limit, which a [`GasVoteAction::Search`] has found. Returns `true` if
+    /// this node should now sign with it. Proposer preferences can be signed a second time, but a
+    /// registration cannot, because peers accept only one registration from each operator.
     pub(crate) fn adopt_gas_limit(&mut self, gas_limit: u64) -> bool {
-        // Ignore an outdated result: a reorg may have changed our message during the search.
+        // Ignore the gas limit that was found if it no longer gives a signing root that we searched for. A
+        // reorg during the search may have changed the dependent root in our proposer preferences.
         if !self.searched.contains(&self.draft.root_with_gas_limit(gas_limit)) {
             return false;
         }

@@ -32,13 +32,13 @@ pub(crate) struct GasLimitSearch(Arc<Mutex<PastSearchResults>>);
 #[derive(Default)]
 struct PastSearchResults {
     found: Option<u64>,
-    /// The slot of the last full search, if it found nothing.
+    /// The slot in which all candidate gas limits were last tried, if none of them matched.
     failed: Option<Slot>,
 }
 
 impl GasLimitSearch {
     /// Searches for the gas limit that gives our unsigned registration or preferences (`draft`) the signing
-    /// root `root`. Returns `None` if no candidate matches.
+    /// root `root`. Returns `None` if no candidate matches. `rank` is the committee's scheduling priority.
     pub(crate) async fn find(&self, context: &Context, draft: Draft, root: Root, rank: Rank) -> Option<u64> {
         let mut history = self.0.lock().await;
         let (rules, now) = (context.clock.rules(), context.clock.slot());

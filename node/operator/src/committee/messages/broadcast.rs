@@ -83,8 +83,9 @@ impl Broadcaster {
         sent.into_iter().map(|(id, _, message)| (id, message)).collect()
     }
 
-    /// Signs SSV messages with the operator key. The job gets the highest priority of any cluster (one
-    /// owner's validators) in the committee, because that cluster's messages may be queued behind these.
+    /// Signs SSV messages with the operator key. A committee may serve several owners with different
+    /// scheduling priorities. The signing job gets the highest of them, because that owner's messages may be
+    /// queued behind these.
     async fn sign(&self, all: Vec<Outgoing>, priority: Priority) -> Vec<(RunId, Scope, SignedSsvMessage)> {
         let of_committee = self.context.ranks.table().committee_rank(self.committee);
         let rank = all.iter().map(|one| one.rank).fold(of_committee, Rank::min);
@@ -139,8 +140,8 @@ impl Broadcaster {
         let committee = self.committee;
         let mut is_published = |slot: Slot| match outcomes.next().unwrap_or(Err(PublishError::Stopped)) {
             Ok(_) => true,
-            // Treat a message that gossip rejects as a duplicate as published. Operators can build identical
-            // decided messages, so a peer has already published this one.
+            // If gossipsub rejects our message as a duplicate, count it as published. Two operators can build
+            // identical decided messages, and a duplicate means that a peer has already published ours.
             Err(PublishError::Duplicate) => {
                 tracing::debug!(%slot, %committee, "published by a peer");
                 true

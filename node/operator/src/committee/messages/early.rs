@@ -19,9 +19,9 @@ use types::{SignedSsvMessage, Slot};
 use crate::committee::RunId;
 use crate::committee::duties::staggered_start::is_contract_triggered;
 
-/// Limit on the early messages buffered from one operator. At the start of a slot, an operator sends either
-/// one large bundle of partial signatures (5,048 signatures take 727 kB) or many small messages for single
-/// validators.
+/// Limit on the messages buffered from one operator for duties that this node has not created yet. It is
+/// sized for what an operator sends at the start of a slot: either one large message of partial signatures
+/// (5,048 of them take 727 kB), or many small messages for single validators.
 pub(crate) const QUOTA: Quota = Quota { messages: 64, bytes: 1 << 20 };
 /// Assumed maximum number of validators in one committee. It is taken from the SSV protocol's limit on a
 /// committee's aggregators.
@@ -96,14 +96,16 @@ impl Default for EarlyMessages {
 
 impl EarlyMessages {
     /// Buffers a message until its duty is created. Returns `false` if this or an older message was dropped
-    /// for lack of room. A message that no duty will ever need is discarded, and the result is `true`.
+    /// because the sender's quota is full. A message whose duty has ended or will never be created is
+    /// discarded, but that returns `true`.
     pub(crate) fn buffer(&mut self, id: RunId, message: SignedSsvMessage, now: Slot) -> bool {
         let is_useless = if is_contract_triggered(&id) {
             self.ended.contains(&id)
         } else {
-            // Discard a message for a slot before the last one with duties only if the wall clock is past
-            // that slot too. If the clock jumped ahead and is then corrected, the skipped slots' duties are
-            // still created and need their messages.
+            // Discard the message if its slot's duties have just been created, or if its slot is earlier than
+            // both that slot and the current one. The current slot matters after a clock that jumped ahead is
+            // corrected: the duties of the skipped slots are then still to be created, and need their
+            // messages.
             self.prepared == Some(id.slot)
                 || (id.slot < now && self.prepared.is_none_or(|last| id.slot < last))
         };
@@ -121,8 +123,8 @@ impl EarlyMessages {
         true
     }
 
-    /// Records that the duties of `slot` have been created. Removes and returns the buffered messages of the
-    /// duties for which `is_prepared` returns `true`.
+    /// Removes and returns the buffered messages of the duties that now exist, as reported by `is_prepared`.
+    /// Also records that the duties of `slot` have been created.
     pub(crate) fn take_for_created_duties(
         &mut self,
         slot: Slot,

@@ -25,8 +25,8 @@ use crate::state::ranks::Rank;
 /// Maximum number of messages in each outgoing queue. It allows two for every validator of the largest
 /// committee: one registration or exit, and one aggregation message.
 pub(crate) const QUEUE_CAPACITY: usize = 2 * MAX_VALIDATORS;
-/// Maximum number of selection proofs and registrations published together. Publishing them together wakes
-/// the threads of this node and its peers once, instead of once per message.
+/// Maximum number of non-urgent messages (selection proofs and registrations) that are published in one
+/// burst. A burst wakes the network threads of this node and its peers once, instead of once per message.
 const MAX_BURST: usize = 64;
 /// Queued messages wait at most 1/8 of a slot (1.5 s of 12 s) for the committee's attestations to finish.
 /// That is less than a QBFT round.
@@ -37,10 +37,10 @@ pub(crate) struct Outbox {
     context: Arc<Context>,
     broadcaster: Broadcaster,
     decided: Arc<DecidedAttestations>,
-    /// The four queues, in the order in which they are sent. Urgent messages (consensus, post-consensus,
-    /// exits and preferences) go before selection proofs and registrations, so that an overloaded node
-    /// finishes aggregations before it begins new ones. The same two queues follow for low-priority
-    /// validators.
+    /// The four queues of outgoing messages, in sending order: urgent and then non-urgent messages of
+    /// top-priority validators, followed by the same two for all other validators. Selection proofs and
+    /// registrations are non-urgent. So an overloaded node finishes its running aggregations before it sends
+    /// the selection proofs that begin new ones.
     queues: [VecDeque<Outgoing>; 4],
     /// The task that signs and publishes the current group of messages (a burst). Only one runs at a time,
     /// which keeps the messages in order.
@@ -75,8 +75,9 @@ impl Outbox {
         queue.push_back(message);
     }
 
-    /// Drops a duty's queued QBFT messages of rounds before `round`. The other operators no longer need them:
-    /// these duties time their rounds from the start of the slot, so all operators have left those rounds.
+    /// Drops a duty's queued QBFT messages of rounds before `round`. The duties that use this queue time
+    /// their rounds from the start of the slot. So the other operators have left those rounds too, and no
+    /// longer need the messages.
     pub(crate) fn drop_rounds_before(&mut self, id: RunId, round: Round) {
         let is_stale = |one: &Outgoing| one.id == id && one.round().is_some_and(|own| own < round);
         let [urgent, _, lower_urgent, _] = &mut self.queues;
@@ -101,9 +102,10 @@ impl Outbox {
     /// `None` if there is nothing to send. This method is cancel safe.
     pub(crate) async fn send_next_group(&mut self) -> Option<SignedMessages> {
         if self.sending.is_none() && !self.queues.iter().all(VecDeque::is_empty) {
-            // Wait for the committee's attestations before sending. Our peers attest at the same time, and
-            // each message that we send costs them CPU time too. Meanwhile the messages stay queued, where
-            // they can still be dropped if they become obsolete.
+            // Let the committee finish attesting before we send other duties' messages. Our peers are
+            // attesting at the same time, and verifying our messages would take CPU time from their
+            // attestations. Meanwhile the messages stay queued, where they can still be dropped if they
+            // become obsolete.
             let slot_millis = self.context.clock.rules().network.slot_millis();
             self.decided.yield_to_attestations(Duration::from_millis(slot_millis / YIELD_SLOT_DIVISOR)).await;
             let (burst, broadcaster) = (self.take_next_group(), self.broadcaster.clone());
@@ -116,8 +118,9 @@ impl Outbox {
     }
 
     /// Takes the next group of messages to send from the first non-empty queue, after dropping the messages
-    /// of expired duties. A group is published only once all its messages are signed, so groups are kept
-    /// small. Only non-urgent messages of top-priority validators go in large groups.
+    /// of expired duties. Groups are small, because no message of a group is published until all are signed.
+    /// The exception is the queue of top-priority validators' non-urgent messages, which is sent in groups of
+    /// up to [`MAX_BURST`].
     fn take_next_group(&mut self) -> Vec<Outgoing> {
         let (rules, now) = (&self.context.clock.rules().network, self.context.clock.slot());
         for queue in &mut self.queues {

@@ -18,11 +18,12 @@ use types::RunnerRole;
 use crate::committee::messages::broadcast::Outgoing;
 use crate::committee::{Committee, RunId};
 
-/// Time after which peers have forgotten an exit's messages: 100 slots of 12 s. The Go node remembers 34
-/// slots, and Anchor 64.
+/// Time after which peers have forgotten a voluntary exit's messages, and so no longer penalise a repeat as a
+/// duplicate. This is 100 slots of 12 s; the Go SSV node remembers messages for 34 slots, and Anchor for 64.
 const PEER_MEMORY: Duration = Duration::from_mins(20);
-/// If no operator has sent a message for an exit for this long, we resend our partial signature. This is
-/// longer than [`PEER_MEMORY`], so other Capstan nodes respond by resending theirs.
+/// We resend our partial signature for a voluntary exit after no operator has sent a message for it for this
+/// long. The pause exceeds [`PEER_MEMORY`], so other Capstan nodes that receive ours know that they can
+/// resend theirs without a penalty, and do so.
 const PAUSE: Duration = Duration::from_mins(21);
 /// Maximum time between two sends of our exit message, even if peers may penalise the repetition. Without
 /// this limit, one peer that keeps replaying a message could stop us from ever resending.
@@ -55,8 +56,8 @@ impl UnfinishedExits {
         self.waiting.insert(id, UnfinishedExit { message, sent: now, last: now, is_silence_broken: false });
     }
 
-    /// Records when another operator's message for this exit arrived. We relay it, so peers remember the
-    /// exit's messages for longer.
+    /// Records that another operator's message for a voluntary exit was received. We relay that message,
+    /// which restarts the period in which peers would penalise a repeat of our own.
     pub(crate) fn note_received(&mut self, id: &RunId) {
         if let Some(exit) = self.waiting.get_mut(id) {
             let now = Instant::now();
