@@ -27,7 +27,7 @@ impl Committee {
                 Entry::Vacant(entry) => {
                     entry.insert(run);
                 }
-                Entry::Occupied(mut entry) => entry.get_mut().duty.renew(&run.duty),
+                Entry::Occupied(mut entry) => entry.get_mut().duty.update_after_reorg(&run.duty),
             }
         }
         for (id, message) in self.early.take_for_created_duties(slot, |id| self.runs.contains_key(id)) {

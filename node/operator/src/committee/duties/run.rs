@@ -81,7 +81,7 @@ impl Assignment {
 
     /// Updates a proposer preferences duty from `newer`, the same duty as scheduled again after a reorg. Does
     /// nothing for duties that run consensus.
-    pub(crate) fn renew(&mut self, newer: &Self) {
+    pub(crate) fn update_after_reorg(&mut self, newer: &Self) {
         let DutyRunner::SignOnly(runner) = &mut self.runner else { return };
         if let DutyRunner::SignOnly(newer) = &newer.runner {
             runner.renew(newer);
