@@ -106,8 +106,8 @@ impl SlotClock {
         }
     }
 
-    /// Sleeps until `millis` after the start of `slot`; returns at once if the slot has not begun. Setting
-    /// the system clock back does not prolong the wait.
+    /// Sleeps until `millis` milliseconds into `slot`, if that slot has begun. For a future slot it returns
+    /// at once. Setting the system clock back does not prolong the wait.
     pub(crate) async fn sleep_until_slot_offset(&self, slot: Slot, millis: u64) {
         let left =
             unix_millis().checked_sub(self.start_of(slot)).map_or(0, |past| millis.saturating_sub(past));

@@ -127,8 +127,8 @@ impl Committee {
             }
             self.handle_events(batch.drain(..)).await;
         }
-        // Fail the remaining duties. This is needed even after a `Leave` event, because a duty may have been
-        // created since.
+        // The committee's task is ending, so fail its remaining duties. A `Leave` event (the committee left
+        // the registry) already fails all duties, but a new one may have been created after that event.
         self.fail_all_duties(reason);
     }
 

@@ -65,7 +65,8 @@ use crate::state::subscriptions::Subscriptions;
 use crate::state::validator_statuses::ValidatorStatuses;
 use crate::tasks::Tasks;
 
-/// The services and settings needed to start an operator's tasks with [`Conductor::start`].
+/// The parts from which [`Conductor::start`] builds an operator's node: its services (beacon nodes, key
+/// vault, network) and settings.
 pub struct Parts {
     /// The rules of the SSV network and its beacon chain.
     pub rules: Arc<ChainRules>,
@@ -127,7 +128,8 @@ pub enum StartError {
     Exits(#[from] vault::HistoryError),
 }
 
-/// The handle that starts and owns all background tasks of an operator's node. Dropping it aborts them.
+/// The conductor starts and owns all background tasks of an operator's node, such as duty scheduling and
+/// monitoring. Dropping it aborts them.
 pub struct Conductor {
     context: Arc<Context>,
     overview: Arc<Overview>,
@@ -243,9 +245,9 @@ impl Conductor {
     }
 }
 
-/// Restores from the slashing protection database which slots this node used before it restarted, and sets up
-/// duplicate instance detection. Returns the last slot in which it started consensus, and the slots in which
-/// it must not send messages again.
+/// Restores, from the slashing protection database, the slots in which this node may have sent SSV messages
+/// before it restarted. Also sets up the detection of a duplicate instance of this operator. Returns the last
+/// slot in which the node started consensus, and the used slots, in which it must not send again.
 fn restore_used_slots(parts: &Parts, clock: &SlotClock) -> Result<(Slot, UsedSlots), StartError> {
     let Parts { rules, identity, beacon, vault, stranger, safety, .. } = parts;
     let status = beacon.status();
@@ -262,9 +264,9 @@ fn restore_used_slots(parts: &Parts, clock: &SlotClock) -> Result<(Slot, UsedSlo
     if safety.second_copy {
         let now = clock.slot();
         identity.duplicate_detector().detect_after(now.max(spoken).max(used.last(now).unwrap_or(now)));
-        // Send no messages until the search for a duplicate instance of this operator is done. Skip this
-        // before genesis, when no instance is active. Also skip it in a standby (failover) group, where only
-        // the node that holds the lease searches.
+        // Send no messages until this node has checked that no duplicate instance of this operator is
+        // running. Skip the check before genesis, when no instance can be active. Also skip it in a standby
+        // (failover) group: there, only the active node checks, which is the one that holds the lease.
         if clock.now().is_some() && identity.claimed_slots().is_none() {
             let presence =
                 if stranger.is_some() { SearchStage::Hidden { peers: 0 } } else { SearchStage::Silent };
@@ -382,7 +384,8 @@ impl Overview {
             .run(heads, journal.clone())
     }
 
-    /// Returns the task that checks the clock, the registry, our validators and our committees once per slot.
+    /// Creates the monitors, which check the clock, the SSV registry, our validators and our committees once
+    /// per slot.
     pub(crate) fn create_monitors(&self, beacon: &BeaconNodes) -> Monitors {
         let signer = self.signing.as_ref().map(|context| context.signer.clone());
         Monitors {

@@ -128,7 +128,7 @@ impl PriorityThreads {
         }
     }
 
-    /// Returns the number of threads.
+    /// Returns the number of threads in this set of the crypto pool.
     pub(crate) const fn count(&self) -> usize {
         self.count
     }

@@ -18,12 +18,12 @@ use types::Slot;
 
 use super::{MAX_BATCH_SIZE, QUEUE_CAPACITY};
 
-/// Maximum time for which a batch waits for requests that callers have reserved a place for, but not sent
-/// yet.
+/// Limits how long a batch is delayed for missing requests. A request is missing if a caller has made a
+/// [`Reservation`] for it, but has not sent it yet.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct MaxWait {
-    /// Waiting time per reserved request that has not arrived, counted from the batch's newest request. A few
-    /// missing requests therefore delay the batch only briefly.
+    /// How long to wait for each missing request. With `n` requests missing, the batch starts once no request
+    /// has arrived for `n` times this duration.
     pub per_missing: Duration,
     /// Maximum time that the batch waits after its first request, however many reserved requests are missing.
     pub total: Duration,
@@ -38,8 +38,8 @@ pub(crate) struct SlotBatcher<Q, A> {
     list: Reservations,
 }
 
-/// A shared counter, per slot, of the requests that callers will send soon. The slot's batch waits for those
-/// requests.
+/// Counts, per slot, the reservations: requests that callers have announced but not sent yet. The slot's
+/// batch waits for those requests.
 #[derive(Clone, Default)]
 pub(crate) struct Reservations(Arc<ReservationCounts>);
 
@@ -52,7 +52,8 @@ struct ReservationCounts {
     released: Notify,
 }
 
-/// The number of requests that a slot's batch is still waiting for, and the deadline of that wait.
+/// The number of outstanding (reserved but not yet sent) requests that a slot's batch waits for, and the
+/// deadline of that wait.
 #[derive(Clone, Copy)]
 struct Outstanding {
     count: u32,
@@ -169,8 +170,8 @@ async fn run_batches<T, F: Future<Output = ()> + Send + 'static>(
 ) {
     let (mut slots, mut first) = (BTreeMap::<Slot, OpenBatch<T>>::new(), None);
     loop {
-        // Read the reservations before the request queue. A caller queues its request before it releases its
-        // reservation, so in this order no request is missed.
+        // Read the reservations first, then the request queue. A caller queues its request before it releases
+        // its reservation. So if we see a reservation as released, its request is already in the queue.
         let (outstanding, now) = (list.0.by_slot.lock().clone(), Instant::now());
         let more = std::iter::from_fn(|| asked.try_recv().ok()).take(QUEUE_CAPACITY);
         for (slot, request) in first.take().into_iter().chain(more) {
@@ -184,7 +185,8 @@ async fn run_batches<T, F: Future<Output = ()> + Send + 'static>(
         match next {
             Some((due, slot)) if due <= now => {
                 let batch = slots.remove(&slot).map(|waiting| waiting.requests).unwrap_or_default();
-                // After the timeout a slow batch continues in its own task, and the next batch may start.
+                // Wait for this batch to finish, but at most `max_wait.total`. After that it continues in its
+                // own task, and the next batch may start.
                 let _ = timeout(max_wait.total, tokio::spawn(work(batch))).await;
             }
             Some((due, _)) => tokio::select! {

@@ -18,21 +18,24 @@ use super::{QUEUE_CAPACITY, collect_batch};
 /// How many times [`with_retries`] repeats a failed request.
 const RETRIES: usize = 2;
 
-/// The objects that no beacon node accepted, each with its index in the submission.
+/// The submitted items (aggregates, contributions or registrations) that no beacon node accepted, each with
+/// its index in the submission.
 pub(crate) type Refused = Vec<ItemFailure>;
 
-/// The signed objects that one duty submits, their fork, and the channel for the beacon node's response.
+/// One duty's submission: its signed aggregates, contributions or registrations, their fork, and the channel
+/// for the beacon node's response.
 type Request<T> = PendingRequest<(BeaconFork, Vec<T>), Result<Refused, BeaconError>>;
 
-/// A handle to a task that submits objects of type `T` to the beacon nodes in batches.
+/// A handle to a task that submits signed aggregates, contributions or validator registrations (`T`) to the
+/// beacon nodes in batches.
 pub(crate) struct BatchSubmitter<T> {
     call: Call,
     sender: mpsc::Sender<Request<T>>,
 }
 
 impl<T: Send + 'static> BatchSubmitter<T> {
-    /// Starts the submitting task. It collects objects for the duration of `window`, and then calls `send`
-    /// once for each fork. The task ends when the handle is dropped.
+    /// Starts the task that batches submissions to the beacon nodes. It collects them for the duration of
+    /// `window`, and then calls `send` once for each fork. The task ends when the handle is dropped.
     pub(crate) fn start<F>(
         call: Call,
         window: Duration,
@@ -73,8 +76,8 @@ impl<T: Send + 'static> BatchSubmitter<T> {
     }
 }
 
-/// Calls `send`, and after a transient error repeats it up to [`RETRIES`] times. Meant for batches that are
-/// not urgent, so that one bad response does not fail all their duties.
+/// Calls `send`, and retries it up to [`RETRIES`] times after a transient error. Used for batched submissions
+/// that are not urgent, where one failed request would otherwise fail every duty in the batch.
 pub(crate) async fn with_retries<T, E, F: Future<Output = Result<T, E>>>(
     retry_delay: Duration,
     is_transient: impl Fn(&E) -> bool,
@@ -90,7 +93,8 @@ pub(crate) async fn with_retries<T, E, F: Future<Output = Result<T, E>>>(
     send().await
 }
 
-/// The number of objects that one caller added to a batch, and the channel for that caller's result.
+/// The number of items that one caller added to a batched submission, and the channel for that caller's
+/// result.
 pub(crate) type Responder = (usize, oneshot::Sender<Result<Refused, BeaconError>>);
 
 /// Sends each caller its part of a batch's result. The indices of refused objects are converted from

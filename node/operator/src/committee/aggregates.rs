@@ -63,8 +63,8 @@ impl Interpreter {
 }
 
 impl WantedAggregates {
-    /// Fetches aggregates for the attestation data that QBFT decided. Falls back to our beacon node's data if
-    /// there is no decision, or if nothing is found for it.
+    /// Fetches aggregates for the attestation data that QBFT decided. If QBFT has not decided, or no
+    /// aggregate exists for the decided data, it uses our beacon node's attestation data instead.
     pub(crate) async fn fetch(
         &self,
         context: &Context,
@@ -85,8 +85,9 @@ impl WantedAggregates {
         self.fetch_for_data(context, (&data, data.beacon_block_root), None, note).await
     }
 
-    /// Fetches the aggregates of `data` and the contributions for `head`, or `None` if there are none. Reuses
-    /// a response that another committee has fetched, unless it was requested before `since`.
+    /// Fetches the aggregates of the attestation `data` and the sync committee contributions for the block
+    /// `head`. Returns `None` if there are none. A response that another SSV committee has fetched is reused,
+    /// unless it was requested before `since`.
     async fn fetch_for_data(
         &self,
         context: &Context,

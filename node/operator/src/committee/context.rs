@@ -102,8 +102,10 @@ impl Context {
     }
 
     /// Makes the partial signatures of one duty, and returns them in the order requested. If `can_wait`, they
-    /// are batched with other duties' signatures. Low-priority validators (of new or failing clusters, for
-    /// example) never join that batch, because a running batch cannot be interrupted for an attestation.
+    /// are made in one batch with other duties' signatures.
+    ///
+    /// Low-priority validators (of new or failing clusters, for example) are always signed for separately. A
+    /// running batch cannot be interrupted, so their signatures in it could delay an attestation.
     pub(crate) async fn sign(&self, job: SignJob, can_wait: bool, rank: Rank) -> Vec<SignResult> {
         if rank != Rank::Established {
             let _turn = self.precedence.acquire(rank).await;
@@ -115,9 +117,11 @@ impl Context {
         }
     }
 
-    /// Records on disk that this node is about to send messages in `slot`, so that it does not send in that
-    /// slot again after a restart. A node in a standby (failover) group skips the write, because the group
-    /// records which node uses each slot. Returns `false` if the write failed.
+    /// Records `slot` on disk before this node sends SSV messages in it. After a restart the node then stays
+    /// silent in that slot, and cannot contradict its earlier messages. Returns `false` if the write failed.
+    ///
+    /// A node in a standby (failover) group skips the write, because the group records which node uses each
+    /// slot.
     pub(crate) async fn record_slot(&self, slot: Slot, used: &UsedSlots) -> bool {
         self.identity.claimed_slots().is_some() || self.signer.record_slot(slot, used.reach).await
     }

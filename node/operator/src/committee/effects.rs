@@ -27,8 +27,8 @@ use crate::committee::messages::unfinished_exits::UnfinishedExits;
 use crate::committee::{Context, Run, RunId, WeakMailbox};
 use crate::pool::Priority;
 
-/// Executes the effects (sign, publish, set a timer, submit) that one committee's duty runners request, and
-/// holds the state for that.
+/// The interpreter of one committee's effects: it performs the I/O (sign, publish, set a timer, submit) that
+/// the duty runners request.
 pub(crate) struct Interpreter {
     pub committee: CommitteeId,
     pub context: Arc<Context>,
@@ -38,13 +38,13 @@ pub(crate) struct Interpreter {
     pub outbox: Outbox,
     pub exits: UnfinishedExits,
     pub failed: FailedDuties,
-    /// Until this slot, the committee's signatures are verified separately from other committees', because
-    /// one of them was recently invalid.
+    /// Until this slot, the committee's signatures are left out of the verification batch that all committees
+    /// share, because this committee recently had an invalid signature.
     pub isolated_until: Slot,
 }
 
-/// Details of the event that triggered a runner's step, such as the beacon node that sent the head. They are
-/// needed to execute the step's effects.
+/// The origin of a runner's step: details of the event that triggered it, such as which beacon node sent the
+/// head event. They are needed to execute the step's effects.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Origin<'a> {
     /// The beacon node whose head event started the duty. It has that head, so it is asked for data first.
@@ -54,7 +54,7 @@ pub(crate) struct Origin<'a> {
     pub submit_reservation: Option<&'a Reservation>,
     /// Whether the runner's input contains partial signatures whose broadcast is not urgent.
     pub is_deferrable: bool,
-    /// Whether the duty had its attestation data in time, as of this step.
+    /// Whether the duty's attestation data have arrived in time, have arrived late, or are still missing.
     pub data: DataStatus,
 }
 
@@ -121,8 +121,8 @@ impl Interpreter {
                 }
             }
             Effect::PublishDecided(message) => {
-                // Ignore a failure to publish the decided message, because each operator builds its own from
-                // the commits.
+                // Ignore a failure to publish the QBFT decided message. The other operators do not depend on
+                // it, because each builds its own from the commit messages.
                 let _is_published = self.broadcaster.publish(vec![(id.slot, &message)], false).await;
             }
             Effect::SignCommitteeDuty(request) => self.sign_committee_duty(run, request),

@@ -21,11 +21,13 @@ use crate::committee::{Assignment, RunId};
 /// Maximum number of events in a committee's mailbox. It is enough for four operators to send one message per
 /// validator of the largest allowed committee.
 pub(crate) const MAILBOX_CAPACITY: usize = RESERVED + 4 * MAX_VALIDATORS;
-/// Number of mailbox entries that SSV messages cannot use. New duties, results and timers must always find
-/// room. Otherwise a flood of messages in one committee would block the scheduler, and so all committees.
+/// Number of entries in a committee's mailbox that are reserved for new duties, results and timers; SSV
+/// messages cannot use them. The scheduler serves all committees and waits when a mailbox is full, so
+/// otherwise a message flood in one committee would stall them all.
 pub(super) const RESERVED: usize = 128;
-/// Limits the messages that one operator may have queued in the mailbox. Their number is at most the maximum
-/// number of validators per committee, and their total size at most the maximum size of one SSV message.
+/// Limits the SSV messages that one operator may have queued in a committee's mailbox. The count limit allows
+/// one message per validator of the largest allowed committee. The limit on their total bytes is the maximum
+/// size of one SSV message.
 pub(super) const QUOTA: Quota =
     Quota { messages: (MAILBOX_CAPACITY - RESERVED) / 4, bytes: SignedSsvMessage::MAX_SSZ_LEN };
 
@@ -44,14 +46,16 @@ pub(crate) enum CommitteeEvent {
     /// A timer has fired for a block proposal duty, which must check again whether to skip its first QBFT
     /// round.
     RecheckBlock(RunId),
-    /// Our beacon node's block pays the wrong fee recipient, and a second block is being requested.
+    /// The block that our beacon node produced pays the wrong fee recipient, so we are requesting another
+    /// block.
     BlockRequestedAgain(RunId),
     /// The result of an effect that ran in the background, as an input for the duty's runner.
     Answer { id: RunId, input: Input },
     /// The recombined signatures of a committee duty. The reservation makes the next batch of beacon node
     /// submissions wait for them.
     BatchRecombined { id: RunId, input: Input, reservation: Reservation },
-    /// The search for the gas limit that the other operators signed has produced a result, or has timed out.
+    /// This node has found out which gas limit the other operators signed for a registration or proposer
+    /// preferences, or has given up waiting for it.
     GasLimit { id: RunId, event: GasLimitEvent },
     /// A new slot has begun, so the committee's task gives up its expired duties.
     Tick { slot: Slot },

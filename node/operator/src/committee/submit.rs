@@ -19,12 +19,12 @@ use crate::ledger::scope::Scope;
 /// The note in a registration's record when no beacon node can forward the registration.
 const NO_RELAY: &str = "none of this operator's beacon nodes has an MEV relay";
 
-/// The IDs of a group of submitted objects that all had the same result, and that result.
+/// The IDs of the items in a beacon node submission that all had the same result, and that result.
 pub(crate) type SubmitResult<K> = (Vec<K>, Result<(), SubmitError>);
 
 impl Interpreter {
-    /// Submits a block, a payload or other signed objects in the background, and sends the results to the
-    /// runner.
+    /// Submits a duty's signed block, execution payload or other result (such as aggregates or an exit) to
+    /// the beacon nodes in the background, and sends their response to the runner.
     pub(crate) fn submit(&self, run: &Run, submission: Submission) {
         let Run { id, scope, .. } = *run;
         let now = Some(self.context.micros_since(id.slot));
@@ -80,7 +80,8 @@ pub(crate) async fn submit(
     group_results(ids, result, note)
 }
 
-/// Submits signed objects, which are all of one kind, to the beacon API endpoint for that kind.
+/// Submits signed objects of one kind (such as aggregates, registrations or an exit) to the beacon API
+/// endpoint for that kind.
 async fn submit_objects(
     context: &Context,
     slot: Slot,
@@ -131,9 +132,9 @@ async fn submit_objects(
         }
     }
     if !aggregates.iter().all(|aggregate| aggregate.fits(fork)) {
-        // The QBFT leader proposed aggregates in the format of a different fork than the slot's. A beacon
-        // node refuses the whole request that contains them, so they are not batched with other duties'
-        // aggregates.
+        // The QBFT leader proposed aggregates in the format of another fork than this slot's. A beacon node
+        // refuses any request that contains such aggregates. So send them alone, or other duties' aggregates
+        // in the same batch would be refused too.
         return context.beacon.submit_aggregates(fork, &aggregates).await.map(|done| done.refused);
     }
     if !aggregates.is_empty() {
@@ -198,8 +199,8 @@ async fn submit_exit(context: &Context, slot: Slot, exit: &SignedVoluntaryExit) 
     }
 }
 
-/// Groups the IDs of submitted objects by whether the beacon nodes accepted them. Calls `note` with the error
-/// message for each object that failed.
+/// Groups the results of a beacon node submission into the IDs of accepted items and those of failed items.
+/// Calls `note` with the error message for each item that failed.
 pub(crate) fn group_results<K: Copy + PartialEq>(
     all: Vec<K>,
     result: Result<Refused, BeaconError>,

@@ -17,9 +17,11 @@ impl Committee {
         self.drive_runner(id, Some(input), Origin::default()).await;
     }
 
-    /// Drives the runner of duty `id` until it is idle, and removes the duty if it has ended. Without an
-    /// `input`, this only checks whether to skip the current QBFT round, or to give the runner a leader's
-    /// block proposal that was held back.
+    /// Drives the runner of duty `id`: feeds it inputs and executes its effects until none are left. Removes
+    /// the duty if it has ended.
+    ///
+    /// If `input` is `None`, the runner may still get one of two inputs: an early timeout that skips the
+    /// current QBFT round, or a leader's block proposal whose delivery we had delayed.
     pub(crate) async fn drive_runner(&mut self, id: RunId, input: Option<Input>, origin: Origin<'_>) {
         let Some(run) = self.runs.get_mut(&id) else { return };
         let mut inputs = VecDeque::from_iter(input);
@@ -50,9 +52,10 @@ impl Committee {
 }
 
 impl Interpreter {
-    /// Returns the next input for a duty's runner, or `None` if there is none. Queued inputs come first, but
-    /// a leader's block proposal that fails our checks is held back. If the queue is empty, the input may be
-    /// an early timeout for an offline leader's round, or else comes from [`Self::next_block_input`].
+    /// Returns the next input for a duty's runner, or `None` if there is none. Queued inputs come first,
+    /// except that a leader's block with a wrong parent or fee recipient is held back. With an empty queue,
+    /// the input is an early round timeout if the leader is offline, or else the result of
+    /// [`Self::next_block_input`].
     fn next_input(&self, run: &mut Run, queued: &mut VecDeque<Input>) -> Option<Input> {
         while let Some(input) = queued.pop_front() {
             let Some(watch) = &mut run.block_watch else { return Some(input) };
@@ -63,12 +66,13 @@ impl Interpreter {
         self.skip_silent_leader(run).or_else(|| self.next_block_input(run))
     }
 
-    /// For a block proposal duty, returns an input that skips the first QBFT round or delivers a leader's
-    /// proposal that was held back. If neither is due yet, it may schedule a later check.
+    /// Returns the next input for a block proposal's runner: a timeout that skips the first QBFT round, or
+    /// the leader's proposal if we had delayed its delivery. If neither is due yet, it may set a timer to
+    /// check again.
     fn next_block_input(&self, run: &mut Run) -> Option<Input> {
-        // The leader's proposal can arrive before our duty begins. The runner cannot change rounds that
-        // early, and would send a prepare even for a block that fails our checks. So keep such a proposal
-        // from the runner for now.
+        // Until the runner is told whether it may join consensus, it cannot skip a round. If it got the
+        // leader's proposal now, it would send a prepare even for a block with a wrong parent or fee
+        // recipient. So deliver nothing yet.
         if !run.has_consensus_answer {
             return None;
         }

@@ -9,13 +9,13 @@ use types::{Round, RunnerRole, Slot};
 ///
 /// | Role | Slots | Because |
 /// |---|---|---|
-/// | committee, aggregators | an epoch | an attestation is included until the end of the next epoch |
-/// | proposer | 1 | a block that comes when the next one is due is built on by nobody |
-/// | contribution | 0 | no node passes it on in another slot |
-/// | registration | an epoch | it holds until the next one |
-/// | exit | for ever | it is asked for once |
-/// | payload attestation | 0 | the next block holds it |
-/// | preferences | 0 | they are for the block of their slot |
+/// | committee, aggregators | an epoch | an attestation can be included until the end of the next epoch |
+/// | proposer | 1 | no proposer builds on a block that arrives after the next one is due |
+/// | contribution | 0 | gossip forwards a sync contribution only in its own slot |
+/// | registration | an epoch | a registration stays valid until the next one replaces it |
+/// | exit | for ever | the owner requests an exit only once |
+/// | payload attestation | 0 | only the next slot's block can include it |
+/// | preferences | 0 | they apply only to the block of their slot |
 const fn lifetime_slots(rules: &NetworkRules, role: RunnerRole) -> Option<u64> {
     match role {
         RunnerRole::Committee
@@ -36,8 +36,9 @@ pub(crate) fn expired(rules: &NetworkRules, role: RunnerRole, slot: Slot, now: S
     lifetime_slots(rules, role).is_some_and(|slots| now > slot.saturating_add(slots))
 }
 
-/// Returns when a role's consensus should begin, in milliseconds into the slot. That is when the beacon node
-/// has the data for it. Returns 0 for a role whose rounds are not timed from the start of the slot.
+/// Returns how many milliseconds into the slot a duty of this role is due. At that time the beacon node has
+/// the duty's data, and QBFT should begin. Returns 0 for a role whose QBFT rounds are not timed from the
+/// start of the slot.
 pub(crate) fn due_millis(rules: &ChainRules, role: RunnerRole, slot: Slot) -> u64 {
     match rules.role_rules(slot, role).and_then(|rules| rules.round_base) {
         Some(RoundBase::SlotStart(millis)) => millis,
@@ -45,8 +46,8 @@ pub(crate) fn due_millis(rules: &ChainRules, role: RunnerRole, slot: Slot) -> u6
     }
 }
 
-/// Returns the cutoff round, at which a duty's QBFT instance stops. It is at most one above the highest round
-/// for which peers accept messages of this role.
+/// Returns the cutoff round, at which a duty's QBFT instance stops. Peers accept a role's messages only up to
+/// a maximum round, so the cutoff is at most that maximum plus one.
 pub fn cut_off(rules: &ChainRules, role: RunnerRole, slot: Slot) -> Round {
     let last = rules.role_rules(slot, role).and_then(|rules| rules.max_round);
     let cut_off = rules.network.timeouts.cutoff_round;

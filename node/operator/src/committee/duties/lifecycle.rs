@@ -65,7 +65,7 @@ impl Committee {
     /// buffered messages, and resends our partial signature of a voluntary exit if one is due.
     pub(crate) async fn handle_slot_tick(&mut self, slot: Slot) {
         let rules = Arc::clone(&self.context.clock.rules().network);
-        // The scheduler sends its tick a third into the slot, and may miss some slots. So look for overdue
+        // This function runs a third into each slot, but the scheduler may skip slots. So look for overdue
         // duties in all earlier slots, not only the previous one.
         for run in self.runs.values_mut().filter(|run| run.id.slot < slot) {
             if let Some(reason) = run.take_delay_reason() {
@@ -83,7 +83,7 @@ impl Committee {
         self.resend_due_exit();
     }
 
-    /// Removes a duty that has ended, and writes its records to disk.
+    /// Removes the state (`Run`) of a duty that has ended, and writes the duty's records to disk.
     pub(crate) fn remove_run(&mut self, id: RunId) {
         if let Some(mut run) = self.runs.remove(&id) {
             run.record_proposed_blocks();
@@ -96,8 +96,9 @@ impl Committee {
         }
     }
 
-    /// Ends all duties as failed with `reason`. The runners are not asked for a failure reason: they would
-    /// name what they were waiting for, and so wrongly blame other operators or the beacon nodes.
+    /// Ends all of this committee's duties as failed with `reason`, such as a shutdown. Each runner's own
+    /// failure reason is not used: it names what the runner was waiting for, and would wrongly blame other
+    /// operators or the beacon nodes.
     pub(crate) fn fail_all_duties(&mut self, reason: FailureReason) {
         self.interpreter.outbox.clear();
         let count = self.runs.len();

@@ -36,9 +36,9 @@ impl FailedDuties {
 }
 
 impl Context {
-    /// Reports a committee duty's result to the node's health checks. A failure of low-priority validators
-    /// (of new or failing clusters, for example) is not reported while other duties succeed, because any
-    /// owner can cause such a failure.
+    /// Reports a committee duty's result to the node's health checks. While other duties succeed, failures of
+    /// low-priority validators (of new or failing clusters, for example) are left out. Otherwise any owner
+    /// could make this node look unhealthy by registering validators that cannot attest.
     pub(crate) fn report_duty_health(&self, run: &Run, end: End) {
         let (slot, committee) = (run.id.slot, run.scope.committee);
         if let End::Failed(reason @ (FailureReason::NoProposal | FailureReason::NotDecided)) = end
@@ -52,9 +52,12 @@ impl Context {
         }
     }
 
-    /// Returns `true` if a failed committee duty suggests a problem with this node. A failure always counts
-    /// if the cluster had been attesting successfully. A low-priority cluster's failure is ignored if this
-    /// node serves several owners and has completed a committee duty in the last two epochs.
+    /// Returns `true` if a failed committee duty counts as a failure of this node, rather than of the
+    /// cluster.
+    ///
+    /// It always counts if the cluster had been attesting successfully (`Rank::Established`). For other
+    /// clusters it does not count if this node serves several owners and has completed a committee duty in
+    /// the last two epochs, since that success shows that the node works.
     pub(crate) fn counts_as_node_failure(&self, rank: Rank, slot: Slot) -> bool {
         let lately = slot.saturating_sub(self.clock.rules().network.slots_per_epoch().saturating_mul(2));
         rank == Rank::Established || !self.ranks.table().any_succeeded_after(lately)
@@ -82,15 +85,16 @@ impl Context {
                 | FailureReason::CommitteeLeft
                 | FailureReason::NodeStopped,
             ) => return,
-            // If this node had no attestation data, report that as the cause, rather than the safety check
-            // that then refused to sign.
+            // Our beacon nodes gave us no attestation data for this slot. Report that as the cause: the
+            // signer's later refusal (optimistic head or stale registry) is only a symptom.
             End::Failed(FailureReason::HeadUnverified | FailureReason::RegistryTooOld)
                 if self.attestation_data.has_missed_slot(slot) && !self.freshness.age().is_too_old() =>
             {
                 Some(Failure::own(FailureReason::NoAttestationData))
             }
-            // Our copy of the SSV registry is up to date, so our signer refused only because the validator is
-            // being removed from this operator. Do not count that as a failure.
+            // The signer gives `RegistryTooOld` both for a stale SSV registry and for a validator that is
+            // being removed from this operator. The registry is fresh here, so this is a removal and not a
+            // failure of this node.
             End::Failed(FailureReason::RegistryTooOld) if !self.freshness.age().is_too_old() => return,
             End::Submitted => None,
             End::Failed(reason) => Some(self.attribute_failure(reason, slot, committee)),
@@ -118,16 +122,16 @@ impl Context {
         }
         let has_participated = |operator: &OperatorId| match micros.decided {
             Some(_) => heard.post_signatures.contains_key(operator),
-            // If QBFT has not decided, count an operator as present if it sent any message. Do not require a
-            // round change message: this check runs just as a new round begins, so that message may still be
-            // in transit.
+            // If QBFT has not decided, an operator has taken part if it sent any message for this duty.
+            // Requiring its round change would wrongly blame it: a new round has only just begun, so that
+            // message may still be in transit.
             None => heard.any_of(*operator),
         };
         let mut missing = operators.clone();
         missing.retain(|operator| is_other(operator) && !has_participated(operator));
-        // If too few operators took part, a faster disk or beacon node would not have helped. A slow CPU or
-        // remote signer can still be the cause, because it makes this node read the other operators' messages
-        // late.
+        // If more than f operators are missing, no quorum was possible, so our disk and beacon node are not
+        // to blame. Our CPU or remote signer still may be: when they are slow, we read messages late, and
+        // their senders only appear to be missing.
         let lacks_quorum = !reason.is_own() && missing.len() > tolerated;
         let slow = self.slow_dependency(reason, slot, Some(&record), lacks_quorum);
         let since_the_slot = Duration::from_micros(self.micros_since(slot));
@@ -138,8 +142,8 @@ impl Context {
         Failure { is_own: false, missing, ..Failure::own(reason) }
     }
 
-    /// Returns the slow component (such as the disk, beacon node or remote signer) that explains why this
-    /// slot's committee duty failed, if any. Calls that are still running count with their duration so far.
+    /// Returns the slow dependency (such as the disk, beacon node or remote signer) that explains why this
+    /// slot's committee duty failed, if any. A call that is still running counts with its duration so far.
     pub(crate) fn slow_dependency(
         &self,
         reason: FailureReason,

@@ -14,8 +14,9 @@ use types::{CommitteeId, Slot};
 
 use crate::state::ranks::Rank;
 
-/// Low-priority validators wait at most 1/12 of a slot (1 s of 12 s) for other committees' attestations. That
-/// leaves them half of their first QBFT round, if the slot clock rather than a head event started their duty.
+/// Low-priority validators wait at most 1/12 of a slot (1 s of 12 s) for other committees' attestations. The
+/// first QBFT round lasts 2 s from the time that attestations are due, so a duty that starts at that time
+/// still has 1 s of it left.
 const YIELD_SLOT_DIVISOR: u32 = 12;
 /// Maximum number of concurrent signing jobs for each of the two low priority levels (`Rank::Unproven` and
 /// `Rank::Last`).
@@ -25,13 +26,14 @@ const MAX_CONCURRENT_JOBS: usize = 2;
 struct AttestingCommittees {
     slot: Slot,
     committees: BTreeSet<CommitteeId>,
-    /// The time at which low-priority work stops waiting for these attestations. Attestations that take
-    /// longer are not short of CPU, so further waiting would not help them.
+    /// The time at which low-priority signing jobs stop waiting for these attestations. An attestation that
+    /// is still unfinished by then is delayed by something other than our CPU, so waiting longer would not
+    /// help it.
     until: Instant,
 }
 
-/// Delays and limits the signing jobs of low-priority validators (of new or failing clusters, for example),
-/// so that working clusters attest first.
+/// Gives the attestations of working clusters precedence in signing: it delays and limits the signing jobs of
+/// low-priority validators, such as those of new or failing clusters.
 #[derive(Default)]
 pub(crate) struct SigningPrecedence {
     attesting: watch::Sender<Option<AttestingCommittees>>,
@@ -39,8 +41,8 @@ pub(crate) struct SigningPrecedence {
     for_other_duties: JobSemaphores,
 }
 
-/// Semaphores that limit the concurrent signing jobs of low-priority validators, one for each low priority
-/// level.
+/// Semaphores that limit the concurrent signing jobs of low-priority validators. There is one for new or
+/// failing clusters, and one for owners that are configured to be served last.
 struct JobSemaphores {
     unproven: Semaphore,
     last: Semaphore,
@@ -86,21 +88,22 @@ impl SigningPrecedence {
         }
     }
 
-    /// Waits until a signing job of this priority may run, and returns the semaphore permit to keep while it
-    /// runs. Top-priority jobs never wait, and get `None`.
+    /// Waits until a signing job with the scheduling priority `rank` may run. Returns the semaphore permit to
+    /// keep while it runs. Top-priority jobs never wait, and get `None`.
     pub(crate) async fn acquire(&self, rank: Rank) -> Option<SemaphorePermit<'_>> {
         self.acquire_from(&self.for_other_duties, rank).await
     }
 
-    /// Waits for a semaphore permit to sign an SSV message of an attestation or block duty. These messages do
-    /// not share the semaphores of [`Self::acquire`], where hundreds of selection proofs or exits may be
-    /// queued. Waiting behind those would block the committee's task, and the QBFT round could expire.
+    /// Acquires a semaphore permit to sign an urgent SSV message, that of an attestation or block duty.
+    /// Urgent messages have their own semaphores, because hundreds of selection proofs or exits may be queued
+    /// for those of [`Self::acquire`]. Waiting behind them would block the committee's task until the QBFT
+    /// round might have expired.
     pub(crate) async fn acquire_for_urgent_message(&self, rank: Rank) -> Option<SemaphorePermit<'_>> {
         self.acquire_from(&self.for_attestations, rank).await
     }
 
-    /// Acquires the semaphore of this priority level, then waits for the attestations of top-priority
-    /// committees. Returns `None` at once for a top-priority job.
+    /// Acquires a permit from the semaphore for the scheduling priority `rank`, then waits until the
+    /// top-priority committees have attested. Returns `None` at once for a top-priority job.
     async fn acquire_from<'a>(&self, permits: &'a JobSemaphores, rank: Rank) -> Option<SemaphorePermit<'a>> {
         let permits = match rank {
             Rank::Established => return None,

@@ -118,14 +118,14 @@ impl Context {
         answer
     }
 
-    /// Records how long the duty waited for one call to a beacon node or the remote signer.
+    /// Records how long the duty waited for one call to `party`, which is a beacon node or the remote signer.
     pub(crate) fn note_wait(&self, scope: Scope, party: Party, took: Duration) {
         self.ledger.update_records(scope, |record| record.waits.note(Wait { party, micros: micros(took) }));
     }
 
-    /// Adds the recent latency of the disk, etcd, the remote signer and the CPU to a duty's records. The
-    /// values are measured for the whole node, because duties share these calls. `within` is how far back to
-    /// look.
+    /// Adds the recent latencies of the disk, etcd, the remote signer and the CPU to a duty's records. Each
+    /// is the longest wait during the last `within`. They are measured for the whole node, because one call
+    /// often serves several duties.
     pub(crate) fn note_recent_latencies(&self, scope: Scope, within: Duration) {
         let waited = self.signer.times.longest_waits(within, self.guards.lag());
         self.ledger.update_records(scope, |record| waited.all().for_each(|wait| record.waits.note(wait)));

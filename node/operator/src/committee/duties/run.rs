@@ -17,7 +17,8 @@ use crate::ledger::scope::Scope;
 use crate::state::directory::Directory;
 use crate::state::ranks::{Rank, RankTable};
 
-/// Identifies a duty by its slot and the ID of its SSV messages (role, and committee or validator).
+/// Identifies a running duty (`Run`) by its slot and the ID of its SSV messages (role, and committee or
+/// validator).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct RunId {
     pub slot: Slot,
@@ -38,11 +39,11 @@ pub(crate) struct Assignment {
     pub keys: Arc<CommitteeKeys>,
     /// This operator's key share for each validator of the duty.
     pub signers: Shares,
-    /// Whether the start of consensus was recorded in the slashing protection database in advance, when this
-    /// duty was scheduled.
+    /// Whether the slashing protection database already records that this node joins the duty's QBFT
+    /// instance. That record can be written in advance, when the duty is scheduled.
     pub is_start_recorded: bool,
-    /// Tracks which gas limit the other operators have signed. Present only if this node may adopt their gas
-    /// limit for the duty.
+    /// Tracks which gas limit the other operators have signed in their validator registration or proposer
+    /// preferences. `None` unless this node may sign their gas limit instead of its own.
     pub gas_votes: Option<Box<GasLimitVotes>>,
     /// The duty's scheduling priority, which is the highest priority among its validators.
     pub rank: Rank,
@@ -79,8 +80,8 @@ impl Assignment {
         attesters.filter_map(|duty| Some(self.signers.get(&duty.validator_index)?.share)).collect()
     }
 
-    /// Updates a proposer preferences duty from `newer`, the same duty as scheduled again after a reorg. Does
-    /// nothing for duties that run consensus.
+    /// Updates a proposer preferences duty after a reorg, from `newer`, the same duty as scheduled on the new
+    /// head. Does nothing for duties that run consensus.
     pub(crate) fn update_after_reorg(&mut self, newer: &Self) {
         let DutyRunner::SignOnly(runner) = &mut self.runner else { return };
         if let DutyRunner::SignOnly(newer) = &newer.runner {
@@ -92,7 +93,8 @@ impl Assignment {
     }
 }
 
-/// The state of one duty in its committee's task, from its creation until it ends.
+/// One run of a duty: its runner, timer and progress flags, which the committee's task keeps until the duty
+/// ends.
 pub(crate) struct Run {
     /// The QBFT round timer, or the timer that ends the wait for the other operators' gas limit. Replacing or
     /// dropping the handle cancels the timer.
@@ -101,8 +103,8 @@ pub(crate) struct Run {
     /// The key of this duty's records in the duty ledger.
     pub scope: Scope,
     pub duty: Assignment,
-    /// Reservations that make the signing and recombination batches, which all committees share, wait for
-    /// this committee duty.
+    /// All committees sign and recombine their attestations in shared batches. These reservations make those
+    /// batches wait for this duty's request.
     pub reservations: BatchReservations,
     /// Whether our partial signatures for a committee duty are still being made. The duty is kept until they
     /// are published, even if the other operators have completed it by then.
@@ -183,8 +185,8 @@ impl Run {
         }
     }
 
-    /// For a block proposal, adds to the duty's record which leader's block was decided, and which blocks
-    /// failed their checks.
+    /// Adds the proposed blocks to a block proposal duty's record: which QBFT leader's block was decided, and
+    /// which leaders' blocks had a wrong parent or fee recipient.
     pub(crate) fn record_proposed_blocks(&mut self) {
         if let Some(watch) = &mut self.block_watch {
             let instance = self.duty.runner.instance();
@@ -195,8 +197,9 @@ impl Run {
     /// Marks a committee duty's success or failure as reported to the health checks. Returns `true` only for
     /// the first success and the first failure among its validators.
     pub(crate) fn try_mark_reported(&mut self, end: End) -> bool {
-        // Ignore the signing pause that follows a slashing of one owner's validator. It says nothing about
-        // this node's health, and must not hide other validators' failures.
+        // After a slashing, we pause signing for all validators of the same owner. Do not report a failure
+        // due to that pause: this node is healthy, and since only a duty's first failure is reported, it
+        // would hide those of other owners' validators.
         if end == End::Failed(FailureReason::SlashingBrake) {
             return false;
         }
@@ -205,15 +208,16 @@ impl Run {
         matches!(self.duty.runner, DutyRunner::Committee(_)) && !std::mem::replace(is_reported, true)
     }
 
-    /// Returns `true` if this committee duty has succeeded for some validator, and also has low-priority
-    /// validators for which it may still fail.
+    /// Returns `true` if this committee duty was submitted for at least one validator, and includes
+    /// low-priority validators. Their signatures are recombined separately, so they can still fail.
     pub(crate) fn may_be_partly_submitted(&self) -> bool {
         self.reported.submission && !self.duty.lower_ranked.is_empty()
     }
 
-    /// Returns why an overdue committee duty has not finished, or `None` if a reason was already reported.
-    /// The first local cause is returned even if an external one was reported before. For example, a duty may
-    /// first lack a QBFT decision (external), and then refuse the decided value (local).
+    /// Returns the reason why an overdue committee duty is delayed, and marks it as reported. Later calls
+    /// return `None`, with one exception: the first reason that lies with this node is returned even after an
+    /// external one. For example, a duty may first lack a QBFT decision (external), and then refuse to sign
+    /// the decided value (this node).
     pub(crate) fn take_delay_reason(&mut self) -> Option<FailureReason> {
         let DutyRunner::Committee(runner) = &self.duty.runner else { return None };
         let obstacles = runner.pending_failures().filter(|reason| *reason != FailureReason::SlashingBrake);
@@ -238,8 +242,9 @@ impl Run {
         self.has_consensus_answer |= matches!(input, Input::ConsensusPermitted(_));
         self.is_signing &= !matches!(input, Input::CommitteeDutySigned(_) | Input::GiveUp);
         self.has_data |= matches!(input, Input::AttestationData(Some(_)));
-        // Our signer refused every partial signature, so this duty's quorum depends on the other operators
-        // and will come later. Do not let other committees' batches wait for it.
+        // Our signer refused every partial signature, so this duty needs a full quorum from the other
+        // operators, which takes longer. Release its reservations, so that the batches shared with other
+        // committees do not wait for it.
         if matches!(&input, Input::CommitteeDutySigned(all) if all.iter().all(|one| one.signature.is_err())) {
             self.reservations = BatchReservations::default();
         }

@@ -10,8 +10,8 @@ use crate::committee::{CommitteeEvent, Mailbox, RunId, Start};
 
 /// Number of registrations and exits that start together.
 const BATCH_SIZE: usize = 64;
-/// Number of batches of registrations and exits started per slot. At this rate, the duties of the largest
-/// committee all start within half a slot.
+/// Number of batches of registrations and exits started per slot. With 64 duties in each batch, those of the
+/// largest allowed committee (3,000 validators) all start within half a slot.
 const BATCHES_PER_SLOT: u64 = 96;
 
 /// Returns `true` for validator registrations and exits, which an event of the SSV contract can trigger.

@@ -13,15 +13,16 @@ use crate::committee::{CommitteeEvent, Interpreter, Run};
 use crate::pool::Priority;
 use crate::state::ranks::Rank;
 
-/// Number of epochs for which a committee is left out of the shared verification batch after one of its
-/// signatures was invalid. Each validator attests once per epoch, so a validator whose signatures stay
-/// invalid renews this exclusion before it ends.
+/// After an invalid signature, a committee's signatures are verified apart from other committees' for this
+/// many epochs. A validator attests every epoch, so one that keeps producing invalid signatures keeps its
+/// committee isolated.
 const ISOLATION_EPOCHS: u64 = 64;
 
 impl Interpreter {
-    /// If `input` reports an invalid signature, makes this committee verify its signatures separately from
-    /// other committees for a while. In a shared batch, the search for the bad partial signature would delay
-    /// all of them. Low-priority validators are ignored, because they are never in the shared batch.
+    /// Isolates this committee if `input` reports a bad signature: for [`ISOLATION_EPOCHS`], its signatures
+    /// are verified apart from other committees'. In a shared batch, the search for the bad partial signature
+    /// would delay every committee. Bad signatures of low-priority validators do not count, because they are
+    /// never in the shared batch.
     pub(crate) fn isolate_on_bad_signature(
         &mut self,
         slot: Slot,
@@ -36,8 +37,9 @@ impl Interpreter {
         }
     }
 
-    /// Recombines and verifies signatures in the background. A committee duty's low-priority validators get
-    /// their own batch, because an owner can register invalid shares, which would slow down the whole batch.
+    /// Recombines partial signatures and verifies the results in the background. In a committee duty,
+    /// low-priority validators (of new or failing clusters, for example) get their own batch. Their owner may
+    /// have registered invalid shares, and finding the bad signatures would delay the other validators.
     pub(crate) fn recombine(&self, run: &mut Run, stage: Stage, mut tasks: Vec<RecombineTask>) {
         let is_lower = |task: &mut RecombineTask| {
             run.id.role() == RunnerRole::Committee && run.duty.lower_ranked.contains(&task.id.validator)
@@ -51,11 +53,11 @@ impl Interpreter {
         }
     }
 
-    /// Starts the recombination of `tasks` at the priority `rank`, in one or more background jobs. Only
+    /// Starts recombining `tasks` in one or more background jobs, at the scheduling priority `rank`. Only
     /// top-priority validators share a batch with other duties.
     ///
-    /// Pre-consensus signatures stay in one batch, because the runner determines the selected aggregators
-    /// from the first result that it receives.
+    /// Pre-consensus signatures are never split into several jobs. The runner determines the aggregators from
+    /// the first result that it receives, so that result must contain all selection proofs.
     fn recombine_at_priority(&self, rank: Rank, run: &mut Run, stage: Stage, tasks: Vec<RecombineTask>) {
         let batches = if stage == Stage::Pre { vec![tasks] } else { split_by_root(tasks) };
         let id = run.id;

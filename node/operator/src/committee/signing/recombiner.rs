@@ -87,10 +87,12 @@ impl RecombineWorker {
         self.pool.run_at(priority, move || worker.recombine_isolating_failures(&all)).await.ok()
     }
 
-    /// Recombines all jobs in one batch. If several committees have failures, retries the failed jobs
-    /// separately for each committee. A batch stops using an operator's partial signatures once many of them
-    /// are invalid. Without the retry, a committee that needs that operator's valid signatures would miss its
-    /// quorum.
+    /// Recombines all jobs in one batch, then isolates failures: if several committees had any, each retries
+    /// its failed jobs in a batch of its own.
+    ///
+    /// A batch stops using an operator's partial signatures once many of them are invalid. So bad signatures
+    /// in one committee can exclude that operator's valid ones in another, which without the retry could miss
+    /// its quorum.
     fn recombine_isolating_failures(&self, all: &[RecombineJob]) -> Vec<Vec<Recombined>> {
         let mut results = self.recombine_batch(&all.iter().collect::<Vec<_>>());
         let failed = all.iter().zip(&results).filter(|(_, results)| has_failure(results));
@@ -140,12 +142,12 @@ impl CoefficientCaches {
     /// Maximum number of caches kept in the pool.
     const CAPACITY: usize = 8;
 
-    /// Borrows a cache from the pool, or creates an empty one.
+    /// Takes a Lagrange coefficient cache from the pool, or creates an empty one.
     fn take(&self) -> CoefficientCache {
         self.0.lock().pop().unwrap_or_default()
     }
 
-    /// Returns a cache to the pool, or drops it if the pool is full.
+    /// Puts a Lagrange coefficient cache back into the pool, or drops it if the pool is full.
     fn give_back(&self, cache: CoefficientCache) {
         let mut kept = self.0.lock();
         if kept.len() < Self::CAPACITY {

@@ -35,8 +35,9 @@ impl Interpreter {
             let job = (signers, request);
             let signed = context.batches.signing.call(slot, job, reservation).await.unwrap_or_default();
             context.note_recent_latencies(scope, began.elapsed());
-            // If our signer refused to sign, report a failure even if the other operators complete the duty.
-            // Without our signature, the committee tolerates one fault fewer.
+            // If our signer refused to sign, report a failure to the health checks even if the other
+            // operators complete the duty. This node then already is one of the f faulty operators that the
+            // committee can tolerate.
             let mut withheld = signed.iter().filter_map(|one| one.signature.err());
             if let Some(withheld) = withheld.find(|why| *why != Withheld::SlashingBrake)
                 && context.counts_as_node_failure(rank, slot)
@@ -50,7 +51,8 @@ impl Interpreter {
         });
     }
 
-    /// Requests the partial signatures of any duty other than the committee duty.
+    /// Requests the partial signatures of a duty's objects: anything but attestations and sync committee
+    /// messages, such as a block, a selection proof or an exit.
     pub(crate) fn sign_objects(&self, run: &Run, request: ShareRequest) {
         let Run { id, scope, duty: Assignment { rank, .. }, .. } = *run;
         let (signers, mailbox) = (Arc::clone(&run.duty.signers), self.mailbox.clone());
@@ -84,8 +86,9 @@ impl Interpreter {
     }
 }
 
-/// Adds a warning to a validator duty's record if this node refused to make its partial signature. Only some
-/// reasons for a refusal have a warning.
+/// Adds a warning to a validator duty's record if this node refused to make its partial signature because of
+/// doppelganger protection, a stale SSV registry, a recent move from other operators, or the signing pause
+/// after a slashing.
 fn note_refusal(context: &Context, slot: Slot, duty: (ValidatorIndex, BeaconRole), signature: &SignResult) {
     if let Some(warning) = signature.err().and_then(Withheld::warning) {
         context.ledger.update_record(slot, duty, |record| add_warning(record, warning));

@@ -69,7 +69,7 @@ pub(crate) struct Signer {
 
 impl Signer {
     /// Creates a signer. `watch` tells which validators still wait for doppelganger protection. `freshness`
-    /// tells whether our copy of the SSV registry is recent enough for signing.
+    /// tells whether our copy of the SSV registry is fresh enough to allow signing.
     pub(crate) fn new(
         vault: Arc<Vault>,
         clock: Arc<SlotClock>,
@@ -82,14 +82,15 @@ impl Signer {
         Self { vault, clock, watch, freshness, handovers, beacon: None, directory, pool: None, waits, times }
     }
 
-    /// Gives the signer each validator's owner. It then signs nothing slashable for an owner whose signing is
-    /// paused after a slashing (the slashing brake).
+    /// Sets the map from validators to their owners. After a slashing, signing is paused for all validators
+    /// of the same owner, and the signer needs this map to refuse their attestations and blocks.
     pub(crate) fn with_validator_owners(self, directory: Arc<ArcSwap<Directory>>) -> Self {
         Self { directory, ..self }
     }
 
-    /// Enables the safety checks that need beacon nodes. Nothing slashable is signed for a slot that is still
-    /// in the future by their clocks. Nothing is signed for a head block that they know only optimistically.
+    /// Sets the beacon nodes that two safety checks rely on. The signer then refuses attestations and blocks
+    /// for slots too far ahead of those nodes' clocks. It also refuses to sign for a head block that they
+    /// have imported only optimistically.
     pub(crate) fn with_beacon_nodes(self, beacon: BeaconNodes) -> Self {
         Self { beacon: Some(beacon), ..self }
     }
@@ -105,8 +106,8 @@ impl Signer {
         self.directory.load().own(validator).is_some_and(|own| self.vault.is_braked(own.owner))
     }
 
-    /// Returns the beacon nodes' evidence of the current time, against which the local clock is checked
-    /// before signing.
+    /// Returns the evidence of the current time: the beacon nodes' head slots and clock offsets. The local
+    /// clock is checked against it before signing.
     fn time_evidence(&self) -> TimeEvidence {
         self.beacon.as_ref().map(|beacon| TimeEvidence::of(&beacon.status())).unwrap_or_default()
     }
@@ -117,14 +118,16 @@ impl Signer {
         SigningHorizon::at(self.clock.rules(), unix_millis(), &self.time_evidence())
     }
 
-    /// Returns the highest slot in which this node can plausibly have joined consensus. A stored record with
-    /// a higher slot was written while the clock was wrong, and is ignored.
+    /// Returns the latest slot that is plausible in a stored record of consensus: two epochs after the latest
+    /// slot that our clock or a beacon node reports. A record with a later slot was written while our clock
+    /// was wrong, and is ignored.
     pub(crate) fn latest_plausible_slot(&self) -> Slot {
         clock_check::max_plausible_slot(self.clock.rules(), unix_millis(), &self.time_evidence())
     }
 
-    /// Returns `true` if the beacon nodes confirm that `slot` has begun or is near. This protects against a
-    /// local clock that is far ahead.
+    /// Returns `true` if the beacon nodes confirm that `slot` is not far in the future: their clocks allow
+    /// signing for it, and it is at most two epochs after their newest block. This protects against a local
+    /// clock that is far ahead.
     pub(crate) fn is_slot_confirmed(&self, slot: Slot) -> bool {
         let near = REACH_EPOCHS.saturating_mul(self.clock.rules().network.slots_per_epoch());
         self.horizon().includes(slot)
@@ -137,8 +140,9 @@ impl Signer {
         self.beacon.as_ref().is_some_and(|beacon| beacon.is_unverified(head))
     }
 
-    /// Returns `false` if the validator was moved to this committee and its former operators could still sign
-    /// for it on another fork. `source` is the source epoch of an attestation, and `None` for a block.
+    /// Returns `true` unless the validator must still wait after its move here from other operators. It waits
+    /// while they could be signing for it on another branch of the chain, where the move never happened.
+    /// `source` is the source epoch of an attestation, and `None` for a block.
     fn may_sign_after_move(&self, signer: Option<&vault::Signer>, slot: Slot, source: Option<Epoch>) -> bool {
         let last_target = |share: &PublicKeyBytes| self.vault.last_attested_epoch(share).ok().flatten();
         signer.is_none_or(|signer| self.handovers.may_sign(signer, (slot, source), last_target))
@@ -188,8 +192,8 @@ impl Signer {
         })
     }
 
-    /// Returns `true` if a recent slashing protection write, with its signing, took long enough to explain a
-    /// late duty. `within` is how far back to look.
+    /// Returns `true` if a slashing protection write, including its signing, took more than 1/12 of a slot
+    /// during the last `within`. That is slow enough to explain a late duty.
     pub(crate) fn had_slow_write(&self, within: Duration) -> bool {
         self.waits.longest(within)
             > Some(Duration::from_millis(self.clock.rules().network.slot_millis() / SLOW_SLOT_DIVISOR))

@@ -28,9 +28,9 @@ impl Signer {
         blocks.into_iter().any(|block| self.is_optimistic(block))
     }
 
-    /// Delays signing, by up to a third of a slot, until our beacon nodes no longer report the head or target
-    /// block as optimistic. One beacon node may import a block optimistically just before another has
-    /// verified it.
+    /// Waits, for up to a third of a slot, while our beacon nodes report the head or target block as
+    /// optimistic (its execution payload is not verified yet). Waiting helps because one beacon node may
+    /// import a block optimistically just before another has verified it.
     pub(crate) async fn wait_until_verified(&self, request: &SignRequest) {
         let pause =
             Duration::from_millis(self.clock.rules().network.slot_millis() / VERIFICATION_POLLS_PER_SLOT);
@@ -61,7 +61,8 @@ impl Signer {
     }
 
     /// Applies the safety checks that precede slashing protection, such as doppelganger protection. Returns
-    /// the tasks that may be signed now, and a refusal for each of the others.
+    /// the attestations and sync committee messages that may be signed now, and a refusal for each of the
+    /// others.
     fn apply_safety_checks(&self, request: SignRequest, signers: &Shares) -> (SignRequest, Vec<Signed>) {
         let (slot, is_unverified) = (request.slot, self.has_optimistic_block(&request));
         let guard = |validator, source| {

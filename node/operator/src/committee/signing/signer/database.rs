@@ -22,12 +22,13 @@ impl ShareWatermarks {
         self.0.get(&share).is_some_and(|watermarks| watermarks.target < target)
     }
 
-    /// Counts the shares that cannot attest because their watermarks are ahead of the chain. Either the
-    /// source watermark is above the chain's `source` epoch, or the target watermark is further beyond
-    /// `epoch` than that of a newly activated share would be.
+    /// Counts the key shares that slashing protection blocks from attesting. A share is blocked if its source
+    /// watermark is above `source`, the justified epoch. It is also blocked if its target watermark is more
+    /// than two epochs after `epoch`, which is later than a newly activated share's would be.
     pub(crate) fn count_blocked_shares(&self, source: Option<Epoch>, epoch: Epoch) -> usize {
-        // Ignore a high source watermark if the share cannot attest in this epoch anyway and the chain is
-        // justifying normally. The justified epoch will have caught up by the time the share may sign.
+        // A source watermark above the justified epoch is harmless if the target watermark already rules out
+        // attesting in this epoch, and the previous epoch is justified. By the time the share may attest, the
+        // justified epoch should have caught up.
         let is_ahead = |watermarks: &Watermarks, source: Epoch| {
             watermarks.source > source && (watermarks.target < epoch || source.next() < epoch)
         };
@@ -72,9 +73,9 @@ impl Signer {
         }
     }
 
-    /// Records that this node sends messages in `slot` ([`Vault::record_slot`]). Returns `false` if the write
-    /// failed. The database then refuses all writes until it recovers, so no consensus begins and nothing
-    /// slashable is signed.
+    /// Records `slot` in the slashing protection database as one in which this node sends SSV messages
+    /// ([`Vault::record_slot`]). Returns `false` if the write failed. The database then refuses all writes
+    /// until it recovers, so no consensus begins and nothing slashable is signed.
     pub(crate) async fn record_slot(&self, slot: Slot, max_slots_ahead: u64) -> bool {
         let (vault, _wait) = (Arc::clone(&self.vault), self.waits.begin());
         let written = tokio::task::spawn_blocking(move || vault.record_slot(slot, max_slots_ahead)).await;
@@ -85,7 +86,7 @@ impl Signer {
     }
 
     /// Returns, for each committee, the last slot in which this operator joined the committee duty's
-    /// consensus. The result is empty if the database cannot be read.
+    /// consensus. The result is empty if the slashing protection database cannot be read.
     pub(crate) async fn last_committee_duty_slots(&self, committees: Vec<CommitteeId>) -> Vec<Option<Slot>> {
         let reach = self.latest_plausible_slot();
         self.read_or_default(move |vault| {
@@ -96,7 +97,8 @@ impl Signer {
         .await
     }
 
-    /// Reads the watermarks of these shares. The snapshot is empty if the database cannot be read.
+    /// Reads these key shares' watermarks (highest signed epochs and block slot) from the slashing protection
+    /// database. The snapshot is empty if the read fails.
     pub(crate) async fn share_watermarks(&self, shares: Vec<PublicKeyBytes>) -> ShareWatermarks {
         self.read_or_default(move |vault| {
             let all = vault.watermarks(&shares)?;
@@ -122,7 +124,8 @@ impl Signer {
             .collect()
     }
 
-    /// Runs a read of the database on a blocking thread. Logs an error and returns the default if it fails.
+    /// Reads from the slashing protection database on a blocking thread. Logs an error and returns the
+    /// default if the read fails.
     async fn read_or_default<T: Default + Send + 'static>(
         &self,
         read: impl FnOnce(&Vault) -> Result<T, vault::HistoryError> + Send + 'static,

@@ -13,8 +13,8 @@ use crate::pool::Priority;
 use crate::safety::doppelganger::withheld_role;
 
 impl Signer {
-    /// Makes the partial signatures of one urgent duty, such as a block proposal, and returns them in the
-    /// order requested.
+    /// Makes the partial signatures of one urgent duty's objects, such as a block or a RANDAO reveal, and
+    /// returns them in the order requested.
     pub(crate) async fn sign_objects(&self, job: SignJob) -> Vec<SignResult> {
         let work = self.signing_work(vec![job]);
         tokio::task::spawn_blocking(work).await.unwrap_or_default().pop().unwrap_or_default()
@@ -30,8 +30,8 @@ impl Signer {
         }
     }
 
-    /// Returns a blocking closure that applies the safety checks (such as doppelganger protection) to
-    /// `requests`, and signs the tasks that pass.
+    /// Returns the work of signing `requests` as a closure for a blocking thread. It applies the safety
+    /// checks, such as doppelganger protection, and signs what passes them.
     fn signing_work(&self, requests: Vec<SignJob>) -> impl FnOnce() -> Vec<Vec<SignResult>> + Send + 'static {
         let (vault, now) = (Arc::clone(&self.vault), self.horizon().blocks);
         let heads =
@@ -53,8 +53,9 @@ impl Signer {
             if task.object.head().is_some_and(|head| unverified.contains(&head)) {
                 return Some(Withheld::HeadUnverified);
             }
-            // Check that our copy of the SSV registry is recent enough for both the duty's slot and the
-            // block's slot. The decided block may have a later slot than its duty.
+            // Sign a block only if our copy of the SSV registry is fresh enough to show that the validator is
+            // still ours. The decided block may have a later slot than its duty, so check for the later of
+            // the two slots.
             if let ShareObject::Block(header) = &task.object
                 && !signer.freshness.covers_validator(duty.max(header.slot), &task.public_key)
             {
@@ -70,8 +71,9 @@ impl Signer {
     }
 }
 
-/// Signs each requested object with its key share, unless the `withheld` callback returns a reason to refuse
-/// it. Returns one result per object of each job, in order.
+/// Signs each requested object (a block, RANDAO reveal, exit and so on) with its key share in the vault,
+/// unless the `withheld` callback returns a reason to refuse. Returns one result per object of each job, in
+/// order.
 fn sign_with_vault(
     vault: &Vault,
     withheld: impl Fn(&ShareTask, Slot) -> Option<Withheld>,
