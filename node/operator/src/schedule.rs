@@ -79,8 +79,8 @@ pub(crate) struct PreparedCommitteeDuty {
 /// instance (a second node with our operator key). The administrator may have started a replacement node in
 /// the meantime.
 const MAX_ABSENCE_SLOTS: u64 = 3;
-/// The times in an epoch's last slot at which to check the duty cache for new proposer duties, in twelfths of
-/// the slot.
+/// When the scheduler checks the duty cache for newly assigned proposals during an epoch's last slot. Each
+/// value is an offset from the slot's start, in twelfths of a slot.
 const LAST_SLOT_POLLS_TWELFTHS: [u64; 2] = [6, 10];
 /// The reason recorded for duties that are skipped during the search for a duplicate instance.
 const SEARCHING: &str = "the duplicate instance check had not passed yet";
@@ -123,9 +123,9 @@ enum NextStep {
     Run { missed: Slot, slot: Slot },
 }
 
-/// Decides whether to run a slot or to wait, by comparing `next`, the next slot to run, with the current slot
-/// `now`. At most `kept` slots count as missed, because the duty cache holds no older duties to record as
-/// failed.
+/// Returns the scheduler's next step: to run the current slot `now` if the awaited slot `next` has begun, and
+/// otherwise to wait. At most `kept` past slots are reported as missed, because the duty cache no longer
+/// holds the duties of older slots, so they cannot be recorded as failed.
 fn next_step(next: Slot, now: Option<Slot>, kept: u64) -> NextStep {
     match now {
         Some(slot) if slot >= next => NextStep::Run { missed: next.max(slot.saturating_sub(kept)), slot },
@@ -159,15 +159,17 @@ impl Schedule {
             let (mut missed, slot) = match next_step(next, clock.now(), kept) {
                 NextStep::Run { missed, slot } => (missed, slot),
                 NextStep::Wait(slot) => {
-                    // The clock was set back by several slots. Peers will have ignored our probe for a
-                    // duplicate instance, because it named a future slot, so repeat the search.
+                    // Our clock was set back by several slots, so it was ahead during our search for a
+                    // duplicate instance. Our probe message then named a future slot, and peers ignored it.
+                    // Repeat the search.
                     if next.saturating_sub(slot.get()).get() >= MAX_ABSENCE_SLOTS && self.searcher.is_some() {
                         (first, risk) = self.wait_for_first_slot().await;
                         next = first;
                         continue;
                     }
-                    // If the clock was set back only a little, do not go back to a slot before `first`. This
-                    // node may already have sent its probe for a duplicate instance in such a slot.
+                    // Our clock may have been set back by a slot or two. Do not run duties before `first`,
+                    // the first slot after the search for a duplicate instance: we may already have sent a
+                    // probe message in an earlier slot.
                     next = if self.searcher.is_some() { slot.max(first) } else { slot };
                     clock.try_sleep_until(clock.start_of(next)).await;
                     continue;
@@ -205,9 +207,9 @@ impl Schedule {
         self.send_late_preferences(slot).await;
     }
 
-    /// Sends proposer preferences for proposals that are assigned to us during an epoch's last slot. A reorg
-    /// in that slot can assign us the very next proposal, and by the next slot its preferences would be too
-    /// late.
+    /// Sends proposer preferences for proposals that we learn of late, during an epoch's last slot. A reorg
+    /// in that slot can make our validator the proposer of the very next slot. Its preferences must be sent
+    /// now, because they are useless once the proposal's slot has begun.
     async fn send_late_preferences(&mut self, slot: Slot) {
         let (clock, next) = (Arc::clone(&self.context.clock), slot.next());
         if self.epoch_of(next) == self.epoch_of(slot) || !clock.rules().forks_at(next).beacon.is_gloas() {
@@ -227,12 +229,12 @@ impl Schedule {
         }
     }
 
-    /// Waits until the node may perform duties, and returns the first slot in which it does. That is at least
-    /// the next slot, since the current slot's consensus is already under way.
+    /// Waits until the node may perform duties, and returns the first slot in which it does. That is never
+    /// the current slot, whose QBFT instances have already started without us.
     ///
-    /// If enabled, the search for a duplicate instance runs first, for a whole slot. While the node has no
-    /// peers, the search is repeated, since no duty could succeed anyway. If that lasts more than a few
-    /// slots, the skipped duties are recorded as failed.
+    /// If enabled, the search for a duplicate instance (a second node with our operator key) runs first, for
+    /// a whole slot. Without peers the search is inconclusive, and is repeated in the next slot. After
+    /// [`MAX_MESH_WAIT_SLOTS`] such slots, the duties of each further slot are recorded as failed.
     async fn wait_for_first_slot(&self) -> (Slot, DuplicateRisk) {
         let Some(start) = self.context.clock.now() else { return (Slot(0), DuplicateRisk::default()) };
         let Some(searcher) = &self.searcher else { return (start.next(), DuplicateRisk::default()) };
@@ -256,8 +258,8 @@ impl Schedule {
     /// Records the duties of `slot` as scheduled and failed. `why` gives the reason, or is `None` if the node
     /// was suspended during the slot.
     async fn fail_slot(&self, slot: Slot, why: Option<&str>) {
-        // Record nothing unless the beacon chain confirms that `slot` has begun or is near, because our clock
-        // may be ahead. Otherwise the slot's duties would already count as failed when it really arrives.
+        // Our clock may be ahead, so record failed duties only if the beacon nodes confirm that `slot` has
+        // begun or is near. Otherwise we could mark duties as failed before their slot has really begun.
         if !self.context.signer.is_slot_confirmed(slot) {
             return;
         }
@@ -265,9 +267,8 @@ impl Schedule {
         let watermarks = self.share_watermarks(slot, &snapshot).await;
         for (committee, plan) in self.plan(slot, &snapshot, &watermarks) {
             self.fail_duties(slot, committee, &plan.duties().cloned().collect::<Vec<_>>(), why);
-            // Count the missed committee duty as a failure in the node's status only if the node was
-            // suspended (`why` is `None`). The status reports the other reasons for skipping a slot
-            // separately.
+            // If the process was suspended (`why` is `None`), count the missed committee duty as a failure in
+            // the node's health status. Other reasons for skipping a slot are reported there separately.
             if why.is_none() && !plan.committee_duties.is_empty() {
                 self.context.record_committee_duty_result(slot, committee, NEVER_STARTED);
             }
@@ -288,7 +289,8 @@ impl Schedule {
         self.context.journal.write(slot, committee);
     }
 
-    /// Skips aggregates and contributions while committee duties are failing for lack of processor time.
+    /// Sheds load by removing aggregates and sync contributions from `plans`, if the node is short of CPU
+    /// time and has recently failed attestations or sync committee messages.
     fn shed_load(&self, slot: Slot, plans: &mut BTreeMap<CommitteeId, Plan>) {
         let (guards, network) = (&self.context.guards, &self.context.clock.rules().network);
         if guards.lag().is_starved
@@ -303,10 +305,10 @@ impl Schedule {
     /// Plans the duties of `slot`, sends them to the committees' tasks, and starts all but the committee
     /// duties (attestations and sync committee messages). Those are returned, to start on the head event.
     ///
-    /// No duties are sent in a fork that this node does not support, because its signatures would be invalid
-    /// or harmful. No duties are sent either if `slot` is far ahead of the beacon nodes. Peers would ignore
-    /// our messages. This node would also store that future slot as used, and then send nothing until the
-    /// chain reached it.
+    /// No duty runs in a fork that this node does not support, because our signatures would be invalid or
+    /// harmful. No duty runs either if our clock is far ahead of the beacon nodes. Peers would ignore
+    /// messages for a future slot. We would also record on disk that we sent messages in that slot, and could
+    /// then send nothing until it really arrived.
     pub(crate) async fn prepare(&mut self, slot: Slot) -> Vec<PreparedCommitteeDuty> {
         if self.is_ahead_of_chain(slot) {
             return Vec::new();
@@ -329,12 +331,14 @@ impl Schedule {
         self.dispatch(slot, plans, (&snapshot, &watermarks)).await
     }
 
-    /// Returns `true` if our clock has reached `slot`, but the beacon chain has not.
+    /// Returns `true` if our clock appears to be far ahead of the beacon chain, so that `slot` has not really
+    /// begun.
     fn is_ahead_of_chain(&self, slot: Slot) -> bool {
         let signer = &self.context.signer;
-        // A beacon node on our host shares our clock, so it cannot reveal that the clock is ahead. The only
-        // sign is then that no new blocks arrive. Skipping the slot costs no attestation or block, because a
-        // node whose registry is that old refuses to sign them anyway.
+        // A beacon node on our host shares our clock, so comparing clocks cannot show that ours is ahead.
+        // Instead, assume that it is ahead if both the newest beacon block and our copy of the registry look
+        // too old. A wrong guess loses no attestation or block, because an outdated registry already stops us
+        // from signing those.
         let is_invented = !signer.is_slot_confirmed(slot) && self.context.freshness.age().is_too_old();
         is_invented || !signer.horizon().includes(slot)
     }
@@ -375,8 +379,8 @@ impl Schedule {
         prepared
     }
 
-    /// Gives each duty the scheduling priority ([`Rank`]) of its cluster, and sorts the committees so that
-    /// the highest priority comes first.
+    /// Gives each duty the scheduling priority of its cluster, and sorts the committees so that the highest
+    /// priority comes first.
     fn apply_ranks(&self, assigned: &mut [(CommitteeId, SlotAssignments)], directory: &Directory) {
         let order = self.context.ranks.table();
         for (_, SlotAssignments { at_once, committee_duty, .. }) in assigned.iter_mut() {
@@ -385,15 +389,15 @@ impl Schedule {
         assigned.sort_by_key(|(id, _)| order.committee_rank(*id));
     }
 
-    /// Delays the slot's first messages if our clock is ahead of our peers' clocks. Peers drop messages that
-    /// arrive too early, and we send these messages only once.
+    /// Waits for our peers' clocks to reach `slot`, if our clock is ahead of theirs. Peers drop messages that
+    /// arrive before their slot, and we do not resend a slot's first messages.
     async fn wait_for_peers_clocks(&self, slot: Slot) {
         self.context.clock.sleep_until_slot_offset(slot, self.context.guards.clock().send_delay_ms()).await;
     }
 
-    /// Stores on disk that this node sends messages in `slot`, and which QBFT instances it starts in it. Both
-    /// are stored in one write, before the slot's first message. A node in a standby group stores only the
-    /// QBFT instances, because it has already claimed the slot in the group.
+    /// Persists, before the slot's first message, that this node sends messages in `slot` and which QBFT
+    /// instances it starts. Both go to disk in one write. A node in a standby group (several nodes that run
+    /// one operator) stores only the QBFT instances, because the group already records that it uses the slot.
     async fn persist_slot_start(&self, slot: Slot, assigned: &mut [(CommitteeId, SlotAssignments)]) {
         let is_used = !assigned.is_empty() && self.context.identity.claimed_slots().is_none();
         let mut duties = Vec::new();
@@ -403,8 +407,9 @@ impl Schedule {
         record_consensus_starts(&self.context.signer, slot, is_used.then_some(self.used.reach), duties).await;
     }
 
-    /// Records `duties` as scheduled in the duty ledger, each under its own slot. A duty that a contract
-    /// event triggered can have a slot in the past.
+    /// Records `duties` as scheduled in the duty ledger, each under its own slot. That slot can be in the
+    /// past for a voluntary exit or a fee recipient change, where it is derived from the contract event's
+    /// block.
     fn record_scheduled(&self, committee: CommitteeId, duties: &[ValidatorDuty]) {
         let slots: BTreeSet<_> = duties.iter().map(|duty| duty.slot).collect();
         for slot in slots {
@@ -437,7 +442,8 @@ impl Schedule {
         proposals.retain(|(_, duty)| !forks.iter().any(|fork| fork.forbids(self.epoch_of(duty.slot))));
         let plans = plan::plan_preferences(&self.plan_inputs(snapshot), &proposals);
         for (duty, preferences) in plans.values().flat_map(|plan| &plan.preferences) {
-            // Log the values that a quorum must agree on, so that operators can compare them.
+            // Log the gas limit and fee recipient. A quorum of operators must sign the same two values, so
+            // operators need to compare them if the duty fails.
             tracing::info!(
                 proposal = %duty.slot, validator = %duty.validator_index, gas_limit = preferences.target_gas_limit,
                 fee_recipient = %preferences.fee_recipient, follows_committee = self.context.proposals.gas_limit.is_none(),
@@ -525,8 +531,8 @@ impl Schedule {
             head = wait_for_head(&mut self.heads, slot) => Some(head),
             _ = &mut clock_says => None,
         };
-        // A head event for a later slot means that our clock is behind. The duties still start at once, but
-        // ignore that head, as if their timer had fired.
+        // A head event for a later slot means that our clock is behind. Start the duties at once, but treat
+        // them as started by the attestation deadline, not by that head event.
         let head = first.filter(|head| head.slot == slot);
         let start = head.map_or(Start::CLOCK, |head| Start {
             cause: StartCause::HeadEvent,
@@ -596,9 +602,9 @@ impl Schedule {
         plan::plan(&known, slot)
     }
 
-    /// Returns the inputs for planning duties that are not slashable. The `may_attest` and `may_propose`
-    /// callbacks in the result always return `false`, so a caller that plans attestations or blocks must
-    /// replace these two.
+    /// Returns the inputs for planning duties that are not slashable. The slashing protection callbacks
+    /// `may_attest` and `may_propose` always return `false` here. To plan attestations or blocks, the caller
+    /// must replace them with real checks.
     fn plan_inputs<'a>(&'a self, Snapshot { directory, statuses }: &'a Snapshot) -> PlanInputs<'a> {
         let rules = self.context.clock.rules();
         PlanInputs {

@@ -47,8 +47,8 @@ pub(crate) struct SlotAssignments {
 }
 
 impl RunnerFactory<'_> {
-    /// Builds the runners for all duties of `plan`. From the Boole fork on, one runner does the aggregation
-    /// for the whole committee. Before that fork, each validator has its own aggregation runner.
+    /// Builds the duty runners for all duties of `plan`. From the Boole fork on, one runner does the
+    /// aggregation for the whole committee. Before that fork, each validator has its own aggregation runner.
     pub(crate) fn assign(&self, plan: &Plan) -> SlotAssignments {
         let mut assigned = SlotAssignments::default();
         if !plan.committee_duties.is_empty() {
@@ -99,8 +99,8 @@ impl RunnerFactory<'_> {
         assigned
     }
 
-    /// Returns a tracker that finds out which gas limit the other operators sign in a registration or
-    /// proposer preferences duty. Returns `None` for other duties.
+    /// Returns a counter of gas limit votes: it tracks which gas limit each other operator signs in a
+    /// validator registration or proposer preferences duty. Returns `None` for other duties.
     fn gas_limit_votes(&self, runner: &DutyRunner) -> Option<GasLimitVotes> {
         let domain = |kind| self.rules.beacon.domain(kind, self.rules.network.epoch_of(runner.slot()));
         let draft = if let DutyRunner::SignOnly(runner) = runner {
@@ -138,8 +138,8 @@ impl RunnerFactory<'_> {
         }
     }
 
-    /// Adds a runner for a duty that is signed without QBFT consensus. The duty signs the proposer
-    /// preferences in `preferences` if that is `Some`, and a payload attestation otherwise.
+    /// Adds a runner for a sign-only duty, which is signed without QBFT consensus. The duty signs the
+    /// proposer preferences in `preferences` if that is `Some`, and a payload attestation otherwise.
     fn add_sign_only(
         &self,
         plan: &Plan,
@@ -182,7 +182,8 @@ impl RunnerFactory<'_> {
         qbft::Committee::new(self.own, members, thresholds)
     }
 
-    /// Returns the fork, committee and keys with which a duty of this role and slot runs.
+    /// Returns the configuration that is common to the duty runners that use QBFT: the SSV fork, committee,
+    /// leader rule and keys for this role and slot.
     fn common_setup(&self, role: RunnerRole, slot: Slot, keys: Arc<CommitteeKeys>) -> CommonSetup {
         CommonSetup {
             fork: self.rules.network.fork_at(slot),

@@ -13,9 +13,9 @@ use crate::committee::duties::run::RunId;
 use crate::committee::routes::Routes;
 use crate::state::exits::ExitDuty;
 
-/// Ends the duties of voluntary exits that were cancelled or are already on chain. Returns the background
-/// task, if any, that deletes the requests of the on-chain exits from the slashing protection database. The
-/// schedule does not wait for that task.
+/// Ends the duties of voluntary exits that were cancelled or are already on chain. The requests of on-chain
+/// exits are deleted from the slashing protection database in a background task, whose handle is returned.
+/// The scheduler does not wait for it.
 pub(crate) async fn end_finished_exits(context: &Arc<Context>, routes: &Routes) -> Option<JoinHandle<()>> {
     for (exit, duty) in context.exits.drop_cancelled().await {
         let is_on_chain = context.statuses.has_exit_epoch(duty.validator);

@@ -13,9 +13,8 @@ use crate::state::duty_cache::DutyCache;
 use crate::state::heads::SeenHead;
 use crate::state::recent_heads::RecentHead;
 
-/// Dividing the slot length by this number gives a margin (1 s of 12 s). A block counts as timely if it
-/// arrives at least that long before attestations are due. The margin allows for other nodes that receive the
-/// block later than we do.
+/// A block counts as timely if it arrives at least `slot length / this divisor` (1 s on mainnet) before
+/// attestations are due. The margin allows for attesters that receive the block later than we do.
 const TIMELY_MARGIN_SLOT_DIVISOR: u64 = 12;
 
 /// The task that handles the head, reorg and finality events of the beacon nodes.
@@ -91,8 +90,8 @@ fn is_in_future(head: Slot, now: Slot) -> bool {
     head > now.next()
 }
 
-/// Returns `true` if a head event of slot `head` should replace the stored one of slot `newest`. It does if
-/// `head` is later, or if `newest` is in the future because our clock was set back.
+/// Returns `true` if a head event of slot `head` is newer than the stored head event of slot `newest`. Also
+/// returns `true` if `newest` is in the future, which happens after our clock was set back.
 fn is_newer_head(newest: Option<Slot>, head: Slot, now: Slot) -> bool {
     newest.is_none_or(|newest| head > newest || is_in_future(newest, now))
 }

@@ -17,8 +17,9 @@ use crate::safety::lease::{ClaimedSlots, SlotClaim};
 /// it the active instance.
 const LEASE_POLLS_PER_SLOT: u64 = 96;
 
-/// Returns `true` if the slot that the standby group's active instance last claimed for its duties is within
-/// [`MAX_ABSENCE_SLOTS`] of `slot`. The safety check results stored in an older claim are not trusted.
+/// Returns `true` if `claim`, a standby group member's reservation of a slot's duties, is at most
+/// [`MAX_ABSENCE_SLOTS`] from `slot`. A claim also carries the results of the duplicate instance and
+/// doppelganger checks, which we reuse only if it is recent.
 fn is_claim_recent(claim: &SlotClaim, slot: Slot) -> bool {
     slot.get().abs_diff(claim.slot.get()) <= MAX_ABSENCE_SLOTS
 }
@@ -91,17 +92,18 @@ impl Schedule {
         self.context.signer.last_committee_duty_slots(committees).await.into_iter().flatten().max()
     }
 
-    /// Searches for a duplicate instance of this operator outside the standby group. This instance must claim
-    /// a slot in the group before it sends a probe message in it, so the search stops if a claim fails.
-    /// Returns the slot in which the search found no duplicate, or `None` if it did not get that result.
+    /// Searches for a duplicate instance of this operator outside the standby group. Returns the slot in
+    /// which the search found no duplicate, or `None` if it did not get that result. A group member may send
+    /// messages only in slots that it has claimed (reserved), so the search stops if a claim fails.
     async fn search_for_duplicate(&self, searcher: &DuplicateSearcher, own: &ClaimedSlots) -> Option<Slot> {
         let claim_next = || async move {
             let slot = self.context.clock.slot().next();
             own.lease.tick();
             own.claim(SlotClaim { slot, is_alone: false, cleared: None }).await.then_some(slot)
         };
-        // Claim the slot before the search begins, because the search takes this node off the network for a
-        // while. The claim fails if this instance lost the standby group's lease while it was suspended.
+        // Claim (reserve) the next slot in the standby group first, so that only the active instance starts
+        // the search, which takes it off the network for a while. An instance that was suspended may have
+        // lost the group's lease without noticing, and its claim then fails.
         let mut claimed = claim_next().await?;
         tracing::info!(
             "checking for a duplicate instance of this operator outside the standby group before starting duties"
@@ -127,9 +129,9 @@ impl Schedule {
         silent
     }
 
-    /// Handles a slot in which another instance of the standby group is active. That instance starts the
-    /// slot's registrations and proposer preferences. This one records them as started, so that it does not
-    /// send them again after a takeover.
+    /// Stands by during a slot in which another instance of the standby group is active. That instance starts
+    /// the slot's validator registrations and proposer preferences. We record them as started, so that we do
+    /// not send them a second time if we take over.
     async fn stand_by(&mut self, slot: Slot, recent: Option<SlotClaim>) {
         self.context.guards.results.expire_on_standby(slot);
         if recent.is_some_and(|claim| claim.slot == slot && (claim.is_alone || self.searcher.is_none())) {

@@ -58,8 +58,8 @@ pub(crate) struct Plan {
     pub payload_attestations: Vec<ValidatorDuty>,
     /// Proposer preferences for later slots, from Gloas on.
     pub preferences: Vec<(ValidatorDuty, ProposerPreferences)>,
-    /// The data that authenticates a proposer to the builders that it contacts directly. Each proposer signs
-    /// it along with its proposer preferences.
+    /// The data that a proposer signs, along with its proposer preferences, to authenticate itself to the
+    /// builders that it contacts directly.
     pub auth_data: Vec<AuthData>,
     /// `true` if this node has no gas limit configured, so its registrations and proposer preferences adopt
     /// the one that the other operators sign.
@@ -119,9 +119,9 @@ pub(crate) fn plan(inputs: &PlanInputs<'_>, slot: Slot) -> BTreeMap<CommitteeId,
     plans.0
 }
 
-/// Plans the proposer preferences for our upcoming `proposals`, each given with its dependent root. Uses the
-/// gas limit that applies in the proposal's epoch, because all operators must sign the same gas limit and fee
-/// recipient.
+/// Plans the proposer preferences for our upcoming `proposals`, each given with its dependent root. All
+/// operators must sign the same gas limit, so it is chosen by the proposal's epoch and not by the time of
+/// signing.
 pub(crate) fn plan_preferences(
     inputs: &PlanInputs<'_>,
     proposals: &[(Root, ProposerDuty)],
@@ -204,9 +204,10 @@ pub(crate) fn plan_exits(
     exits.iter().map(|exit| (*exit, plan(exit))).collect()
 }
 
-/// Plans the validator registrations caused by fee recipient changes. `changes` gives each owner's duty slot,
-/// which may be before the current slot `now`. Skips a validator whose periodic registration was due in or
-/// after that duty slot, because peers accept a validator's registrations only in slot order.
+/// Plans the validator registrations caused by fee recipient changes. `changes` maps each owner to the slot
+/// of its registration duty, which may be before the current slot `now`. A validator is skipped if its
+/// periodic registration was due in or after that slot: peers accept a validator's registrations only in
+/// increasing slot order, and would drop this one.
 pub(crate) fn plan_recipient_changes(
     inputs: &PlanInputs<'_>,
     changes: &BTreeMap<Address, Slot>,
@@ -250,10 +251,11 @@ impl PlanInputs<'_> {
         self.active_own_validator(key, |validator| validator.attests_in(epoch))
     }
 
-    /// Plans the slot's attestations, and an aggregation duty for every attester in case it is selected. If
-    /// slashing protection forbids our key share to attest while the other operators can, the aggregation is
-    /// still planned, since aggregates are not slashable. Otherwise this node as QBFT leader would leave the
-    /// validator out of the committee's aggregates.
+    /// Plans the slot's attestations, and an aggregation duty for every attester in case it is selected.
+    ///
+    /// The aggregation is planned even if slashing protection stops only our key share from attesting, since
+    /// aggregates are not slashable. The other operators still attest for that validator. If we were the QBFT
+    /// leader and had not planned its aggregation, our proposal would omit its aggregate.
     fn add_attestations(&self, slot: Slot, plans: &mut Plans) {
         let epoch = self.epoch_of(slot);
         for duty in self.duty_cache.attesters(epoch, slot) {
@@ -270,10 +272,12 @@ impl PlanInputs<'_> {
         }
     }
 
-    /// Returns `true` if none of the operators attests for the validator: in epoch 0, or in the waiting
-    /// period after its registration. During that period, slashing protection also forbids the key share to
-    /// propose ([`vault::Floor::assigned`]), so this function checks for that. A restore or a takeover
-    /// affects only this node, and forbids blocks for just one slot.
+    /// Returns `true` if no operator of the committee attests for the validator: in epoch 0, or in the
+    /// waiting period after the validator's registration on the SSV contract.
+    ///
+    /// The waiting period is recognised by slashing protection forbidding blocks too
+    /// ([`vault::Floor::assigned`]). In contrast, a database restore or a standby takeover, which stops only
+    /// this node from attesting, forbids blocks for just one slot.
     fn no_operator_attests(&self, own: &OwnValidator, slot: Slot) -> bool {
         self.epoch_of(slot) == Epoch(0) || !(self.may_propose)(own.share, slot)
     }
@@ -283,8 +287,10 @@ impl PlanInputs<'_> {
     ///
     /// In the last slot of a sync committee period, the next period's members sign, because the messages go
     /// into that period's first block. A newly registered validator starts in the next epoch, as on the other
-    /// operators' nodes. Nothing is planned in epoch 0: the operators agree on the block root as part of a
-    /// beacon vote, and no vote is valid there, since its source must precede its target.
+    /// operators' nodes.
+    ///
+    /// Nothing is planned in epoch 0. The block root to sign is agreed as part of a `BeaconVote`, whose
+    /// source epoch must be lower than its target epoch. That is impossible when the target is epoch 0.
     fn add_sync_messages(&self, slot: Slot, plans: &mut Plans) {
         let (network, epoch) = (&self.rules.network, self.epoch_of(slot));
         if epoch == Epoch(0) {
@@ -317,16 +323,18 @@ impl PlanInputs<'_> {
         }
     }
 
-    /// Plans the block proposals of our validators in `slot`. Skips a new or restored key share that may not
-    /// sign blocks yet.
+    /// Plans the block proposals of our validators in `slot`. Skips a validator if slashing protection does
+    /// not let its key share sign blocks yet, because the share was just registered or restored from a
+    /// backup.
     fn add_proposals(&self, slot: Slot, plans: &mut Plans) {
         let epoch = self.epoch_of(slot);
         for duty in self.duty_cache.proposers(epoch, slot) {
             let Some(own) = self.own_attester(&duty.public_key, epoch) else {
                 continue;
             };
-            // A new or restored share may propose within two epochs. If slashing protection forbids blocks
-            // for longer, something is wrong: plan the proposal anyway, so that its failure is reported.
+            // Slashing protection pauses a newly registered or restored key share for at most two epochs, and
+            // we skip its proposals in that time. A longer pause indicates a fault, so plan the proposal
+            // anyway: signing is then refused, and the duty is reported as failed.
             let after_waiting = self.rules.network.first_slot(epoch.saturating_add(2));
             if (self.may_propose)(own.share, slot) || !(self.may_propose)(own.share, after_waiting) {
                 plans.for_validator(own, duty.validator_index).proposals.push((&duty).into());
@@ -347,8 +355,8 @@ impl PlanInputs<'_> {
         }
     }
 
-    /// Returns our validators that send validator registrations to builders: those that are not liquidated
-    /// and will be active in [`REGISTRATION_EPOCHS`] epochs. Empty if builders are disabled.
+    /// Returns the registrants: our validators that register with builders. These are not liquidated, and
+    /// will be active in [`REGISTRATION_EPOCHS`] epochs. Empty if builders are disabled.
     fn registrants(&self, now: Slot) -> impl Iterator<Item = (&Arc<OwnValidator>, ValidatorIndex)> {
         let ahead = self.epoch_of(now).saturating_add(REGISTRATION_EPOCHS);
         let running = self.directory.own_validators().filter(|own| self.proposals.builder && !own.liquidated);
@@ -366,9 +374,9 @@ impl PlanInputs<'_> {
         now.get().saturating_add(cycle).saturating_sub(turn).checked_rem(cycle)
     }
 
-    /// Plans one validator registration with duty slot `slot`, unless that slot is in Gloas or later, where
-    /// proposer preferences replace registrations. The gas limit is that of the current slot `now`, as in the
-    /// Go node.
+    /// Plans one validator registration for duty slot `slot`. Does nothing from Gloas on, where proposer
+    /// preferences replace registrations. As in the Go node, it uses the gas limit that applies in the
+    /// current slot `now`, not in `slot`.
     fn add_registration(
         &self,
         own: &Arc<OwnValidator>,

@@ -12,8 +12,8 @@ use crate::state::costs::Cost;
 use crate::state::directory::Directory;
 use crate::state::ranks::{Cluster, Rank, TrackRecords};
 
-/// A committee duty's outcome is counted towards its cluster's scheduling priority this many slots after the
-/// duty's slot. By then, the slot after the duty has ended too.
+/// The number of slots after which a committee duty's outcome is counted towards its cluster's scheduling
+/// priority. This gives the duty its own slot and the next one to finish.
 const SCORE_AFTER_SLOTS: u64 = 2;
 
 /// Keeps each cluster's scheduling priority ([`Rank`]) up to date. Also tells the network layer to prioritise
@@ -56,8 +56,9 @@ impl Ranking {
         }
     }
 
-    /// Records each cluster's duty outcomes from [`SCORE_AFTER_SLOTS`] slots ago. They determine the
-    /// cluster's scheduling priority, and count towards the work that it has caused.
+    /// Records each cluster's duty outcomes from [`SCORE_AFTER_SLOTS`] slots ago. Successes and failures
+    /// determine the cluster's scheduling priority. Each duty is also added to its owner's workload
+    /// statistics.
     fn score_slot(&mut self, context: &Context, directory: &Directory, now: Slot) {
         let (slot, mut duties) = (now.saturating_sub(SCORE_AFTER_SLOTS), Vec::new());
         context.ledger.update_slot(slot, |entry, _| {
@@ -83,8 +84,9 @@ impl Ranking {
     }
 }
 
-/// Returns the subnets on which the clusters with the highest priority ([`Rank::Established`]) attest. Empty
-/// if that is all of our subnets, since there is then nothing to prioritise.
+/// Returns the gossip subnets that the network layer should prefer: those on which our highest-priority
+/// clusters ([`Rank::Established`]) attest. Empty if that is all of our subnets, since there is then nothing
+/// to prefer.
 pub(crate) fn preferred_subnets(context: &Context, directory: &Directory, now: Slot) -> BTreeSet<SubnetId> {
     if !directory.has_several_owners {
         return BTreeSet::new();

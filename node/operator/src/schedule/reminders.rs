@@ -15,9 +15,9 @@ use crate::clock::unix_millis;
 use crate::committee::context::Context;
 use crate::state::duty_cache::DutyCache;
 
-/// The times in each slot at which to check whether fee recipients or proposer preferences must be resent, in
-/// twelfths of the slot. The first check comes before beacon nodes start to prepare the next payload, at
-/// 8/12. The second is for a beacon node that was offline during the first.
+/// When to check, in each slot, whether fee recipients or proposer preferences must be resent. Each value is
+/// an offset in twelfths of a slot. The first check precedes the beacon nodes' preparation of the next
+/// payload, which starts at 8/12. The second reaches a beacon node that was offline during the first.
 const LOOKS: [u64; 2] = [6, 11];
 
 /// The task that resends fee recipients and proposer preferences to the beacon nodes.
@@ -90,8 +90,8 @@ impl Context {
                 && let Err(error) = self.beacon.submit_proposer_preferences(preferences).await
             {
                 tracing::debug!(%error, count = preferences.len(), "proposer preferences not taken again");
-                // Do not resend proposer preferences that the beacon nodes rejected, because a beacon node
-                // may reject them as duplicates of those that it already has.
+                // Retry later, unless the beacon nodes rejected the proposer preferences. A rejection may
+                // only mean that a beacon node already has them.
                 if !error.is_refused() {
                     self.preferences.mark_for_resubmission();
                 }

@@ -22,7 +22,8 @@ const REMOVED_KEPT: usize = 1024;
 const MAX_LOGGED_VALIDATORS: usize = 32;
 
 types::named_enum! {
-    /// Whether this node performs duties for a validator, and if not, the broad reason.
+    /// A validator's condition on this node: ready for duties, or the broad reason why not (such as
+    /// liquidated or exiting).
     #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
     pub enum Condition {
         /// The validator is active, and this node performs its duties.
@@ -43,7 +44,8 @@ types::named_enum! {
 /// The reason why one of our key shares is unusable for signing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Unusable {
-    /// Our key share, as the owner registered it on the SSV contract, failed one of the registry's checks.
+    /// Our key share, as the owner registered it on the SSV contract, cannot be used. For example, it does
+    /// not decrypt with our operator key, or does not match its public key.
     Share(ShareFault),
     /// The validator's registration on the SSV contract contains an invalid public key.
     Keys,
@@ -71,7 +73,7 @@ impl fmt::Display for Unusable {
     }
 }
 
-/// The detailed reason for a validator's [`Condition`].
+/// The detailed cause of a validator's [`Condition`]: why this node does or does not perform its duties.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cause {
     /// The validator is active.
@@ -86,7 +88,7 @@ pub enum Cause {
     UnknownToTheChain,
     /// The validator awaits activation. Holds the activation epoch if that is known.
     Pending(Option<Epoch>),
-    /// The beacon nodes report a validator status that this version does not recognise.
+    /// The beacon nodes report a validator status that this release of Capstan does not recognise.
     UnknownStatus,
     /// The validator is exiting. Holds its exit epoch, until which it still has duties.
     LeavesIn(Epoch),
@@ -173,8 +175,8 @@ pub struct Assigned {
     pub committee: CommitteeId,
     /// The reason for the validator's current condition.
     pub cause: Cause,
-    /// Whether the validator was slashed and its stake is not yet withdrawable. This is a separate field
-    /// because `cause` holds only one reason, which may be a liquidation or an unusable share instead.
+    /// Whether the validator was slashed and its stake is not yet withdrawable. `cause` cannot always show
+    /// this, because it reports a liquidation or an unusable key share in preference to a slashing.
     pub slashed: bool,
     /// `Some` while doppelganger protection withholds the validator's attestations and blocks. The value is
     /// `true` if the validator was seen to be live during that time.
@@ -246,8 +248,8 @@ pub(crate) fn own_conditions(
     all
 }
 
-/// Each validator's last known [`Condition`], the removed validators, and how often each condition was
-/// entered.
+/// The history of our validators' [`Condition`]s: each validator's last one, the removed validators, and a
+/// count of changes to each condition.
 #[derive(Debug, Default)]
 struct ConditionHistory {
     last: BTreeMap<PublicKeyBytes, Assigned>,
@@ -256,8 +258,8 @@ struct ConditionHistory {
 }
 
 impl ConditionHistory {
-    /// Returns the slashed validators that were not slashed at the last update. After a restart that is all
-    /// slashed validators, since the slashing may have happened while the node was down.
+    /// Returns the validators that are slashed now but were not at the last update. The first update after a
+    /// restart returns all slashed validators, since they may have been slashed while the node was down.
     fn newly_slashed<'a>(&self, now: &'a [Assigned]) -> Vec<&'a Assigned> {
         let was_slashed =
             |one: &Assigned| self.last.get(&one.public_key).is_some_and(|before| before.slashed);
@@ -310,7 +312,8 @@ impl Conditions {
         seen.last = now;
     }
 
-    /// Returns how many times a validator has entered `condition` since the node started.
+    /// Returns how many times any of our validators changed to `condition` (such as liquidated) since the
+    /// node started.
     pub(crate) fn times_entered(&self, condition: Condition) -> u64 {
         self.0.lock().entered.get(&condition).copied().unwrap_or(0)
     }

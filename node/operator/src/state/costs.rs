@@ -16,7 +16,7 @@ use crate::state::directory::Directory;
 const BUCKET_SLOTS: u64 = 8;
 const BUCKETS: u64 = 8;
 
-/// The work caused by a set of duties: signatures, messages and processor time.
+/// The cost of a set of duties to this node: the numbers of duties and messages, and the CPU time.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Cost {
     /// The number of scheduled duties, including aggregation duties for which the validator was not selected.
@@ -78,8 +78,8 @@ type Buckets = BTreeMap<u64, HashMap<Payer, Cost>>;
 pub(crate) struct Costs(Mutex<Buckets>);
 
 impl Costs {
-    /// Records `cost` as work (duties, messages, processor time) that the cluster or committee `payer` caused
-    /// in the slot `now`.
+    /// Charges `cost` (duties, messages, CPU time) to `payer`, the cluster or committee that caused the work
+    /// in slot `now`.
     pub(crate) fn charge(&self, now: Slot, payer: Payer, cost: Cost) {
         self.recent_buckets(now)
             .entry(now.get() / BUCKET_SLOTS)
@@ -89,8 +89,8 @@ impl Costs {
             .add(cost);
     }
 
-    /// Records the work of signing or validating a message, under the committee or cluster whose duty it
-    /// belongs to.
+    /// Charges the cost of signing or validating a message to the committee or cluster whose duty it belongs
+    /// to.
     pub(crate) fn charge_message(&self, now: Slot, directory: &Directory, id: &MessageId, cost: Cost) {
         if id.role().is_committee_role() {
             self.charge(now, (id.committee_id(), None), cost);

@@ -59,7 +59,8 @@ pub(crate) struct Registered {
     pub liquidated: bool,
 }
 
-/// A snapshot of the SSV contract's operators, committees and validators at one execution block.
+/// The *directory* is a snapshot of the SSV contract's operators, committees and validators at one execution
+/// block.
 #[derive(Debug, Clone, Default)]
 pub struct Directory {
     /// The number of the last execution block applied to this snapshot.
@@ -93,17 +94,19 @@ impl Directory {
         self.own.get(key)
     }
 
-    /// Returns the validator with this key, if it is ours and its cluster is not liquidated.
+    /// Returns the validator with this key if it is *running*: we hold a share of it, and its cluster is not
+    /// liquidated.
     pub(crate) fn running(&self, key: &PublicKeyBytes) -> Option<&Arc<OwnValidator>> {
         self.own(key).filter(|own| !own.liquidated)
     }
 
-    /// Returns `true` if the validator is ours and its cluster is not liquidated.
+    /// Returns `true` if the validator is *running*: we hold a share of it, and its cluster is not
+    /// liquidated.
     pub(crate) fn is_running(&self, key: &PublicKeyBytes) -> bool {
         self.running(key).is_some()
     }
 
-    /// Iterates over our validators whose clusters are not liquidated.
+    /// Iterates over our *running* validators: those whose clusters are not liquidated.
     pub(crate) fn running_validators(&self) -> impl Iterator<Item = &Arc<OwnValidator>> {
         self.own.values().filter(|own| !own.liquidated)
     }
@@ -118,9 +121,9 @@ impl Directory {
         self.committees.values().filter(|committee| committee.ours)
     }
 
-    /// Returns the subnets of our committees in `fork`. A node without committees joins the subnet derived
-    /// from its operator id alone, so that it has peers and relays messages from the start. The Go node picks
-    /// such a subnet at random (`operator/node.go`). Deriving it keeps our subscription the same across
+    /// Returns the gossip subnets of our committees in `fork`. A node without committees still joins one
+    /// subnet, so that it has peers and relays messages from the start. The Go node picks that subnet at
+    /// random (`operator/node.go`). We derive it from our operator id, so that it stays the same across
     /// restarts.
     pub(crate) fn subnets(&self, fork: SsvFork) -> BTreeSet<SubnetId> {
         let own: BTreeSet<_> =

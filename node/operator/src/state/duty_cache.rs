@@ -24,14 +24,14 @@ const KEPT_PERIODS: usize = 2;
 /// A set of validator indices.
 pub(crate) type IndexSet = BTreeSet<ValidatorIndex>;
 
-/// The rule for when cached duties cover a set of validators: they were fetched for exactly that set, or for
-/// a superset of it.
+/// Decides whether cached duties can be reused for a set of validators: the cache must cover exactly that
+/// set, or at least that set.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Coverage {
     Exactly,
-    /// Duties fetched for a superset of the validators are enough. Used when the node serves several owners.
-    /// Otherwise one owner could force a refetch of everyone's duties in every block, by removing a validator
-    /// each time.
+    /// Cached duties are reused even if some of their validators have since been removed. Used when the node
+    /// serves several owners. Otherwise one owner could remove a validator in every block, and so force a
+    /// refetch of all owners' duties each time.
     AtLeast,
 }
 
@@ -62,9 +62,9 @@ struct EpochEntry<T> {
     duties: T,
 }
 
-/// A cache of one kind of duties, by epoch. It keeps the [`KEPT_EPOCHS`] epochs nearest to the one written
-/// last. If it kept the highest epochs instead, entries written while our clock was far ahead would never be
-/// evicted.
+/// A cache of one kind of duties, by epoch. It keeps the [`KEPT_EPOCHS`] epochs nearest to the most recently
+/// stored epoch. Keeping the highest epochs instead would be wrong: if our clock was once far ahead, entries
+/// for future epochs would displace the current ones.
 #[derive(Debug, Default)]
 struct EpochCache<T>(BTreeMap<Epoch, EpochEntry<T>>);
 
@@ -149,9 +149,10 @@ impl DutyCache {
     }
 
     /// Marks cached duties as stale if their dependent root differs from the one in the head event `head`,
-    /// which is in `epoch`. Returns the epochs that became stale. Duties that are refetched afterwards are
-    /// not checked against this head again, so beacon nodes on different branches cannot cause endless
-    /// refetching.
+    /// which is in `epoch`. Returns the epochs that became stale.
+    ///
+    /// Each head event is checked only once, and not again after the refetch. So if the event and the duties
+    /// come from beacon nodes on different branches, we do not refetch in an endless loop.
     pub(crate) fn invalidate(&self, epoch: Epoch, head: &Head) -> BTreeSet<Epoch> {
         let (previous, current) = (head.previous_duty_dependent_root, head.current_duty_dependent_root);
         let next = epoch.saturating_add(1);
@@ -167,17 +168,18 @@ impl DutyCache {
                 stale.insert(epoch);
             }
         }
-        // For the next epoch's proposer duties, a beacon node may report its head at the time of the request
-        // as the dependent root, so comparing that root proves nothing. These duties really depend on the
-        // head event's `current_duty_dependent_root`, so treat them as stale only when that root changes.
+        // A beacon node may return the next epoch's proposer duties with its current head as their dependent
+        // root. That root changes with every block, so a mismatch does not prove a reorg. Mark these duties
+        // as stale only if `current_duty_dependent_root` has changed since the last head event, or the next
+        // epoch's other duties have just become stale.
         let before = cached.decisive.replace((epoch, current));
         let is_reorg = before.is_some_and(|(of, root)| of == epoch && root != current);
         if (is_reorg || stale.contains(&next)) && cached.proposers.invalidate(next, &[current]) {
             stale.insert(next);
         }
-        // The current epoch's proposer duties may match either of the head event's dependent roots. From Fulu
-        // on, proposers are known an epoch ahead, so a beacon node may report the same dependent root for
-        // them as for attester duties.
+        // Accept either of the head event's dependent roots for the current epoch's proposer duties. Before
+        // Fulu they depend on `current_duty_dependent_root`. From Fulu on, proposers are fixed an epoch
+        // earlier, so a beacon node may report `previous_duty_dependent_root` instead.
         if cached.proposers.invalidate(epoch, &[previous, current]) {
             stale.insert(epoch);
         }
@@ -204,8 +206,8 @@ impl DutyCache {
         self.read().preferences.fresh(epoch).is_some()
     }
 
-    /// Returns whether the validator has a proposal in `slot` to send preferences for, or `None` if the
-    /// cached duties are missing or stale.
+    /// Returns whether the validator may send proposer preferences for `slot`, which requires that it
+    /// proposes in that slot. Returns `None` if the cached proposer duties are missing or stale.
     pub(crate) fn may_send_preferences(
         &self,
         epoch: Epoch,

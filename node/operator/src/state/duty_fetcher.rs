@@ -36,9 +36,9 @@ pub(crate) struct DutyFetcher {
     pub wake_fetcher: Arc<Notify>,
 }
 
-/// The fee recipients or subscriptions last sent to the beacon nodes, with the epoch and the value of the
-/// [`BeaconNodes::uninformed`] counter at that time. The counter rises whenever a beacon node may have lost
-/// such data, as on a restart. The request is sent again when the data, epoch or counter changes.
+/// The fee recipients or subnet subscriptions last sent to the beacon nodes, with the epoch and the value of
+/// [`BeaconNodes::uninformed`] at that time. That counter rises whenever a beacon node may have lost such
+/// data, as on a restart. The request is resent when any of the three changes.
 type LastRequest<T> = Option<(Epoch, u64, T)>;
 
 /// The fee recipients and subnet subscriptions that were last sent to the beacon nodes.
@@ -134,9 +134,9 @@ impl DutyFetcher {
         DirectoryView::update(&self.registry_view, &self.directory, &self.statuses);
     }
 
-    /// Waits for the signal `wakeup`, and returns `true` when it arrives. If the last request failed, returns
-    /// `false` after half a slot without a signal, so that the caller retries. A retry in the next slot would
-    /// be too late for a proposal in that slot.
+    /// Waits for the signal `wakeup`, and returns `true` when it arrives. If the last request failed, gives
+    /// up after half a slot and returns `false`, so that the caller retries early. Retrying only at the start
+    /// of the next slot would fetch that slot's proposer duty too late.
     async fn wait_for_wakeup(&self, wakeup: &Notify, has_failed: bool) -> bool {
         if has_failed {
             let half = Duration::from_millis(self.clock.slot_millis() / 2);
@@ -186,8 +186,9 @@ impl DutyFetcher {
         let uninformed = *self.beacon.uninformed().borrow();
         let (directory, known) = (self.directory.load_full(), self.statuses.all());
         let now = (epoch, uninformed, fee_recipients(&directory, &known, epoch));
-        // If the node serves several owners, do not resend the list of fee recipients if its only change is
-        // that validators were removed. Otherwise one owner could force a resend in every block.
+        // If the node serves several owners, do not resend the fee recipients just because validators were
+        // removed. Otherwise one owner could remove a validator in every block, and so force a resend of all
+        // owners' fee recipients each time.
         let has_all = |told: &[_]| now.2.iter().all(|one| told.binary_search(one).is_ok());
         let is_told = sent.recipients.as_ref().is_some_and(|told| {
             *told == now
@@ -344,7 +345,8 @@ impl DutyFetcher {
         Ok(())
     }
 
-    /// Returns the rule for whether cached duties cover our validators: exactly, or as a superset.
+    /// Returns the [`Coverage`] rule: whether cached duties must have been fetched for exactly our
+    /// validators, or at least for them.
     fn coverage(&self) -> Coverage {
         Coverage::for_registry(&self.directory.load())
     }
@@ -414,8 +416,8 @@ impl DutyFetcher {
     }
 }
 
-/// Turns an error into `Ok`, with a warning, if every beacon node rejected the request as invalid. The
-/// request then counts as sent, and is repeated only when its content changes or in the next epoch.
+/// Ignores the error, with a warning, if every beacon node rejected the request as invalid. The request then
+/// counts as sent, and is repeated only when its content changes or in the next epoch.
 fn ignore_rejection(result: Result<(), BeaconError>) -> Result<(), BeaconError> {
     match result {
         Err(error) if error.is_final() => {
@@ -451,8 +453,9 @@ fn fee_recipients(directory: &Directory, known: &Statuses, epoch: Epoch) -> Vec<
 
 /// Returns the epochs for which to request sync committee duties: `epoch`, and one in the next period when
 /// that is near. The next period is needed early because its members already sign in the last slot before it.
-/// At most one epoch per period is returned. Two epochs could have different eligible validators, and their
-/// responses would keep replacing each other in the cache.
+///
+/// At most one epoch per period is returned, because the cache holds one entry per period. Requests for two
+/// epochs could list different validators, and each would keep overwriting the other's entry.
 fn sync_request_epochs(network: &NetworkRules, epoch: Epoch) -> Vec<Epoch> {
     let ahead = epoch.saturating_add(PERIOD_AHEAD_EPOCHS);
     let next = (network.sync_period_of(ahead) != network.sync_period_of(epoch)).then_some(ahead);

@@ -22,8 +22,8 @@ impl DutyView for DutyCacheView<'_> {
         to_knowledge(self.duty_cache.proposes(self.rules.epoch_of(slot), slot, validator))
     }
 
-    /// Returns whether the validator may send proposer preferences for `slot`, because it proposes in that
-    /// slot.
+    /// Returns whether the validator may tell builders its proposer preferences for `slot`, which requires
+    /// that it proposes in that slot.
     fn tells_builders(&self, slot: Slot, validator: ValidatorIndex) -> DutyKnowledge {
         to_knowledge(self.duty_cache.may_send_preferences(self.rules.epoch_of(slot), slot, validator))
     }
@@ -41,8 +41,8 @@ impl DutyView for DutyCacheView<'_> {
     }
 }
 
-/// Converts the result of a duty cache lookup to a [`DutyKnowledge`]. `None` means that the duties have not
-/// been fetched.
+/// Converts a duty cache lookup to a [`DutyKnowledge`]: the validator has the duty, does not have it, or
+/// (`None`) the duties are not fetched yet.
 const fn to_knowledge(has_duty: Option<bool>) -> DutyKnowledge {
     match has_duty {
         Some(true) => DutyKnowledge::Yes,

@@ -3,8 +3,9 @@
 
 use types::{ChainRules, Epoch, Slot};
 
-/// The number of epochs over which one refresh of all other operators' validators is spread. The beacon chain
-/// schedules an activation five epochs ahead, so we learn of it before the validator becomes active.
+/// The statuses of all other operators' validators are refreshed once in this many epochs. The beacon chain
+/// schedules an activation five epochs ahead, so a refresh every four epochs sees it before the validator
+/// becomes active.
 const PASS_EPOCHS: usize = 4;
 /// Minimum number of validators in a background request to the beacon nodes. Fewer are not worth a separate
 /// request.
@@ -50,16 +51,16 @@ impl EpochPosition {
         self.is_quiet && self.is_off_peak_slot(self.slot_index)
     }
 
-    /// Returns `true` if this slot of the epoch is suitable for background requests. The slots around an
-    /// epoch's start are not, because beacon nodes are busiest then. Nor is the middle slot, when the next
-    /// epoch's duties are fetched.
+    /// Returns `true` if this slot of the epoch is off-peak for the beacon nodes, and so suits background
+    /// requests. The peaks are the slots around an epoch boundary, and the middle slot, in which we fetch the
+    /// next epoch's duties.
     fn is_off_peak_slot(self, slot_index: u64) -> bool {
         (self.slots.div_ceil(16)..self.slots.saturating_sub(1)).contains(&slot_index)
             && slot_index != self.slots / 2
     }
 
-    /// Returns how many validators to look up per slot, so that all `foreign` validators (those of other
-    /// operators) are looked up within [`PASS_EPOCHS`] epochs.
+    /// Returns the batch size for status requests: how many validators to look up per slot, so that all
+    /// `foreign` (other operators') validators are covered within [`PASS_EPOCHS`] epochs.
     pub(crate) fn batch_size(self, foreign: usize) -> usize {
         let turns = (0..self.slots).filter(|index| self.is_off_peak_slot(*index)).count() * PASS_EPOCHS;
         foreign.div_ceil(turns.max(1)).max(MIN_BATCH_VALIDATORS)

@@ -55,8 +55,8 @@ pub(crate) struct Exits {
     /// Limits exit submissions to the beacon nodes to [`MAX_CONCURRENT_SUBMISSIONS`] at a time.
     pub offers: Semaphore,
     /// Allows only one deletion of finished exit requests at a time, so that requests which finish meanwhile
-    /// are deleted in one batch. Thousands of separate commits would delay every signature that needs the
-    /// slashing protection database.
+    /// are deleted in one batch. They are stored in the slashing protection database, where thousands of
+    /// separate commits would delay the signing of attestations and blocks.
     erasing: Semaphore,
 }
 
@@ -131,8 +131,8 @@ impl Exits {
         }
     }
 
-    /// Adds the exit requests that `read` finds in the slashing protection database to the pending ones. The
-    /// database is used instead of the contract event, because it may have refused a request, or hold a newer
+    /// Loads pending exit requests from the slashing protection database with `read`. We rely on the database
+    /// rather than the contract event, because the database may have refused the request, or may hold a newer
     /// one for the same validator.
     async fn load_pending(
         self: &Arc<Self>,
@@ -192,8 +192,8 @@ impl Exits {
         self.requests.lock().pending.contains(&exit)
     }
 
-    /// Returns `true` if an exit's partial signature may be resent now. If so, no other resend is allowed for
-    /// [`BETWEEN_REPETITIONS`].
+    /// Tries to claim the right to resend one voluntary exit's partial signature. Succeeds at most once per
+    /// [`BETWEEN_REPETITIONS`], across all exits.
     pub(crate) fn try_claim_resend(&self) -> bool {
         let (mut requests, now) = (self.requests.lock(), Instant::now());
         let is_time = requests.last_repetition.is_none_or(|last| last + BETWEEN_REPETITIONS <= now);
@@ -216,8 +216,8 @@ impl Exits {
             return Vec::new();
         };
         let mut begun = Vec::new();
-        // Consider only the requests that were pending before the database was read. A request that arrived
-        // since is missing from `held` without being cancelled.
+        // Check only the exit requests that were pending before the database was read. A request that arrived
+        // after the read is also missing from the result, `held`, but has not been cancelled.
         for exit in known.into_iter().filter(|exit| held.binary_search(exit).is_err()) {
             tracing::info!(validator = %exit.validator, slot = %exit.slot, "exit request cancelled");
             begun.extend(self.forget(exit).map(|duty| (exit, duty)));
@@ -257,8 +257,8 @@ impl Exits {
     /// Returns how many times the validator's exit was requested for this duty slot.
     pub(crate) fn request_count(&self, slot: Slot, validator: &PublicKeyBytes) -> u64 {
         let requests = self.requests.lock();
-        // A pending exit of ours always counts as requested once. Its entry in `announced` may be missing,
-        // because the event queue overflowed or other validators' exits evicted it.
+        // Count a pending exit of our own validator as one request even if it is missing from `announced`.
+        // That happens if its contract event was lost in a queue overflow, or if newer requests evicted it.
         let is_pending = requests.pending.contains(&PendingExit { slot, validator: *validator });
         requests.announced.get(&(slot, *validator)).copied().unwrap_or(u64::from(is_pending))
     }

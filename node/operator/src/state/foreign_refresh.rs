@@ -24,7 +24,7 @@ pub(crate) struct StatusBatch {
     turn: Option<(EpochPosition, Option<PublicKeyBytes>)>,
 }
 
-/// Tracks the other operators' validators on our subnets, and the progress of refreshing their statuses.
+/// Tracks the status refresh of *foreign* validators: those on our subnets that other operators run.
 #[derive(Default)]
 pub(crate) struct ForeignStatusRefresh {
     directory: Arc<Directory>,
@@ -39,8 +39,8 @@ pub(crate) struct ForeignStatusRefresh {
 }
 
 impl ForeignStatusRefresh {
-    /// Updates the tracked validators to a new registry snapshot: queues new ones for a status request, and
-    /// drops the statuses of removed ones. Scans all validators only if our subnets have changed.
+    /// Applies a new registry snapshot: queues newly registered validators for a status request, and drops
+    /// the statuses of removed ones. Scans all validators only if our subnets have changed.
     pub(crate) fn sync_registry(
         &mut self,
         directory: &Arc<Directory>,

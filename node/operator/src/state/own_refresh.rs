@@ -17,7 +17,8 @@ use crate::state::validator_statuses::Statuses;
 /// if there would otherwise be more groups than slots in an epoch.
 const VALIDATORS_PER_GROUP: usize = 32;
 
-/// The epoch in which the status of each of our validators was last fetched.
+/// Schedules the status refresh of our own validators, by remembering the epoch in which each status was last
+/// fetched.
 #[derive(Default)]
 pub(crate) struct OwnStatusRefresh(HashMap<PublicKeyBytes, Epoch>);
 
@@ -62,8 +63,8 @@ impl OwnStatusRefresh {
     }
 }
 
-/// Returns `true` if the validator's status is stable: its duties cannot begin or end in the next epoch. This
-/// holds for an active validator too, because an exit is scheduled five epochs ahead.
+/// Returns `true` if the validator's status is stable: its duties cannot begin or end in the next epoch. An
+/// active validator is stable too, because an exit takes effect at least five epochs after it is initiated.
 const fn is_stable(validator: &Validator) -> bool {
     match validator.status {
         ValidatorStatus::ActiveOngoing

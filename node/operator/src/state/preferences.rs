@@ -29,8 +29,9 @@ impl Preferences {
         Self { needs_resubmit: AtomicBool::new(!held.is_empty()), held: Mutex::new(held) }
     }
 
-    /// Stores signed proposer preferences, and returns `true` if they are new. Other versions for the same
-    /// proposal are kept, because after a reorg only the beacon nodes know which one is valid.
+    /// Stores signed proposer preferences, and returns `true` if they are new. Preferences signed earlier for
+    /// the same proposal are kept too. After a reorg they differ in their dependent root, and only the beacon
+    /// nodes know which root is canonical.
     pub(crate) fn insert(&self, preferences: SignedProposerPreferences) -> bool {
         let mut held = self.held.lock();
         let is_new = held.iter().all(|known| known.message != preferences.message);

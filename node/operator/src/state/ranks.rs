@@ -23,8 +23,8 @@ const MAX_WARNINGS: u64 = 32;
 /// One owner's validators in one committee.
 pub(crate) type Cluster = (CommitteeId, Address);
 
-/// The scheduling priority of a cluster's work, on a node that serves several owners. Sorting in ascending
-/// order puts the highest priority first.
+/// A *rank* is the scheduling priority of a cluster's work, on a node that serves several owners. Sorting in
+/// ascending order puts the highest priority first.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Rank {
     /// The highest priority: the cluster's attestation duties are succeeding.
@@ -47,8 +47,8 @@ impl Rank {
         }
     }
 
-    /// Returns the priority in the cryptography thread pool for work of a cluster with this rank. `usual` is
-    /// the priority that the work has at the highest rank, [`Self::Established`].
+    /// Converts this rank (a cluster's scheduling priority) to a job priority in the cryptography thread
+    /// pool. `usual` is the job's priority at the highest rank, [`Self::Established`].
     pub(crate) const fn priority(self, usual: Priority) -> Priority {
         match self {
             Self::Established => usual,
@@ -57,14 +57,15 @@ impl Rank {
         }
     }
 
-    /// Returns the scheduling priority for this cluster's duty of `role`. Block proposals always get the
-    /// highest, because there is at most one per slot, and an owner cannot cause one at will.
+    /// Returns the rank (scheduling priority) of this cluster's duty of `role`. Block proposals always get
+    /// the highest rank. No owner can abuse that, because there is at most one proposal per slot, and the
+    /// beacon chain picks the proposer.
     pub(crate) fn for_role(self, role: RunnerRole) -> Self {
         if role == RunnerRole::Proposer { Self::Established } else { self }
     }
 }
 
-/// A snapshot of the scheduling priority ([`Rank`]) of each of our clusters and committees.
+/// A snapshot of the rank (scheduling priority) of each of our clusters and committees.
 #[derive(Debug, Default)]
 pub(crate) struct RankTable {
     /// `false` if the node serves a single owner, in which case every cluster has the highest priority.
@@ -77,29 +78,30 @@ pub(crate) struct RankTable {
 }
 
 impl RankTable {
-    /// Returns the scheduling priority to use, given the stored `rank`. It is [`Rank::Unproven`] if none is
-    /// stored, and always [`Rank::Established`] if the node serves a single owner.
+    /// Returns the rank (scheduling priority) that takes effect, given the stored `rank`. It is
+    /// [`Rank::Unproven`] if none is stored, and always [`Rank::Established`] if the node serves a single
+    /// owner.
     fn effective_rank(&self, rank: Option<&Rank>) -> Rank {
         if self.is_ranked { rank.copied().unwrap_or(Rank::Unproven) } else { Rank::Established }
     }
 
-    /// Returns the cluster's scheduling priority.
+    /// Returns the cluster's rank (scheduling priority).
     pub(crate) fn cluster_rank(&self, cluster: Cluster) -> Rank {
         self.effective_rank(self.clusters.get(&cluster))
     }
 
-    /// Returns the committee's scheduling priority, which is the highest among its clusters. It applies to
-    /// the work that they share: the committee's task and the messages of its committee duties.
+    /// Returns the committee's rank (scheduling priority), which is the highest among its clusters. It
+    /// applies to the work that they share: the committee's task and the messages of its committee duties.
     pub(crate) fn committee_rank(&self, committee: CommitteeId) -> Rank {
         self.effective_rank(self.committees.get(&committee))
     }
 
-    /// Returns the scheduling priority of the validator's cluster.
+    /// Returns the rank (scheduling priority) of the validator's cluster.
     pub(crate) fn validator_rank(&self, directory: &Directory, key: &PublicKeyBytes) -> Rank {
         self.effective_rank(directory.own(key).and_then(|own| self.clusters.get(&(own.committee, own.owner))))
     }
 
-    /// Returns the scheduling priority of a message for one of our duties.
+    /// Returns the rank (scheduling priority) of a message for one of our duties.
     pub(crate) fn message_rank(&self, directory: &Directory, id: &MessageId) -> Rank {
         if id.role().is_committee_role() {
             self.committee_rank(id.committee_id())
@@ -108,15 +110,16 @@ impl RankTable {
         }
     }
 
-    /// Returns `true` if this node serves several owners and a committee duty succeeded after `slot`. That
-    /// shows that this node works, so it is not to blame for another cluster's failures since `slot`.
+    /// Returns `true` if this node serves several owners and any cluster's committee duty succeeded after
+    /// `slot`. Such a success proves that this node works. If another cluster has been failing since `slot`,
+    /// the fault therefore lies with that cluster and not with this node.
     pub(crate) fn any_succeeded_after(&self, slot: Slot) -> bool {
         self.is_ranked && self.last_completed > Some(slot)
     }
 }
 
-/// The recent committee duty results of one cluster, which determine its scheduling priority. It takes two
-/// results in a row to change the priority, since one may be chance.
+/// The recent committee duty results of one cluster, which determine its scheduling priority. The priority
+/// changes only after two successes or two failures in a row, since a single result may be chance.
 #[derive(Debug, Clone, Copy)]
 struct TrackRecord {
     is_established: bool,
@@ -127,8 +130,8 @@ struct TrackRecord {
 }
 
 impl TrackRecord {
-    /// Creates the record of a cluster's recent duty results. If the cluster existed when the node started
-    /// (`was_there`), it begins with the highest priority, but loses it on its first failure.
+    /// Creates a cluster's record of duty results. A cluster that already existed when the node started
+    /// (`was_there`) begins with the highest priority, but loses it if its first duty fails.
     const fn new(was_there: bool) -> Self {
         Self { is_established: was_there, is_in_doubt: was_there, judged: None }
     }
@@ -152,14 +155,14 @@ pub(crate) struct TrackRecords {
 }
 
 impl TrackRecords {
-    /// Records, for each cluster with a committee duty in `slot`, whether any of its validators succeeded. A
-    /// failure counts only if another cluster's duty has succeeded since this cluster's previous duty. That
-    /// way, an outage of this node lowers no cluster's priority.
+    /// Records the outcome of each cluster's committee duty in `slot`: a success if any of its validators
+    /// succeeded. A failure counts only if some other cluster has succeeded since this cluster's previous
+    /// duty. If all clusters fail, this node is probably at fault, so no cluster loses priority.
     pub(crate) fn score_slot(&mut self, slot: Slot, completed: &HashMap<Cluster, bool>) {
         if completed.values().any(|is_completed| *is_completed) {
             self.last_completed = Some(slot);
         }
-        // Limit the slot of the last success to `slot`, because our clock may have been set back.
+        // If our clock was set back, the last recorded success can be in a future slot. Clamp it to `slot`.
         self.last_completed = self.last_completed.min(Some(slot));
         for (cluster, is_completed) in completed {
             let Some(record) = self.clusters.get_mut(cluster) else { continue };
@@ -191,7 +194,7 @@ impl TrackRecords {
     }
 }
 
-/// The current scheduling priorities of our clusters, shared between tasks.
+/// The current ranks (scheduling priorities) of our clusters, shared between tasks.
 #[derive(Debug, Default)]
 pub(crate) struct Ranks {
     order: ArcSwap<RankTable>,
@@ -210,9 +213,9 @@ impl Ranks {
         self.order.store(Arc::new(order));
     }
 
-    /// Returns `true` if a warning about a committee of this priority may be logged. Warnings about lower
-    /// priorities are counted and limited to [`MAX_WARNINGS`] per epoch, so that hundreds of failing
-    /// committees cannot flood the log.
+    /// Returns `true` if a warning may be logged about a committee with this rank (scheduling priority).
+    /// Below the highest rank, only [`MAX_WARNINGS`] warnings per epoch are allowed, so that hundreds of
+    /// failing committees cannot flood the log.
     pub(crate) fn try_claim_warning(&self, rank: Rank) -> bool {
         rank == Rank::Established || self.warnings.fetch_add(1, Ordering::Relaxed) < MAX_WARNINGS
     }

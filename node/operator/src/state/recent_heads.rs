@@ -44,9 +44,9 @@ pub(crate) enum ParentCheck {
 pub(crate) struct RecentHeads(Mutex<VecDeque<RecentHead>>);
 
 impl RecentHeads {
-    /// Adds a head block, replacing the stored ones of the same and later slots. A block is ignored if it is
-    /// already stored or is much older than the newest stored one, since it comes from a beacon node that is
-    /// catching up.
+    /// Adds a head block, replacing the stored heads of the same and later slots. Ignores a block that is
+    /// already stored. Also ignores one that is more than [`MAX_REORG_SLOTS`] behind our newest head, since
+    /// it probably comes from a beacon node that is still syncing.
     pub(crate) fn insert(&self, head: RecentHead) {
         let mut heads = self.0.lock();
         if heads
@@ -80,8 +80,9 @@ impl RecentHeads {
     pub(crate) fn check_parent(&self, parent: Root, slot: Slot) -> ParentCheck {
         let heads = self.0.lock();
         let newest_first = || heads.iter().rev().filter(|head| head.slot < slot);
-        // A proposer must build on the head, or on the head's parent if the head arrived late. So after a
-        // late head, we can reject an unknown parent only if we also know the block before that head.
+        // A proposer may build on the head, or on the head's parent if the head arrived late. If the head is
+        // late and the only block that we know, an unknown parent may be that head's parent, so we cannot
+        // reject it.
         let has_two = newest_first().nth(1).is_some();
         match newest_first().position(|head| head.root == parent) {
             Some(age) if age > 1 || newest_first().take(age).any(|head| head.is_timely) => ParentCheck::Old,

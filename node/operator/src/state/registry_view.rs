@@ -25,10 +25,9 @@ pub(crate) struct DirectoryView {
     lookup: ValidatorLookup,
 }
 
-/// An index of each validator's registration and status, keyed by an 8-byte hash of its public key. It exists
-/// for speed: one lookup here causes far fewer CPU cache misses than one each in the registry and the
-/// statuses. If two keys have the same hash, at most one is stored, and the other is looked up in those two
-/// maps.
+/// A lookup table of each validator's registration and status, keyed by an 8-byte hash of its public key. One
+/// lookup here causes far fewer CPU cache misses than separate lookups in the registry and the status map. If
+/// two keys have the same hash, at most one is stored here, and the other takes the slower lookups.
 #[derive(Debug, Default, Clone)]
 struct ValidatorLookup(SharedMap<u64, (PublicKeyBytes, Registered, ValidatorStanding)>);
 
@@ -114,8 +113,9 @@ impl DirectoryView {
     /// proportional to the number of changes.
     fn updated_to(&self, directory: Arc<Directory>, statuses: Statuses) -> Self {
         let (mut indices, mut lookup) = (self.indices.clone(), self.lookup.clone());
-        // The indexes hold only validators with a known status, so skip the registry's changes while no
-        // status is known. This saves time on the first registry snapshot, in which every validator is new.
+        // Our two lookup tables hold only validators with a known status. While no status is known, registry
+        // changes cannot affect them, so skip these changes. This saves time at startup, when every validator
+        // in the registry counts as a change.
         if !self.statuses.is_empty() {
             for (key, before, after) in self.directory.validators.changes_to(&directory.validators) {
                 let known = self.statuses.get(&key);
@@ -132,8 +132,8 @@ impl DirectoryView {
     }
 }
 
-/// Converts a validator's beacon chain status to what gossip validation needs: whether it attests, or from
-/// which epoch it will.
+/// Converts a validator's beacon chain status to its *standing* in gossip validation: attesting, pending
+/// until an epoch, or not attesting.
 const fn to_standing(validator: Validator) -> ValidatorStanding {
     let index = validator.index;
     match validator.status {

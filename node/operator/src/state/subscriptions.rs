@@ -9,9 +9,9 @@ use types::{Epoch, OperatorId, SsvFork, SubnetId};
 
 use crate::state::directory::Directory;
 
-/// The SSV forks whose gossip topics we subscribe to. Whenever this value changes, the subscriptions are sent
-/// to the network layer again. It includes the epoch, so that they are resent every epoch, which refreshes
-/// the topics' peer scoring parameters.
+/// Our gossip subscriptions, described by the SSV forks whose topics we join. They are sent to the network
+/// layer whenever this struct changes. It includes the epoch so that this happens every epoch, which
+/// refreshes the topics' peer scoring parameters.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Subscriptions {
     epoch: Epoch,

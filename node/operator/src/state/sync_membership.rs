@@ -34,13 +34,14 @@ pub(crate) struct SyncDutiesRequest {
 /// The validators whose sync committee duties are still to be requested for one period.
 #[derive(Default)]
 struct PeriodQueue {
-    /// The validator statuses at the last update of `open`. Every eligible validator in here has been
-    /// requested or is queued in `open`.
+    /// The validator statuses as of the last refill of the queue `open`. Each sync-eligible validator among
+    /// them is either in that queue, or has had its sync committee duties fetched.
     listed: Statuses,
     open: Vec<ValidatorIndex>,
 }
 
-/// Tracks which validators' sync committee duties remain to be requested for each period.
+/// Tracks the validators whose sync committee membership is still unknown and must be requested, for each
+/// period.
 #[derive(Default)]
 pub(crate) struct SyncMembership {
     periods: BTreeMap<u64, PeriodQueue>,

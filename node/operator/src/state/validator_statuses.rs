@@ -72,9 +72,10 @@ impl ValidatorStatuses {
         self.failure.load().as_deref().map(|(_, failure)| failure.clone())
     }
 
-    /// Counts our validators whose status no beacon node has reported. We may be missing their duties. If
-    /// status requests have been failing for over an epoch, validators that had no activation epoch in the
-    /// last response count too.
+    /// Counts our validators whose status is unknown, so that we may be missing their duties. These are the
+    /// validators that no beacon node has reported on. If status requests have been failing for over an
+    /// epoch, validators last reported without an activation epoch count too, since they may have been
+    /// activated meanwhile.
     pub(crate) fn unknown_count(&self, directory: &Directory, epoch: Epoch) -> usize {
         let KnownStatuses { found, absent, .. } = &**self.answers.load();
         let is_outdated = self.failure.load().as_deref().is_some_and(|(since, _)| since.next() < epoch);
@@ -141,8 +142,8 @@ impl ValidatorStatuses {
         }
     }
 
-    /// Applies `change` to a copy of the statuses and swaps that in, retrying if another update came first.
-    /// Returns `true` if any status changed.
+    /// Applies `change` to the cached statuses atomically, calling it again if a concurrent update came
+    /// first. Returns `true` if any status changed.
     fn apply_change(&self, change: impl Fn(&mut KnownStatuses)) -> bool {
         let mut is_news = false;
         self.answers.rcu(|before| {

@@ -36,8 +36,8 @@ impl DutyFetcher {
         EpochPosition::at(self.clock.rules(), unix_millis())
     }
 
-    /// Wakes the loops that fetch validator statuses and sync committee members near the end of each slot,
-    /// when the slot's duties are done.
+    /// Near the end of each slot, when its duties are done, wakes the loops that fetch validator statuses and
+    /// sync committee members.
     pub(super) async fn wake_at_slot_end(&self, wakeups: &Wakeups) {
         loop {
             let now = self.epoch_position();
@@ -157,9 +157,9 @@ impl DutyFetcher {
         }
     }
 
-    /// Fetches the full sync committee, and adds any members that earlier responses omitted, including ours.
-    /// Otherwise an omission would last for the whole period, since each validator's sync duties are
-    /// requested only once in it.
+    /// Verifies the cached sync committee members against the beacon node's full member list, and adds any
+    /// that are missing, including ours. Each validator's sync duties are requested only once per period, so
+    /// a member omitted from that response would otherwise stay unknown for the whole period.
     async fn verify_sync_members(&self, epoch: Epoch) -> Result<(), BeaconError> {
         let period = self.clock.sync_period_of(epoch);
         let members = self.beacon.sync_committee(epoch).await?;
