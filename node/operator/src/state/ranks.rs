@@ -126,14 +126,14 @@ struct TrackRecord {
     /// `true` if the last duty's result contradicts the cluster's priority: a failure at the highest
     /// priority, or a success at a lower one. A second such result changes the priority.
     is_in_doubt: bool,
-    judged: Option<Slot>,
+    last_duty_slot: Option<Slot>,
 }
 
 impl TrackRecord {
     /// Creates a cluster's record of duty results. A cluster that already existed when the node started
-    /// (`was_there`) begins with the highest priority, but loses it if its first duty fails.
-    const fn new(was_there: bool) -> Self {
-        Self { is_established: was_there, is_in_doubt: was_there, judged: None }
+    /// (`preexisting`) begins with the highest priority, but loses it if its first duty fails.
+    const fn new(preexisting: bool) -> Self {
+        Self { is_established: preexisting, is_in_doubt: preexisting, last_duty_slot: None }
     }
 
     /// Records whether one committee duty succeeded. Two successes in a row give the cluster the highest
@@ -166,7 +166,7 @@ impl TrackRecords {
         self.last_completed = self.last_completed.min(Some(slot));
         for (cluster, is_completed) in completed {
             let Some(record) = self.clusters.get_mut(cluster) else { continue };
-            let before = record.judged.replace(slot);
+            let before = record.last_duty_slot.replace(slot);
             if *is_completed || self.last_completed > before {
                 record.add_result(*is_completed);
             }
@@ -183,8 +183,8 @@ impl TrackRecords {
         self.clusters.retain(|cluster, _| present.contains_key(cluster));
         let (is_ranked, last_completed) = (directory.has_several_owners, self.last_completed);
         let mut order = RankTable { is_ranked, last_completed, ..RankTable::default() };
-        for ((committee, owner), was_there) in present {
-            let record = self.clusters.entry((committee, owner)).or_insert(TrackRecord::new(was_there));
+        for ((committee, owner), preexisting) in present {
+            let record = self.clusters.entry((committee, owner)).or_insert(TrackRecord::new(preexisting));
             let earned = if record.is_established { Rank::Established } else { Rank::Unproven };
             let rank = if serve_last.contains(&owner) { Rank::Last } else { earned };
             order.clusters.insert((committee, owner), rank);
