@@ -97,7 +97,7 @@ const NEVER_STARTED: duty::End = duty::End::Failed(FailureReason::NeverStarted);
 struct DuplicateRisk {
     /// `true` if the last search for a duplicate instance sent no probe message, because this operator had no
     /// committee to send it to.
-    has_not_asked: bool,
+    probe_skipped: bool,
     /// The number of consecutive slots without any peer.
     slots_without_peers: u64,
 }
@@ -109,7 +109,7 @@ impl DuplicateRisk {
         self.slots_without_peers = if peers == 0 { self.slots_without_peers.saturating_add(1) } else { 0 };
         slept >= MAX_ABSENCE_SLOTS
             || self.slots_without_peers > MAX_ABSENCE_SLOTS
-            || (self.has_not_asked && has_committee)
+            || (self.probe_skipped && has_committee)
     }
 }
 
@@ -245,8 +245,8 @@ impl Schedule {
             self.context.identity.duplicate_detector().set_search_overdue(is_in_vain);
             if found != SearchOutcome::Inconclusive {
                 search.end();
-                let has_not_asked = found == SearchOutcome::NoCommittee;
-                return (slot.next(), DuplicateRisk { has_not_asked, slots_without_peers: 0 });
+                let probe_skipped = found == SearchOutcome::NoCommittee;
+                return (slot.next(), DuplicateRisk { probe_skipped, slots_without_peers: 0 });
             }
             slots = slots.saturating_add(1);
             if slots > MAX_MESH_WAIT_SLOTS {
@@ -339,8 +339,8 @@ impl Schedule {
         // Instead, assume that it is ahead if both the newest beacon block and our copy of the registry look
         // too old. A wrong guess loses no attestation or block, because an outdated registry already stops us
         // from signing those.
-        let is_invented = !signer.is_slot_confirmed(slot) && self.context.freshness.age().is_too_old();
-        is_invented || !signer.horizon().includes(slot)
+        let is_clock_fast = !signer.is_slot_confirmed(slot) && self.context.freshness.age().is_too_old();
+        is_clock_fast || !signer.horizon().includes(slot)
     }
 
     /// Builds the duty runners for `plans` and sends them to the committees' tasks. Starts all of them except
@@ -354,7 +354,7 @@ impl Schedule {
         let mut prepared = Vec::new();
         let assign = |(id, plan)| (id, self.build_runners(slot, (id, &plan), snapshot, watermarks));
         let mut assigned: Vec<_> = plans.into_iter().map(assign).collect();
-        self.apply_ranks(&mut assigned, &snapshot.directory);
+        self.apply_priorities(&mut assigned, &snapshot.directory);
         self.persist_slot_start(slot, &mut assigned).await;
         self.wait_for_peers_clocks(slot).await;
         for (id, SlotAssignments { at_once, committee_duty, refused }) in assigned {
@@ -381,7 +381,7 @@ impl Schedule {
 
     /// Gives each duty the scheduling priority of its cluster, and sorts the committees so that the highest
     /// priority comes first.
-    fn apply_ranks(&self, assigned: &mut [(CommitteeId, SlotAssignments)], directory: &Directory) {
+    fn apply_priorities(&self, assigned: &mut [(CommitteeId, SlotAssignments)], directory: &Directory) {
         let order = self.context.ranks.table();
         for (_, SlotAssignments { at_once, committee_duty, .. }) in assigned.iter_mut() {
             at_once.iter_mut().chain(committee_duty).for_each(|duty| duty.set_priority(&order, directory));
@@ -648,7 +648,7 @@ mod tests {
 
     #[test]
     fn who_gets_its_first_committee_asks_there() {
-        let mut risk = DuplicateRisk { has_not_asked: true, slots_without_peers: 0 };
+        let mut risk = DuplicateRisk { probe_skipped: true, slots_without_peers: 0 };
         assert!(!risk.needs_search(0, 3, false) && risk.needs_search(0, 3, true));
         assert!(!DuplicateRisk::default().needs_search(0, 3, true));
     }
