@@ -22,21 +22,21 @@ pub(crate) struct Ranking {
     serve_last: watch::Receiver<BTreeSet<Address>>,
     records: TrackRecords,
     /// The slot of the last update.
-    looked: Option<Slot>,
+    updated_at: Option<Slot>,
     /// The subnets that the network layer was last told to prioritise.
     preferred: BTreeSet<SubnetId>,
 }
 
 impl Ranking {
     pub(crate) fn new(serve_last: watch::Receiver<BTreeSet<Address>>) -> Self {
-        Self { serve_last, records: TrackRecords::default(), looked: None, preferred: BTreeSet::new() }
+        Self { serve_last, records: TrackRecords::default(), updated_at: None, preferred: BTreeSet::new() }
     }
 
     /// Recomputes the clusters' scheduling priorities and the preferred subnets. Call this in every slot and
     /// on every change of the registry.
     pub(crate) async fn update(&mut self, context: &Context, now: Slot) {
         let (directory, network) = (context.directory.load_full(), &context.clock.rules().network);
-        let before = self.looked.replace(now);
+        let before = self.updated_at.replace(now);
         if before != Some(now) && now.get() >= SCORE_AFTER_SLOTS {
             self.score_slot(context, &directory, now);
         }
