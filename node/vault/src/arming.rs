@@ -10,21 +10,23 @@ use crate::keys::ArmShare;
 use crate::permit::Signer;
 use crate::vault::Vault;
 
-/// Why a key share is being loaded for signing ("armed"): after a restart, or on becoming active for us. This
-/// decides whether its slashing protection watermarks are kept, or raised to a safe minimum.
+/// The reason for "arming" a key share, which means loading it for signing: a restart, or a new assignment or
+/// reactivation. It decides whether the share's slashing protection watermarks are kept, or raised to rule
+/// out conflicts with anything signed on another host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Arming {
-    /// The node restarted. A share that was signing before (stored as `armed`) keeps its watermarks. Any
-    /// other share has its watermarks raised to a safe minimum (the watermark floor).
+    /// The node restarted. A share that the database flags as loaded for signing (`armed`) keeps its
+    /// watermarks. Any other share may have signed elsewhere, so its watermarks are raised to a [`Floor`].
     Resume,
-    /// The share was just assigned to us, or its cluster was reactivated. Its watermarks are always raised to
-    /// a safe minimum (the watermark floor).
+    /// The key share was just assigned to us, or its cluster was reactivated. It may have signed elsewhere,
+    /// so its slashing protection watermarks are always raised to safe minimums (a [`Floor`]).
     Anew,
 }
 
 impl Vault {
-    /// Loads key shares for signing ("arms" them). First stores their slashing protection watermarks, raised
-    /// to the minimum values in `floor` if `arming` requires it. Idempotent.
+    /// "Arms" key shares: stores their slashing protection watermarks, then loads their secret keys for
+    /// signing. The watermarks are raised to at least `floor`, except for a share that only resumes signing
+    /// after a restart ([`Arming::Resume`]). Idempotent.
     ///
     /// # Errors
     /// A secret key does not match its share's public key, or the database failed. No share is loaded then.
@@ -60,9 +62,9 @@ impl Vault {
         Ok(history::read_attestations(&self.history, share)?.last().map(|record| record.target))
     }
 
-    /// Stores and returns the watermarks of key shares that are being loaded for signing. Each share's
-    /// watermarks are raised to its minimum values ([`Floor`]), unless it only resumes signing after a
-    /// restart. Uses one transaction.
+    /// Raises, stores and returns the slashing protection watermarks of key shares that are being loaded for
+    /// signing, in one transaction. Each share comes with the minimums ([`Floor`]) to raise them to. The
+    /// minimums are ignored for a share that only resumes signing after a restart.
     pub(crate) fn store_raised_watermarks(
         &self,
         shares: impl Iterator<Item = (Signer, Floor)>,
@@ -97,9 +99,9 @@ impl Vault {
         Ok(recorded)
     }
 
-    /// Records which validator each key share was registered for, in order and in one transaction. A share
-    /// always keeps its first validator. Returns the entries whose share already belongs to a different
-    /// validator.
+    /// Binds each key share to the validator that it was registered for, by storing the pair. A share stays
+    /// bound to its first validator. Returns the entries whose share is already bound to a different
+    /// validator. The entries are processed in order, in one transaction.
     ///
     /// # Errors
     /// The database failed. Nothing is changed then.
@@ -122,9 +124,10 @@ impl Vault {
         })
     }
 
-    /// Corrects the validator that is recorded for each key share, and keeps the share's watermarks. A node
-    /// that started from a copy of the contract state (a registry checkpoint) calls this after reading
-    /// all contract events itself, because a forged checkpoint may have named the wrong validator.
+    /// Binds each key share to the given validator, replacing the stored one and keeping the share's
+    /// watermarks. This is for a node that started from a snapshot of the SSV contract state (a registry
+    /// checkpoint), which could be forged and name the wrong validator. The node calls this once it has read
+    /// all contract events itself.
     ///
     /// # Errors
     /// The database failed. Nothing is changed then.
@@ -153,8 +156,8 @@ impl Vault {
         Ok(true)
     }
 
-    /// Raises the watermarks of every share that is loaded for signing to at least the values in `floor`.
-    /// Other shares are raised later, when they are loaded.
+    /// Raises the slashing protection watermarks of all loaded key shares to at least the epochs and slot in
+    /// `floor`. The watermarks of other shares are raised later, when those shares are loaded.
     ///
     /// # Errors
     /// The database failed.
@@ -181,10 +184,11 @@ impl Vault {
         })
     }
 
-    /// Unloads ("disarms") key shares, which stop signing at once. Their watermarks are kept, and are raised
-    /// to a new safe minimum if they are loaded again. The secret key is dropped, unless another validator
-    /// uses the same share. If a database failure has disabled the share, the key is dropped once the
-    /// database has recovered.
+    /// "Disarms" key shares: unloads them, so that they stop signing at once. Their watermarks stay in the
+    /// database, and are raised if the shares are loaded again.
+    ///
+    /// A share's secret key is dropped, unless another validator uses the same share. If a failed database
+    /// write has disabled the share, its key is dropped only after the database has recovered.
     ///
     /// # Errors
     /// The database failed. The shares are unloaded nevertheless.

@@ -17,8 +17,8 @@ use crate::vault::Vault;
 
 pub(crate) const RESTORED: &[u8] = b"restored";
 
-/// A backup of everything in the slashing protection database that decides what may be signed. Individual
-/// attestations and blocks are left out, as the watermarks cover them.
+/// A backup of the slashing protection database ("history"), with everything that decides what may be signed.
+/// Individual attestations and blocks are left out, as the watermarks prevent conflicts with them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HistoryBackup {
     genesis_validators_root: Option<Root>,
@@ -84,9 +84,9 @@ impl HistoryBackup {
         Some(Interchange::of_watermarks(self.genesis_validators_root?, shares))
     }
 
-    /// Returns the number of shares that are newer in `db` than in this backup: missing from the backup, or
-    /// with higher watermarks. Returns zero if the backup has a higher watermark for any share, because `db`
-    /// then still needs the backup merged in.
+    /// Counts the key shares that are newer in the database `db` than in this backup: they are missing from
+    /// the backup, or have higher watermarks in `db`. Returns zero if any share has a higher watermark in the
+    /// backup, because `db` is then not a later state of the backup.
     ///
     /// # Errors
     /// [`HistoryError::OtherChain`], or a database failure.

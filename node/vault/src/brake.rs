@@ -19,11 +19,12 @@ use crate::group::SharedRow;
 use crate::history::{Tables, read_rows};
 use crate::vault::Vault;
 
-/// Key prefix of a slashing brake (the signing pause after a slashing) in the `binding` table. The owner and
-/// the validator follow it. The value is one byte: 0 while the pause applies, 1 once it is released.
+/// Database key prefix of the rows that record a signing pause after a slashing (a "brake"). The rest of the
+/// key is the owner's address and the slashed validator's public key. The value is one byte: 0 while the
+/// pause applies, 1 once it is released.
 const PREFIX: &[u8] = b"brake/";
-/// Key prefix of a slashing brake (the signing pause after a slashing) in a standby group's shared database.
-/// The owner and the validator follow it.
+/// First key byte of the rows that record a signing pause after a slashing, in the etcd database that active
+/// and standby nodes share. The owner's address and the slashed validator's public key follow it.
 pub(crate) const SHARED: u8 = b'b';
 
 /// A signing pause after a slashing ("brake"). Because `validator` was slashed, no attestation or block is
@@ -104,8 +105,8 @@ pub(crate) fn read_brakes(db: &HistoryDb) -> Result<Vec<Brake>, HistoryError> {
 }
 
 impl Tables<'_, '_> {
-    /// Stores a signing pause after a slashing (brake) if it is new, or newly released. A release is never
-    /// undone. Returns `true` if the row was written.
+    /// Stores a "brake" (the signing pause after a slashing) if the database lacks it, or has not recorded
+    /// its release yet. A stored release is never undone. Returns `true` if the row was written.
     pub(crate) fn merge_brake(&mut self, brake: &Brake) -> Result<bool, HistoryError> {
         let (key, value) = (brake.db_key(PREFIX), vec![u8::from(brake.is_released)]);
         let is_later = self.0.get(HistoryTable::Binding, &key)?.is_none_or(|stored| stored < value);
@@ -117,8 +118,8 @@ impl Tables<'_, '_> {
 }
 
 impl Vault {
-    /// Returns `true` if this owner's validators must not attest or propose, because one of them was slashed
-    /// (the slashing brake). Does no I/O.
+    /// Returns `true` if `owner` is "braked": one of its validators was slashed, so none of them may attest
+    /// or propose until the node's operator releases the pause. Does no I/O.
     #[must_use]
     pub fn is_braked(&self, owner: Address) -> bool {
         let of_owner = (owner, PublicKeyBytes([0; 48]))..=(owner, PublicKeyBytes([0xff; 48]));
@@ -136,9 +137,9 @@ impl Vault {
             .collect()
     }
 
-    /// Pauses attestations and blocks for all validators of `owner`, because `validator` was slashed. The
-    /// pause (brake) is only in memory until [`Self::save_brakes`] is called. Returns `false` if this
-    /// validator's slashing has caused a pause before, even a released one.
+    /// Engages the "brake": pauses attestations and blocks for all validators of `owner`, because `validator`
+    /// was slashed. The pause is only in memory until [`Self::save_brakes`] is called. Returns `false` if
+    /// this validator's slashing has caused a pause before, even one that was since released.
     pub fn engage_brake(&self, owner: Address, validator: PublicKeyBytes) -> bool {
         let mut states = self.brakes.lock();
         let is_new = !states.contains_key(&(owner, validator));
@@ -146,7 +147,7 @@ impl Vault {
         is_new
     }
 
-    /// Writes to the database any signing pauses after slashings (brakes) that so far exist only in memory.
+    /// Saves the "brakes" (signing pauses after slashings) that so far exist only in memory to the database.
     ///
     /// # Errors
     /// A database failure, or [`HistoryError::Fenced`]. The pauses still apply until the process ends.

@@ -8,7 +8,8 @@ use crate::rules::RuleViolation;
 /// Why the vault refuses to sign.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refused {
-    /// The key share is not loaded for signing, or it must wait until the node is sure of the current slot.
+    /// The key share is not loaded for signing, or its slashing protection watermarks cannot be set yet
+    /// because the node is not sure of the current slot.
     #[error("the share is not activated")]
     NotArmed,
     /// The database has no watermarks for the share, so a slashable conflict cannot be ruled out.
@@ -57,7 +58,7 @@ pub enum Refused {
     Slashable(#[from] RuleViolation),
 }
 
-/// Why the slashing protection database cannot be used.
+/// Why the slashing protection database (the signing "history") cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum HistoryError {
     /// The database failed.

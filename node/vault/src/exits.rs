@@ -48,9 +48,9 @@ impl From<StoreError> for ExitError {
 }
 
 impl Vault {
-    /// Stores a voluntary exit request durably, and returns `true` if it is new. It replaces the validator's
-    /// earlier request only if its epoch is later. A second request in the same epoch is useless: the signed
-    /// message would be the same, and peers ignore a second exit duty.
+    /// Stores an owner's request for a voluntary exit durably, and returns `true` if it is new. It replaces
+    /// the validator's earlier request only if its epoch is later. A second request in the same epoch is
+    /// useless: the signed message would be the same, and peers ignore a second exit duty.
     ///
     /// # Errors
     /// [`ExitError::TooMany`], or a database failure. The request is not stored then.
@@ -73,8 +73,8 @@ impl Vault {
         self.put_exits_capped(&[exit], max_pending)?.pop().unwrap_or(Ok(false))
     }
 
-    /// Stores voluntary exit requests in one transaction. A request for a further validator is refused once
-    /// `max_pending` requests are pending.
+    /// Stores voluntary exit requests in one transaction. Once `max_pending` requests are stored, a request
+    /// is refused unless its validator already has one.
     fn put_exits_capped(
         &self,
         exits: &[PendingExit],

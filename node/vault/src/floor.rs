@@ -68,8 +68,9 @@ use types::{Epoch, Slot};
 
 use crate::history::Watermarks;
 
-/// Minimum slashing protection watermarks for a key share that is being loaded for signing. They keep it from
-/// conflicting with anything that may have been signed elsewhere.
+/// A "floor" is the minimum source epoch, target epoch and slot to which a key share's slashing protection
+/// watermarks are raised when it is loaded. This rules out conflicts with anything that another host, or the
+/// validator's previous operators, may have signed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Floor {
     /// Any new attestation by the key share must have at least this source epoch.
@@ -78,36 +79,38 @@ pub struct Floor {
     pub target: Epoch,
     /// Any new block signed by the key share must have a slot above this one.
     pub slot: Slot,
-    /// Whether these minimum watermarks are final, or must be recomputed once the justified epoch or the
-    /// current slot is known.
+    /// Whether these minimum watermarks are final. If not, they are recomputed once the node learns the
+    /// beacon chain's justified epoch or the current slot.
     pub certainty: Certainty,
 }
 
-/// Whether a key share's minimum slashing protection watermarks ([`Floor`]) are final. They are not final
-/// while the justified epoch or the current slot is unknown. [`crate::Vault::complete_floors`] finalises them
-/// later.
+/// Whether a key share's minimum slashing protection watermarks ([`Floor`]) are final. They are computed from
+/// the current slot and the justified epoch, so they are temporary while either is unknown.
+/// [`crate::Vault::complete_floors`] finalises them later.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Certainty {
     /// The minimum source epoch, target epoch and block slot are all final.
     Known,
-    /// The justified epoch is not known yet. Until it is, an attestation's source epoch must be at least
-    /// `Floor::target - 1`. This limit is kept in memory only, because it may be lowered later.
+    /// The minimum source epoch is not final, because no synced beacon node has reported the justified epoch
+    /// yet. Meanwhile an attestation's source must be at least `Floor::target - 1`. That limit is not stored:
+    /// the final one may be lower, and a stored watermark can never be lowered.
     OpenSource,
-    /// The node is not sure of the current slot, so the share signs nothing. For a newly registered
-    /// validator, the minimum watermarks already rule out the epoch after its registration.
+    /// The minimum watermarks cannot be computed yet, because the node is not sure of the current slot. The
+    /// key share signs nothing meanwhile. If its validator is newly registered, the minimums computed later
+    /// also forbid signing until the end of the epoch after the registration.
     OpenTime,
 }
 
 impl Floor {
-    /// Creates final minimum watermarks (a floor) from these values.
+    /// Creates minimum slashing protection watermarks that are "known": final, and so safe to store.
     #[must_use]
     pub const fn known(source: Epoch, target: Epoch, slot: Slot) -> Self {
         Self { source, target, slot, certainty: Certainty::Known }
     }
 
-    /// Returns placeholder minimum watermarks for a key share that must wait to sign until the node is sure
-    /// of the current slot. `since` is the epoch of the block that assigned the share to us, if it is newly
-    /// assigned.
+    /// Returns placeholder minimum watermarks for a key share that is waiting until the node is sure of the
+    /// current slot, and signs nothing meanwhile. For a newly assigned share, `since` is the epoch of the
+    /// execution block that assigned it to us.
     #[must_use]
     pub fn waiting(network: &NetworkRules, since: Option<Epoch>) -> Self {
         let (target, slot) =
@@ -115,9 +118,9 @@ impl Floor {
         Self { source: Epoch(0), target, slot, certainty: Certainty::OpenTime }
     }
 
-    /// Returns the minimum watermarks that rule out attestations and blocks up to the current `epoch` and
-    /// `slot`. `justified` is our beacon node's justified epoch, or `None` if that node is not synced or does
-    /// not respond.
+    /// Returns minimum watermarks for a key share that is loaded now: they forbid attestations and blocks up
+    /// to the current `epoch` and `slot`. `justified` is our beacon node's justified epoch, or `None` if that
+    /// node is not synced or does not respond.
     #[must_use]
     pub fn now(epoch: Epoch, slot: Slot, justified: Option<Epoch>) -> Self {
         let plain = epoch.saturating_sub(1);
@@ -126,9 +129,9 @@ impl Floor {
         Self { source, target: epoch, slot, certainty }
     }
 
-    /// Returns the minimum watermarks, at slot `now`, of a share that was assigned to us in epoch `since`.
-    /// They also rule out signing in the epoch after `since`, because the validator's previous operators may
-    /// sign until that epoch ends.
+    /// Returns the minimum watermarks of a key share that was assigned to us in epoch `since`. They forbid
+    /// attestations and blocks up to the current slot `now`, and at least until the end of epoch `since + 1`,
+    /// because the validator's previous operators may sign until then.
     #[must_use]
     pub fn assigned(network: &NetworkRules, since: Epoch, now: Slot, justified: Option<Epoch>) -> Self {
         let waits = since.next();
@@ -136,9 +139,9 @@ impl Floor {
         Self::now(epoch, now.max(network.last_slot(waits)), justified)
     }
 
-    /// Returns these minimum watermarks with the target epoch raised to `target`, the share's stored target
-    /// watermark. A newly registered validator must wait an epoch before it signs. After a restart, only the
-    /// stored watermark shows when that wait ends.
+    /// Returns these minimum watermarks with the target epoch raised to at least `target`, the share's stored
+    /// target watermark. The stored one can be higher, because a newly registered validator's is set to the
+    /// next epoch. Minimums that are recomputed after a restart know only the current epoch.
     #[must_use]
     pub fn raised_to_target(self, target: Epoch) -> Self {
         let target = self.target.max(target);

@@ -42,8 +42,8 @@ impl SharedRow {
     }
 }
 
-/// A position in the write history of the slashing protection database that an operator's active and standby
-/// nodes share.
+/// A position in the sequence of writes to the etcd slashing protection database that an operator's active
+/// and standby nodes share.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Position {
     /// Random identifier of the group of active and standby nodes, chosen when the group was created.
@@ -55,28 +55,29 @@ pub struct Position {
 }
 
 impl Position {
-    /// Decodes a stored position in the shared database's write history: group id, term and sequence number.
+    /// Decodes a stored position in the sequence of writes to the standby group's etcd database: group id,
+    /// fencing token (`term`) and sequence number.
     fn decode(bytes: &[u8]) -> Result<Self, HistoryError> {
         let [group, term, sequence] = decode_three_u64(bytes)?;
         Ok(Self { group, term, sequence })
     }
 }
 
-/// Fenced writer for the slashing protection database that active and standby nodes share. Only the active
-/// node's writes succeed, because each write carries a fencing token.
+/// Writes to the slashing protection database that active and standby nodes share. Each write carries a
+/// fencing token, so a node that is no longer the active one is "fenced" off: its writes fail.
 pub trait Fence: Send + Sync {
-    /// Writes rows durably to the database that active and standby nodes share, if this node is still the
-    /// active one (its fencing token `position.term` is current). Blocks until done, and returns the new
-    /// position in the write history. Returns `None` if the write is not confirmed; all later writes with
-    /// that token must then fail too.
+    /// Records `rows` durably in the database that active and standby nodes share, if this node is still the
+    /// active one (its fencing token `position.term` is current). Blocks until done, and returns the position
+    /// of this write. Returns `None` if the write is not confirmed; all later writes with that token must
+    /// then fail too.
     fn record(&self, position: Position, rows: Vec<SharedRow>) -> Option<Position>;
 }
 
 impl Vault {
-    /// On failover, restores the minimum attestation source epochs ("open floors") that the previous active
-    /// node had not stored. That node kept them in memory until the justified epoch was known. They are
-    /// recomputed from the shared rows whose `armed` flag (final minimums stored) is unset. Call this after
-    /// [`merge`] with the same rows, and before this node signs.
+    /// On failover, takes over the previous active node's "open floors": temporary minimum source epochs for
+    /// attestations. That node enforced them from memory while it waited to learn the justified epoch, so
+    /// etcd does not have them. They are recomputed here from the target watermarks in `rows`. Call this
+    /// after [`merge`] with the same rows, and before this node signs.
     ///
     /// # Errors
     /// The database failed.
@@ -111,9 +112,9 @@ impl Vault {
     }
 }
 
-/// Recomputes the minimum watermarks (floors) that a standby group's active node may have kept only in
-/// memory. Yields one for each key share whose row in `rows` lacks the `armed` flag, which is set once the
-/// final minimums are stored.
+/// Recomputes the minimum watermarks that a standby group's active node may have enforced from memory without
+/// storing them. A row's `armed` flag is set once the share's final minimums are stored, so only the key
+/// shares in `rows` without that flag are returned.
 fn incomplete_floors(
     rows: &[SharedRow],
 ) -> impl Iterator<Item = Result<(PublicKeyBytes, Floor), HistoryError>> {
@@ -134,14 +135,14 @@ fn decode_watermarks(share: &[u8], value: &[u8]) -> Result<(PublicKeyBytes, Wate
 }
 
 impl Tables<'_, '_> {
-    /// Returns how far the local database has caught up with the writes to the database that active and
-    /// standby nodes share.
+    /// Returns the position of the last write to the standby group's etcd database that is merged into the
+    /// local database, or `None` if the local database is in no standby group.
     pub(crate) fn merged_position(&mut self) -> Result<Option<Position>, HistoryError> {
         self.0.get(HistoryTable::Binding, MEMBERSHIP)?.map(|bytes| Position::decode(&bytes)).transpose()
     }
 
-    /// Stores how far the local database has caught up with the writes to the database that active and
-    /// standby nodes share.
+    /// Stores the position of the last write to the standby group's etcd database that the local database
+    /// includes.
     fn set_position(&mut self, Position { group, term, sequence }: Position) -> Result<(), HistoryError> {
         let bytes = [group, term, sequence].map(u64::to_le_bytes).concat();
         Ok(self.0.put(HistoryTable::Binding, MEMBERSHIP, &bytes)?)
@@ -163,8 +164,9 @@ impl Tables<'_, '_> {
             Some((&WATERMARKS, share)) => {
                 let (share, shared) = decode_watermarks(share, &row.value)?;
                 let old = self.watermarks(&share)?;
-                // Keep our own `armed` flag (share loaded for signing) and ignore the shared row's. Each node
-                // of the standby group loads its key shares and sets their minimum watermarks separately.
+                // A row's `armed` flag says that the node which wrote it has loaded the share for signing.
+                // Each node of the standby group loads its shares separately, so keep our flag and ignore the
+                // other's.
                 let merged = old.unwrap_or_default().merged_with(shared.validator, shared.watermarks);
                 self.update_watermarks(&share, old, merged)?;
             }
@@ -175,15 +177,16 @@ impl Tables<'_, '_> {
             Some((&brake::SHARED, name)) => {
                 self.merge_brake(&Brake::decode(name, &row.value).ok_or(HistoryError::SharedLayout)?)?;
             }
-            // Fail on an unknown kind of row: a newer release may have written it to restrict signing.
+            // Fail on an unknown kind of row. A newer release may have written it to forbid some signatures,
+            // so skipping it would be unsafe.
             Some(_) | None => return Err(HistoryError::SharedLayout),
         }
         Ok(())
     }
 }
 
-/// Returns how far `db` has caught up with the writes to the database that active and standby nodes share, or
-/// `None` if `db` is in no standby group.
+/// Returns the position of the last write to the standby group's etcd database that the local `db` includes,
+/// or `None` if `db` is in no standby group.
 ///
 /// # Errors
 /// The database failed.
@@ -216,8 +219,9 @@ pub fn last_consensus(rows: &[SharedRow]) -> Option<Slot> {
         .max()
 }
 
-/// Returns `true` if the shares may have signed more than `db` records: it was restored from a backup, or it
-/// has rows but has never recorded a consensus instance.
+/// Returns `true` if the slashing protection database `db` may be incomplete, so that its key shares may have
+/// signed more than it records. That is so if it was restored from a backup, or has rows but has never
+/// recorded a consensus instance.
 ///
 /// # Errors
 /// The database failed.
@@ -227,9 +231,9 @@ pub fn may_be_incomplete(db: &HistoryDb) -> Result<bool, HistoryError> {
         || (!rows.is_empty() && last_consensus(&rows).is_none()))
 }
 
-/// Merges the rows of a standby group's shared database into the local `db`, in one transaction. Also stores
-/// `position`, the point in the shared write history at which they were read. Afterwards `db` belongs to that
-/// group.
+/// Merges the rows of a standby group's shared etcd database into the local `db`, in one transaction. Also
+/// stores `position`, which identifies the last etcd write that the rows include. Afterwards `db` belongs to
+/// that group.
 ///
 /// # Errors
 /// The rows belong to another chain or cannot be decoded, or the database failed. Nothing is changed then.
@@ -246,9 +250,11 @@ pub fn merge(
     })
 }
 
-/// Flags key shares as not loaded ("disarms" them) if their watermarks are below the standby group's minimums
-/// ("uncovered"). The next start then raises their watermarks. The source watermark must reach the minimum
-/// that the active node kept only in memory. The target watermark must reach `resumed`, the epoch in which
+/// Flags as not loaded ("disarms") each key share whose local watermarks are lower than its standby group
+/// requires ("uncovered"). The next start then raises the watermarks of these shares.
+///
+/// A share is flagged in two cases. Its source watermark is below the minimum source epoch that the group's
+/// active node enforced without storing it. Or its target watermark is below `resumed`, the epoch in which
 /// the group resumed signing after a pause. Call this on a stopped node's database, after [`merge`] with the
 /// same rows.
 ///
@@ -280,8 +286,9 @@ pub fn leave(db: &HistoryDb) -> Result<(), HistoryError> {
     db.transact(|transaction| Ok(transaction.remove(HistoryTable::Binding, MEMBERSHIP)?))
 }
 
-/// Removes `db` from its standby group even though it may not record everything that the group has signed. To
-/// stay safe, `db` is then treated as restored from a backup.
+/// Abandons the standby group: removes `db` from it, even though `db` may lack some of what the group has
+/// signed. To stay safe, `db` is then treated as restored from a backup, so the next start raises its
+/// watermarks.
 ///
 /// # Errors
 /// The database failed.

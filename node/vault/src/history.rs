@@ -30,7 +30,8 @@ pub struct Watermarks {
 }
 
 impl Watermarks {
-    /// Returns the higher source epoch, target epoch and slot of these watermarks and `other`.
+    /// Returns these watermarks raised to `other`: the source epoch, target epoch and slot are each the
+    /// higher of the two.
     pub(crate) fn raised_to(self, other: Self) -> Self {
         Self {
             source: self.source.max(other.source),
@@ -43,8 +44,8 @@ impl Watermarks {
 /// A key share's row in the slashing protection database.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct WatermarksRow {
-    /// Whether the share is loaded for signing and its final minimum watermarks are stored. If `false`, its
-    /// watermarks are raised to a new safe minimum the next time it is loaded.
+    /// Whether the key share is loaded for signing, with final (not temporary) watermarks on disk. If
+    /// `false`, the share may have signed elsewhere, so its watermarks are raised the next time it is loaded.
     pub armed: bool,
     /// The share's validator; all zeros if the row only comes from an EIP-3076 import.
     pub validator: PublicKeyBytes,
@@ -96,8 +97,8 @@ pub(crate) fn decode_u64(bytes: &[u8], table: &'static str) -> Result<u64, Histo
     Ok(u64::from_le_bytes(bytes))
 }
 
-/// Decodes three little-endian `u64` values. A decoding error always names the metadata table (`binding`),
-/// because most such values are stored there.
+/// Decodes a database value that consists of three little-endian `u64`s. A decoding error always names the
+/// `binding` table, which holds the database's metadata.
 pub(crate) fn decode_three_u64(bytes: &[u8]) -> Result<[u64; 3], HistoryError> {
     let (&[a, b, c], []) = bytes.as_chunks() else { return Err(HistoryError::Layout { table: "binding" }) };
     Ok([a, b, c].map(u64::from_le_bytes))
@@ -323,8 +324,8 @@ impl Tables<'_, '_> {
     }
 }
 
-/// The chain's genesis time, slot length and epoch length. They are stored so that an EIP-3076 import can be
-/// checked against the current epoch without a beacon node.
+/// The beacon chain's time parameters: genesis time, slot length and epoch length. They are stored so that an
+/// EIP-3076 import can compute the current epoch without a beacon node, and refuse entries from the future.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(crate) struct ChainClock {
     /// Unix seconds.
@@ -334,9 +335,9 @@ pub(crate) struct ChainClock {
 }
 
 impl ChainClock {
-    /// Fallback genesis time, slot length and epoch length for a database that has none stored. They
-    /// overestimate the current epoch of any real chain, so no valid EIP-3076 import is refused for being in
-    /// the future.
+    /// Fallback genesis time, slot length and epoch length for a database that has none stored. With these
+    /// values the computed current epoch is later than on any real chain, so a valid EIP-3076 import is never
+    /// refused as being from the future.
     const FASTEST: Self = Self { genesis_time: 0, slot_millis: 1_000, slots_per_epoch: 8 };
 
     /// Takes the genesis time, slot length and epoch length from the chain's rules.

@@ -121,8 +121,10 @@ impl From<store::StoreError> for ImportError {
 }
 
 /// Imports an EIP-3076 document by raising watermarks, in one transaction, and returns the number of keys in
-/// it. `now` is the current Unix time in seconds. Entries later than the next epoch are refused. The next
-/// epoch is allowed, because a newly registered validator's watermarks are set one epoch ahead.
+/// it. `now` is the current Unix time in seconds.
+///
+/// The document is refused if it has an entry later than the next epoch. The next epoch itself is allowed,
+/// because this node sets a newly registered validator's watermarks to that epoch, and exports them.
 ///
 /// # Errors
 /// Any [`ImportError`]. The database is unchanged then.
@@ -131,8 +133,9 @@ pub fn import(db: &HistoryDb, document: &Interchange, now: u64) -> Result<usize,
     import_and_bind(db, document, now)
 }
 
-/// Imports an EIP-3076 document like [`import`], but also works before the node's first start. The database
-/// then adopts the document's genesis validators root, so a node on another chain refuses to open it.
+/// Imports an EIP-3076 document like [`import`], and binds a new database to the document's chain by storing
+/// its genesis validators root. So it also works before the node's first start. A node on another chain then
+/// refuses to open the database.
 ///
 /// # Errors
 /// As [`import`].
@@ -240,8 +243,8 @@ pub struct ShareReport {
     pub share: PublicKeyBytes,
     /// The share's validator; `None` if the share is known only from an EIP-3076 import.
     pub validator: Option<PublicKeyBytes>,
-    /// Whether the database flags the share as loaded for signing. The flag is set only once the share's
-    /// watermarks have been raised to their final safe minimum.
+    /// Whether the database flags the key share as loaded for signing. The flag stays unset while the node
+    /// still needs the current slot or the justified epoch to set the share's watermarks.
     pub armed: bool,
     /// The source watermark.
     pub source: Epoch,

@@ -58,16 +58,16 @@ impl KeyRing {
         entry.validators.insert(signer.validator);
     }
 
-    /// Unloads a key share for one validator. Returns `true` if no validator uses the share any more, and
-    /// then drops its secret key. If a database failure has disabled the share, the key is dropped later, by
+    /// Unloads a key share for one validator. If no other validator uses the share, drops its secret key and
+    /// returns `true`. The key of a share that a failed database write has disabled is dropped only later, by
     /// [`Self::reenable_shares`].
     pub(crate) fn unload(&self, signer: Signer) -> bool {
         let mut held = self.write();
         let Some(entry) = held.get_mut(&signer.share) else { return true };
         entry.validators.remove(&signer.validator);
         let unused = entry.validators.is_empty();
-        // If a database failure has disabled the share, keep its entry even though no validator uses it.
-        // Otherwise unloading and reloading the share would let it sign again.
+        // Keep the entry of a share that a failed database write has disabled, even if no validator uses it.
+        // The entry holds the `stopped` flag, so without it a reloaded share could sign before recovery.
         if unused && !entry.stopped {
             held.remove(&signer.share);
         }

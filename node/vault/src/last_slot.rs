@@ -20,9 +20,9 @@ impl Vault {
         stored_slot(&self.history, HistoryTable::Binding, LAST_SLOT)
     }
 
-    /// Records durably that this node sends SSV messages in `slot`. If a later slot is recorded already, it
-    /// is kept, unless it is more than `max_slots_ahead` later. Such a slot comes from a clock that once ran
-    /// far ahead, and is overwritten.
+    /// Records durably that this node sends SSV messages in `slot`. A later slot that is already recorded is
+    /// normally kept. But if it is more than `max_slots_ahead` after `slot`, it is assumed to come from a
+    /// wrong system clock, and is overwritten.
     ///
     /// # Errors
     /// The database failed.
@@ -30,9 +30,9 @@ impl Vault {
         self.record_slot_and_starts(slot, max_slots_ahead, &[], slot).map(drop)
     }
 
-    /// Records that this node sends SSV messages in `slot`, and that it starts consensus for `committees`.
-    /// This combines [`Vault::record_slot`] and [`Vault::begin_consensus_within`] in one transaction, to save
-    /// a disk sync.
+    /// Records `slot` as the last one in which this node sends SSV messages, and records that it starts
+    /// consensus for `committees`. This combines [`Vault::record_slot`] and [`Vault::begin_consensus_within`]
+    /// in one transaction, to save a disk sync.
     ///
     /// # Errors
     /// The database failed. The node must not send messages then.

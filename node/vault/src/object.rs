@@ -50,8 +50,8 @@ use types::{BeaconDomainType, Epoch, Root, Slot, TreeHash, signing};
 
 use crate::permit::Signer;
 
-/// A beacon chain object that is signed without a slashing check, such as a RANDAO reveal, a selection proof
-/// or an aggregate.
+/// An *object* is a message that is signed without a slashing check, such as a RANDAO reveal, a selection
+/// proof or an aggregate. Sync committee messages are handled separately.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Object {
     /// The epoch, signed as a block's RANDAO reveal.
@@ -83,7 +83,7 @@ pub enum Object {
 }
 
 impl Object {
-    /// Computes the object's signing root for a duty at `duty_slot`.
+    /// Computes the signing root of this non-slashable message, for a duty at `duty_slot`.
     pub(crate) fn signing_root(&self, duty_slot: Slot, chain: &ChainRules) -> Root {
         let epoch = chain.network.epoch_of(self.slot_for_fork().unwrap_or(duty_slot));
         signing::signing_root(self.message_root(), chain.beacon.domain(self.domain_type(), epoch))
@@ -127,8 +127,8 @@ impl Object {
         }
     }
 
-    /// Returns the message's own slot if that slot selects the fork version to sign with, or `None` if the
-    /// duty's slot selects it. For example, proposer preferences are signed ahead of time, with the fork of
+    /// Returns the slot inside the message that selects its fork version, or `None` if the slot of the duty
+    /// selects it. For example, proposer preferences are signed in advance, but must use the fork version of
     /// the proposal's slot.
     const fn slot_for_fork(&self) -> Option<Slot> {
         match self {
@@ -149,7 +149,7 @@ impl Object {
     }
 }
 
-/// A request to sign a message that is not slashable.
+/// A request to sign an *object*: a message that is not slashable, such as a RANDAO reveal or an aggregate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ObjectRequest {
     /// The validator and its share.

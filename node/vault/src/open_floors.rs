@@ -15,20 +15,20 @@ use crate::history::{Tables, Watermarks, WatermarksRow};
 use crate::rules::RuleViolation;
 use crate::vault::Vault;
 
-/// Key shares' minimum watermarks (floors) that are not final yet ("open"), because the current slot or the
-/// justified epoch is unknown. Entries are added and raised only inside database transactions, so they cannot
-/// race with changes to the stored watermarks.
+/// Each key share's temporary minimum slashing protection watermarks. They are enforced from memory until the
+/// node knows the current slot and the justified epoch, and can store final ones. Entries are added and
+/// raised only inside database transactions, so they cannot race with changes to the stored watermarks.
 #[derive(Default)]
 pub(crate) struct OpenFloors(Mutex<BTreeMap<PublicKeyBytes, Floor>>);
 
 impl OpenFloors {
-    /// Returns a key share's minimum watermarks, if they are not final yet and so are kept in memory.
+    /// Returns a key share's temporary minimum watermarks, or `None` if it is not waiting for final ones.
     pub(crate) fn get(&self, share: &PublicKeyBytes) -> Option<Floor> {
         self.lock().get(share).copied()
     }
 
-    /// Keeps a key share's not yet final minimum watermarks (floor) in memory. If the share has an entry
-    /// already, each value becomes the maximum of the old and the new one.
+    /// Inserts a key share's temporary minimum watermarks. If the share already has some, the source epoch,
+    /// target epoch and slot are each raised to the higher of the old and the new value.
     pub(crate) fn insert_or_raise(&self, share: PublicKeyBytes, floor: Floor) {
         let mut all = self.lock();
         let old = all.get(&share).copied().unwrap_or(floor);
@@ -36,13 +36,13 @@ impl OpenFloors {
         all.insert(share, Floor { source, target, slot: old.slot.max(floor.slot), ..floor });
     }
 
-    /// Removes a key share's not yet final minimum watermarks from memory.
+    /// Removes a key share's temporary minimum watermarks from memory.
     pub(crate) fn remove(&self, share: &PublicKeyBytes) {
         self.lock().remove(share);
     }
 
-    /// Removes the in-memory minimum watermarks of shares whose final ones are now on disk. An entry that has
-    /// changed since the caller read it is kept.
+    /// Removes the temporary minimum watermarks of key shares whose final watermarks are now on disk.
+    /// `stored` lists the entries as the caller read them; an entry that has changed since then is kept.
     pub(crate) fn remove_finalised(&self, stored: &[(PublicKeyBytes, Floor)]) {
         let mut all = self.lock();
         for (share, floor) in stored {
@@ -58,7 +58,9 @@ impl OpenFloors {
         self.get(share).is_some_and(|floor| floor.certainty == Certainty::OpenTime)
     }
 
-    /// Refuses an attestation whose source epoch is below the minimum that is held in memory for this share.
+    /// Refuses an attestation whose source epoch is below the key share's temporary minimum. That minimum is
+    /// set when the share is loaded before the justified epoch is known. It keeps the attestation from
+    /// surrounding one that was signed on another host.
     pub(crate) fn check_source(&self, share: &PublicKeyBytes, source: Epoch) -> Result<(), Refused> {
         match self.get(share) {
             Some(floor) if source < floor.source => {
@@ -68,7 +70,8 @@ impl OpenFloors {
         }
     }
 
-    /// Returns `watermarks` with the source epoch raised to the share's in-memory minimum, if it has one.
+    /// Returns `watermarks` with the source epoch raised to the key share's temporary minimum source epoch. A
+    /// share has such a minimum if it was loaded before the justified epoch was known, until that is known.
     pub(crate) fn raise_source(&self, share: &PublicKeyBytes, watermarks: Watermarks) -> Watermarks {
         Watermarks {
             source: watermarks.source.max(self.get(share).map_or(Epoch(0), |floor| floor.source)),
@@ -76,8 +79,8 @@ impl OpenFloors {
         }
     }
 
-    /// Returns the number of key shares whose minimum watermarks are not final yet. `certainty` selects the
-    /// reason: an unknown justified epoch, or an unknown current slot.
+    /// Counts the key shares whose minimum watermarks are still temporary. `certainty` selects what they are
+    /// waiting for: the justified epoch, or the current slot.
     pub(crate) fn count(&self, certainty: Certainty) -> usize {
         self.lock().values().filter(|floor| floor.certainty == certainty).count()
     }
@@ -89,18 +92,20 @@ impl OpenFloors {
 }
 
 impl Vault {
-    /// Returns the number of key shares whose minimum watermarks (floor) are not final yet ("open").
-    /// `certainty` selects the reason: an unknown justified epoch, or an unknown current slot.
+    /// Counts the key shares with an "open floor": minimum slashing protection watermarks that are still
+    /// temporary. `certainty` selects what they are waiting for: the justified epoch, or the current slot.
     #[must_use]
     pub fn count_open_floors(&self, certainty: Certainty) -> usize {
         self.keys.floors.count(certainty)
     }
 
-    /// Finalises and stores the minimum watermarks (floors) that were waiting for the current slot or the
-    /// justified epoch. `present` is the current epoch, and the slot up to which no block may be signed.
-    /// `justified` is the justified epoch of a synced beacon node. If an argument is `None`, the shares that
-    /// need it keep waiting. A share whose stored source watermark is already at or above the minimum is
-    /// finalised even without `justified`.
+    /// Computes and stores the final minimum watermarks ("floors") of key shares that were loaded before the
+    /// current slot or the justified epoch was known.
+    ///
+    /// `present` is the current epoch, and the slot up to which no block may be signed. `justified` is the
+    /// justified epoch of a synced beacon node. If an argument is `None`, the shares that need it keep
+    /// waiting. A share does not need `justified` if its stored source watermark is already at or above the
+    /// temporary minimum, because the justified epoch could only lower that minimum.
     ///
     /// # Errors
     /// The database failed. The floors stay incomplete then.
@@ -139,8 +144,8 @@ impl Vault {
             }
             Ok(settled)
         })?;
-        // Updating the in-memory entries lets the key shares sign, so do it only after the commit. A share
-        // must not sign before its minimum watermarks are on disk.
+        // Replacing or removing a share's temporary minimum watermarks can let it sign. So do it only now
+        // that the transaction has committed, and the raised watermarks are on disk.
         let mut all = floors.lock();
         for (share, open, floor) in settled {
             match (all.get(&share) == Some(&open), floor.certainty) {

@@ -42,8 +42,8 @@ pub trait Remote: Send + Sync {
     /// call and the closure each block for a bounded time.
     fn sign<'a>(&'a self, requests: &'a [Request]) -> PendingSignatures<'a>;
 
-    /// Returns `true` if the remote signer is known to keep its own signing history, recording each
-    /// attestation and block durably before it signs.
+    /// Returns `true` if the remote signer is known to keep its own slashing protection history, recording
+    /// each attestation and block durably before it signs.
     fn keeps_history(&self) -> bool;
 }
 
@@ -56,8 +56,8 @@ impl Vault {
         self
     }
 
-    /// Loads encrypted key shares into the remote signer, after storing their minimum watermarks locally as
-    /// [`Vault::arm_each`] does.
+    /// "Arms" encrypted key shares: stores their slashing protection watermarks locally as
+    /// [`Vault::arm_each`] does, then has the remote signer load the shares for signing.
     ///
     /// # Errors
     /// No remote signer is configured, or the database failed. No share is loaded then.
@@ -77,9 +77,9 @@ impl Vault {
         Ok(())
     }
 
-    /// Gets a slashing protection approval (permit) or a refusal for each request, and the remote signer's
-    /// signatures if one is configured. `record` runs the local slashing check. Each signature is attached to
-    /// its permit. `all_valid` is `true` if all requests passed the checks that need no database.
+    /// Runs the local slashing check (`record`), and has the remote signer sign, if one is configured.
+    /// Returns for each request a refusal, or an approval to sign (permit) with any remote signature
+    /// attached. `all_valid` is `true` if all requests passed the checks that need no database.
     pub(crate) fn permit_and_sign_remotely(
         &self,
         requests: impl Iterator<Item = Request>,

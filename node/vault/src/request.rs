@@ -68,7 +68,8 @@ impl Message {
         }
     }
 
-    /// Returns `true` if these watermarks allow signing this message for the first time.
+    /// Returns `true` if this message is above the slashing protection watermarks, so that it may be signed
+    /// for the first time.
     pub(crate) fn is_above_watermarks(&self, watermarks: &Watermarks) -> bool {
         match self {
             Self::Attestation(data) => {

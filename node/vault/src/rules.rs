@@ -23,15 +23,15 @@ pub enum RuleViolation {
     /// The attestation's source epoch is after its target epoch.
     #[error("source epoch {source_epoch} is after target epoch {target}")]
     SourceAfterTarget {
-        /// The epoch in the attestation.
+        /// The attestation's source epoch.
         source_epoch: Epoch,
-        /// The epoch in the attestation.
+        /// The attestation's target epoch.
         target: Epoch,
     },
     /// The attestation's source epoch is below the source watermark, so it could surround an earlier one.
     #[error("source epoch {source_epoch} is below the highest signed source {highest}")]
     SourceBelow {
-        /// The epoch in the attestation.
+        /// The attestation's source epoch.
         source_epoch: Epoch,
         /// The share's watermark.
         highest: Epoch,
@@ -40,7 +40,7 @@ pub enum RuleViolation {
     /// surrounded by an earlier one.
     #[error("target epoch {target} is not above the highest signed target {highest}")]
     TargetNotAbove {
-        /// The epoch in the attestation.
+        /// The attestation's target epoch.
         target: Epoch,
         /// The share's watermark.
         highest: Epoch,

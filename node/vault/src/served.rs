@@ -19,8 +19,8 @@ use crate::request::{Message, Request};
 use crate::sign::{self, Signed, SigningJob};
 use crate::vault::Vault;
 
-/// Maximum number of shares in a remote signer's database. Anyone can encrypt a share to the operator's
-/// public key, so without a limit a node could fill the disk.
+/// Maximum number of key shares in a remote signer's database. Anyone can make up shares and encrypt them to
+/// the operator's public key, so without a limit a connected node could fill the signer's disk with them.
 pub const MAX_SERVED_SHARES: usize = 1 << 16;
 
 /// The vault that a remote signer serves to nodes: its key shares and its slashing protection database.
@@ -41,8 +41,8 @@ struct LoadTracker {
     shares: HashSet<PublicKeyBytes>,
 }
 
-/// One node's access to the remote signer's vault, with that node's fork schedule. The slashing rules do not
-/// depend on forks, so nodes may have different schedules.
+/// One node's session with the remote signer's vault. It computes signing roots with that node's fork
+/// schedule. The slashing rules do not depend on forks, so connected nodes may have different schedules.
 pub struct Session {
     vault: Vault,
     loads: Arc<Mutex<LoadTracker>>,
@@ -68,8 +68,8 @@ impl ServedVault {
         Self { fast, ..self }
     }
 
-    /// Starts a session for a node. The first session stores its chain and genesis time in the database, and
-    /// later sessions must match them.
+    /// Starts a connected node's session with the remote signer. The first session stores the node's genesis
+    /// validators root, genesis time, slot length and epoch length. Later sessions must match them.
     ///
     /// # Errors
     /// The database is bound to another chain, genesis time or slot length, or it failed.
@@ -120,8 +120,8 @@ impl ServedVault {
         crate::recovery::recover(&self.history, &self.keys)
     }
 
-    /// Drops a share's secret key. Its stored row is unchanged, because another node may still need the share
-    /// and load it again.
+    /// Unloads a key share from the remote signer's memory. Its row in the slashing protection database is
+    /// unchanged, because another node may still need the share and load it again.
     pub fn unload(&self, signer: Signer) {
         self.keys.unload(signer);
     }
@@ -157,7 +157,8 @@ impl Session {
                 capacity = left;
             }
             // Cap the watermarks that the node reported at the next epoch. An honest node never reports
-            // higher ones, and a watermark far in the future would block the share permanently.
+            // higher ones. Watermarks are never lowered, so one far in the future would stop the share from
+            // signing.
             let mut floor = Floor::known(
                 claimed.source.min(epoch),
                 claimed.target.min(epoch.next()),
@@ -172,8 +173,8 @@ impl Session {
         self.vault.arm_each(taken, Arming::Anew)?;
         loads.capacity = capacity;
         // Let each key share sign only for the validator that this request names. The remote signer cannot
-        // verify that the share belongs to that validator. A wrong validator is harmless, because slashing
-        // protection is kept per share.
+        // verify that the share belongs to that validator. A wrong validator cannot cause a slashing, because
+        // the watermarks are stored under the share's public key, not the validator's.
         for signer in &loaded {
             self.vault.keys.unload_for_other_validators(*signer);
             loads.shares.insert(signer.share);

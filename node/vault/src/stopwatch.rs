@@ -5,7 +5,8 @@ use std::sync::{Arc, PoisonError};
 
 use crate::vault::Vault;
 
-/// What the vault waits for while it signs: the disk, etcd or the remote signer. Used to label timings.
+/// The kind of I/O that is awaited during signing: the disk, etcd or the remote signer. Used to label
+/// timings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Awaited {
     /// A transaction of the slashing protection database, including any write to a standby group's shared

@@ -44,8 +44,9 @@ pub enum ConsensusStart {
     },
 }
 
-/// Identifies a slashing protection database and its last commit. A copy is kept in the registry database
-/// (the SSV contract state), to detect that the slashing protection database was replaced or rolled back.
+/// The version of the slashing protection database ("history"): its file identifier and last commit number.
+/// The node also stores both in its database of SSV contract state, and compares them to detect that the
+/// slashing protection database was replaced or rolled back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HistoryVersion {
     /// Identifier of the database file.
@@ -78,9 +79,9 @@ impl Vault {
         Self::open_fenced(history, chain, None)
     }
 
-    /// Opens the vault like [`Vault::open`], optionally with a writer (`fence`) to the database that active
-    /// and standby nodes share. Each attestation, block and start of consensus must then be recorded there
-    /// before it is allowed.
+    /// Opens the vault like [`Vault::open`], optionally "fenced" for a group of active and standby nodes.
+    /// `fence` writes to the group's shared database, and only succeeds for the active node. Each
+    /// attestation, block and start of consensus must be recorded there before it is allowed.
     ///
     /// # Errors
     /// As [`Vault::open`].
@@ -213,9 +214,9 @@ impl Vault {
         sign::sign_jobs(&jobs, self.fast)
     }
 
-    /// Signs messages that are not slashable, in the order of the requests. Refuses a share that a database
-    /// failure has disabled, and a voluntary exit that the validator's owner did not request
-    /// ([`Vault::put_exit`]).
+    /// Signs *objects*, which are non-slashable messages such as RANDAO reveals and aggregates, in the order
+    /// of the requests. Refuses a key share that a failed database write has disabled, and a voluntary exit
+    /// that the validator's owner did not request ([`Vault::put_exit`]).
     pub fn sign_objects(&self, requests: &[ObjectRequest]) -> Vec<Result<Signed, Refused>> {
         if let Some(remote) = self.remote.as_deref() {
             let typed = |one: &ObjectRequest| Request {
@@ -251,9 +252,9 @@ impl Vault {
         self.begin_consensus_within(committees, slot, Slot(u64::MAX))
     }
 
-    /// Records the start of consensus like [`Vault::begin_consensus`], but ignores recorded slots after
-    /// `max_slot`. Otherwise a slot recorded while the clock ran far ahead would keep this node out of
-    /// consensus until that slot.
+    /// Records the start of consensus like [`Vault::begin_consensus`], but only earlier records up to
+    /// `max_slot` can forbid it. A record beyond `max_slot` is assumed to come from a wrong system clock. If
+    /// it counted, it would keep this node out of consensus until that far-off slot.
     ///
     /// # Errors
     /// As [`Vault::begin_consensus`].
@@ -324,9 +325,9 @@ impl Vault {
         stored_slot(&self.history, HistoryTable::Started, &consensus_key(&committee, role))
     }
 
-    /// Returns each share's slashing protection watermarks, or `None` for an unknown share. QBFT value checks
-    /// use them. If a share has a minimum source epoch that is not stored yet, the returned source watermark
-    /// is raised to it.
+    /// Returns each key share's slashing protection watermarks, or `None` for an unknown share. QBFT value
+    /// checks use them. A share that was loaded before the justified epoch was known has a temporary minimum
+    /// source epoch in memory, and the returned source watermark is raised to that.
     ///
     /// # Errors
     /// The database failed.
@@ -364,20 +365,21 @@ impl Vault {
         self.keys.ready_count()
     }
 
-    /// Returns the identifier and the last commit of the slashing protection database.
+    /// Returns the version of the slashing protection database ("history"): its file identifier and last
+    /// commit number.
     #[must_use]
     pub fn history_version(&self) -> HistoryVersion {
         HistoryVersion { id: self.history.id(), generation: self.history.generation() }
     }
 
-    /// Returns the slashing protection database, for exports while the node runs.
+    /// Returns the slashing protection database (the signing "history"), for exports while the node runs.
     #[must_use]
     pub fn history(&self) -> &HistoryDb {
         &self.history
     }
 
-    /// Runs the slashing checks and records the safe requests in one transaction. Their approvals to sign
-    /// (permits) are created only after it is committed.
+    /// Grants an approval to sign (permit) for each request that passes the slashing check. The requests are
+    /// checked and recorded in one transaction, and the permits are created only after it is committed.
     fn grant_permits<W>(
         &self,
         checked: &[Result<Prechecked<W>, Refused>],
@@ -421,8 +423,8 @@ impl Vault {
                 let grant = |(signer, root)| Permit::grant(signer, root);
                 answers.into_iter().map(|answer| answer.map(grant)).collect()
             }
-            // The standby group did not confirm the write, but the local database is intact. So the shares
-            // are not disabled, and sign again once this node is the group's active node again.
+            // The standby group's etcd did not confirm the write, so this node may no longer be the active
+            // one. The local database is intact, so refuse the requests without disabling the key shares.
             Err(HistoryError::Fenced) => refuse_all(checked, Refused::Fenced),
             Err(error) => self.disable_shares_and_refuse(checked, &error),
         }
@@ -448,8 +450,8 @@ impl Vault {
     }
 }
 
-/// Refuses every signing request with the reason `why`. A request that already failed a precheck keeps its
-/// own reason.
+/// Refuses every signing request with the reason `why`. A request that was already refused before the
+/// database check (for a future slot, for example) keeps its own reason.
 fn refuse_all<W>(checked: &[Result<Prechecked<W>, Refused>], why: Refused) -> Vec<Result<Permit, Refused>> {
     checked.iter().map(|asked| Err(*asked.as_ref().err().unwrap_or(&why))).collect()
 }
