@@ -50,8 +50,8 @@ use crate::schedule::Schedule;
 use crate::schedule::begun_preferences::{StartedPreferences, read_preference_records};
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
 use crate::schedule::head_events::HeadEvents;
-use crate::schedule::ranking::Ranking;
-use crate::schedule::reminders::Reminders;
+use crate::schedule::ranking::PriorityUpdater;
+use crate::schedule::reminders::ResendTask;
 use crate::state::costs::Costs;
 use crate::state::directory::Directory;
 use crate::state::duty_fetcher::DutyFetcher;
@@ -198,9 +198,9 @@ impl Conductor {
             changes: FeeRecipientChanges::new(parts.recipient_changes),
             preferences: StartedPreferences::from_records(&earlier),
         };
-        let reminders = Reminders { context: Arc::clone(&context), duty_cache: Arc::clone(duty_cache) };
+        let reminders = ResendTask { context: Arc::clone(&context), duty_cache: Arc::clone(duty_cache) };
         let wake_fetcher = Arc::clone(&fetcher.wake_fetcher);
-        let ranking = Ranking::new(parts.serve_last);
+        let ranking = PriorityUpdater::new(parts.serve_last);
         let follower =
             follow_registry(Arc::clone(&context), routes, wake_fetcher, parts.directories, ranking);
 
@@ -416,7 +416,7 @@ async fn follow_registry(
     routes: Arc<Routes>,
     wake_fetcher: Arc<Notify>,
     mut directories: watch::Receiver<Arc<Directory>>,
-    mut ranking: Ranking,
+    mut ranking: PriorityUpdater,
 ) {
     let clock = &context.clock;
     let mut forks = ForkLifecycle::new(Arc::clone(&clock.rules().network), clock.slot());

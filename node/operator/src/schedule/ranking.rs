@@ -10,7 +10,7 @@ use types::{Address, Slot, SubnetId};
 use crate::committee::context::Context;
 use crate::state::costs::Cost;
 use crate::state::directory::Directory;
-use crate::state::ranks::{Cluster, Rank, TrackRecords};
+use crate::state::ranks::{Cluster, Rank, ResultsByCluster};
 
 /// The number of slots after which a committee duty's outcome is counted towards its cluster's scheduling
 /// priority. This gives the duty its own slot and the next one to finish.
@@ -18,18 +18,23 @@ const SCORE_AFTER_SLOTS: u64 = 2;
 
 /// Keeps each cluster's scheduling priority ([`Rank`]) up to date. Also tells the network layer to prioritise
 /// the subnets of the highest-priority clusters.
-pub(crate) struct Ranking {
+pub(crate) struct PriorityUpdater {
     serve_last: watch::Receiver<BTreeSet<Address>>,
-    records: TrackRecords,
+    records: ResultsByCluster,
     /// The slot of the last update.
     updated_at: Option<Slot>,
     /// The subnets that the network layer was last told to prioritise.
     preferred: BTreeSet<SubnetId>,
 }
 
-impl Ranking {
+impl PriorityUpdater {
     pub(crate) fn new(serve_last: watch::Receiver<BTreeSet<Address>>) -> Self {
-        Self { serve_last, records: TrackRecords::default(), updated_at: None, preferred: BTreeSet::new() }
+        Self {
+            serve_last,
+            records: ResultsByCluster::default(),
+            updated_at: None,
+            preferred: BTreeSet::new(),
+        }
     }
 
     /// Recomputes the clusters' scheduling priorities and the preferred subnets. Call this in every slot and
@@ -38,7 +43,7 @@ impl Ranking {
         let (directory, network) = (context.directory.load_full(), &context.clock.rules().network);
         let before = self.updated_at.replace(now);
         if before != Some(now) && now.get() >= SCORE_AFTER_SLOTS {
-            self.score_slot(context, &directory, now);
+            self.record_outcomes(context, &directory, now);
         }
         if before.is_some_and(|before| network.epoch_of(before) != network.epoch_of(now))
             && let count @ 1.. = context.ranks.reset_warning_budget()
@@ -48,7 +53,7 @@ impl Ranking {
                 "more warnings about clusters that are not established: see `capstan status`"
             );
         }
-        context.ranks.set(self.records.build_ranks(&directory, &self.serve_last.borrow()));
+        context.ranks.set(self.records.compute_ranks(&directory, &self.serve_last.borrow()));
         let preferred = preferred_subnets(context, &directory, now);
         // An error needs no handling here: if the network has stopped, the node shuts down.
         if preferred != self.preferred && context.network.prefer(preferred.clone()).await.is_ok() {
@@ -59,7 +64,7 @@ impl Ranking {
     /// Records each cluster's duty outcomes from [`SCORE_AFTER_SLOTS`] slots ago. Successes and failures
     /// determine the cluster's scheduling priority. Each duty is also added to its owner's workload
     /// statistics.
-    fn score_slot(&mut self, context: &Context, directory: &Directory, now: Slot) {
+    fn record_outcomes(&mut self, context: &Context, directory: &Directory, now: Slot) {
         let (slot, mut duties) = (now.saturating_sub(SCORE_AFTER_SLOTS), Vec::new());
         context.ledger.update_slot(slot, |entry, _| {
             duties.push((entry.record.public_key, entry.record.role, entry.record.outcome));
@@ -80,7 +85,7 @@ impl Ranking {
             };
             context.costs.charge(now, (own.committee, Some(own.owner)), cost);
         }
-        self.records.score_slot(slot, &completed);
+        self.records.record_outcomes(slot, &completed);
     }
 }
 

@@ -21,12 +21,12 @@ use crate::state::duty_cache::DutyCache;
 const LOOKS: [u64; 2] = [6, 11];
 
 /// The task that resends fee recipients and proposer preferences to the beacon nodes.
-pub(crate) struct Reminders {
+pub(crate) struct ResendTask {
     pub context: Arc<Context>,
     pub duty_cache: Arc<DutyCache>,
 }
 
-impl Reminders {
+impl ResendTask {
     /// Runs forever, checking twice per slot whether fee recipients or proposer preferences must be resent.
     pub(crate) async fn run(self) {
         let (clock, uninformed) = (&self.context.clock, self.context.beacon.uninformed());

@@ -302,7 +302,7 @@ impl DutyFetcher {
 
     /// Returns the epochs for which to fetch Gloas duties: `epoch`, and the next one once half of `epoch` has
     /// passed. Epochs before the Gloas fork are left out.
-    fn gloas_epochs(&self, epoch: Epoch) -> impl Iterator<Item = Epoch> + use<> {
+    fn gloas_duty_epochs(&self, epoch: Epoch) -> impl Iterator<Item = Epoch> + use<> {
         let next = self.is_in_second_half(epoch).then(|| epoch.saturating_add(1));
         let rules = Arc::clone(self.clock.rules());
         std::iter::once(epoch).chain(next).filter(move |epoch| rules.beacon.fork_at(*epoch).is_gloas())
@@ -311,7 +311,7 @@ impl DutyFetcher {
     /// Fetches the payload attestation duties. Errors before the Gloas fork are ignored, because not every
     /// beacon node serves the first Gloas epoch in advance.
     async fn update_ptc_duties(&self, now: Epoch) -> Result<(), BeaconError> {
-        for epoch in self.gloas_epochs(now) {
+        for epoch in self.gloas_duty_epochs(now) {
             match self.fetch_ptc_duties(epoch).await {
                 Err(error) if !self.clock.rules().beacon.fork_at(now).is_gloas() => {
                     tracing::debug!(%epoch, %error, "payload attestation duties are not known yet");
@@ -336,7 +336,7 @@ impl DutyFetcher {
     /// Fetches the proposer duties needed for proposer preferences. For the first Gloas epoch, this happens
     /// in the epoch before the fork.
     async fn update_preferences(&self, now: Epoch) -> Result<(), BeaconError> {
-        for epoch in self.gloas_epochs(now) {
+        for epoch in self.gloas_duty_epochs(now) {
             if !self.duty_cache.has_preference_duties(epoch) {
                 let duties = self.beacon.proposers_to_prefer(epoch).await?;
                 self.duty_cache.put_preference_duties(epoch, duties);

@@ -17,7 +17,7 @@
 //! * Requests for other operators' validators are remembered for [`KEPT_SLOTS`] slots, because gossip
 //!   validation accepts messages only for exits that were requested on the contract.
 //!
-//! **Bounds**: [`vault::MAX_PENDING`] requests for our validators, and [`MAX_ANNOUNCEMENTS`] requests
+//! **Bounds**: [`vault::MAX_PENDING`] requests for our validators, and [`MAX_SEEN_REQUESTS`] requests
 //! remembered for gossip validation, beyond which the oldest is dropped.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -38,14 +38,14 @@ use crate::clock::{SlotClock, duty_slot_of_event};
 const KEPT_SLOTS: u64 = 32;
 /// Maximum number of exit requests seen on the contract, for any validator, that are remembered for gossip
 /// validation.
-const MAX_ANNOUNCEMENTS: usize = 1 << 16;
+const MAX_SEEN_REQUESTS: usize = 1 << 16;
 
 /// Maximum number of exits submitted concurrently. Hundreds of rejected exits would otherwise occupy every
 /// beacon node connection in every slot.
 const MAX_CONCURRENT_SUBMISSIONS: usize = 8;
 /// Minimum interval between two resends of a voluntary exit's partial signature, counted across all exits.
 /// Some peers penalise repeated messages, so resends must be rare.
-const BETWEEN_REPETITIONS: Duration = Duration::from_mins(5);
+const MIN_RESEND_INTERVAL: Duration = Duration::from_mins(5);
 
 /// The voluntary exits that have been requested on the contract and are not yet done.
 pub(crate) struct Exits {
@@ -193,10 +193,10 @@ impl Exits {
     }
 
     /// Tries to claim the right to resend one voluntary exit's partial signature. Succeeds at most once per
-    /// [`BETWEEN_REPETITIONS`], across all exits.
+    /// [`MIN_RESEND_INTERVAL`], across all exits.
     pub(crate) fn try_claim_resend(&self) -> bool {
         let (mut requests, now) = (self.requests.lock(), Instant::now());
-        let is_time = requests.last_repetition.is_none_or(|last| last + BETWEEN_REPETITIONS <= now);
+        let is_time = requests.last_repetition.is_none_or(|last| last + MIN_RESEND_INTERVAL <= now);
         if is_time {
             requests.last_repetition = Some(now);
         }
@@ -265,12 +265,12 @@ impl Exits {
 }
 
 impl Requests {
-    /// Records an exit request seen on the contract, for gossip validation. At most [`MAX_ANNOUNCEMENTS`]
+    /// Records an exit request seen on the contract, for gossip validation. At most [`MAX_SEEN_REQUESTS`]
     /// requests are kept, and the oldest is dropped first.
     fn record_request(&mut self, exit: PendingExit) {
         let count = self.announced.entry((exit.slot, exit.validator)).or_default();
         *count = count.saturating_add(1);
-        while self.announced.len() > MAX_ANNOUNCEMENTS {
+        while self.announced.len() > MAX_SEEN_REQUESTS {
             self.announced.pop_first();
         }
     }

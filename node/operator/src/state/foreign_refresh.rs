@@ -41,7 +41,7 @@ pub(crate) struct ForeignStatusRefresh {
 impl ForeignStatusRefresh {
     /// Applies a new registry snapshot: queues newly registered validators for a status request, and drops
     /// the statuses of removed ones. Scans all validators only if our subnets have changed.
-    pub(crate) fn sync_registry(
+    pub(crate) fn apply_registry(
         &mut self,
         directory: &Arc<Directory>,
         forks: &[SsvFork],

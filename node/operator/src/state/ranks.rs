@@ -121,7 +121,7 @@ impl RankTable {
 /// The recent committee duty results of one cluster, which determine its scheduling priority. The priority
 /// changes only after two successes or two failures in a row, since a single result may be chance.
 #[derive(Debug, Clone, Copy)]
-struct TrackRecord {
+struct RecentResults {
     is_established: bool,
     /// `true` if the last duty's result contradicts the cluster's priority: a failure at the highest
     /// priority, or a success at a lower one. A second such result changes the priority.
@@ -129,7 +129,7 @@ struct TrackRecord {
     last_duty_slot: Option<Slot>,
 }
 
-impl TrackRecord {
+impl RecentResults {
     /// Creates a cluster's record of duty results. A cluster that already existed when the node started
     /// (`preexisting`) begins with the highest priority, but loses it if its first duty fails.
     const fn new(preexisting: bool) -> Self {
@@ -149,16 +149,16 @@ impl TrackRecord {
 
 /// The recent committee duty results of all our clusters.
 #[derive(Debug, Default)]
-pub(crate) struct TrackRecords {
-    clusters: HashMap<Cluster, TrackRecord>,
+pub(crate) struct ResultsByCluster {
+    clusters: HashMap<Cluster, RecentResults>,
     last_completed: Option<Slot>,
 }
 
-impl TrackRecords {
+impl ResultsByCluster {
     /// Records the outcome of each cluster's committee duty in `slot`: a success if any of its validators
     /// succeeded. A failure counts only if some other cluster has succeeded since this cluster's previous
     /// duty. If all clusters fail, this node is probably at fault, so no cluster loses priority.
-    pub(crate) fn score_slot(&mut self, slot: Slot, completed: &HashMap<Cluster, bool>) {
+    pub(crate) fn record_outcomes(&mut self, slot: Slot, completed: &HashMap<Cluster, bool>) {
         if completed.values().any(|is_completed| *is_completed) {
             self.last_completed = Some(slot);
         }
@@ -175,7 +175,11 @@ impl TrackRecords {
 
     /// Computes the scheduling priority of each of our clusters. The records of removed clusters are dropped,
     /// so a cluster that is registered again starts as new.
-    pub(crate) fn build_ranks(&mut self, directory: &Directory, serve_last: &BTreeSet<Address>) -> RankTable {
+    pub(crate) fn compute_ranks(
+        &mut self,
+        directory: &Directory,
+        serve_last: &BTreeSet<Address>,
+    ) -> RankTable {
         let mut present = HashMap::<Cluster, bool>::new();
         for own in directory.own_validators() {
             *present.entry((own.committee, own.owner)).or_default() |= own.joined.is_none();
@@ -184,7 +188,7 @@ impl TrackRecords {
         let (is_ranked, last_completed) = (directory.has_several_owners, self.last_completed);
         let mut order = RankTable { is_ranked, last_completed, ..RankTable::default() };
         for ((committee, owner), preexisting) in present {
-            let record = self.clusters.entry((committee, owner)).or_insert(TrackRecord::new(preexisting));
+            let record = self.clusters.entry((committee, owner)).or_insert(RecentResults::new(preexisting));
             let earned = if record.is_established { Rank::Established } else { Rank::Unproven };
             let rank = if serve_last.contains(&owner) { Rank::Last } else { earned };
             order.clusters.insert((committee, owner), rank);

@@ -109,7 +109,7 @@ impl Node {
         };
         answer(&asked.own);
         self.inquiry.mark_fetched(&asked.own, now.epoch);
-        self.foreign.sync_registry(&self.directory, FORKS, &self.statuses);
+        self.foreign.apply_registry(&self.directory, FORKS, &self.statuses);
         while let Some(batch) = self.foreign.next_batch(now, &self.statuses) {
             answer(&batch.keys);
             self.foreign.mark_fetched(&batch);

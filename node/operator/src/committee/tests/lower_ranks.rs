@@ -14,7 +14,7 @@ use crate::committee::messages::broadcast::Broadcaster;
 use crate::overview::Overview;
 use crate::pool::Priority;
 use crate::safety::doppelganger::EpochTick;
-use crate::schedule::ranking::{Ranking, preferred_subnets};
+use crate::schedule::ranking::{PriorityUpdater, preferred_subnets};
 use crate::state::directory::{Committee as Listed, OwnValidator};
 use crate::state::duty_cache::DutyCache;
 use crate::state::ranks::Rank;
@@ -84,7 +84,7 @@ fn theirs(world: &World) -> Vec<OperatorId> {
 /// The world's validator, and since a moment ago a new owner's, number 51, in a committee on another subnet.
 struct Joined {
     world: World,
-    ranking: Ranking,
+    ranking: PriorityUpdater,
     serve_last: watch::Sender<BTreeSet<Address>>,
     theirs: CommitteeId,
 }
@@ -105,7 +105,7 @@ impl Joined {
         let known = context.statuses.get(&public(50)).unwrap();
         context.statuses.add(&[beacon::Validator { public_key, index: ValidatorIndex(8), ..known }]);
         let serve_last = watch::Sender::new(BTreeSet::new());
-        let mut ranking = Ranking::new(serve_last.subscribe());
+        let mut ranking = PriorityUpdater::new(serve_last.subscribe());
         ranking.update(context, world.slot.saturating_sub(20)).await;
         Self { world, ranking, serve_last, theirs }
     }

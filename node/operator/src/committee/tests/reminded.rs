@@ -9,7 +9,7 @@ use types::{Address, SignatureBytes};
 use super::*;
 use crate::committee::submit::submit;
 use crate::ledger::scope::Scope;
-use crate::schedule::reminders::Reminders;
+use crate::schedule::reminders::ResendTask;
 use crate::state::duty_fetcher::tests::beacon_node;
 use crate::state::preferences::Preferences;
 
@@ -43,7 +43,7 @@ async fn preferences_are_offered_until_they_are_taken_and_again_to_a_node_that_m
     node.on(PREFERENCES, Answer::ok(""));
     let refused = node.seen(PREFERENCES).len();
     let reminders =
-        tokio::spawn(Reminders { context: Arc::clone(&world.context), duty_cache: Arc::default() }.run());
+        tokio::spawn(ResendTask { context: Arc::clone(&world.context), duty_cache: Arc::default() }.run());
     node.wait_for(PREFERENCES, refused + 1).await;
     world.context.beacon.tell_again();
     let seen = node.wait_for(PREFERENCES, refused + 2).await;

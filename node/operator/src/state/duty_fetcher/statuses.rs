@@ -121,7 +121,7 @@ impl DutyFetcher {
                     foreign.mark_fetched(&batch);
                     statuses.apply_response(&batch.keys, &found)
                 });
-                foreign.sync_registry(&directory.load_full(), &forks, &statuses);
+                foreign.apply_registry(&directory.load_full(), &forks, &statuses);
                 let next = foreign.next_batch(now, &statuses);
                 DirectoryView::update(&view, &directory, &statuses);
                 (is_news, next)

@@ -34,21 +34,21 @@ pub(crate) fn directory(clusters: &[(u64, Address)]) -> Directory {
 
 struct Node {
     clusters: Vec<(u64, Address)>,
-    records: TrackRecords,
+    records: ResultsByCluster,
     serve_last: BTreeSet<Address>,
     slot: Slot,
 }
 
 impl Node {
     fn with(clusters: &[(u64, Address)]) -> Self {
-        let (records, serve_last) = (TrackRecords::default(), BTreeSet::new());
+        let (records, serve_last) = (ResultsByCluster::default(), BTreeSet::new());
         let mut node = Self { clusters: clusters.into(), records, serve_last, slot: Slot(10) };
         node.order();
         node
     }
 
     fn order(&mut self) -> RankTable {
-        self.records.build_ranks(&directory(&self.clusters), &self.serve_last)
+        self.records.compute_ranks(&directory(&self.clusters), &self.serve_last)
     }
 
     fn names(&self) -> Vec<Cluster> {
@@ -59,7 +59,7 @@ impl Node {
     fn after(&mut self, completed: &[bool]) -> Vec<Rank> {
         self.slot = self.slot.next();
         let completed = self.names().into_iter().zip(completed.iter().copied()).collect();
-        self.records.score_slot(self.slot, &completed);
+        self.records.record_outcomes(self.slot, &completed);
         let order = self.order();
         self.names().into_iter().map(|cluster| order.cluster_rank(cluster)).collect()
     }
