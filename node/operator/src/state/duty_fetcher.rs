@@ -148,12 +148,12 @@ impl DutyFetcher {
 
     /// Runs forever, sending one kind of beacon node request whenever its wake-up signal arrives. Retries
     /// once after a failure.
-    async fn request_loop(&self, wakeups: &Wakeups, page: RequestKind) {
+    async fn request_loop(&self, wakeups: &Wakeups, kind: RequestKind) {
         let (mut sent, mut has_failed) = (LastSent::default(), false);
         loop {
-            let was_woken = self.wait_for_wakeup(wakeups.signal(page), std::mem::take(&mut has_failed)).await;
+            let was_woken = self.wait_for_wakeup(wakeups.signal(kind), std::mem::take(&mut has_failed)).await;
             let epoch = self.clock.epoch();
-            let done = match page {
+            let done = match kind {
                 RequestKind::Attesters => self.update_attesters(epoch).await,
                 RequestKind::Proposers => self.update_proposers(epoch).await,
                 RequestKind::SyncCommittees => self.update_sync_committees(epoch).await,
@@ -169,10 +169,10 @@ impl DutyFetcher {
             };
             match done {
                 Err(error) if was_woken => {
-                    tracing::warn!(?page, %error, "duties could not be updated; retrying");
+                    tracing::warn!(page = ?kind, %error, "duties could not be updated; retrying");
                     has_failed = true;
                 }
-                Ok(()) if matches!(page, RequestKind::Attesters | RequestKind::SyncCommittees) => {
+                Ok(()) if matches!(kind, RequestKind::Attesters | RequestKind::SyncCommittees) => {
                     wakeups.signal(RequestKind::Subscriptions).notify_one();
                 }
                 Ok(()) | Err(_) => {}
