@@ -173,8 +173,8 @@ impl ResultsByCluster {
         }
     }
 
-    /// Computes the scheduling priority of each of our clusters. The records of removed clusters are dropped,
-    /// so a cluster that is registered again starts as new.
+    /// Computes the rank (scheduling priority) of each of our clusters. Drops the results of removed
+    /// clusters, so a cluster that is registered again starts as new.
     pub(crate) fn compute_ranks(
         &mut self,
         directory: &Directory,
