@@ -116,7 +116,7 @@ impl HistoryBackup {
     pub fn restore(&self, db: &HistoryDb) -> Result<(), HistoryError> {
         Tables::transact(db, |tables| {
             if let Some(root) = self.genesis_validators_root {
-                tables.store_or_check_chain(root)?;
+                tables.store_or_check_genesis(root)?;
                 tables.set_clock(self.clock)?;
             }
             for saved in &self.shares {

@@ -168,11 +168,12 @@ mod tests {
 
     /// The watermarks that apply to a share: the stored part of the floor, and the part in memory.
     fn in_force(floor: Floor) -> Watermarks {
-        let (open, share) = (crate::open_floors::OpenFloors::default(), types::PublicKeyBytes([1; 48]));
+        let (open, share) =
+            (crate::open_floors::TemporaryMinWatermarks::default(), types::PublicKeyBytes([1; 48]));
         if floor.certainty != Certainty::Known {
             open.insert_or_raise(share, floor);
         }
-        open.raise_source(&share, floor.raise(None))
+        open.with_min_source(&share, floor.raise(None))
     }
 
     #[test]

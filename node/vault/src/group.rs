@@ -84,7 +84,7 @@ impl Vault {
     pub fn inherit_open_floors(&self, rows: &[SharedRow]) -> Result<(), HistoryError> {
         let floors = &self.keys.floors;
         Tables::transact(&self.history, |tables| {
-            for shared in incomplete_floors(rows) {
+            for shared in unstored_min_watermarks(rows) {
                 let (share, floor) = shared?;
                 let open = floors.get(&share);
                 let is_below = |own: &WatermarksRow| {
@@ -115,7 +115,7 @@ impl Vault {
 /// Recomputes the minimum watermarks that a standby group's active node may have enforced from memory without
 /// storing them. A row's `armed` flag is set once the share's final minimums are stored, so only the key
 /// shares in `rows` without that flag are returned.
-fn incomplete_floors(
+fn unstored_min_watermarks(
     rows: &[SharedRow],
 ) -> impl Iterator<Item = Result<(PublicKeyBytes, Floor), HistoryError>> {
     rows.iter().filter_map(|row| {
@@ -244,7 +244,7 @@ pub fn merge(
     rows: &[SharedRow],
 ) -> Result<(), HistoryError> {
     Tables::transact(db, |tables| {
-        tables.store_or_check_chain(chain)?;
+        tables.store_or_check_genesis(chain)?;
         rows.iter().try_for_each(|row| tables.merge_shared_row(row))?;
         tables.set_position(position)
     })
@@ -265,7 +265,7 @@ pub fn disarm_uncovered(
     rows: &[SharedRow],
     resumed: Option<Epoch>,
 ) -> Result<(), HistoryError> {
-    let open: BTreeMap<_, _> = incomplete_floors(rows).collect::<Result<_, _>>()?;
+    let open: BTreeMap<_, _> = unstored_min_watermarks(rows).collect::<Result<_, _>>()?;
     let shares = history::read_shares(db)?;
     Tables::transact(db, |tables| {
         for (share, row) in shares {

@@ -292,11 +292,11 @@ impl Tables<'_, '_> {
     }
 
     /// Stores the genesis validators root if the database has none, and otherwise checks that it matches.
-    pub(crate) fn store_or_check_chain(&mut self, chain: Root) -> Result<(), HistoryError> {
+    pub(crate) fn store_or_check_genesis(&mut self, chain: Root) -> Result<(), HistoryError> {
         match self.0.get(HistoryTable::Binding, CHAIN_KEY)? {
             None => Ok(self.0.put(HistoryTable::Binding, CHAIN_KEY, chain.as_slice())?),
             Some(bytes) if bytes == chain.as_slice() => Ok(()),
-            Some(bytes) => Err(HistoryError::OtherChain { found: decode_chain(&bytes)?, expected: chain }),
+            Some(bytes) => Err(HistoryError::OtherChain { found: decode_root(&bytes)?, expected: chain }),
         }
     }
 
@@ -387,13 +387,13 @@ pub(crate) struct AttestationRecord {
 }
 
 /// Decodes the stored genesis validators root.
-fn decode_chain(bytes: &[u8]) -> Result<Root, HistoryError> {
+fn decode_root(bytes: &[u8]) -> Result<Root, HistoryError> {
     Root::try_from(bytes).map_err(|_| HistoryError::Layout { table: "binding" })
 }
 
 /// Reads the genesis validators root that the slashing protection database stores, if any.
 pub(crate) fn read_genesis_root(db: &HistoryDb) -> Result<Option<Root>, HistoryError> {
-    db.get(HistoryTable::Binding, CHAIN_KEY)?.map(|bytes| decode_chain(&bytes)).transpose()
+    db.get(HistoryTable::Binding, CHAIN_KEY)?.map(|bytes| decode_root(&bytes)).transpose()
 }
 
 /// Returns the recorded attestations of a share, in ascending order of target epoch.

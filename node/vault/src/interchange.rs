@@ -155,7 +155,7 @@ pub fn import_and_bind(db: &HistoryDb, document: &Interchange, now: u64) -> Resu
     }
     refuse_future_watermarks(&highest, &history::read_chain_clock(db)?, now)?;
     Tables::transact(db, |tables| {
-        tables.store_or_check_chain(found)?;
+        tables.store_or_check_genesis(found)?;
         for (share, watermarks) in &highest {
             let old = tables.watermarks(share)?;
             let mut row = old.unwrap_or_default();

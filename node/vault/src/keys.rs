@@ -8,7 +8,7 @@ use types::PublicKeyBytes;
 
 use crate::error::Refused;
 use crate::floor::Certainty;
-use crate::open_floors::OpenFloors;
+use crate::open_floors::TemporaryMinWatermarks;
 use crate::permit::Signer;
 
 /// A decrypted key share, to be loaded ("armed") for signing by [`crate::Vault::arm`].
@@ -43,7 +43,7 @@ struct LoadedShare {
 #[derive(Default)]
 pub(crate) struct KeyRing {
     held: RwLock<HashMap<PublicKeyBytes, LoadedShare>>,
-    pub floors: OpenFloors,
+    pub floors: TemporaryMinWatermarks,
 }
 
 impl KeyRing {

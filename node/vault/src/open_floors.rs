@@ -19,9 +19,9 @@ use crate::vault::Vault;
 /// node knows the current slot and the justified epoch, and can store final ones. Entries are added and
 /// raised only inside database transactions, so they cannot race with changes to the stored watermarks.
 #[derive(Default)]
-pub(crate) struct OpenFloors(Mutex<BTreeMap<PublicKeyBytes, Floor>>);
+pub(crate) struct TemporaryMinWatermarks(Mutex<BTreeMap<PublicKeyBytes, Floor>>);
 
-impl OpenFloors {
+impl TemporaryMinWatermarks {
     /// Returns a key share's temporary minimum watermarks, or `None` if it is not waiting for final ones.
     pub(crate) fn get(&self, share: &PublicKeyBytes) -> Option<Floor> {
         self.lock().get(share).copied()
@@ -61,7 +61,7 @@ impl OpenFloors {
     /// Refuses an attestation whose source epoch is below the key share's temporary minimum. That minimum is
     /// set when the share is loaded before the justified epoch is known. It keeps the attestation from
     /// surrounding one that was signed on another host.
-    pub(crate) fn check_source(&self, share: &PublicKeyBytes, source: Epoch) -> Result<(), Refused> {
+    pub(crate) fn check_min_source(&self, share: &PublicKeyBytes, source: Epoch) -> Result<(), Refused> {
         match self.get(share) {
             Some(floor) if source < floor.source => {
                 Err(RuleViolation::SourceBelow { source_epoch: source, highest: floor.source }.into())
@@ -72,7 +72,7 @@ impl OpenFloors {
 
     /// Returns `watermarks` with the source epoch raised to the key share's temporary minimum source epoch. A
     /// share has such a minimum if it was loaded before the justified epoch was known, until that is known.
-    pub(crate) fn raise_source(&self, share: &PublicKeyBytes, watermarks: Watermarks) -> Watermarks {
+    pub(crate) fn with_min_source(&self, share: &PublicKeyBytes, watermarks: Watermarks) -> Watermarks {
         Watermarks {
             source: watermarks.source.max(self.get(share).map_or(Epoch(0), |floor| floor.source)),
             ..watermarks

@@ -75,7 +75,7 @@ impl ServedVault {
     /// The database is bound to another chain, genesis time or slot length, or it failed.
     pub fn session(&self, chain: Arc<ChainRules>) -> Result<Session, HistoryError> {
         Tables::transact(&self.history, |tables| {
-            tables.store_or_check_chain(chain.beacon.genesis.genesis_validators_root)?;
+            tables.store_or_check_genesis(chain.beacon.genesis.genesis_validators_root)?;
             tables.store_or_check_clock(ChainClock::from_rules(&chain))
         })?;
         let (history, keys) = (Arc::clone(&self.history), Arc::clone(&self.keys));

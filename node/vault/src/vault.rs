@@ -92,7 +92,7 @@ impl Vault {
     ) -> Result<Self, HistoryError> {
         let root = chain.beacon.genesis.genesis_validators_root;
         Tables::transact(&history, |tables| {
-            tables.store_or_check_chain(root)?;
+            tables.store_or_check_genesis(root)?;
             if fence.is_none() && tables.merged_position()?.is_some() {
                 return Err(HistoryError::InGroup);
             }
@@ -137,7 +137,7 @@ impl Vault {
                 return Err(Refused::TargetNotOfSlot { target: data.target.epoch, slot: data.slot });
             }
             let (source, target) = (data.source.epoch, data.target.epoch);
-            self.keys.floors.check_source(&request.signer.share, source)?;
+            self.keys.floors.check_min_source(&request.signer.share, source)?;
             let root = roots.of(&Message::Attestation(*data));
             Ok(Prechecked { signer: request.signer, message: AttestationRecord { source, target, root } })
         });
@@ -332,7 +332,7 @@ impl Vault {
     /// # Errors
     /// The database failed.
     pub fn watermarks(&self, shares: &[PublicKeyBytes]) -> Result<Vec<Option<Watermarks>>, HistoryError> {
-        let with_floors = |share, row: WatermarksRow| self.keys.floors.raise_source(share, row.watermarks);
+        let with_floors = |share, row: WatermarksRow| self.keys.floors.with_min_source(share, row.watermarks);
         if shares.len() < FULL_SCAN_MIN_SHARES {
             return shares
                 .iter()

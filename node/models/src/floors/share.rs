@@ -127,7 +127,7 @@ impl Share {
         (!self.has_failed && (row != self.disk || commit == Commit::Done)).then(|| self.commit(row, commit))
     }
 
-    /// `OpenFloors::insert_or_raise`.
+    /// `TemporaryMinWatermarks::insert_or_raise`.
     fn open(&mut self, floor: Floor) {
         let new = Open::of(floor);
         let old = self.open.unwrap_or(new);

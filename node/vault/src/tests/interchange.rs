@@ -61,7 +61,7 @@ struct VoteAttempt {
 
 fn bound(folder: &Path, chain: Root) -> HistoryDb {
     let db = HistoryDb::open(folder).unwrap();
-    db.transact(|transaction| Tables(transaction).store_or_check_chain(chain)).unwrap();
+    db.transact(|transaction| Tables(transaction).store_or_check_genesis(chain)).unwrap();
     db
 }
 
@@ -149,7 +149,7 @@ fn documents_that_do_not_fit_are_refused_whole() {
     let document = interchange::export(armed(other.path(), 1).history()).unwrap();
     assert!(matches!(interchange::import(&db, &document, NOW), Err(ImportError::Unbound)));
     assert_eq!(interchange::chain(&db).unwrap(), None);
-    db.transact(|transaction| Tables(transaction).store_or_check_chain(Root::repeat_byte(8))).unwrap();
+    db.transact(|transaction| Tables(transaction).store_or_check_genesis(Root::repeat_byte(8))).unwrap();
     assert!(matches!(interchange::import(&db, &document, NOW), Err(ImportError::OtherChain { .. })));
     assert_eq!(interchange::chain(&db).unwrap(), Some(Root::repeat_byte(8)));
     let mut newer = document;

@@ -186,7 +186,7 @@ fn a_restart_in_the_epoch_of_a_move_settles_on_the_floor_of_the_move() {
 
 #[test]
 fn an_earlier_floor_lowers_nothing_of_an_open_one() {
-    let floors = crate::open_floors::OpenFloors::default();
+    let floors = crate::open_floors::TemporaryMinWatermarks::default();
     floors.insert_or_raise(signer(1).share, unknown());
     floors.insert_or_raise(signer(1).share, Floor::now(Epoch(110), Slot(110 * 32), None));
     assert_eq!(floors.get(&signer(1).share), Some(unknown()));
