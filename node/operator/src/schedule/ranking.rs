@@ -10,7 +10,7 @@ use types::{Address, Slot, SubnetId};
 use crate::committee::context::Context;
 use crate::state::costs::Cost;
 use crate::state::directory::Directory;
-use crate::state::ranks::{Cluster, Rank, ResultsByCluster};
+use crate::state::ranks::{Cluster, ClusterResults, Rank};
 
 /// The number of slots after which a committee duty's outcome is counted towards its cluster's scheduling
 /// priority. This gives the duty its own slot and the next one to finish.
@@ -20,7 +20,7 @@ const SCORE_AFTER_SLOTS: u64 = 2;
 /// the subnets of the highest-priority clusters.
 pub(crate) struct PriorityUpdater {
     serve_last: watch::Receiver<BTreeSet<Address>>,
-    records: ResultsByCluster,
+    records: ClusterResults,
     /// The slot of the last update.
     updated_at: Option<Slot>,
     /// The subnets that the network layer was last told to prioritise.
@@ -29,12 +29,7 @@ pub(crate) struct PriorityUpdater {
 
 impl PriorityUpdater {
     pub(crate) fn new(serve_last: watch::Receiver<BTreeSet<Address>>) -> Self {
-        Self {
-            serve_last,
-            records: ResultsByCluster::default(),
-            updated_at: None,
-            preferred: BTreeSet::new(),
-        }
+        Self { serve_last, records: ClusterResults::default(), updated_at: None, preferred: BTreeSet::new() }
     }
 
     /// Recomputes the clusters' scheduling priorities and the preferred subnets. Call this in every slot and
@@ -53,7 +48,7 @@ impl PriorityUpdater {
                 "more warnings about clusters that are not established: see `capstan status`"
             );
         }
-        context.ranks.set(self.records.compute_ranks(&directory, &self.serve_last.borrow()));
+        context.ranks.set(self.records.build_ranks(&directory, &self.serve_last.borrow()));
         let preferred = preferred_subnets(context, &directory, now);
         // An error needs no handling here: if the network has stopped, the node shuts down.
         if preferred != self.preferred && context.network.prefer(preferred.clone()).await.is_ok() {

@@ -149,12 +149,12 @@ impl RecentResults {
 
 /// The recent committee duty results of all our clusters.
 #[derive(Debug, Default)]
-pub(crate) struct ResultsByCluster {
+pub(crate) struct ClusterResults {
     clusters: HashMap<Cluster, RecentResults>,
     last_completed: Option<Slot>,
 }
 
-impl ResultsByCluster {
+impl ClusterResults {
     /// Records the outcome of each cluster's committee duty in `slot`: a success if any of its validators
     /// succeeded. A failure counts only if some other cluster has succeeded since this cluster's previous
     /// duty. If all clusters fail, this node is probably at fault, so no cluster loses priority.
@@ -175,11 +175,7 @@ impl ResultsByCluster {
 
     /// Computes the rank (scheduling priority) of each of our clusters. Drops the results of removed
     /// clusters, so a cluster that is registered again starts as new.
-    pub(crate) fn compute_ranks(
-        &mut self,
-        directory: &Directory,
-        serve_last: &BTreeSet<Address>,
-    ) -> RankTable {
+    pub(crate) fn build_ranks(&mut self, directory: &Directory, serve_last: &BTreeSet<Address>) -> RankTable {
         let mut present = HashMap::<Cluster, bool>::new();
         for own in directory.own_validators() {
             *present.entry((own.committee, own.owner)).or_default() |= own.joined.is_none();

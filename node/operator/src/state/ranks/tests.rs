@@ -34,21 +34,21 @@ pub(crate) fn directory(clusters: &[(u64, Address)]) -> Directory {
 
 struct Node {
     clusters: Vec<(u64, Address)>,
-    records: ResultsByCluster,
+    records: ClusterResults,
     serve_last: BTreeSet<Address>,
     slot: Slot,
 }
 
 impl Node {
     fn with(clusters: &[(u64, Address)]) -> Self {
-        let (records, serve_last) = (ResultsByCluster::default(), BTreeSet::new());
+        let (records, serve_last) = (ClusterResults::default(), BTreeSet::new());
         let mut node = Self { clusters: clusters.into(), records, serve_last, slot: Slot(10) };
         node.order();
         node
     }
 
     fn order(&mut self) -> RankTable {
-        self.records.compute_ranks(&directory(&self.clusters), &self.serve_last)
+        self.records.build_ranks(&directory(&self.clusters), &self.serve_last)
     }
 
     fn names(&self) -> Vec<Cluster> {
