@@ -161,15 +161,14 @@ impl Floor {
 
 #[cfg(test)]
 mod tests {
-    use types::{Epoch, NetworkRules, Slot};
+    use types::{Epoch, NetworkRules, PublicKeyBytes, Slot};
 
     use super::{Certainty, Floor, Watermarks};
     use crate::rules::{attestation, is_slashable_pair};
 
     /// The watermarks that apply to a share: the stored part of the floor, and the part in memory.
     fn in_force(floor: Floor) -> Watermarks {
-        let (open, share) =
-            (crate::open_floors::TemporaryMinWatermarks::default(), types::PublicKeyBytes([1; 48]));
+        let (open, share) = (crate::open_floors::TemporaryMinWatermarks::default(), PublicKeyBytes([1; 48]));
         if floor.certainty != Certainty::Known {
             open.insert_or_raise(share, floor);
         }
