@@ -46,8 +46,8 @@ pub struct Status {
     /// While this node searches for a duplicate instance of its operator, the number of peers that it is
     /// connected to for the search. `None` once it performs duties.
     pub searching: Option<usize>,
-    /// Whether the search of gossip for a duplicate instance of this operator is overdue. This node performs
-    /// no duties during the search, so it is missing them.
+    /// Whether the search of gossip for a duplicate instance of this operator is taking longer than expected.
+    /// This node misses its duties until the search ends.
     pub searches_in_vain: bool,
     /// Whether the first search for a duplicate instance of this operator has finished. The search is
     /// repeated after an interruption, such as a time without peers.
@@ -57,8 +57,9 @@ pub struct Status {
     /// The health of our committees.
     pub committees: Arc<Committees>,
     /// The number of validators still in the doppelganger check that were added while the node was running,
-    /// or whose cluster has a lower scheduling priority ([`Rank`]). They are counted only if the node serves
-    /// several owners and at least one validator has passed the check.
+    /// or whose cluster has a lower scheduling priority ([`Rank`]). The readiness check reports them
+    /// separately, so that one owner's new validators do not make the node unready. This is 0 unless the node
+    /// serves several owners and at least one validator has passed the check.
     pub watched_newcomers: usize,
     /// Shares that stopped signing because a write to the slashing protection database failed.
     pub stopped_shares: usize,
@@ -88,13 +89,14 @@ pub struct Status {
     pub lag: Lag,
     /// The number of key shares that cannot sign until the beacon nodes have confirmed our clock.
     pub waiting_shares: usize,
-    /// The number of key shares that are waiting for a beacon node to report the justified epoch. Meanwhile,
-    /// slashing protection refuses their attestations if the source epoch is below a cautious estimate.
+    /// The number of key shares that are waiting for a beacon node to report the justified epoch, which sets
+    /// their source epoch watermark. Until then the watermark is a cautious estimate, and attestations with a
+    /// lower source epoch are refused.
     pub open_sources: usize,
     /// Validators that moved here from other operators and must still wait before they sign.
     pub held_after_moves: usize,
     /// The number of key shares that cannot attest because their slashing protection watermarks (the highest
-    /// recorded source and target epochs) are ahead of the chain.
+    /// recorded source and target epochs) are higher than those of a current attestation.
     pub blocked_shares: usize,
     /// Whether all key shares skip the rest of this epoch's attestations as a precaution against slashing.
     /// This happens if the slashing protection database is new, restored or long unused, or the registry was
@@ -108,11 +110,11 @@ pub struct Status {
     /// The kind of duties (attester, proposer or sync committee) that the beacon nodes repeatedly fail to
     /// provide, if any.
     pub unknown_duties: Option<&'static str>,
-    /// This operator sends nothing until this slot has passed, because it already sent messages for the slot
-    /// while its clock was ahead.
+    /// A future slot for which this operator already sent messages while its clock was fast. It sends nothing
+    /// more until that slot has passed, so that it cannot contradict those messages.
     pub silent_until: Option<Slot>,
-    /// The beacon nodes' head slot, if our clock is more than a slot behind it. Comparing clocks does not
-    /// reveal this when the beacon nodes run on our host.
+    /// The beacon nodes' head slot, if our clock is more than a slot behind it. This reveals a slow clock
+    /// even if the beacon nodes run on our host, where comparing our clock with theirs shows no offset.
     pub chain_ahead: Option<Slot>,
     /// The slot that other operators of one of our committees are working on, if our clock is more than a
     /// slot behind it. This reveals a slow clock even if our beacon node's clock is equally slow.
@@ -154,9 +156,9 @@ impl Overview {
             SearchStage::Silent => Some(0),
             SearchStage::Active => None,
         });
-        // The readiness check requires known duties only for clusters whose attestations are succeeding.
-        // Fetching a new validator's duties takes time, so otherwise anyone could keep this node unready by
-        // registering a validator in every block.
+        // The readiness check waits for duties to be fetched only for clusters that are already attesting
+        // successfully. Fetching a new validator's duties takes time, so if new clusters counted, anyone
+        // could keep this node unready by registering a validator in every block.
         let ranks = self.rank_table();
         let asked = self.statuses.own_indices(&directory, |validator| {
             validator.attests_in(epoch)
@@ -166,8 +168,9 @@ impl Overview {
         let (findings, unknown_validators) =
             (**self.findings.load(), self.statuses.unknown_count(&directory, epoch));
         let validators_failure = self.statuses.failure();
-        // One validator with an unknown beacon chain status is not enough to report the duties as unknown.
-        // Anyone can register a validator, and fetching its status takes time.
+        // A validator whose beacon chain status is unknown makes the node unready only if the status request
+        // failed, or no cluster is attesting successfully. Otherwise anyone could make it unready just by
+        // registering a validator, since fetching the status takes time.
         let lacks_statuses = unknown_validators > 0 && (asked.is_empty() || validators_failure.is_some());
         Status {
             known_validators: directory.known_validators(),
@@ -217,8 +220,8 @@ impl Overview {
         self.signing.as_ref().map_or(0, |context| context.signer.shares_awaiting_clock())
     }
 
-    /// Counts the new or lower-priority validators that are still in the doppelganger check. See
-    /// [`Status::watched_newcomers`].
+    /// Counts the newcomers that are still in the doppelganger check: validators that were added while the
+    /// node was running, or have a lower scheduling priority. See [`Status::watched_newcomers`].
     fn newcomers_in_check(&self, directory: &Directory, ranks: &RankTable) -> usize {
         let watch = &self.guards.watch;
         if !directory.has_several_owners || watch.status().is_none_or(|open| open.watched == 0) {
@@ -238,7 +241,8 @@ impl Overview {
         if signs { count } else { 0 }
     }
 
-    /// Returns the table of each cluster's current scheduling priority (rank).
+    /// Returns the table of cluster ranks. A *rank* is the priority with which this node schedules a
+    /// cluster's work.
     fn rank_table(&self) -> Arc<RankTable> {
         self.signing.as_ref().map(|context| Arc::clone(&context.ranks.table())).unwrap_or_default()
     }
@@ -252,8 +256,8 @@ impl Overview {
         })
     }
 
-    /// Returns the scheduling priority (rank) of an owner's cluster in a committee, or `None` if this node
-    /// runs as an observer.
+    /// Returns the rank of an owner's cluster in a committee: the priority with which this node schedules its
+    /// work. Returns `None` if this node runs as an observer.
     #[must_use]
     pub fn rank(&self, committee: CommitteeId, owner: Address) -> Option<Rank> {
         Some(self.signing.as_ref()?.ranks.table().cluster_rank((committee, owner)))
@@ -316,7 +320,7 @@ impl Overview {
         all
     }
 
-    /// Counts how often our validators have entered the status `condition` since the node started.
+    /// Returns how many times our validators have entered the status `condition` since the node started.
     #[must_use]
     pub fn entered(&self, condition: Condition) -> u64 {
         self.guards.conditions.times_entered(condition)

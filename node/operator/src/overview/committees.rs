@@ -31,9 +31,9 @@ impl Overview {
         self.guards.committees.acknowledge(committees);
     }
 
-    /// Records the subnets on which this node probably receives no gossip ("is deaf"), so that their
-    /// operators are not reported as offline. If our clock is far off, every subnet is recorded. Call once
-    /// per slot.
+    /// Records the subnets on which this node is "deaf" (probably receives no gossip), so that the operators
+    /// of our committees there are not reported as offline. If our clock is so wrong that valid messages fail
+    /// validation, all subnets count. Call once per slot.
     pub fn note_deafness(&self, fork: SsvFork, is_cut_off: impl Fn(SubnetId) -> bool) {
         let (directory, now) = (self.directory.load(), self.clock.slot());
         let is_clock_out_of_sync = self.is_clock_out_of_sync(&directory, now);

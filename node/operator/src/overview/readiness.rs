@@ -104,8 +104,8 @@ impl Status {
         found.into_iter().flatten()
     }
 
-    /// Returns `Reason::Overloaded` if duties are failing because tasks wait for the CPU. This applies even
-    /// if the measured CPU lag is below the overload threshold.
+    /// Returns `Reason::Overloaded` if recent duty failures were attributed to tasks waiting for the CPU.
+    /// This applies even if the average wait is too short to count as overload on its own.
     fn overload_reason(&self) -> Option<Reason> {
         let slow = self.results.slow.filter(|slow| slow.party == Party::Cpu)?;
         Some(Reason::Overloaded { millis: slow.millis })

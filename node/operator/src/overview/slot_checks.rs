@@ -13,8 +13,8 @@ use crate::safety::used_slots::UsedSlots;
 /// The results of the latest per-slot status checks.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct CheckResults {
-    /// The number of key shares that cannot attest because their slashing protection watermarks are ahead of
-    /// the chain.
+    /// The number of key shares that cannot attest because their slashing protection watermarks are higher
+    /// than the source or target epoch of a current attestation.
     pub blocked_shares: usize,
     /// The epoch in which slashing protection lets no key share attest, because the watermarks of all shares
     /// were raised to it as a precaution.
@@ -72,12 +72,12 @@ impl Overview {
         }
     }
 
-    /// Counts the key shares that cannot attest because their slashing protection watermarks are ahead of the
-    /// chain.
+    /// Counts the blocked key shares: those whose slashing protection watermarks are too high to allow a
+    /// current attestation.
     ///
-    /// The chain's source epoch is unknown until an epoch's first attestation, so the previous count is kept
-    /// until then. It is kept for one epoch only: a standby node fetches no attestation data, and would
-    /// otherwise never become ready to take over.
+    /// The count needs the current source epoch, which we learn from the first attestation data fetched in
+    /// each epoch. Until then the previous count is kept, but for one epoch at most: a standby node never
+    /// fetches attestation data, and a stale count would keep it from becoming ready to take over.
     async fn count_blocked_shares(&self, context: &Context, checks_run: u64) -> usize {
         let (epoch, directory) = (self.clock.epoch(), self.directory.load_full());
         // Include validators whose beacon chain status has not been fetched yet. Otherwise the node could
@@ -90,8 +90,8 @@ impl Overview {
         let (mut source, count) = (context.attestation_data.source_epoch_in(epoch), shares.len());
         let mut holds =
             source.is_none() && context.attestation_data.source_epoch_in(epoch.saturating_sub(1)).is_some();
-        // The chain's source epoch normally comes from the attestation data that duties fetch. If they have
-        // fetched none for an epoch, request it from the beacon nodes here.
+        // The current source epoch normally comes from the attestation data fetched for our duties. If none
+        // has been fetched for a whole epoch, request it from the beacon nodes here.
         let is_overdue = checks_run >= self.clock.slots_per_epoch() && source.is_none() && !holds;
         if is_overdue && count > 0 && context.identity.claimed_slots().is_none() {
             source = self.fetch_source_epoch(context).await;
@@ -111,9 +111,9 @@ impl Overview {
 
     /// Returns the current epoch if slashing protection forbids all of our remaining attestations in it.
     ///
-    /// Returns `None` if all those attestations are of newly registered validators in their initial waiting
-    /// period, since their whole committee waits too. Such validators may not sign blocks either, which is
-    /// how they are recognised.
+    /// Returns `None` if all these validators are newly registered and still in their initial waiting period.
+    /// That is not a problem of this node, since the other operators wait too. We recognise such validators
+    /// by their block watermark, which also forbids blocks for the rest of the epoch.
     async fn unattestable_epoch(&self, context: &Context) -> Option<Epoch> {
         let (now, directory) = (self.clock.slot(), self.directory.load_full());
         let network = &self.clock.rules().network;
@@ -126,8 +126,8 @@ impl Overview {
         let shares: Vec<_> = coming.filter_map(|duty| Some(directory.own(&duty.public_key)?.share)).collect();
         let watermarks = context.signer.share_watermarks(shares.clone()).await;
         let is_not_new = |share: &_| watermarks.block_watermark(*share) < network.last_slot(epoch);
-        // Trust the result only if the slot has not changed. An attestation in the new slot may have raised
-        // the slashing protection watermarks, making it seem that this epoch's attestations are forbidden.
+        // Discard the result if a new slot began while we read the watermarks. An attestation signed in that
+        // slot raises them, which would look as if slashing protection had forbidden that attestation.
         let is_certain = self.clock.slot() == now;
         (is_certain
             && shares.iter().any(is_not_new)

@@ -10,9 +10,9 @@ use crate::intake::last_seen::LastSeenSlots;
 use crate::state::directory::{Committee, Directory};
 use crate::state::ranks::Rank;
 
-/// When a subnet is silent, other committees on it serve as a cross-check of our connectivity. Such a
-/// committee needs at least this many operators that are not in our committees there. Three is the quorum of
-/// the smallest committee.
+/// If our committees on a subnet go silent, we check whether other committees on it are silent too, which
+/// would mean that we are cut off. A committee counts for this only if at least this many of its operators
+/// are not in our committees there, so that it could reach a quorum (3 of 4) without them.
 const MIN_INDEPENDENT_OPERATORS: usize = 3;
 
 /// Expected and received gossip on one subnet of our committees.
@@ -21,8 +21,9 @@ pub struct SubnetActivity {
     /// The operators with which we share a committee on this subnet. Only committees with recent duties
     /// count.
     pub fellows: BTreeSet<OperatorId>,
-    /// We should by now have received a message on this subnet for this slot or a later one. The slot is
-    /// taken from the duties of our committee that most recently sent a message here.
+    /// The slot for which a message is due: by now we should have received one on this subnet for this slot
+    /// or a later one. If several of our committees share the subnet, it is based on the duties of the one
+    /// that most recently sent a message.
     pub due: Option<Slot>,
     /// The newest slot for which another operator of our committees on this subnet sent a message.
     pub heard: Option<Slot>,
@@ -40,9 +41,9 @@ pub struct SubnetSilence {
     /// The number of other committees that should send messages on this subnet in every epoch. Each has an
     /// active validator, and at least three operators that are not in our committees on the subnet.
     pub witnesses: usize,
-    /// The newest slot for which an operator of our silent committee sent a message on any subnet. This helps
-    /// to distinguish offline operators from a subnet that we are cut off from. Operators that never sent a
-    /// message in that committee are ignored.
+    /// The newest slot for which an operator of our silent committee sent a message on any subnet. A recent
+    /// slot shows that the operator is online, so we are probably cut off from this subnet. Operators that
+    /// never sent a message in that committee are ignored.
     pub heard_elsewhere: Option<Slot>,
 }
 
@@ -89,11 +90,11 @@ impl Overview {
     }
 }
 
-/// Removes the committees whose owner is configured to have the lowest priority ([`Rank::Last`]). Otherwise
-/// such an owner could trigger our alert about a silent subnet at will, by stopping its operators.
+/// Drops the committees whose owner the administrator has deprioritised ([`Rank::Last`]) from the check for
+/// silent subnets. Otherwise such an owner could trigger our alert at will, by stopping its operators.
 ///
-/// Committees whose duties are failing ([`Rank::Unproven`]) stay, because an honest committee's duties fail
-/// too when we are cut off from its subnet.
+/// Committees whose duties are merely failing ([`Rank::Unproven`]) are kept. Being cut off from a subnet
+/// makes its committees' duties fail, so dropping them would hide the very problem that we look for.
 fn without_last_ranked(
     mut due: HashMap<CommitteeId, Option<Slot>>,
     rank: impl Fn(CommitteeId) -> Rank,

@@ -51,15 +51,16 @@ impl JustifiedEpoch {
     }
 }
 
-/// Loads key shares into the vault for signing ("arms" them) and unloads them, as the registry directs. It
-/// chooses each share's initial slashing protection watermarks, and also stores the owners' exit requests.
+/// Loads key shares into the vault so that they can sign ("arms" them), and unloads them when the registry
+/// removes them. It also chooses each share's initial slashing protection watermarks, and stores the
+/// voluntary exit requests of validator owners.
 pub struct ShareArmer {
     vault: Arc<Vault>,
     clock: SlotClock,
     justified: JustifiedEpoch,
     evidence: Box<dyn Fn() -> TimeEvidence + Send + Sync>,
-    /// Number of slots without a block after which our clock is suspected to be ahead. At least one epoch is
-    /// always allowed.
+    /// If our clock is more than this many slots past the beacon nodes' head block, we suspect that it is
+    /// fast. The clock check clamps this limit to between one and eight epochs.
     gap: u64,
 }
 
@@ -76,17 +77,18 @@ impl ShareArmer {
         Self { vault, clock, justified, evidence: Box::new(evidence), gap: 0 }
     }
 
-    /// Sets how long the chain may go without a block before we distrust our clock and stop enabling key
-    /// shares. `age` is the setting `safety.registry_max_age_s`; it has an effect only above one epoch.
+    /// Sets the registry's maximum age (`safety.registry_max_age_s`), which also limits how old the head
+    /// block may be when a new key share is enabled. An older head block suggests that our clock is fast, so
+    /// the share waits. For this purpose the age is clamped to between one and eight epochs.
     #[must_use]
     pub fn with_registry_max_age(self, age: Option<Duration>) -> Self {
         let millis = age.map_or(0, |age| u64::try_from(age.as_millis()).unwrap_or(u64::MAX));
         Self { gap: millis.checked_div(self.clock.rules().network.slot_millis()).unwrap_or(0), ..self }
     }
 
-    /// Runs the background loop that follows the chain's justified epoch and retries pending database work
-    /// ([`Self::retry_pending`]), once per slot. Returns only when the slashing protection database has
-    /// failed permanently.
+    /// Follows the beacon chain's justified epoch in a background loop, once per slot. The loop also retries
+    /// pending work on the slashing protection database ([`Self::retry_pending`]), and returns only when that
+    /// database has failed permanently.
     pub async fn follow(self: Arc<Self>, beacon: BeaconNodes) -> HistoryError {
         let slot = Duration::from_millis(self.clock.rules().network.slot_millis());
         let asking = async {
@@ -136,9 +138,9 @@ impl ShareArmer {
         self.vault.complete_floors(floor.map(|floor| (floor.target, floor.slot)), self.justified.get())
     }
 
-    /// Raises the slashing protection watermarks of all loaded key shares to the current epoch and the next
-    /// slot. Used when this node takes over from another instance of the operator, whose signatures it does
-    /// not know.
+    /// Raises the slashing protection watermarks of all loaded key shares to the present: the current epoch
+    /// and the next slot. Used when this node takes over from another instance of the operator, because it
+    /// does not know what that instance has signed.
     ///
     /// # Errors
     /// The beacon nodes do not confirm our clock, or the slashing protection database failed.
@@ -160,26 +162,26 @@ impl ShareArmer {
         &self.vault
     }
 
-    /// Returns the minimum slashing protection watermarks for a key share whose latest signatures are
-    /// unknown, because they were lost or recorded on another host. The next slot's block is forbidden too,
-    /// as a node with a fast clock may have signed it already.
+    /// Returns cautious slashing protection watermarks for a key share whose latest signatures are unknown,
+    /// because the records were lost or are on another host. They forbid a block in the next slot too, as a
+    /// node with a fast clock may have signed one already.
     fn floor_without_history(&self, now: Slot, justified: Option<Epoch>) -> Floor {
         let is_before_genesis = now == Slot(0) && self.clock.now().is_none();
         let slot = if is_before_genesis { now } else { now.next() };
         Floor::now(self.clock.rules().network.epoch_of(now), slot, justified)
     }
 
-    /// Returns the current slot, if the beacon nodes confirm our clock. `last_block` is the timestamp of the
-    /// newest execution block that assigns us a share.
+    /// Returns the current slot, after checking our clock against the beacon nodes. `last_block` is the
+    /// timestamp of the newest execution block that assigns us a key share.
     fn checked_slot(&self, last_block: Option<u64>) -> Result<Slot, ClockCheckError> {
         current_slot(self.clock.rules(), unix_millis(), last_block, &(self.evidence)(), self.gap)
     }
 
-    /// Returns the minimum slashing protection watermarks (floor) that a key share has until the beacon nodes
-    /// confirm our clock. The share cannot sign until then.
+    /// Returns the temporary slashing protection watermarks that a key share has until our clock has been
+    /// checked against the beacon nodes. The share cannot sign until then.
     ///
-    /// A newly assigned share has a waiting period that starts at the block timestamp `since`. Returns `None`
-    /// for such a share if the timestamp is missing or implausible.
+    /// A newly assigned share must wait before it signs, counted from `since`, the timestamp of the execution
+    /// block that assigned it. Returns `None` for such a share if `since` is missing or in the future.
     fn floor_before_clock_check(&self, since: Option<u64>, arming: Arming) -> Option<Floor> {
         let rules = self.clock.rules();
         let since = match arming {
@@ -193,7 +195,7 @@ impl ShareArmer {
         Some(Floor::waiting(&rules.network, since))
     }
 
-    /// Returns the minimum slashing protection watermarks (floor) for a key share that is loaded for signing
+    /// Returns the initial slashing protection watermarks for a key share that is enabled for signing
     /// ("armed") at slot `now`. `since` is the timestamp of the execution block that assigned the share to
     /// us.
     fn initial_floor(&self, now: Slot, since: Option<u64>, arming: Arming) -> Floor {
@@ -202,9 +204,9 @@ impl ShareArmer {
         let since = match (arming, since) {
             (Arming::Resume, _) => return self.floor_without_history(now, justified),
             (Arming::Anew, None) => Some(epoch),
-            // A newly assigned key share normally waits before it signs. One assigned before genesis need not
-            // wait, as nothing was signed then. The same applies to a share from an old execution block whose
-            // timestamp was not fetched.
+            // A newly assigned key share normally waits, so that the validator's previous operators can stop
+            // signing. There is no wait if it was assigned before genesis, or in an execution block so old
+            // that its timestamp was not fetched.
             (Arming::Anew, Some(time)) => rules.epoch_at(time.saturating_mul(1_000)),
         };
         since.map_or_else(
@@ -214,7 +216,8 @@ impl ShareArmer {
     }
 }
 
-/// Returns the database error if it is permanent. A transient one is only logged.
+/// Returns the slashing protection database's error if the failure is permanent. A transient error is logged,
+/// and `None` is returned.
 fn permanent_failure(error: HistoryError) -> Option<HistoryError> {
     if !error.may_pass() {
         return Some(error);
@@ -229,15 +232,16 @@ const fn to_signer(place: &SharePlace) -> Signer {
 }
 
 impl Armer for ShareArmer {
-    /// Claims each key share for its validator in the slashing protection database. Returns the shares that
-    /// already belong to another validator.
+    /// Records in the slashing protection database which validator each key share belongs to (claims the
+    /// share). Returns the shares that are already recorded for another validator.
     fn claim(&self, places: &[SharePlace]) -> Result<Vec<SharePlace>, ArmFailed> {
         let signers: Vec<Signer> = places.iter().map(to_signer).collect();
         let foreign = self.recovered_vault().bind_shares(&signers)?;
         Ok(foreign.into_iter().map(|Signer { validator, share }| SharePlace { validator, share }).collect())
     }
 
-    /// Corrects the stored record of which validator each of these key shares belongs to.
+    /// Binds each key share to the given validator in the slashing protection database, replacing the
+    /// validator recorded earlier.
     fn rebind(&self, places: &[SharePlace]) -> Result<(), ArmFailed> {
         Ok(self.recovered_vault().rebind(&places.iter().map(to_signer).collect::<Vec<_>>())?)
     }
@@ -311,8 +315,9 @@ impl Armer for ShareArmer {
         Ok(())
     }
 
-    /// Returns the version (id and generation) of the slashing protection database. The registry compares it
-    /// at the next start to detect a replaced or restored database.
+    /// Returns the id and generation of the slashing protection database (together, its "history version").
+    /// The registry stores them, and compares them at the next start to detect that the database was replaced
+    /// or restored from a backup.
     fn history_version(&self) -> HistoryVersion {
         let history_version = self.vault.history_version();
         HistoryVersion { id: history_version.id, generation: history_version.generation }

@@ -19,12 +19,13 @@ use types::{ChainRules, Slot};
 
 use crate::safety::clock_offset::ClockState;
 
-/// The clock check fails if the chain is reported more than this many epochs ahead of our clock. This is also
-/// the upper limit on how far our clock may be ahead of the newest block.
+/// The clock check fails if our clock and the beacon nodes' head block are more than this many epochs apart,
+/// in either direction.
 const TOLERATED_EPOCHS: u64 = 8;
 
-/// The stored slot in which this operator last sent messages is ignored if it is more than this many epochs
-/// in the future. This limits how long a wrong clock or a faulty beacon node can pause our duties.
+/// A stored record that this operator sent messages in a future slot pauses our duties until that slot, but
+/// only if it is at most this many epochs ahead. This limits the pause that a wrong clock or a faulty beacon
+/// node can cause.
 pub(crate) const REACH_EPOCHS: u64 = 2;
 
 /// Why checking our clock against the beacon nodes failed. Each message tells the administrator what to
@@ -92,17 +93,17 @@ impl TimeEvidence {
         }
     }
 
-    /// Returns the highest head slot among the beacon nodes, or `None` if it may come from a faulty node. It
-    /// is accepted if it is at most one slot after the lowest head slot, or at most one slot after `dated`
-    /// (the current slot according to the clocks).
+    /// Returns the highest head slot among the beacon nodes, unless a faulty node may have reported it. It is
+    /// trusted if it is at most one slot after either the lowest head slot or `dated`, the current slot by
+    /// wall-clock time.
     pub(crate) fn undisputed_head(&self, dated: Slot) -> Option<Slot> {
         self.newest_block
             .filter(|head| self.common_block.is_none_or(|common| *head <= common.max(dated).next()))
     }
 
     /// Discards the measured clock offsets unless at least half of the `nodes` beacon nodes have been
-    /// measured. The offset of a fast clock becomes known sooner than that of a correct one, so the first
-    /// results are biased.
+    /// measured. A beacon node with a fast clock yields a measurement sooner than one with a correct clock,
+    /// so the first few measurements would wrongly suggest that our clock is slow.
     pub(crate) fn drop_offsets_if_too_few(mut self, nodes: usize) -> Self {
         if self.clocks.len() < nodes.div_ceil(2) {
             self.clocks.clear();
@@ -111,8 +112,8 @@ impl TimeEvidence {
     }
 }
 
-/// Returns the current slot by our clock (`now`, in Unix milliseconds). If our clock is certainly behind the
-/// beacon nodes' clocks, returns the latest slot that theirs may show.
+/// Returns the current slot by our clock (`now`, in Unix milliseconds), corrected by the beacon nodes'
+/// clocks. If ours is measurably slow, the measured offset and its margin of error are added to `now`.
 pub(crate) fn slot_by_clocks(rules: &ChainRules, now: u64, evidence: &TimeEvidence) -> Slot {
     let dates = ClockState::default().next_state(&evidence.clocks);
     let behind = dates.ahead_millis.filter(|ahead| dates.is_off && *ahead < 0);
@@ -120,21 +121,22 @@ pub(crate) fn slot_by_clocks(rules: &ChainRules, now: u64, evidence: &TimeEviden
     rules.slot_at(now.saturating_add(behind)).unwrap_or(Slot(0))
 }
 
-/// Returns the highest slot that a stored record can plausibly contain; a later one was written under a wrong
-/// clock. The limit is [`REACH_EPOCHS`] after the latest slot that our clock or a beacon node reports.
+/// Returns the highest slot that a record in our database can plausibly contain: [`REACH_EPOCHS`] after the
+/// latest slot that our clock or a beacon node reports. A record with a later slot must have been written
+/// while the clock was wrong.
 pub(crate) fn max_plausible_slot(rules: &ChainRules, now: u64, evidence: &TimeEvidence) -> Slot {
     let told = slot_by_clocks(rules, now, evidence).max(evidence.newest_block.unwrap_or_default());
     told.saturating_add(REACH_EPOCHS.saturating_mul(rules.network.slots_per_epoch()))
 }
 
-/// Returns `true` if the block timestamp `block_time` (Unix seconds) is not in the future. It may be one slot
-/// after our clock or the beacon nodes' newest block, whichever is later.
+/// Returns `true` if an execution block's timestamp (Unix seconds) is plausible, meaning not in the future.
+/// It may be up to one slot after our clock or the beacon nodes' head block, whichever is later.
 pub(crate) fn is_plausible(rules: &ChainRules, now: u64, block_time: u64, evidence: &TimeEvidence) -> bool {
     let known = rules.slot_at(now).max(evidence.newest_block).unwrap_or_default();
     rules.slot_at(block_time.saturating_mul(1_000)) <= Some(known.next())
 }
 
-/// The latest slots for which attestations and blocks may be signed now.
+/// The signing horizon: the latest slots for which this node may sign attestations and blocks right now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct SigningHorizon {
     pub attestations: Slot,
@@ -145,16 +147,16 @@ impl SigningHorizon {
     /// Returns the latest slots that may be signed at the time `now` (Unix milliseconds): normally the
     /// current slot.
     ///
-    /// If our clock is certainly ahead of the beacon nodes' clocks, attestations are limited to the chain's
-    /// current epoch and blocks to its next slot. After a restore from backup, slashing protection assumes
-    /// that nothing later was signed.
+    /// If our clock is measurably ahead of the beacon nodes' clocks, we go by theirs: attestations are
+    /// limited to their current epoch, and blocks to their next slot. This matters after a restore from
+    /// backup, when slashing protection assumes that nothing was signed for a future epoch or slot.
     pub(crate) fn at(rules: &ChainRules, now: u64, evidence: &TimeEvidence) -> Self {
         let slot_at = |millis| rules.slot_at(millis).unwrap_or(Slot(0));
         let dates = ClockState::default().next_state(&evidence.clocks);
         let ahead = dates.ahead_millis.filter(|ahead| dates.is_off && *ahead > 0);
         let ahead = ahead.map_or(0, |ahead| ahead.unsigned_abs().saturating_sub(dates.error_millis));
-        // The chain has reached at least the slot of its newest block, even if the beacon nodes' clocks are
-        // slow.
+        // Never estimate the current slot as earlier than the head block's slot, even if the beacon nodes'
+        // clocks are slow.
         let chain = slot_at(now.saturating_sub(ahead)).max(evidence.newest_block.unwrap_or_default());
         let (own, end_of_epoch) = (slot_at(now), rules.network.last_slot(rules.network.epoch_of(chain)));
         Self { attestations: own.min(end_of_epoch), blocks: own.min(chain.next()) }
@@ -170,9 +172,9 @@ impl SigningHorizon {
 /// Returns the current slot: the latest one that our clock (`now`, in Unix milliseconds), the beacon nodes or
 /// `last_block` indicate.
 ///
-/// `last_block` is the timestamp, in Unix seconds, of the newest execution block being processed. `gap` is
-/// the number of slots that the chain may go without a block, at least an epoch. A clock that is ahead by
-/// less goes unnoticed, and delays a new share's duties by at most that long.
+/// `last_block` is the timestamp, in Unix seconds, of the newest execution block being processed. If our
+/// clock is more than `gap` slots (clamped to between one and eight epochs) past the head block, it is
+/// suspected to be fast. A smaller error may go unnoticed, and delays a new key share's duties by as much.
 ///
 /// # Errors
 /// No head block is known, our clock may be ahead, it is far behind the chain, or only some beacon nodes
@@ -197,8 +199,9 @@ pub(crate) fn current_slot(
     let given = last_block.map_or(Slot(0), |time| slot_at(time.saturating_mul(1_000)));
     let dated = slot_by_clocks(rules, now, evidence);
     let (ours, latest) = (slot_at(now), dated.max(head).max(given));
-    // Only some beacon nodes report a future block. Either they are faulty, or our clock and those of the
-    // other nodes are slow. A wrong guess would store a wrong slashing protection watermark, so fail.
+    // Fail if only some beacon nodes report a head block from the future. Either they are faulty, or our
+    // clock and the other beacon nodes are behind. We cannot tell which, and a wrong guess would store a
+    // wrong slashing protection watermark.
     if evidence.undisputed_head(dated).is_none() {
         return Err(ClockCheckError::Disputed { now: ours, reported: head });
     }

@@ -69,8 +69,8 @@ impl ClockState {
         }
     }
 
-    /// Returns how far our clock is ahead in milliseconds (negative if behind), clamped to
-    /// [`MAX_GOSSIP_DISPARITY`]. Returns 0 if the offset is within its measurement error.
+    /// Returns how many milliseconds our clock is known to be ahead of the beacon nodes' clocks (negative if
+    /// behind), clamped to [`MAX_GOSSIP_DISPARITY`]. Returns 0 if the offset is within its measurement error.
     pub(crate) fn known_ahead_millis(self) -> i64 {
         let most = i64::try_from(MAX_GOSSIP_DISPARITY.as_millis()).unwrap_or(i64::MAX);
         let known = self.ahead_millis.filter(|ahead| ahead.unsigned_abs() > self.error_millis);
@@ -89,8 +89,8 @@ impl ClockState {
         Duration::from_millis(ahead.saturating_sub(self.error_millis)) > bound
     }
 
-    /// Returns `true` if the alarm is raised and the offset exceeds the 500 ms that beacon nodes tolerate in
-    /// gossip. The node is not ready then.
+    /// Returns `true` if our clock's offset has raised the clock alarm and exceeds the 500 ms disparity that
+    /// beacon nodes tolerate in gossip. The readiness check fails in that case.
     #[must_use]
     pub fn exceeds_gossip_disparity(&self) -> bool {
         self.is_off

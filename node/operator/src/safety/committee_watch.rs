@@ -17,7 +17,8 @@ use crate::state::directory::Directory;
 use crate::state::validator_statuses::ValidatorStatuses;
 
 /// Every committee with an active validator should have had a duty within this many epochs of this node's
-/// first duty. The margin covers a new slashing protection database, with which key shares skip an epoch.
+/// first duty. Validators attest in every epoch, but we allow more, because key shares skip an epoch when the
+/// slashing protection database is new.
 const FIRST_EPOCHS: u64 = 3;
 
 /// The inputs for evaluating the health of our committees.

@@ -80,8 +80,8 @@ impl ValidatorCheck {
     }
 }
 
-/// Returns the duty role of `object` if doppelganger protection withholds its signature until the validator
-/// has passed the check. Returns `None` if the object may always be signed.
+/// Returns the duty role of a message to be signed (`object`) if doppelganger protection withholds its
+/// signature until the validator has passed the check. Returns `None` for messages that are never withheld.
 pub(crate) const fn withheld_role(object: &ShareObject) -> Option<BeaconRole> {
     match object {
         ShareObject::Randao(_) | ShareObject::Block(_) | ShareObject::Envelope(_) => {
@@ -104,11 +104,12 @@ pub(crate) const fn withheld_role(object: &ShareObject) -> Option<BeaconRole> {
 pub struct DoppelgangerStatus {
     /// Number of validators that have not passed the doppelganger check, and so sign nothing slashable.
     pub watched: usize,
-    /// Number of validators still in the doppelganger check that were live although this node did not sign
-    /// for them.
+    /// Number of validators still in the doppelganger check that the beacon nodes reported as live in the
+    /// last queried epoch, although this node did not sign for them.
     pub alive: usize,
     /// Whether the last liveness query failed on all beacon nodes. Until a query succeeds, a validator can
-    /// pass the doppelganger check only if we see a quorum of its committee sign for it.
+    /// pass the doppelganger check only in the other way: by this node seeing a quorum of its committee sign
+    /// for it.
     pub is_unanswered: bool,
 }
 
@@ -186,8 +187,9 @@ impl Doppelganger {
         live
     }
 
-    /// Lets a validator pass the doppelganger check, because a quorum of its committee signed an attestation
-    /// or block for it. Returns `true` if it had not passed before.
+    /// Marks a validator as safe (it passes the doppelganger check) after a quorum of its committee signed
+    /// for it, since that quorum cannot also be signing for it elsewhere. Returns `true` if it was not safe
+    /// before.
     pub(crate) fn clear_by_quorum(&mut self, index: ValidatorIndex) -> bool {
         let Some(watched) = self.validators.get_mut(&index) else { return false };
         let was_safe = watched.is_safe();
@@ -240,30 +242,30 @@ impl DoppelgangerWatch {
         self.lock().is_none_or(|rules| rules.is_safe(index))
     }
 
-    /// For a validator that has not passed the doppelganger check, returns whether it was live in the last
-    /// queried epoch. Otherwise returns `None`.
+    /// Returns whether a validator was live in the last queried epoch, if its doppelganger check is still
+    /// pending. Otherwise returns `None`.
     pub(crate) fn liveness_if_pending(&self, index: ValidatorIndex) -> Option<bool> {
         self.lock()?.validators.get(&index).filter(|watched| !watched.is_safe()).map(|watched| watched.alive)
     }
 
-    /// Lets a validator pass the doppelganger check, because a quorum of its committee signed an attestation
-    /// or block for it.
+    /// Marks a validator as safe (it passes the doppelganger check) after a quorum of its committee signed an
+    /// attestation or block for it. That quorum cannot also be signing for it elsewhere.
     pub(crate) fn clear_by_quorum(&self, index: ValidatorIndex) {
         if self.lock().is_some_and(|mut rules| rules.clear_by_quorum(index)) {
             tracing::info!(validator = %index, "doppelganger check passed: a quorum of the committee is signing for the validator");
         }
     }
 
-    /// Lets the attesters in `submission` pass the doppelganger check, since a quorum of their committee
-    /// signed for them. Sync committee messages do not count.
+    /// Marks the attesters in `submission` as safe: they pass the doppelganger check, since a quorum of their
+    /// committee signed for them. Sync committee messages do not count.
     pub(crate) fn clear_attesters(&self, submission: &duty::CommitteeSubmission) {
         for object in submission.objects.iter().filter(|object| object.duty.role == BeaconRole::Attester) {
             self.clear_by_quorum(object.duty.validator_index);
         }
     }
 
-    /// If `submission` is a block, lets its proposer pass the doppelganger check, since a quorum of its
-    /// committee signed it.
+    /// If `submission` is a block, marks its proposer as safe: it passes the doppelganger check, since a
+    /// quorum of its committee signed the block.
     pub(crate) fn clear_proposer(&self, submission: &duty::runner::Submission) {
         if let duty::runner::Submission::Block { id: slot, .. } = submission {
             self.clear_by_quorum(slot.validator);
@@ -288,15 +290,16 @@ impl DoppelgangerWatch {
         }
     }
 
-    /// Returns a hash of our validators' indices if all have passed (cleared) the doppelganger check. A
-    /// standby node with the same validators can then skip the check. Returns `None` otherwise, or if the
-    /// protection is disabled.
+    /// Returns a digest of our validators' indices if all of them have cleared (passed) the doppelganger
+    /// check. A standby node whose validators have the same digest can then skip the check. Returns `None` if
+    /// any validator has not passed, or if the protection is disabled.
     pub(crate) fn cleared_digest(&self) -> Option<Root> {
         self.lock().filter(|rules| rules.status().watched == 0).map(|rules| rules.indices_hash())
     }
 
-    /// Lets all validators pass the doppelganger check if exactly the same ones passed it on the standby
-    /// group's active node. `cleared` is that node's [`Self::cleared_digest`].
+    /// Lets a standby node inherit the doppelganger check results (clearance) of the active node. All our
+    /// validators pass the check if they are exactly those that passed it there. `cleared` is the active
+    /// node's [`Self::cleared_digest`].
     pub(crate) fn inherit_clearance(&self, cleared: Root) {
         if let Some(mut rules) = self.lock().filter(|rules| rules.indices_hash() == cleared) {
             rules.validators.values_mut().for_each(|watched| watched.saw_quorum = true);

@@ -40,8 +40,8 @@ use types::{
 
 use crate::clock::unix_millis;
 
-/// Maximum number of sent messages to remember: 16 slots' worth, with 500 committees and 16 messages per
-/// committee and slot.
+/// Maximum number of sent messages whose digests are kept to distinguish them from a duplicate instance's.
+/// This is enough for 16 slots with 500 committees and 16 messages per committee and slot.
 const MAX_SENT_MESSAGES: usize = 1 << 17;
 
 type Digest = [u8; 32];
@@ -73,8 +73,8 @@ impl fmt::Display for DuplicateInstance {
     }
 }
 
-/// Digests of the messages that this process has sent. A message signed with our operator key that is not
-/// among them, and was sent after the slot `start`, proves that a duplicate instance is running.
+/// Digests of the messages that this process has sent. If we receive a message that is signed with our
+/// operator key, was sent after we started, and is not among them, a duplicate instance is running.
 #[derive(Debug)]
 struct SentMessages {
     by_slot: BTreeMap<Slot, HashSet<Digest>>,
@@ -141,7 +141,8 @@ pub(crate) fn earliest_send_slot(rules: &ChainRules, role: RunnerRole, slot: Slo
 /// This node's stage in the search for a duplicate instance, which precedes its duties.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SearchStage {
-    /// Searching for a duplicate instance under a temporary peer id, while connected to `peers` peers.
+    /// The node is searching gossip for a duplicate instance of its operator. It uses a temporary peer id for
+    /// this, and is connected to `peers` peers.
     Hidden { peers: usize },
     /// The node is connected under its permanent peer id, rather than the temporary one used to search for a
     /// duplicate instance, but does not perform duties yet.
@@ -176,8 +177,8 @@ impl Default for DuplicateDetector {
 impl DuplicateDetector {
     /// Enables the detection of a duplicate instance, for messages sent after the slot `start`.
     ///
-    /// Call it again at the start of each search. If the clock was fast at an earlier call, `start` would
-    /// otherwise stay in the future, and nothing would be detected until then.
+    /// Call this again whenever a new search for a duplicate instance begins. If our clock was fast at the
+    /// previous call, the stored `start` is in the future, and no duplicate would be detected until then.
     pub(crate) fn detect_after(&self, start: Slot) {
         let mut sent = self.sent.lock();
         (sent.start, sent.begun) = (start, Some((Instant::now(), unix_millis())));
@@ -186,8 +187,9 @@ impl DuplicateDetector {
     /// Returns the number of slots by which the wall clock has jumped forward since duplicate detection was
     /// enabled, or 0 if the jump is at most an epoch.
     ///
-    /// Such a jump means that the clock was behind at the start. Messages for that many slots after the
-    /// recorded start slot may then come from our own earlier process.
+    /// Such a jump means that our clock was slow when this process started, so the recorded start slot is too
+    /// early by that many slots. Messages for those slots may be our own from before the restart, rather than
+    /// a duplicate instance's.
     pub(crate) fn clock_jump(&self, rules: &ChainRules) -> u64 {
         let Some((steady, wall)) = self.sent.lock().begun else { return 0 };
         let gain = Duration::from_millis(unix_millis().saturating_sub(wall)).saturating_sub(steady.elapsed());
@@ -218,14 +220,14 @@ impl DuplicateDetector {
         }
     }
 
-    /// Returns `true` if the message is foreign: sent by a duplicate instance of this operator. Unlike
-    /// [`Self::check_received`], it does not notify the subscribers.
+    /// Returns `true` if the message was sent by a duplicate instance of this operator. Unlike
+    /// [`Self::check_received`], it does not report the duplicate to the subscribers.
     pub(crate) fn is_foreign(&self, message: &SsvMessage, (slot, from): (Slot, Slot)) -> bool {
         self.sent.lock().is_foreign(slot, from, &message.signed_digest())
     }
 
-    /// Returns `true` if a duplicate instance sent this message, and reports the first such message to the
-    /// [subscribers](Self::subscribe).
+    /// Checks a received message: returns `true` if a duplicate instance of this operator sent it. The first
+    /// such message is reported to the [subscribers](Self::subscribe).
     ///
     /// The message must be for `slot`, and validly signed by this operator alone. `from` is the [earliest
     /// slot](earliest_send_slot) in which it can have been sent.

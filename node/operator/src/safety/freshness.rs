@@ -1,4 +1,4 @@
-//! Checks that our copy of the registry is recent enough to sign attestations and blocks.
+//! Checks that our copy of the SSV registry is fresh enough to allow signing attestations and blocks.
 //!
 //! A validator can move to other operators in any execution block. An operator that misses the move would
 //! keep signing alongside the new ones, and two different full signatures for one duty are slashable.
@@ -28,14 +28,16 @@ use types::{Address, PublicKeyBytes, Slot};
 use crate::clock::SlotClock;
 use crate::safety::handover::Handovers;
 
-/// The maximum registry age that allows signing must exceed the execution follow distance by at least this
-/// many slots. That lets us sign a block even if the two slots before it were empty.
+/// The registry's age limit must exceed the follow distance (how far the registry stays behind the execution
+/// head) by at least this many slots. With this margin, our copy of the registry is still fresh enough to
+/// allow signing a block after two empty slots.
 const MIN_MARGIN_SLOTS: u64 = 3;
 
 /// Returns the slot of the newest block that a beacon node knows.
 type NewestBlock = Arc<dyn Fn() -> Option<Slot> + Send + Sync>;
 
-/// Checks whether our copy of the registry is recent enough to sign attestations and blocks for a slot.
+/// Checks whether our copy of the SSV registry is fresh enough to allow signing attestations and blocks. With
+/// a stale copy, we could keep signing for a validator that has moved to other operators.
 #[derive(Clone)]
 pub struct Freshness {
     clock: Arc<SlotClock>,
@@ -45,8 +47,8 @@ pub struct Freshness {
 }
 
 impl Freshness {
-    /// Creates the check of the registry's age. `limit` is the maximum age that allows signing, by default
-    /// one epoch.
+    /// Creates the check that our copy of the SSV registry is fresh. Signing stops when the copy is older
+    /// than `limit`, by default one epoch.
     #[must_use]
     pub fn new(
         clock: Arc<SlotClock>,
@@ -58,38 +60,40 @@ impl Freshness {
         Self { registry, limit: limit.unwrap_or(epoch), clock, newest_block: Arc::new(|| None) }
     }
 
-    /// Sets the function that returns the beacon nodes' newest block. It is used only in diagnostics, to
-    /// distinguish a stalled execution client from a chain without new blocks.
+    /// Sets the function that returns the slot of the beacon nodes' newest block. It is used only in
+    /// diagnostics: if the registry gets no new blocks, it shows whether our execution client has stalled or
+    /// no blocks are being proposed.
     #[must_use]
     pub fn with_newest_block(self, newest_block: impl Fn() -> Option<Slot> + Send + Sync + 'static) -> Self {
         Self { newest_block: Arc::new(newest_block), ..self }
     }
 
-    /// Returns `true` if the registry is recent enough to sign attestations and blocks of `slot` for all
-    /// validators.
+    /// Returns `true` if our copy of the registry covers `slot`, meaning that it is fresh enough to allow all
+    /// our validators to sign attestations and blocks in that slot.
     #[must_use]
     pub fn covers(&self, slot: Slot) -> bool {
         self.coverage(&self.registry.borrow(), |tip| tip.leaving.is_empty()).covers(slot)
     }
 
-    /// Returns `true` if the registry is recent enough to sign this validator's attestation or block of
-    /// `slot`.
+    /// Returns `true` if our copy of the registry covers `slot` for this validator, meaning that it is fresh
+    /// enough to allow signing the validator's attestation or block in that slot.
     #[must_use]
     pub fn covers_validator(&self, slot: Slot, validator: &PublicKeyBytes) -> bool {
         self.coverage(&self.registry.borrow(), |tip| !tip.leaving.contains(validator)).covers(slot)
     }
 
-    /// Creates the `Handovers` check, which delays signing for validators that moved here from other
-    /// operators. It is disabled if the registry's age limit exceeds an epoch: with that setting, the node's
-    /// administrator accepts that the old and new committees may sign at the same time.
+    /// Creates the check that delays signing for validators that moved here from other operators (handovers),
+    /// so that the old and new committees never sign at the same time. It is disabled if the administrator
+    /// has accepted that risk by setting the registry's age limit above one epoch.
     pub(crate) fn handovers(&self) -> Handovers {
         let epoch = self.slots_to_secs(self.clock.rules().network.slots_per_epoch());
         let registry = (self.limit.as_secs() <= epoch).then(|| self.registry.clone());
         Handovers::new(Arc::clone(&self.clock), registry)
     }
 
-    /// Returns `true` if our registry has read every execution block that another operator can have applied
-    /// by `slot`. Operators apply a block only once it is older than the follow distance.
+    /// Returns `true` if our registry has caught up with the other operators: it has read every execution
+    /// block that they can have applied by `slot`. Operators apply a block only once it is older than the
+    /// follow distance.
     pub(crate) fn has_caught_up(&self, slot: Slot) -> bool {
         let distance = self.clock.rules().network.follow_distance.max(MIN_MARGIN_SLOTS);
         self.age_at_slot(slot).seconds.is_some_and(|seconds| seconds <= self.slots_to_secs(distance))
@@ -116,9 +120,9 @@ impl Freshness {
         RegistryAge { awaited: self.sync_blocker(&status, coverage.read), ..coverage.age_at(slot) }
     }
 
-    /// Returns the time span in which our copy of the registry is recent enough to sign, measured from the
-    /// last applied execution block. Later blocks that are read but not applied (the tip) extend the span if
-    /// `counts` returns `true` for them.
+    /// Returns the time span (coverage) in which our copy of the registry is fresh enough to allow signing,
+    /// measured from the last applied execution block. Newer blocks that are read but not applied yet (the
+    /// tip) extend the span if `counts` returns `true` for them.
     fn coverage(&self, status: &RegistryStatus, counts: impl FnOnce(&Tip) -> bool) -> Coverage<'_> {
         let limit = self.limit.as_secs();
         let by_cursor = Coverage { clock: &self.clock, read: status.block_time, limit };
@@ -130,9 +134,9 @@ impl Freshness {
         let until = cursor.saturating_add(limit).max(self.signable_until(tip.block_time));
         match until.checked_sub(read) {
             Some(limit) => Coverage { read: Some(read), limit, ..by_cursor },
-            // If the follow distance exceeds an epoch, the deadline for signing can be earlier than the
-            // newest block that was read. In that case, compute the registry's age from the last applied
-            // block.
+            // The signing deadline is earlier than the newest execution block read, which can happen if the
+            // follow distance exceeds an epoch. Measure the registry's age from the last applied block
+            // instead.
             None => by_cursor,
         }
     }
@@ -143,8 +147,9 @@ impl Freshness {
         let (network, limit) = (&self.clock.rules().network, self.limit.as_secs());
         let settled = self.slot_at(time).saturating_sub(network.follow_distance);
         let last = network.last_slot(network.epoch_of(settled).next());
-        // A registry age limit above one epoch extends the deadline by the excess. With that setting, the
-        // administrator accepts that a moved validator's old and new committees may both sign for that long.
+        // Signing normally stops before a moved validator's new committee could start. If the administrator
+        // has set the registry's age limit above one epoch, the risk of an overlap is accepted, so extend the
+        // deadline by the part of the limit that exceeds one epoch.
         let accepted = limit.saturating_sub(self.slots_to_secs(network.slots_per_epoch()));
         time.saturating_add(limit).min(slot_start_secs(&self.clock, last).saturating_add(accepted))
     }
@@ -200,7 +205,7 @@ fn slot_start_secs(clock: &SlotClock, slot: Slot) -> u64 {
     clock.start_of(slot).div_ceil(1_000)
 }
 
-/// The time span for which the registry is recent enough to sign.
+/// The time span that our copy of the registry covers: in it, the copy is fresh enough to allow signing.
 struct Coverage<'a> {
     clock: &'a SlotClock,
     /// Timestamp of the last execution block that was read, in Unix seconds.
@@ -210,7 +215,8 @@ struct Coverage<'a> {
 }
 
 impl Coverage<'_> {
-    /// Returns `true` if the registry is recent enough to sign for `slot`.
+    /// Returns `true` if `slot` starts within the time span in which our copy of the registry is fresh enough
+    /// to allow signing.
     fn covers(&self, slot: Slot) -> bool {
         !self.age_at(slot).is_too_old()
     }

@@ -121,7 +121,7 @@ impl Guards {
     }
 
     /// Prepares a search for the fields in which another operator's builder registration or proposer
-    /// preferences differ from ours.
+    /// preferences differ from ours. Its message contains only a signing root, so the values must be guessed.
     pub(crate) fn new_search(
         &self,
         rules: &ChainRules,

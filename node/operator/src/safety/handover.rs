@@ -27,20 +27,21 @@ use vault::Signer;
 
 use crate::clock::SlotClock;
 
-/// If more than one in this many slots is empty, we suspect a chain split. On mainnet about one slot in a
-/// hundred is empty.
+/// If more than one in this many slots has no block, we suspect a chain split, with the missing proposers
+/// building on another branch. On mainnet about one slot in a hundred is empty.
 const SLOTS_PER_EMPTY: u64 = 16;
-/// Up to this many empty slots are always tolerated: they do not restart the waiting period of a validator
-/// that moved here from other operators.
+/// A validator that moved here from other operators restarts its waiting period if many slots are empty,
+/// which suggests a chain split. Up to this many empty slots never cause a restart.
 const FREE_EMPTY_SLOTS: u64 = 4;
-/// Length, in slots, of the window in which empty slots are counted to detect a chain split. With a shorter
-/// window, a split in which our branch has 80% of the stake would sometimes go unnoticed.
+/// Length, in slots, of the window in which empty slots are counted to detect a chain split. If 20% of the
+/// stake is on another branch, about 20% of our slots are empty, but a shorter window could miss that by
+/// chance.
 const COUNTED_SLOTS: u64 = 128;
 /// The window in which empty slots are counted slides forward in steps of at least this many slots.
 const STEP_SLOTS: u64 = 32;
-/// For this many epochs after a validator leaves its old operators, it may start signing here only if the
-/// chain has few empty slots (no sign of a chain split). After that, any justified epoch later than its
-/// removal is enough, because some testnets always have many empty slots.
+/// For this many epochs after a validator leaves its old operators, it may start signing here only if few
+/// slots are empty, since many would suggest a chain split. Later it only needs a justified epoch after its
+/// removal. Without this cutoff it could never start on a testnet that always has many empty slots.
 const WATCHED_EPOCHS: u64 = 256;
 
 /// The number and slot of an execution block.
@@ -52,8 +53,8 @@ pub struct BlockAt {
     pub slot: Slot,
 }
 
-/// The waiting period of one validator that moved here from other operators: decides when it may start
-/// signing. It is consulted at each duty, and observes the chain only then.
+/// The handover of one validator from other operators to us: decides when it may start signing here without
+/// overlapping with its old committee. The decision is updated only when the validator has a duty.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Handover {
     removed: Epoch,
@@ -86,17 +87,19 @@ impl Handover {
         let (is_only_branch, is_in_doubt) = if epoch < self.removed.saturating_add(WATCHED_EPOCHS) {
             let (slots, empty) = self.count_empty_slots(network, slot, newest);
             let is_recent = source.is_none_or(|source| source.saturating_add(2) >= epoch);
-            // Postpone signing whenever the proportion of empty slots is above the limit, even if they are
-            // too few to restart the waiting period. Testnets with short epochs are exempt, because there a
-            // single empty slot could exceed the limit.
+            // Too many empty slots suggest a chain split. Up to `FREE_EMPTY_SLOTS` of them do not restart the
+            // waiting period, but signing is still postponed while their proportion is above the limit.
+            // Testnets with short epochs are exempt, because there a single empty slot could exceed the
+            // limit.
             let is_in_doubt = empty > slots / SLOTS_PER_EMPTY && network.slots_per_epoch() > SLOTS_PER_EMPTY;
             (empty <= FREE_EMPTY_SLOTS.max(slots / SLOTS_PER_EMPTY) && is_recent, is_in_doubt)
         } else {
             (source.is_none_or(|source| source > self.removed), false)
         };
         if !is_only_branch {
-            // The chain may have split, so restart the validator's two-epoch waiting period. It starts no
-            // later than the epoch after the newest block's, so that a fast clock does not prolong it.
+            // The beacon chain may have split, so restart the moved validator's two-epoch waiting period.
+            // Count it from the current epoch, but at most from one epoch after the newest block, so that a
+            // fast clock does not prolong the wait.
             let now = epoch.min(network.epoch_of(newest.slot).next());
             self.from = self.from.max(now.saturating_add(2));
         }
@@ -114,8 +117,9 @@ impl Handover {
             self.starts.pop_front();
         }
         let start = self.starts.front().unwrap_or(&newest);
-        // Slots after the newest block count as empty too, except those within the follow distance, whose
-        // blocks may not have been read yet.
+        // Slots after the newest block that we have read also count as empty. The most recent ones (within
+        // the execution follow distance) are left out, because they may have blocks that we have not read
+        // yet.
         let end = newest.slot.max(slot.saturating_sub(network.follow_distance.saturating_add(1)));
         let slots = end.get().saturating_sub(start.slot.get());
         (slots, slots.saturating_sub(newest.number.saturating_sub(start.number)))
@@ -170,14 +174,14 @@ impl MovedValidators {
     }
 }
 
-/// Decides for all validators that moved here from other operators when they may sign. Clones share the
-/// state.
+/// Tracks the handovers of all validators that moved here from other operators, and decides when each may
+/// start signing. Clones share the state.
 #[derive(Clone)]
 pub(crate) struct Handovers {
     clock: Arc<SlotClock>,
-    /// The registry's status, or `None` if moved validators need not wait. That is so if
-    /// `safety.registry_max_age_s` exceeds an epoch, which accepts that old and new committees may sign at
-    /// the same time.
+    /// The registry's status, which lists the validators that moved here from other operators. `None` if they
+    /// need not wait before signing: by setting `safety.registry_max_age_s` above one epoch, the
+    /// administrator accepts that their old and new committees may sign at the same time.
     registry: Option<watch::Receiver<RegistryStatus>>,
     table: Arc<Mutex<MovedValidators>>,
 }
@@ -215,16 +219,16 @@ impl Handovers {
         });
         let WaitState::Waiting { handover, is_held } = stage else { return true };
         let is_allowed = handover.allows(network, slot, source, newest);
-        // A moved validator's waiting period ends permanently with its first attestation here. Look that up
-        // in the slashing protection database, because an attestation allowed by this function may still have
-        // been refused by a later check.
+        // A moved validator never has to wait again once we have signed an attestation for it. Check that in
+        // the slashing protection database: an earlier `true` from this function is no proof, because another
+        // check may have refused that attestation afterwards.
         if !is_allowed && last_target(&signer.share) >= Some(begins) {
             *stage = WaitState::Over;
             table.log_change(signer.validator, false);
             return true;
         }
-        // Every newly registered validator must wait until the epoch `begins` before it signs. Report this
-        // validator as waiting only if it still cannot sign in that epoch or later.
+        // Every newly registered validator, moved or not, waits until the epoch `begins` before it signs.
+        // That wait is normal, so report a delay caused by the move only from that epoch on.
         let is_waiting = !is_allowed && network.epoch_of(slot) >= begins;
         *is_held = is_waiting;
         table.log_change(signer.validator, is_waiting);

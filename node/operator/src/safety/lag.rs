@@ -22,8 +22,8 @@ const SAMPLES: usize = 16;
 /// A single measurement of CPU lag counts as at most the slot length divided by this, so that one stall of
 /// the process is not reported as overload.
 const SAMPLE_CAP_DIVISOR: u64 = 3;
-/// The node is overloaded if CPU lag exceeds the slot length divided by this: 500 ms for 12 s slots. An
-/// attestation waits for the CPU about eight times, and must finish in a third of a slot.
+/// The node is overloaded if tasks wait for the CPU longer than the slot length divided by this: 500 ms for
+/// 12 s slots. An attestation waits about eight times, so these waits alone would use up its 4 s.
 const STARVED_SLOT_DIVISOR: u64 = 24;
 /// Late duties are attributed to this host if CPU lag exceeds the slot length divided by this: 125 ms for 12
 /// s slots.

@@ -11,18 +11,19 @@ use std::sync::Arc;
 use common::sync::Mutex;
 use types::{CommitteeId, OperatorId, Root, RunnerRole, Slot, Thresholds};
 
-/// Number of slots to remember in which this node was the active member of its standby group. Older ones are
-/// not needed, because gossip validation accepts no messages that late.
+/// Number of claimed slots to remember. A node claims a slot when it performs that slot's duties for its
+/// standby group. Older claims are not needed, because gossip validation ignores messages that old.
 const KEPT_CLAIMS: usize = 128;
 
 /// A node's claim to perform one slot's duties for its standby group (several nodes that run one operator).
-/// It includes the results of safety checks, so that a node that takes over need not repeat them.
+/// It includes the results of the duplicate instance and doppelganger checks, so that a node that takes over
+/// need not repeat them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SlotClaim {
     /// The slot.
     pub slot: Slot,
-    /// Whether this operator is known to have no duplicate instance outside its standby group: a search found
-    /// none, and the group has been active ever since.
+    /// Whether this operator is known to have no duplicate instance outside its standby group. That is so if
+    /// a search of gossip found none, and the group has been running without a break since then.
     pub is_alone: bool,
     /// A hash of our validators' indices, if all of them have passed the doppelganger check.
     pub cleared: Option<Root>,
@@ -45,9 +46,9 @@ pub trait Lease: Send + Sync {
     /// not keep the lease.
     fn tick(&self);
 
-    /// Reports to the lease that this node received ("heard") committee duty messages for `slot` from f + 1
-    /// operators. The members of the standby group compare these slots to find a member that is cut off from
-    /// the network.
+    /// Reports that this node received ("heard") committee duty messages for `slot` from f + 1 operators.
+    /// Each node of a standby group reports its latest such slot, so one that falls behind the others is
+    /// known to be cut off from gossip.
     fn heard_committee(&self, slot: Slot);
 
     /// Reports to the lease that this node detected a duplicate instance of this operator outside the standby
@@ -66,17 +67,19 @@ pub(crate) struct ClaimedSlots {
 #[derive(Default)]
 struct ClaimState {
     slots: VecDeque<Slot>,
-    /// The latest slot in which an earlier lease holder took part in a committee duty. It may be in the
-    /// future if that node's clock was wrong.
+    /// The latest slot in which a previous active node of the standby group took part in a committee duty. It
+    /// may be in the future if that node's clock was fast.
     last_consensus: Option<Slot>,
-    /// The latest slot in which another instance of this operator probed for duplicates at its start-up, and
-    /// this node did not answer because that was up to another member of the standby group.
+    /// The latest slot in which we left a probe unanswered, because another node of our standby group was
+    /// responsible for answering. A starting instance of this operator sends probes to find duplicates of
+    /// itself.
     last_probe: Option<Slot>,
     /// The latest slot for which we reported to the standby group that this node receives other operators'
     /// messages ([`Lease::heard_committee`]).
     last_reported: Option<Slot>,
-    /// The latest committee duty slot for which each operator sent us a message, by committee. A committee is
-    /// dropped once all its slots are at or before `last_reported`.
+    /// The latest committee duty slot for which each operator sent us a message, by committee. A committee's
+    /// entry is dropped once we have reported to the standby group that we receive gossip up to its latest
+    /// slot.
     senders: BTreeMap<CommitteeId, BTreeMap<OperatorId, Slot>>,
 }
 
@@ -102,7 +105,8 @@ impl ClaimedSlots {
         self.claimed.lock().slots.contains(&slot)
     }
 
-    /// Sets the latest slot in which an earlier lease holder took part in a committee duty.
+    /// Stores the last slot in which a previous active node of the standby group took part in consensus on a
+    /// committee duty.
     pub(crate) fn set_last_consensus(&self, slot: Option<Slot>) {
         self.claimed.lock().last_consensus = slot;
     }
@@ -117,8 +121,9 @@ impl ClaimedSlots {
     /// Records other operators' messages for a committee duty. Once f + 1 operators have sent one for `slot`
     /// or later, tells the lease that this node is receiving gossip.
     ///
-    /// With fewer, a Byzantine operator could send messages to only one member of the standby group, and make
-    /// the other members look cut off.
+    /// One of f + 1 operators is honest and sends to everyone. If fewer were enough, Byzantine operators
+    /// could send messages to only one node of the standby group, and make its other nodes look cut off from
+    /// gossip.
     pub(crate) fn record_committee_message(
         &self,
         committee: CommitteeId,
@@ -142,9 +147,10 @@ impl ClaimedSlots {
         }
     }
 
-    /// Returns `true` if no duplicate instance of this operator can be running outside the standby group.
-    /// That requires `claim.is_alone`, and that no starting instance has probed for duplicates since the
-    /// claim. A failed lease holder may have left such a probe unanswered, letting its sender start duties.
+    /// Returns `true` if the standby group's slot claim rules out a duplicate instance of this operator
+    /// outside the group. The claim must state that there was none (`is_alone`), and no starting instance may
+    /// have sent a probe since. If the active node failed before answering a probe, the sender may have
+    /// started duties.
     pub(crate) fn rules_out_duplicate(&self, claim: SlotClaim) -> bool {
         claim.is_alone && self.claimed.lock().last_probe < Some(claim.slot)
     }
@@ -157,10 +163,12 @@ impl ClaimedSlots {
             || self.lease.last_claim().is_none_or(|claim| claim.slot < slot)
     }
 
-    /// Returns `true` if no other member of the standby group can have sent a message for this role and slot.
+    /// Returns `true` if this node is the only member of its standby group that can have sent a message for
+    /// this role and slot.
     ///
-    /// This can be known only for committee duties. For exits, registrations and proposer preferences, a node
-    /// that takes over sends messages with the duty's original slot.
+    /// This can be known only for committee duties. For exits, builder registrations and proposer
+    /// preferences, a node that takes over sends messages with the duty's original slot, even if another node
+    /// claimed that slot.
     pub(crate) fn is_sole_sender(&self, role: RunnerRole, slot: Slot) -> bool {
         let claimed = self.claimed.lock();
         role == RunnerRole::Committee && Some(slot) > claimed.last_consensus && claimed.slots.contains(&slot)

@@ -26,8 +26,8 @@ use crate::state::directory::{Committee, Directory};
 const SILENT_DUTIES: usize = 2;
 /// Number of slots after which all messages for a duty should have arrived.
 const DUTY_OVER_SLOTS: u64 = 2;
-/// A committee's health is evaluated for this many slots after its last duty. A committee with an active
-/// validator attests in every epoch.
+/// A committee's health is evaluated until this many slots after its last duty. Active validators attest in
+/// every epoch, so a committee without a duty for that long is idle.
 const MAX_IDLE_SLOTS: u64 = 96;
 /// Number of a committee's latest duty slots to remember: the [`SILENT_DUTIES`] finished duties that show
 /// whether an operator is offline, plus up to two that are still running.
@@ -47,9 +47,9 @@ impl RecentSlots {
         self.0.drain(..surplus);
     }
 
-    /// Returns the cutoff slot for counting an operator as offline: it must have sent a message for this slot
-    /// or a later one. This is the oldest of the last [`SILENT_DUTIES`] finished duties, or `None` if fewer
-    /// have finished.
+    /// Returns the cutoff slot for counting an operator as offline: it is offline if it sent no message for
+    /// this slot or a later one. This is the slot of the oldest of the last [`SILENT_DUTIES`] finished
+    /// duties, or `None` if fewer have finished.
     fn offline_cutoff_slot(&self, now: Slot) -> Option<Slot> {
         self.finished(now).nth(SILENT_DUTIES.saturating_sub(1))
     }
@@ -103,7 +103,8 @@ impl Activity {
         evidence.deaf_at = evidence.deaf_at.min(Some(now));
         evidence.undecided = evidence.undecided.filter(|(_, last)| *last <= now);
         self.signed.retain(|_, slot| *slot <= now.next());
-        // Post-consensus signatures from f + 1 operators prove a decision, even if this node did not see it.
+        // Post-consensus signatures from f + 1 operators include one from an honest operator, which signs
+        // only after consensus. So the committee has decided, even if this node missed the commit messages.
         if let Some(slot) = reached_by_f_plus_one(self.signed.values().copied().collect(), members.len()) {
             evidence.decide(slot);
         }
@@ -168,14 +169,15 @@ impl QuorumWatch {
     }
 
     /// Records that a starting operator sent a probe message in `slot` to find duplicate instances of itself.
-    /// A probe does not show that the operator performs duties, but other SSV clients count it as a QBFT
-    /// round change.
+    /// Other SSV clients count a probe as a QBFT round change, so it can make our own early round change
+    /// succeed even if the remaining operators do not skip offline leaders.
     pub(crate) fn record_probe(&self, committee: CommitteeId, slot: Slot) {
         self.update(committee, |activity| activity.probed = activity.probed.max(Some(slot)));
     }
 
-    /// Returns `true` if enough other operators also skip a QBFT round whose leader is offline. This is
-    /// inferred from our last skip having succeeded with no message from the offline operator `silent`.
+    /// Returns `true` if enough other operators also skip a QBFT round whose leader is offline. We infer this
+    /// if they changed round with us the last time we skipped, and neither the offline operator `silent` nor
+    /// a starting operator's probe can have helped.
     pub(crate) fn others_skip_offline_leaders(&self, committee: CommitteeId, silent: OperatorId) -> bool {
         let last_sent = |activity: &Activity| activity.last_sent.get(&silent).copied().max(activity.probed);
         self.0.lock().get(&committee).is_some_and(|activity| activity.skipped_together > last_sent(activity))
@@ -259,12 +261,12 @@ impl QuorumWatch {
         });
     }
 
-    /// Returns a slot, more than one after `now`, that f + 1 operators of a committee have reached: a sign
-    /// that our clock is behind.
+    /// Returns the slot that our peers have reached if they are ahead of us: f + 1 operators of a committee
+    /// sent messages for a slot more than one after `now`. That is a sign that our clock is slow.
     ///
-    /// An operator is ignored if it sent a timely message for the last duty, because its early messages may
-    /// be replays from a time when its clock was fast. A committee is ignored unless `is_trusted` accepts it,
-    /// because all operators of an unknown committee may be Byzantine.
+    /// An operator is ignored if its message for the last duty arrived on time: its clock agrees with ours
+    /// now, so its future-slot messages may be old replays. Only committees that `is_trusted` accepts count,
+    /// because anyone can create a committee in which all operators are Byzantine.
     pub(crate) fn slot_of_peers_ahead(
         &self,
         directory: &Directory,
@@ -280,7 +282,7 @@ impl QuorumWatch {
             reached_by_f_plus_one(early.map(|(_, slot)| *slot).collect(), size)
         };
         let all = self.0.lock();
-        // A recent decision in any committee shows that our clock is right.
+        // If we recently saw any committee reach consensus, our clock agrees with its operators' clocks.
         let has_decided = |activity: &Activity| {
             activity.decisions.0.back().is_some_and(|slot| slot.saturating_add(DUTY_OVER_SLOTS) >= now)
         };
@@ -291,8 +293,9 @@ impl QuorumWatch {
             .filter(|_| !all.values().any(has_decided))
     }
 
-    /// Returns, for each committee with recent duties, the slot since which every online operator must have
-    /// sent a message. The slot is `None` until enough of the committee's duties have finished.
+    /// Returns, for each committee with recent duties, the slot for which messages are expected by now: every
+    /// online operator should have sent one for that slot or a later one. The slot is `None` until
+    /// [`SILENT_DUTIES`] of the committee's duties have finished.
     pub(crate) fn expected_message_slots(&self, now: Slot) -> HashMap<CommitteeId, Option<Slot>> {
         let all = self.0.lock();
         all.iter()
@@ -329,9 +332,9 @@ impl QuorumWatch {
             let (evidence, due) = (&mut activity.evidence, activity.duties.offline_cutoff_slot(now));
             let mut health = evidence.judge(members, directory.operator, due, now);
             if matches!(health.state, State::NoQuorum | State::NotHeard) {
-                // Too few operators were online, which explains the committee's undecided duties. Forget
-                // those duties, so that it is not reported as unable to reach consensus once the operators
-                // are back. Keep them if it was already failing to reach consensus with its operators online.
+                // The committee failed to reach consensus because too few operators were online. Forget those
+                // failures, so that it is not reported as broken once the operators are back. Keep them only
+                // if consensus was already failing while the operators were online.
                 evidence.undecided = evidence.undecided.filter(|_| activity.was_stuck);
                 // If one of the committee's attestations was included in a block, a quorum signed it. So the
                 // operators were online, and this node missed their messages.

@@ -37,8 +37,8 @@ pub(crate) struct Failure {
     /// The operators whose messages were missing.
     pub missing: Vec<OperatorId>,
     /// The number of faulty operators (f) that the committee tolerates. Set only if the duty failed because
-    /// our beacon nodes rejected the head block that another operator proposed as leader. If that happens
-    /// with more than f leaders, our beacon nodes are at fault.
+    /// our beacon nodes rejected the head block in the QBFT leader's proposal. At most f leaders can be
+    /// faulty, so if this happens with more than f of them, our beacon nodes are to blame.
     pub tolerated_leaders: Option<usize>,
     /// The slow dependency (beacon node, remote signer, disk, etcd or CPU) that explains a failure of this
     /// node.
@@ -156,9 +156,10 @@ fn is_our_fault(all: &Outcomes, committee: &CommitteeId, failure: &Failure) -> b
     let others = all.values().filter_map(|duties| duties.get(committee)?.as_ref());
     let leaders: BTreeSet<_> =
         others.filter(|other| other.tolerated_leaders.is_some()).flat_map(|other| &other.missing).collect();
-    // Blame our beacon nodes if they rejected the head blocks proposed by more than f different leaders,
-    // since at most f can be faulty. Also blame them if every recent duty failed: with few validators or many
-    // committees, the recent outcomes may not cover that many leaders.
+    // Our beacon nodes rejected the head block in a QBFT leader's proposal. If that happened with more than f
+    // different leaders, one of them was honest, so our beacon nodes are at fault. Blame them too if every
+    // recent duty failed, since the few duties that we remember may not include f + 1 leaders of one
+    // committee.
     leaders.len() > tolerated
         || (all.len() >= MIN_FAILED_SLOTS && all.values().flat_map(BTreeMap::values).all(Option::is_some))
 }

@@ -14,8 +14,8 @@ use crate::safety::waits::CallTimer;
 /// slots.
 pub(crate) const SLOW_SLOT_DIVISOR: u64 = 12;
 
-/// A dependency ("party": beacon node, remote signer, disk, etcd or CPU) that was slow enough to explain
-/// failed duties.
+/// A slow dependency that explains failed duties. A *party* is a beacon node, the remote signer, the disk,
+/// etcd or the CPU.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SlowParty {
     /// The dependency.
@@ -43,7 +43,8 @@ impl SlowParty {
     }
 }
 
-/// Returns `true` if slowness of this dependency can make a committee duty fail with `reason`.
+/// Returns `true` if a slow `party` (a dependency such as the disk or a beacon node) may cause a committee
+/// duty to fail with `reason`.
 const fn may_cause(party: Party, reason: FailureReason) -> bool {
     use FailureReason as Why;
     match reason {

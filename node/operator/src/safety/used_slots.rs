@@ -15,8 +15,8 @@ use crate::safety::clock_check::{REACH_EPOCHS, TimeEvidence, slot_by_clocks};
 /// The slots in which this operator may already have sent messages, and must not send again. Clones share the
 /// state.
 ///
-/// The default value marks no slot as used. Members of a standby group start with it, because claiming each
-/// slot already keeps them from sending twice.
+/// The default value marks no slot as used. A node in a standby group starts with it: such a node must claim
+/// each slot from the group before sending, which already prevents sending twice in one slot.
 #[derive(Clone, Default)]
 pub(crate) struct UsedSlots {
     last: Arc<Mutex<Option<Slot>>>,
@@ -25,11 +25,11 @@ pub(crate) struct UsedSlots {
 }
 
 impl UsedSlots {
-    /// Creates the record at start-up, marking as used all slots up to the current one or the one `recorded`
-    /// on disk, whichever is later.
+    /// Creates the set of used slots at start-up. This operator may have sent messages before the restart, so
+    /// all slots up to the current one, or the one `recorded` on disk if later, count as used.
     ///
-    /// `now` is our clock in Unix milliseconds; a later slot from the beacon nodes takes precedence. Slots
-    /// more than [`REACH_EPOCHS`] ahead of our clock are ignored.
+    /// `now` is our clock in Unix milliseconds. If the beacon nodes report a later slot, that is taken as the
+    /// current one. Slots more than [`REACH_EPOCHS`] ahead of our clock are ignored as implausible.
     pub(crate) fn at_start(
         rules: &ChainRules,
         now: u64,
@@ -71,8 +71,8 @@ impl UsedSlots {
     }
 
     /// Locks and returns the last slot in which this operator may have sent messages. A slot more than
-    /// [`REACH_EPOCHS`] after `now` is implausible, and is erased. Otherwise it would pause the node's duties
-    /// once the clock came near it.
+    /// [`REACH_EPOCHS`] after `now` must come from a wrong clock, and is erased. If it were kept, it would
+    /// needlessly pause our duties when that slot approaches.
     fn lock_last_used(&self, now: Slot) -> MutexGuard<'_, Option<Slot>> {
         let mut last = self.last.lock();
         last.take_if(|last| *last > now.saturating_add(self.reach));
