@@ -121,7 +121,7 @@ impl GossipIntake {
         if let Some(request) = request
             && *detector.search_stage().borrow() == SearchStage::Active
         {
-            if detector.is_foreign(&message.ssv_message, since) {
+            if detector.is_from_duplicate(&message.ssv_message, since) {
                 self.answer_probe(request, candidate.committee, from);
             }
             return false;

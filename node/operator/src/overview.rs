@@ -180,7 +180,7 @@ impl Overview {
             has_worked: detector.is_some_and(|detector| detector.has_searched()),
             ready_shares: self.signing.as_ref().map_or(0, |context| context.signer.ready_share_count()),
             committees: self.committees().1,
-            watched_newcomers: self.newcomers_in_check(&directory, &ranks),
+            watched_newcomers: self.doppelganger_newcomer_count(&directory, &ranks),
             stopped_shares: self.stopped_shares().len(),
             duties_known: !lacks_statuses
                 && (asked.is_empty()
@@ -222,7 +222,7 @@ impl Overview {
 
     /// Counts the newcomers that are still in the doppelganger check: validators that were added while the
     /// node was running, or have a lower scheduling priority. See [`Status::watched_newcomers`].
-    fn newcomers_in_check(&self, directory: &Directory, ranks: &RankTable) -> usize {
+    fn doppelganger_newcomer_count(&self, directory: &Directory, ranks: &RankTable) -> usize {
         let watch = &self.guards.watch;
         if !directory.has_several_owners || watch.status().is_none_or(|open| open.watched == 0) {
             return 0;

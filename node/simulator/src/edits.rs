@@ -518,7 +518,7 @@ pub const DEFECTS: &[Defect] = &[
         name: "waiting-share-holds-registry",
         rule: "arming",
         file: "operator/src/safety/arming.rs",
-        sound: "self.floor_before_clock_check(since, arming)",
+        sound: "self.temporary_watermarks(since, arming)",
         broken: "None::<Floor>",
         is_masked: false,
     },

@@ -75,7 +75,7 @@ impl Overview {
         };
         let ranks = self.rank_table();
         let mut due =
-            without_last_ranked(self.guards.quorums.expected_message_slots(now), |c| ranks.committee_rank(c));
+            drop_deprioritised(self.guards.quorums.expected_message_slots(now), |c| ranks.committee_rank(c));
         // No messages are expected from a committee that the node's administrator has acknowledged as not
         // working.
         let (_, committees) = self.committees();
@@ -95,7 +95,7 @@ impl Overview {
 ///
 /// Committees whose duties are merely failing ([`Rank::Unproven`]) are kept. Being cut off from a subnet
 /// makes its committees' duties fail, so dropping them would hide the very problem that we look for.
-fn without_last_ranked(
+fn drop_deprioritised(
     mut due: HashMap<CommitteeId, Option<Slot>>,
     rank: impl Fn(CommitteeId) -> Rank,
 ) -> HashMap<CommitteeId, Option<Slot>> {
@@ -258,9 +258,9 @@ mod tests {
     #[test]
     fn nothing_is_due_of_a_committee_that_is_served_last() {
         let mut world = World::new();
-        world.due = without_last_ranked(world.due, |_| Rank::Unproven);
+        world.due = drop_deprioritised(world.due, |_| Rank::Unproven);
         assert!(world.unheard().is_some());
-        world.due = without_last_ranked(world.due, |_| Rank::Last);
+        world.due = drop_deprioritised(world.due, |_| Rank::Last);
         assert_eq!(world.unheard(), None);
     }
 

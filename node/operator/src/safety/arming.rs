@@ -134,7 +134,7 @@ impl ShareArmer {
         self.vault.recover()?;
         let is_waiting = self.vault.count_open_floors(Certainty::OpenTime) > 0;
         let now = is_waiting.then(|| self.checked_slot(None).ok()).flatten();
-        let floor = now.map(|now| self.floor_without_history(now, None));
+        let floor = now.map(|now| self.cautious_watermarks(now, None));
         self.vault.complete_floors(floor.map(|floor| (floor.target, floor.slot)), self.justified.get())
     }
 
@@ -151,7 +151,7 @@ impl ShareArmer {
             return Ok(());
         }
         let now = self.checked_slot(None)?;
-        Ok(self.recovered_vault().raise_all(self.floor_without_history(now, self.justified.get()))?)
+        Ok(self.recovered_vault().raise_all(self.cautious_watermarks(now, self.justified.get()))?)
     }
 
     /// Tries to recover the slashing protection database from a failed write, and returns the vault. This
@@ -165,7 +165,7 @@ impl ShareArmer {
     /// Returns cautious slashing protection watermarks for a key share whose latest signatures are unknown,
     /// because the records were lost or are on another host. They forbid a block in the next slot too, as a
     /// node with a fast clock may have signed one already.
-    fn floor_without_history(&self, now: Slot, justified: Option<Epoch>) -> Floor {
+    fn cautious_watermarks(&self, now: Slot, justified: Option<Epoch>) -> Floor {
         let is_before_genesis = now == Slot(0) && self.clock.now().is_none();
         let slot = if is_before_genesis { now } else { now.next() };
         Floor::now(self.clock.rules().network.epoch_of(now), slot, justified)
@@ -182,7 +182,7 @@ impl ShareArmer {
     ///
     /// A newly assigned share must wait before it signs, counted from `since`, the timestamp of the execution
     /// block that assigned it. Returns `None` for such a share if `since` is missing or in the future.
-    fn floor_before_clock_check(&self, since: Option<u64>, arming: Arming) -> Option<Floor> {
+    fn temporary_watermarks(&self, since: Option<u64>, arming: Arming) -> Option<Floor> {
         let rules = self.clock.rules();
         let since = match arming {
             Arming::Resume => None,
@@ -198,11 +198,11 @@ impl ShareArmer {
     /// Returns the initial slashing protection watermarks for a key share that is enabled for signing
     /// ("armed") at slot `now`. `since` is the timestamp of the execution block that assigned the share to
     /// us.
-    fn initial_floor(&self, now: Slot, since: Option<u64>, arming: Arming) -> Floor {
+    fn initial_watermarks(&self, now: Slot, since: Option<u64>, arming: Arming) -> Floor {
         let (rules, justified) = (self.clock.rules(), self.justified.get());
         let epoch = rules.network.epoch_of(now);
         let since = match (arming, since) {
-            (Arming::Resume, _) => return self.floor_without_history(now, justified),
+            (Arming::Resume, _) => return self.cautious_watermarks(now, justified),
             (Arming::Anew, None) => Some(epoch),
             // A newly assigned key share normally waits, so that the validator's previous operators can stop
             // signing. There is no wait if it was assigned before genesis, or in an execution block so old
@@ -254,8 +254,8 @@ impl Armer for ShareArmer {
         for ShareToArm { place, secret, since } in shares {
             let SharePlace { validator, share } = place;
             let floor = match now {
-                Ok(now) => self.initial_floor(now, since, arming),
-                Err(doubt) => self.floor_before_clock_check(since, arming).ok_or(doubt)?,
+                Ok(now) => self.initial_watermarks(now, since, arming),
+                Err(doubt) => self.temporary_watermarks(since, arming).ok_or(doubt)?,
             };
             match secret {
                 ShareKey::Plain(secret) => plain.push((ArmShare { validator, share, secret }, floor)),

@@ -190,7 +190,7 @@ impl Doppelganger {
     /// Marks a validator as safe (it passes the doppelganger check) after a quorum of its committee signed
     /// for it, since that quorum cannot also be signing for it elsewhere. Returns `true` if it was not safe
     /// before.
-    pub(crate) fn clear_by_quorum(&mut self, index: ValidatorIndex) -> bool {
+    pub(crate) fn mark_safe_by_quorum(&mut self, index: ValidatorIndex) -> bool {
         let Some(watched) = self.validators.get_mut(&index) else { return false };
         let was_safe = watched.is_safe();
         watched.saw_quorum = true;
@@ -250,25 +250,25 @@ impl DoppelgangerWatch {
 
     /// Marks a validator as safe (it passes the doppelganger check) after a quorum of its committee signed an
     /// attestation or block for it. That quorum cannot also be signing for it elsewhere.
-    pub(crate) fn clear_by_quorum(&self, index: ValidatorIndex) {
-        if self.lock().is_some_and(|mut rules| rules.clear_by_quorum(index)) {
+    pub(crate) fn mark_safe_by_quorum(&self, index: ValidatorIndex) {
+        if self.lock().is_some_and(|mut rules| rules.mark_safe_by_quorum(index)) {
             tracing::info!(validator = %index, "doppelganger check passed: a quorum of the committee is signing for the validator");
         }
     }
 
     /// Marks the attesters in `submission` as safe: they pass the doppelganger check, since a quorum of their
     /// committee signed for them. Sync committee messages do not count.
-    pub(crate) fn clear_attesters(&self, submission: &duty::CommitteeSubmission) {
+    pub(crate) fn mark_attesters_safe(&self, submission: &duty::CommitteeSubmission) {
         for object in submission.objects.iter().filter(|object| object.duty.role == BeaconRole::Attester) {
-            self.clear_by_quorum(object.duty.validator_index);
+            self.mark_safe_by_quorum(object.duty.validator_index);
         }
     }
 
     /// If `submission` is a block, marks its proposer as safe: it passes the doppelganger check, since a
     /// quorum of its committee signed the block.
-    pub(crate) fn clear_proposer(&self, submission: &duty::runner::Submission) {
+    pub(crate) fn mark_proposer_safe(&self, submission: &duty::runner::Submission) {
         if let duty::runner::Submission::Block { id: slot, .. } = submission {
-            self.clear_by_quorum(slot.validator);
+            self.mark_safe_by_quorum(slot.validator);
         }
     }
 
@@ -357,7 +357,7 @@ mod tests {
         };
         let (active, same, more) = (watching(1), watching(1), watching(2));
         assert_eq!([active.cleared_digest(), DoppelgangerWatch::new(false).cleared_digest()], [None, None]);
-        active.clear_by_quorum(ValidatorIndex(0));
+        active.mark_safe_by_quorum(ValidatorIndex(0));
         same.inherit_clearance(active.cleared_digest().unwrap());
         more.inherit_clearance(active.cleared_digest().unwrap());
         assert!(same.is_safe(ValidatorIndex(0)) && !more.is_safe(ValidatorIndex(1)));
@@ -423,14 +423,14 @@ mod tests {
         let (mut rules, own) = (Doppelganger::default(), own(&[A, B]));
         assert!(rules.tick(first(10), &own).is_some());
         answer(&mut rules, 9, &[A, B]);
-        assert!(rules.clear_by_quorum(A));
-        assert!(!rules.clear_by_quorum(A), "told once");
+        assert!(rules.mark_safe_by_quorum(A));
+        assert!(!rules.mark_safe_by_quorum(A), "told once");
         assert!(rules.is_safe(A) && !rules.is_safe(B));
         assert_eq!(rules.tick(last(11), &own), question(10, &[B]), "who is safe is not asked about");
         // The machine sleeps: whoever was only silent starts again, a quorum counts on.
         assert_eq!(rules.tick(last(20), &own), question(19, &[B]));
         assert!(rules.is_safe(A));
-        assert!(!rules.clear_by_quorum(ValidatorIndex(1)), "nobody's validator");
+        assert!(!rules.mark_safe_by_quorum(ValidatorIndex(1)), "nobody's validator");
     }
 
     #[test]

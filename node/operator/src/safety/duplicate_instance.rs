@@ -121,7 +121,7 @@ impl SentMessages {
 
     /// Returns `true` if a message for `slot` was sent by another instance of this operator. `from` is the
     /// earliest slot in which it can have been sent.
-    fn is_foreign(&self, slot: Slot, from: Slot, digest: &Digest) -> bool {
+    fn is_from_duplicate(&self, slot: Slot, from: Slot, digest: &Digest) -> bool {
         from > self.start.max(self.forgotten)
             && !self.by_slot.get(&slot).is_some_and(|digests| digests.contains(digest))
     }
@@ -222,8 +222,8 @@ impl DuplicateDetector {
 
     /// Returns `true` if the message was sent by a duplicate instance of this operator. Unlike
     /// [`Self::check_received`], it does not report the duplicate to the subscribers.
-    pub(crate) fn is_foreign(&self, message: &SsvMessage, (slot, from): (Slot, Slot)) -> bool {
-        self.sent.lock().is_foreign(slot, from, &message.signed_digest())
+    pub(crate) fn is_from_duplicate(&self, message: &SsvMessage, (slot, from): (Slot, Slot)) -> bool {
+        self.sent.lock().is_from_duplicate(slot, from, &message.signed_digest())
     }
 
     /// Checks a received message: returns `true` if a duplicate instance of this operator sent it. The first
@@ -237,7 +237,7 @@ impl DuplicateDetector {
         (slot, from): (Slot, Slot),
         origin: impl FnOnce() -> (OperatorId, String),
     ) -> bool {
-        if !self.is_foreign(message, (slot, from)) {
+        if !self.is_from_duplicate(message, (slot, from)) {
             return false;
         }
         self.detected.send_if_modified(|detected| {
@@ -402,8 +402,8 @@ mod tests {
         assert_eq!(detector.subscribe().borrow().as_ref().map(|copy| copy.slot), Some(Slot(20)));
     }
 
-    fn is_foreign(sent: &SentMessages, slot: u64, digest: &Digest) -> bool {
-        sent.is_foreign(Slot(slot), Slot(slot), digest)
+    fn is_from_duplicate(sent: &SentMessages, slot: u64, digest: &Digest) -> bool {
+        sent.is_from_duplicate(Slot(slot), Slot(slot), digest)
     }
 
     #[test]
@@ -414,13 +414,13 @@ mod tests {
             sent.record_sent(Slot(slot), [digest; 32]);
         }
         assert_eq!((sent.count, sent.forgotten), (3, Slot(12)), "the same message twice is one");
-        assert!(!is_foreign(&sent, 12, &[1; 32]), "a replay of what was forgotten");
-        assert!(is_foreign(&sent, 13, &[9; 32]));
+        assert!(!is_from_duplicate(&sent, 12, &[1; 32]), "a replay of what was forgotten");
+        assert!(is_from_duplicate(&sent, 13, &[9; 32]));
         sent.record_sent(Slot(11), [1; 32]);
         assert_eq!(sent.forgotten, Slot(12), "an older slot than what was forgotten changes nothing");
         // One slot with more messages than there is place for is not judged either.
         (0..9).for_each(|digest| sent.record_sent(Slot(15), [digest; 32]));
-        assert!((0..9).all(|digest| !is_foreign(&sent, 15, &[digest; 32])));
+        assert!((0..9).all(|digest| !is_from_duplicate(&sent, 15, &[digest; 32])));
         assert!(sent.count <= 3);
     }
 
@@ -430,9 +430,9 @@ mod tests {
         sent.start = Slot(30);
         sent.record_sent(Slot(20), [1; 32]);
         sent.record_sent(Slot(21), [1; 32]);
-        assert!(!is_foreign(&sent, 22, &[1; 32]));
+        assert!(!is_from_duplicate(&sent, 22, &[1; 32]));
         sent.start = Slot(5);
-        assert!(!is_foreign(&sent, 20, &[1; 32]));
-        assert!(is_foreign(&sent, 22, &[1; 32]), "the clock was set back");
+        assert!(!is_from_duplicate(&sent, 20, &[1; 32]));
+        assert!(is_from_duplicate(&sent, 22, &[1; 32]), "the clock was set back");
     }
 }

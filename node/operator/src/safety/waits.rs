@@ -50,7 +50,7 @@ impl CallTimer {
 
     /// Returns the age of the oldest running call, excluding the time spent in calls that the timer `inner`
     /// measures (such as etcd requests within a database write).
-    pub(crate) fn oldest_excluding(&self, inner: &Self) -> Duration {
+    pub(crate) fn oldest_age_excluding(&self, inner: &Self) -> Duration {
         let (since, now) = (self.0.lock().running.values().next().copied(), Instant::now());
         since.map(|since| duration_excluding((since, now), &inner.spans(now))).unwrap_or_default()
     }
@@ -115,7 +115,7 @@ mod tests {
         tokio::time::sleep(second * 2).await;
         let _own = inner.begin();
         tokio::time::sleep(second * 3).await;
-        assert_eq!(outer.oldest_excluding(&inner), second * 2);
+        assert_eq!(outer.oldest_age_excluding(&inner), second * 2);
         assert_eq!(outer.longest_excluding(&inner, second), Some(second * 2));
     }
 

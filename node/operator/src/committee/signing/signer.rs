@@ -185,7 +185,7 @@ impl Signer {
     pub(crate) fn stalled_write_error(&self) -> Option<String> {
         let waited = self
             .waits
-            .oldest_excluding(&self.times.etcd)
+            .oldest_age_excluding(&self.times.etcd)
             .saturating_sub(self.times.remote_signer.oldest_call_age());
         (waited > Duration::from_millis(self.clock.rules().network.slot_millis())).then(|| {
             format!("a write to the slashing protection database has been stuck for {} s", waited.as_secs())

@@ -326,7 +326,7 @@ async fn a_newcomer_in_the_doppelganger_check_is_a_note_while_others_sign() {
                 EpochTick { epoch: Epoch(100), is_last_slot: false },
                 &[7, 8].map(ValidatorIndex).into(),
             );
-            cleared.into_iter().for_each(|index| watch.clear_by_quorum(ValidatorIndex(index)));
+            cleared.into_iter().for_each(|index| watch.mark_safe_by_quorum(ValidatorIndex(index)));
             let status = Overview { guards: Arc::new(Guards::new(watch)), ..joined.overview() }.status();
             let report = health::judge(status.reasons(3), health::Role::Operator);
             assert_eq!(

@@ -68,7 +68,7 @@ fn the_messages_of_a_busy_slot_do_not_make_a_node_deaf_to_a_duplicate_instance()
         detector.record_sent(&message);
     }
     message.msg_id.0[2] += 1;
-    assert!(detector.is_foreign(&message, (Slot(11), Slot(11))));
+    assert!(detector.is_from_duplicate(&message, (Slot(11), Slot(11))));
 }
 
 #[test]

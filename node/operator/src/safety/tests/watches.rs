@@ -67,7 +67,7 @@ fn a_whole_attestation_clears_a_validator_and_a_sync_message_does_not() {
         let duty = ValidatorDuty::without_committee(role, PublicKeyBytes([7; 48]), OWN, Slot(352));
         let objects = vec![SignedObject { duty, object, signature: SignatureBytes([1; 96]) }];
         let watch = watching();
-        watch.clear_attesters(&CommitteeSubmission { slot: Slot(352), objects });
+        watch.mark_attesters_safe(&CommitteeSubmission { slot: Slot(352), objects });
         assert_eq!(watch.is_safe(OWN), clears);
     }
 }
@@ -78,7 +78,7 @@ fn a_block_is_withheld_under_observation_and_a_whole_one_clears_its_validator() 
     assert_eq!(withheld_role(&ShareObject::Block(block.header())), Some(BeaconRole::Proposer));
     let (watch, proposal) = (watching(), Box::new(block.clone().sign(SignatureBytes([1; 96]))));
     let slot = SignatureId { validator: OWN, root: Root::ZERO };
-    watch.clear_proposer(&Submission::Block { id: slot, proposal, decided: Box::new(block) });
+    watch.mark_proposer_safe(&Submission::Block { id: slot, proposal, decided: Box::new(block) });
     assert!(watch.is_safe(OWN));
 }
 
