@@ -37,8 +37,9 @@ pub(crate) trait ConsensusRunner {
     /// Handles the value that QBFT decided.
     fn on_decided(&mut self, decided: &Decided, out: &mut Vec<Effect>) -> Result<(), Refusal>;
 
-    /// Processes one input by calling `handle`, then retries the messages that were buffered for arriving too
-    /// early. The retries repeat until no further message is accepted. They are skipped if `handle` fails.
+    /// Runs one step of the runner: calls `handle` to process an input, then retries the messages that were
+    /// buffered for arriving too early. Repeats the retries until a pass accepts no message. Retries nothing
+    /// if `handle` fails.
     fn run_step(&mut self, handle: impl FnOnce(&mut Self, &mut Vec<Effect>) -> Result<(), Refusal>) -> Step {
         let mut effects = Vec::new();
         let refusal = handle(self, &mut effects).err();
@@ -76,9 +77,9 @@ pub(crate) trait ConsensusRunner {
         if message.ssv_message.data.is_empty() {
             return Err(Refusal::Empty);
         }
-        // ssv-spec keeps one runner per committee and slot, and refuses a message for a slot without a runner
-        // before it checks anything further. We refuse a message for another slot at the same point, so that
-        // it gets the same error code.
+        // Refuse a committee's message for another slot before any further check, so that it gets the same
+        // error code as in ssv-spec. ssv-spec keeps one runner per committee and slot, and returns
+        // `NoRunnerForSlot` at this point if it has none for the message's slot.
         let has_no_runner = |message_slot| is_addressed_by_committee(id) && message_slot != slot;
         match message.ssv_message.msg_type {
             MsgType::Consensus => match consensus::decode(message)? {
@@ -100,8 +101,9 @@ pub(crate) trait ConsensusRunner {
     }
 }
 
-/// Checks that a signed SSV message is well-formed, and that its message id matches `expected`. As in
-/// ssv-spec, a committee's id is compared before the role, and a validator's public key after the role.
+/// Checks that a signed SSV message is well-formed, and that its message id matches `expected`. The parts of
+/// the id are compared in ssv-spec's order, to get the same error codes: committee id and then role, or role
+/// and then validator public key.
 pub(crate) fn validate_message(message: &SignedSsvMessage, expected: MessageId) -> Result<(), Refusal> {
     message.validate()?;
     let id = message.ssv_message.msg_id;

@@ -3,8 +3,8 @@
 use crate::reason::FailureReason;
 use crate::warning::Warning;
 
-/// The reason why this node did not produce a partial signature: signing was refused, failed, or is paused
-/// for safety.
+/// Why this node withheld a partial signature: its key store or remote signer refused or failed to sign, or a
+/// safety check has paused signing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Withheld {
     /// The vault, which holds our key shares, refused to sign, for example because of slashing protection.
@@ -13,8 +13,8 @@ pub enum Withheld {
     /// The remote signer refused to sign, or did not answer.
     #[error("the remote signer gave no signature")]
     SignerFailed,
-    /// The validator was recently moved to our committee. Its previous operators may still be signing for it,
-    /// if their chain head does not include the contract event that moved it.
+    /// The validator was recently moved to our committee, and we wait before signing for it. Its previous
+    /// operators may not have seen the SSV contract event of the move yet, and may still be signing.
     #[error("the moved validator waits for the chain")]
     HeldAfterMove,
     /// The doppelganger check has not finished: the validator may also be running elsewhere.
@@ -26,8 +26,8 @@ pub enum Withheld {
     /// The chain head is optimistic on our beacon nodes: no execution client has verified its payload.
     #[error("the head is optimistic: no execution client has verified it")]
     HeadUnverified,
-    /// This node has paused signing for all validators of this owner, because one of them was slashed. The
-    /// pause (called the slashing brake) lasts until it is lifted.
+    /// This node has paused signing for all validators of this owner, because one of them was slashed. This
+    /// pause is called the slashing brake.
     #[error("the slashing brake is engaged for this validator's owner")]
     SlashingBrake,
 }
@@ -47,8 +47,8 @@ impl Withheld {
         }
     }
 
-    /// Returns the warning to record on a duty for which we withheld our signature. It is recorded even if
-    /// the other operators complete the duty.
+    /// Returns the warning to store in the duty's record when we withhold our partial signature for this
+    /// reason. The warning is stored even if the other operators complete the duty without us.
     #[must_use]
     pub const fn warning(self) -> Option<Warning> {
         match self {

@@ -46,8 +46,8 @@ pub(crate) fn validate(
     Ok(())
 }
 
-/// Builds a `PartialSignatureMessage` from one of our partial signatures, as an entry of the list that we
-/// broadcast.
+/// Builds one entry of the partial signature list that we broadcast: our signature, with its signing root,
+/// validator index and our operator id.
 pub(crate) const fn new_entry(
     signer: OperatorId,
     id: SignatureId,

@@ -23,7 +23,7 @@ pub use crate::earlier_names::collector::*;
 pub struct SignatureId {
     /// The validator that signs.
     pub validator: ValidatorIndex,
-    /// The signing root: the hash of the object's root and its signing domain.
+    /// The signing root: the hash of the signed message's hash tree root and its signing domain.
     pub root: Root,
 }
 
@@ -38,12 +38,13 @@ pub enum Insert {
     /// completes the quorum, or it is the first to arrive since a failed recombination
     /// ([`Collector::wait_for_more`]).
     NewlyQuorate,
-    /// The same partial signature from this operator is already stored.
+    /// This exact partial signature from this operator is already stored.
     Same,
-    /// A different partial signature from this operator is already stored for this validator and root. The
-    /// caller must verify both to choose between them.
+    /// A different partial signature from this operator is already stored for this validator and signing
+    /// root. The caller must verify both to find out which one to keep.
     Conflict,
-    /// The partial signature was not stored, because we already hold the maximum number from this operator.
+    /// The partial signature was not stored, because this operator has reached the collector's `per_signer`
+    /// limit of stored signatures.
     Full,
 }
 
@@ -90,8 +91,9 @@ impl Collector {
         if signatures.len() == self.quorum || is_more { Insert::NewlyQuorate } else { Insert::Held }
     }
 
-    /// Marks the signature `id` to be recombined again when its next partial signature arrives. Does not
-    /// block. Call it when recombination failed but no partial signature was found to be invalid.
+    /// Makes the signature `id` wait for one more partial signature, whose arrival triggers a new
+    /// recombination. Does not block. Call it when recombination failed but no partial signature was found to
+    /// be invalid.
     pub fn wait_for_more(&mut self, id: SignatureId) {
         if self.has_quorum(id) {
             self.awaiting_more.insert(id);

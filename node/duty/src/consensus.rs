@@ -8,9 +8,9 @@
 //!   after the decision with [`RefusalCode::SkipConsensusMessageAsConsensusHasFinished`].
 //!
 //! # Deviation
-//! A decided message for this slot that arrives before our start is accepted if the duty can check its value
-//! (`can_check_value`), and is buffered otherwise. ssv-spec accepts it at once, and can then neither start
-//! nor sign.
+//! A decided message for this slot may arrive before our QBFT instance has started. We accept it if the
+//! runner is ready to run its value check (`can_check_value`), and buffer it otherwise. ssv-spec accepts it
+//! at once, after which its runner can neither start the instance nor sign the decided value.
 
 use std::sync::Arc;
 
@@ -25,7 +25,7 @@ use crate::step::{Effect, Milestone};
 enum Output {
     /// An effect to pass on to the runner's caller.
     Effect(Effect),
-    /// QBFT decided a value, possibly for another slot than the duty's.
+    /// QBFT decided a value. The decision's height may differ from this duty's slot.
     Decided(Box<Decided>),
 }
 
@@ -118,23 +118,24 @@ impl Consensus {
         self.controller
     }
 
-    /// Returns `true` if the QBFT controller's height is at or past the duty's slot. A new duty for that slot
-    /// must then be refused (ssv-spec `ssv/runner.go` `ShouldProcessDuty`). Returns `false` at height 0,
-    /// which is also the height of a controller that has run no instance.
+    /// Returns `true` if the QBFT controller's height has reached or passed the duty's slot, in which case
+    /// the duty must not begin (ssv-spec `ssv/runner.go` `ShouldProcessDuty`). Height 0 does not count,
+    /// because it is also the height of a controller that has not run any instance.
     pub(crate) fn has_reached_duty_slot(&self) -> bool {
         let height = self.controller.height();
         height >= self.slot && height != Slot(0)
     }
 
     /// Allows QBFT to start, once the caller has recorded on disk that we take part in this instance.
-    /// `may_send` is `false` if we may have sent QBFT messages for this duty before a restart. We then send
-    /// none, since they could conflict with the earlier ones.
+    /// `may_send` is `false` if we may already have sent QBFT messages for this duty before a restart. In
+    /// that case we only follow the instance and send nothing, since a new vote could contradict an earlier
+    /// one.
     pub(crate) const fn on_start_recorded(&mut self, may_send: bool) {
         self.permitted = Some(may_send);
     }
 
-    /// Returns `true` if the QBFT instance has neither started nor decided, and is allowed to start. It is
-    /// allowed once the caller has recorded on disk that we take part in it.
+    /// Returns `true` if we may start the QBFT instance: our participation in it is recorded on disk, and it
+    /// has neither started nor decided yet.
     pub(crate) const fn may_start(&self) -> bool {
         self.permitted.is_some() && !self.started && !self.decided
     }
@@ -175,8 +176,8 @@ impl Consensus {
         begun.refusal.is_none() && trial.step(qbft::Input::Message(proposal.clone())).refusal.is_none()
     }
 
-    /// Sets the value that we propose when we lead a later QBFT round. Used when our beacon node supplies a
-    /// first or newer value after the instance has started.
+    /// Replaces our QBFT input value, which we propose when we lead a round. Used when our beacon node
+    /// answers after the instance has started.
     pub(crate) fn replace_value(&mut self, value: Value) -> ConsensusStep {
         let step = self.controller.step(qbft::Input::Value { height: self.slot, value });
         self.convert_qbft_step(step)
@@ -233,8 +234,9 @@ impl Consensus {
         self.convert_qbft_step(step)
     }
 
-    /// Converts the QBFT controller's effects to the duty runner's effects. We publish a decided message even
-    /// if we refuse to sign its value, because other operators may have missed the commits.
+    /// Converts a step of the QBFT controller into effects and decisions for the duty runner. The decided
+    /// message is published even if we refuse to sign the decided value, because operators who missed the
+    /// commits need it to learn the decision.
     fn convert_qbft_step(&mut self, step: qbft::Step) -> ConsensusStep {
         let may_send = self.permitted == Some(true);
         let mut result = ConsensusStep { outputs: Vec::new(), refusal: step.refusal.map(Refusal::from) };

@@ -8,12 +8,12 @@ use std::collections::BTreeMap;
 
 use types::{OperatorId, SignedSsvMessage};
 
-/// Maximum number of per-sender quotas in one message buffer: one for each of the 13 operators of the largest
-/// committee, plus one that all QBFT decided messages share, since they have several signers.
+/// Maximum number of quotas that one message buffer tracks. The largest committee has 13 operators, each with
+/// its own quota. A 14th quota is shared by all QBFT decided messages, which have several signers.
 pub const MAX_QUOTA_OWNERS: usize = 14;
 
-/// An amount of space in a message buffer, as a message count and a byte count. It expresses either an
-/// operator's limit or its current usage.
+/// A quota of space in a message buffer, as a number of messages and of bytes. Used both for an operator's
+/// limit and for how much of that limit it has used.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Quota {
     /// Number of messages.
@@ -22,7 +22,8 @@ pub struct Quota {
     pub bytes: usize,
 }
 
-/// Tracks the space that each operator's messages occupy in a buffer, and enforces a per-operator limit.
+/// Per-operator quotas for a message buffer: tracks the space that each operator's messages occupy, and
+/// enforces a limit on it.
 #[derive(Debug)]
 pub struct Quotas {
     quota: Quota,
@@ -30,8 +31,7 @@ pub struct Quotas {
 }
 
 impl Quotas {
-    /// Creates an empty tracker of buffer usage, with `quota` as the limit for each operator's buffered
-    /// messages.
+    /// Creates the quotas of an empty message buffer, with `quota` as the limit for each operator.
     #[must_use]
     pub const fn of(quota: Quota) -> Self {
         Self { quota, taken: BTreeMap::new() }

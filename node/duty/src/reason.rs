@@ -15,14 +15,14 @@ types::named_enum! {
         PreConsensus => "pre_consensus",
         /// Our beacon node did not supply the input value for consensus.
         Beacon => "beacon",
-        /// The committee did not decide, or decided a value that this operator must not sign.
+        /// The committee did not reach a QBFT decision, or decided a value that fails our value check.
         Consensus => "consensus",
         /// This node produced no partial signature: its vault (key share store) or remote signer gave none,
         /// or a safety check had paused signing.
         Vault => "vault",
         /// Fewer than a quorum of operators sent valid post-consensus partial signatures.
         PostConsensus => "post_consensus",
-        /// The beacon nodes did not accept the signed object.
+        /// The beacon nodes did not accept the duty's signed message, such as an attestation or a block.
         Submission => "submission",
     }
 }
@@ -87,7 +87,8 @@ types::named_enum! {
         /// The remote signer refused to sign, or did not answer.
         SignerFailed => "signer_failed",
         /// This node did not sign, because the validator was recently moved to our committee. Its previous
-        /// operators may still be signing for it, if their chain head does not include the move.
+        /// operators may not have seen the SSV contract event of the move yet, and may still be signing for
+        /// it.
         HeldAfterMove => "held_after_move",
         /// This node did not sign, because the validator's doppelganger check had not finished: the validator
         /// may also be running elsewhere.
@@ -104,7 +105,7 @@ types::named_enum! {
         PartialSignaturesMissing => "partial_signatures_missing",
         /// A quorum of post-consensus partial signatures arrived, but too many of them are invalid.
         PartialSignaturesInvalid => "partial_signatures_invalid",
-        /// Every beacon node refused the signed object.
+        /// Every beacon node refused the duty's signed message, such as an attestation or a block.
         SubmissionRefused => "submission_refused",
         /// No beacon node answered the submission.
         SubmissionUnanswered => "submission_unanswered",
@@ -140,8 +141,8 @@ impl FailureReason {
         }
     }
 
-    /// Returns `true` if the cause of the failure lies with our own node (its host, Ethereum clients or
-    /// signing history), and not with other operators.
+    /// Returns `true` if the failure is our own node's, and not caused by other operators: it lies with our
+    /// host, our Ethereum clients or our slashing protection.
     #[must_use]
     pub const fn is_own(self) -> bool {
         matches!(self.phase(), DutyPhase::Beacon | DutyPhase::Vault | DutyPhase::Submission)

@@ -145,9 +145,9 @@ pub fn recombine_each(
             order.push(place);
         }
     }
-    // `reconstruct_many` fails only if an operator id is zero or repeated within a task, which the collected
-    // partial signatures rule out. If it did fail, every task would fail with an empty list of faulty
-    // operators.
+    // `reconstruct_many` fails only if an operator id is zero or occurs twice in a task. Neither can happen,
+    // since we store one partial signature per committee member. If it did, every task would be reported as
+    // failed without blaming any operator.
     let outcomes = reconstruct_many(&batch, cache, rng).unwrap_or_default();
     for (place, outcome) in order.into_iter().zip(outcomes) {
         if let Some(result) = results.get_mut(place) {

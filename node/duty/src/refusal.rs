@@ -3,8 +3,8 @@
 use qbft::ValueRefusal;
 use types::RefusalCode;
 
-/// Why a duty runner refused an input. An error that has a code in ssv-spec (as of the Boole fork) holds that
-/// code. Every other error has its own variant.
+/// Why a duty runner refused an input. [`Refusal::Rule`] holds the errors that have a code in ssv-spec (as of
+/// the Boole fork). Errors without a code have variants of their own.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     /// An error that has a code in ssv-spec (`types/error.go`).
@@ -69,8 +69,8 @@ impl Refusal {
     }
 
     /// Returns `true` if the refused message may just have arrived too early, so that a retry could succeed.
-    /// Call it only for a duty that has not ended: it treats the code `NoRunningDuty` as "the duty has not
-    /// begun yet".
+    /// Call it only for a duty that has not ended. The code `NoRunningDuty` counts as too early here, but a
+    /// duty that has ended returns that code too.
     #[must_use]
     pub(crate) fn is_retryable(&self) -> bool {
         if matches!(self, Self::Consensus(qbft::Refusal::NoInstance)) {
@@ -97,13 +97,12 @@ impl From<RefusalCode> for Refusal {
     }
 }
 
-/// Returns an `Err` with an ssv-spec error code, for a QBFT value check that refuses a proposed value.
+/// Refuses a proposed value in a QBFT value check: returns an `Err` with the given ssv-spec error code.
 pub(crate) const fn refuse(code: RefusalCode, reason: &'static str) -> Result<(), ValueRefusal> {
     Err(ValueRefusal::rule(code, reason))
 }
 
-/// Returns an `Err` for a QBFT value check that refuses a proposed value under a rule that has no ssv-spec
-/// error code.
+/// Refuses a proposed value in a QBFT value check, under a rule for which ssv-spec has no error code.
 pub(crate) const fn refuse_without_code(reason: &'static str) -> Result<(), ValueRefusal> {
     Err(ValueRefusal { code: None, reason })
 }

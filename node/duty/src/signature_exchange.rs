@@ -25,7 +25,7 @@ pub(crate) struct BatchResults {
     pub verified: Vec<(SignatureId, SignatureBytes)>,
     /// The recombined signatures that failed verification.
     pub failed: Vec<SignatureId>,
-    /// The signatures that failed verification but can be retried immediately, with a different set of
+    /// The signatures that failed verification but can be recombined again at once, from a different set of
     /// partial signatures.
     pub retry: Vec<SignatureId>,
 }
@@ -81,9 +81,9 @@ impl SignatureExchange {
         }
     }
 
-    /// Stores the partial signatures in one operator's message, and returns the ids of the signatures that
-    /// are now ready to recombine, in message order. If a valid partial signature replaces an invalid stored
-    /// one, emits [`Effect::BadPartialSignature`] for the operator.
+    /// Stores a bundle (one operator's message of partial signatures), and returns the ids of the signatures
+    /// that are now ready to recombine, in message order. If the bundle replaces an invalid partial signature
+    /// that the operator sent earlier, reports the invalid one with [`Effect::BadPartialSignature`].
     pub(crate) fn insert_bundle(
         &mut self,
         signer: OperatorId,
@@ -160,9 +160,10 @@ impl SignatureExchange {
         sorted
     }
 
-    /// Drops the invalid partial signatures that the operators in `liars` sent for `id`. Returns `true` if
-    /// recombination should be retried now, because a quorum remains. If `liars` is empty, returns `true`
-    /// only if more partial signatures have arrived since the last attempt.
+    /// Removes the invalid partial signatures for `id`; `liars` lists the operators who sent them. Returns
+    /// `true` if a quorum remains, so that recombination can be retried now. If no operator was blamed, a
+    /// retry with the same inputs would fail again, so returns `true` only if more partial signatures have
+    /// arrived since the last attempt.
     fn remove_invalid_partials(&mut self, id: SignatureId, liars: &[OperatorId]) -> bool {
         if liars.is_empty() {
             let has_more = self.tried.get(&id).is_some_and(|tried| self.collector.count(id) > *tried);

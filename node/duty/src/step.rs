@@ -14,8 +14,9 @@ use crate::recombine::{RecombineTask, Recombined};
 use crate::refusal::Refusal;
 use crate::runner::{Fetch, Fetched, ShareObject, ShareRequest, Submission};
 
-/// The effects and the refusal, if any, that a duty runner returns for one input. The caller must perform the
-/// effects even if the input was refused, because the runner's state may have changed before the refusal.
+/// The result of one step of a duty runner: the effects to perform and, if the input was refused, the reason.
+/// The caller must perform the effects even after a refusal, because the runner's state may already have
+/// changed.
 #[derive(Debug, Default)]
 #[must_use = "effects that are not carried out stop the duty"]
 pub struct Step {
@@ -25,13 +26,13 @@ pub struct Step {
     pub refusal: Option<Refusal>,
 }
 
-/// Whether partial signatures are exchanged before or after consensus.
+/// The stage of a duty in which partial signatures are exchanged: pre-consensus or post-consensus.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Stage {
     /// Pre-consensus: selection proofs and the RANDAO reveal. Duties that run no consensus use this stage for
     /// all their signatures.
     Pre,
-    /// Post-consensus: signatures over the objects in the decided value.
+    /// Post-consensus: signatures over the blocks, attestations or other messages that QBFT decided on.
     Post,
 }
 
@@ -51,8 +52,8 @@ pub enum Input {
         /// The round for which the timer was started.
         round: Round,
     },
-    /// Abandons round 1 of a block proposal and sends a round change for round 2, even if we have no block
-    /// yet.
+    /// Tells a block proposal's runner to abandon QBFT round 1 and send a round change for round 2, even if
+    /// our beacon node has not returned a block yet.
     SkipFirstRound,
     /// The answer to [`Effect::Recombine`].
     Recombined {
@@ -64,8 +65,8 @@ pub enum Input {
     /// The duty has expired: every validator duty that is still pending ends as failed.
     GiveUp,
     /// Fallback attestation data from an earlier slot of the same epoch. The caller supplies it when our
-    /// beacon node is slow to answer [`Effect::FetchAttestationData`]. Its source and target checkpoints
-    /// still apply, so the runner can check QBFT proposals against them.
+    /// beacon node is slow to answer [`Effect::FetchAttestationData`]. The source and target checkpoints
+    /// normally stay the same within an epoch, so the runner can use them to check a leader's QBFT proposal.
     EarlierAttestationData(LocalAttestationData),
     /// The answer to [`Effect::FetchAttestationData`]. `None`: no beacon node answered.
     AttestationData(Option<LocalAttestationData>),
@@ -91,12 +92,13 @@ pub enum Input {
         /// The partial signatures.
         signatures: Vec<Result<SignatureBytes, Withheld>>,
     },
-    /// The answer to [`Effect::Sign`] for payload attestations and proposer preferences. Each result names
-    /// the object that was signed, because a reorg may have changed the duty's objects since the request.
+    /// The answer to [`Effect::Sign`] for payload attestations and proposer preferences. Each result includes
+    /// the message that it is for, because a reorg may have changed what the duty must sign since the
+    /// request.
     ObjectsSigned(Vec<(ShareObject, Result<SignatureBytes, Withheld>)>),
     /// The answer to [`Effect::Submit`].
     Submitted {
-        /// The validator and signing root of each submitted object.
+        /// The validator and signing root of each submitted message.
         ids: Vec<SignatureId>,
         /// Whether the beacon nodes accepted the submission.
         result: Result<(), SubmitError>,
@@ -130,7 +132,7 @@ pub enum Effect {
     /// Sign the decided attestations and sync committee messages with our key shares; answer with
     /// [`Input::CommitteeDutySigned`].
     SignCommitteeDuty(SignRequest),
-    /// Sign objects other than attestations and sync committee messages with our key shares. Answer with
+    /// Sign messages such as blocks, aggregates or exits with our key shares. Answer with
     /// [`Input::ObjectsSigned`] for payload attestations and proposer preferences, and with [`Input::Signed`]
     /// otherwise.
     Sign(ShareRequest),
@@ -144,8 +146,8 @@ pub enum Effect {
     /// Submit attestations or sync committee messages to the beacon nodes; answer with
     /// [`Input::CommitteeDutySubmitted`].
     SubmitCommitteeDuty(CommitteeSubmission),
-    /// Submit signed objects other than attestations and sync committee messages to the beacon nodes; answer
-    /// with [`Input::Submitted`].
+    /// Submit signed messages such as blocks, aggregates or exits to the beacon nodes; answer with
+    /// [`Input::Submitted`].
     Submit(Submission),
     /// The duty has reached a milestone, such as the QBFT decision. The caller stores the time in the duty's
     /// record.
@@ -204,7 +206,7 @@ pub struct Outcome {
     pub end: End,
 }
 
-/// Returns the validator index and role, which identify a validator duty within a runner.
+/// Returns the key that identifies a validator's duty within a runner: its validator index and role.
 pub(crate) const fn duty_key(duty: &ValidatorDuty) -> (ValidatorIndex, BeaconRole) {
     (duty.validator_index, duty.role)
 }

@@ -14,8 +14,8 @@ use types::SignedSsvMessage;
 
 use crate::quotas::{Quota, Quotas};
 
-/// Maximum number of early messages buffered per operator and duty. An honest operator sends at most four
-/// messages in each of up to twelve QBFT rounds.
+/// Maximum number of early messages buffered per operator and duty. An honest operator sends at most 4 QBFT
+/// messages per round (proposal, prepare, commit, round change) in up to 12 rounds, which makes 48.
 const MAX_MESSAGES: usize = 48;
 /// Maximum bytes buffered per operator for a committee duty: enough for the largest partial signature message
 /// (5,048 signatures, 727 kB) and the small QBFT messages.
@@ -38,9 +38,8 @@ impl EarlyMessages {
         Self::with_byte_quota(MAX_COMMITTEE_DUTY_BYTES)
     }
 
-    /// Creates the early-message buffer of a duty other than the committee duty, such as a block proposal. It
-    /// allows more bytes per operator than a committee duty's buffer, because a QBFT value may be a whole
-    /// block.
+    /// Creates the early-message buffer for any duty other than attestations and sync committee messages. It
+    /// has a larger byte quota per operator, because a QBFT proposal may contain a whole block.
     pub(crate) const fn for_other_duty() -> Self {
         Self::with_byte_quota(MAX_OTHER_DUTY_BYTES)
     }

@@ -6,7 +6,8 @@ types::named_enum! {
     /// duty succeeded.
     #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
     pub enum Warning {
-        /// The signed object was not included in any block by the end of the following epoch.
+        /// The duty's signed message, such as an attestation, was not included in any block by the end of the
+        /// following epoch.
         NotIncluded => "not_included",
         /// The attestation was included, but not in the earliest possible block.
         IncludedLate => "included_late",
@@ -18,8 +19,8 @@ types::named_enum! {
         NoNextBlock => "no_next_block",
         /// The block was proposed, and is not in the canonical chain.
         NotCanonical => "not_canonical",
-        /// It is unknown whether the signed object was included on chain, because this node did not check
-        /// every block that could include it.
+        /// It is unknown whether the duty's signed message was included on chain, because this node did not
+        /// check every block that could include it.
         NotChecked => "not_checked",
         /// A reorg changed the validator's duty assignment, so the duty that we ran is not the one on the
         /// canonical chain.
@@ -44,8 +45,8 @@ types::named_enum! {
 }
 
 impl Warning {
-    /// Returns `true` if the warning is about the duty's result on chain, which is checked afterwards.
-    /// Returns `false` if this node raises it while the duty runs.
+    /// Returns `true` if the warning comes from checking the beacon chain after the duty, for example for
+    /// late inclusion. Returns `false` if this node raises it while the duty runs.
     #[must_use]
     pub const fn is_of_chain(self) -> bool {
         match self {

@@ -25,8 +25,8 @@ impl ConsensusRunner for Runner {
         (!self.has_ended()).then_some(&mut self.waiting)
     }
 
-    /// Passes a QBFT message to the duty's QBFT controller. If our instance has not started, and the message
-    /// proves that other operators have started theirs, first joins the instance without an input value.
+    /// Passes a QBFT message to the duty's QBFT controller. If the message proves that other operators have
+    /// started QBFT and we have not, we first join the instance without an input value of our own.
     fn on_qbft_message(&mut self, message: ProcessingMessage, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         match self.plan {
             Plan::Registration(..) => return Err(RefusalCode::ValidatorRegistrationNoConsensusPhase.into()),
@@ -36,9 +36,9 @@ impl ConsensusRunner for Runner {
             | Plan::Contribution(_)
             | Plan::AggregatorCommittee(_) => {}
         }
-        // In a block proposal we may join QBFT before the RANDAO reveal is recombined, because the reveal is
-        // needed only to fetch our own block. However, if a recombined reveal has failed verification, we
-        // wait for a valid one, as ssv-spec does.
+        // In a block proposal we may join QBFT before the RANDAO reveal is recombined: we need the reveal
+        // only to fetch our own block, not to vote on the leader's. But if a recombined reveal has failed
+        // verification, we do not join until we have a valid one, as in ssv-spec.
         let takes_part = self.fetch_started
             || (self.begun && self.plan.role() == RunnerRole::Proposer && !self.pre.saw_invalid);
         if takes_part && self.consensus.may_start() && self.proves_consensus_started(&message) {
@@ -58,17 +58,18 @@ impl ConsensusRunner for Runner {
         if bundle.msg_type == PartialSignatureType::PostConsensus {
             return self.on_post_consensus_bundle(signer, bundle, out);
         }
-        // A single-validator duty need not check the partial signature type here: a message of the wrong type
-        // has the wrong signing roots, and is refused for that.
+        // Only an aggregator committee duty checks the partial signature type here. In a single-validator
+        // duty, a message of the wrong type has unexpected signing roots, so the later check of the roots
+        // refuses it.
         if self.is_aggregator_committee() && bundle.msg_type != self.plan.pre_consensus_type() {
             return Err(Refusal::WrongPhase);
         }
         self.on_pre_consensus_bundle(signer, bundle, out)
     }
 
-    /// Runs the value check on the decided value and, if it passes, requests our partial signatures. The
-    /// check is needed because a quorum can decide a value that we must not sign. We do not store such a
-    /// value, so other operators' partial signatures for it are refused with [`RefusalCode::NoDecidedValue`].
+    /// Handles the decided value: runs our QBFT value check on it and, if it passes, requests our partial
+    /// signatures. The other operators can decide, without our vote, a value that we must not sign. We
+    /// discard such a value, and refuse their partial signatures for it with [`RefusalCode::NoDecidedValue`].
     fn on_decided(&mut self, decided: &Decided, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         if !self.is_running() {
             return Ok(());
@@ -79,7 +80,8 @@ impl ConsensusRunner for Runner {
         out.push(Effect::Reached(Milestone::Decided { round: decided.round }));
         let bytes = decided.message.full_data.as_slice();
         self.blocked_by = Some(FailureReason::DecidedValueRefused);
-        // In the order of ssv-spec: decode the value, run the value check, then extract the objects to sign.
+        // Follow the order of ssv-spec: decode the value, run the value check, then extract the messages to
+        // sign.
         self.check_value_decodes(bytes)?;
         self.setup.value_check(&self.plan).check(bytes).map_err(qbft::Refusal::Value)?;
         let decision = decided::decode_decision(&self.plan, &self.setup, bytes)?;
@@ -98,7 +100,7 @@ impl Runner {
         self.apply_qbft_step(step, out)
     }
 
-    /// Moves a block proposal to QBFT round 2 now, as if the timer of round 1 had expired.
+    /// Skips QBFT round 1 of a block proposal: moves to round 2 now, as if the timer of round 1 had expired.
     pub(super) fn skip_first_round(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         if self.plan.role() != RunnerRole::Proposer {
             return Ok(());
@@ -110,10 +112,13 @@ impl Runner {
         self.apply_qbft_step(step, out)
     }
 
-    /// Returns `true` if the message proves that other operators have started QBFT for this duty. A valid
-    /// proposal from a round's leader is proof. So are round changes from f + 1 operators, since at least one
-    /// of them is honest; this method records each round change's sender to count them. If we joined on
-    /// weaker evidence, a faulty operator could make us start our round timer too early.
+    /// Returns `true` if the message proves that other operators have started QBFT for this duty, so that we
+    /// may join. The proof is either a valid proposal from a round's leader, or round changes from f + 1
+    /// operators, of whom at least one is honest. Records the sender of each round change in order to count
+    /// them.
+    ///
+    /// Joining starts our round timer. If any message sufficed, one faulty operator could make us join early,
+    /// and our rounds would expire before those of the other operators.
     fn proves_consensus_started(&mut self, message: &ProcessingMessage) -> bool {
         let &[signer] = message.signers() else { return false };
         let committee = &self.setup.common.committee;
@@ -138,9 +143,9 @@ impl Runner {
         self.apply_qbft_step(step, out)
     }
 
-    /// Starts QBFT if we have an input value and have recorded on disk that we take part in this consensus.
-    /// An aggregator committee duty first waits for pending beacon node requests and recombinations, because
-    /// they may add aggregates to its value.
+    /// Starts QBFT if it is ready: we have an input value, and our participation in the instance is recorded
+    /// on disk. An aggregator committee duty also waits for its pending beacon node requests and selection
+    /// proof recombinations, because they may add aggregates to the input value.
     pub(super) fn start_if_ready(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         if self.is_aggregator_committee() && (self.pending_fetches > 0 || self.pre.recombining > 0) {
             return Ok(());

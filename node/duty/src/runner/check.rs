@@ -15,14 +15,16 @@
 //! For an aggregator committee duty, the data decodes (`AggCommConsensusDataDecode`) and is valid in itself
 //! (the other `AggComm` codes).
 //!
-//! The data's version must be Gloas exactly if the slot's fork is (`QbftValueInvalid`). From Gloas on,
-//! proposals have their own rules: see [`super::proposal_check`].
+//! The fork named in the data's `version` field must be Gloas if, and only if, the slot is in Gloas
+//! (`QbftValueInvalid`). From Gloas on, proposals have their own rules: see [`super::proposal_check`].
 //!
-//! Rules 5 and 7 are not in ssv-spec, which signs whatever is decided. Partial signatures are sent with the
-//! slot in the value, and are useless for another slot. A validator makes one contribution per subcommittee,
-//! and an incomplete bundle is refused. So we refuse such values, and the next leader proposes another.
-//! Aggregator committee data with two contributions is not refused, because that would fail the committee's
-//! other validators too: the first of the two is signed.
+//! Rules 5 and 7 are not in ssv-spec, which signs whatever is decided. We refuse such values so that the next
+//! round's leader can propose a usable one. Rule 5: partial signatures are sent with the slot in the decided
+//! value, so a wrong slot makes them useless. Rule 7: we sign only one contribution per subcommittee, but
+//! other operators refuse a message that lacks a signature for any decided contribution.
+//!
+//! Rule 7 does not apply to an aggregator committee duty, because refusing its value would also fail the
+//! committee's other validators. There we sign the first of the two contributions.
 
 use std::collections::BTreeMap;
 
@@ -59,7 +61,7 @@ pub struct DutyCheck {
 }
 
 impl DutyCheck {
-    /// Checks whether we may accept a proposed QBFT value (ssv-spec's value check), given its decoded
+    /// Judges whether we may accept a proposed QBFT value: runs ssv-spec's value check on the decoded
     /// consensus data.
     ///
     /// # Errors
@@ -72,7 +74,8 @@ impl DutyCheck {
         if !valid {
             return refuse(RefusalCode::QbftValueInvalid, "invalid duty data");
         }
-        // The data version is not checked for sync contributions, because it is the same in every fork.
+        // Sync contributions skip the check of the data's `version` field, because that field always names
+        // Altair for them, whatever the current fork is.
         if self.role != BeaconRole::SyncCommitteeContribution {
             check_data_version(self.beacon_fork, data.version)?;
         }
@@ -144,9 +147,9 @@ impl DutyCheck {
     }
 }
 
-/// Checks that the consensus data's version is Gloas if, and only if, the slot is in the Gloas fork. With a
-/// mismatch we would sign an object in another fork's SSZ layout. As in ssv-spec, any pre-Gloas version is
-/// accepted in any pre-Gloas slot.
+/// Checks the fork that the consensus data names in its `version` field: it must be Gloas if, and only if,
+/// the slot is in Gloas. Otherwise we would compute the signing root with the wrong fork's SSZ types. As in
+/// ssv-spec, the forks before Gloas are not told apart.
 fn check_data_version(fork: BeaconFork, version: DataVersion) -> Result<(), ValueRefusal> {
     let is_of_gloas = version == DataVersion::Gloas;
     if fork.is_gloas() != is_of_gloas {
@@ -201,8 +204,8 @@ impl ValueCheck for AggregationCheck {
     }
 }
 
-/// Checks that the QBFT value of an aggregator committee duty decodes, is valid, and has a version that
-/// matches the beacon fork.
+/// Checks the QBFT value of an aggregator committee duty: it decodes, passes ssv-spec's validation, and names
+/// Gloas as its fork if, and only if, the slot is in Gloas.
 fn check_aggregation<P: Preset>(fork: BeaconFork, full_data: &[u8]) -> Result<(), ValueRefusal> {
     match AggregatorCommitteeConsensusData::<P>::from_ssz_bytes(full_data) {
         Ok(data) => data

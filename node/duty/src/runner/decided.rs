@@ -1,4 +1,5 @@
-//! Decodes a decided value into the objects that our shares must sign.
+//! Decodes the value that QBFT decided into the blocks, aggregates or sync contributions that our key shares
+//! must sign.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,7 +21,8 @@ use super::request::ShareTask;
 use super::setup::{Plan, RunnerSetup};
 use crate::refusal::Refusal;
 
-/// A decided QBFT value, with the objects to sign that were decoded from it.
+/// A value that QBFT decided, with the block, aggregates or sync contributions to sign that were decoded from
+/// it.
 #[derive(Debug)]
 pub(super) struct Decision {
     /// The slot to put into post-consensus partial signature messages.
@@ -29,11 +31,11 @@ pub(super) struct Decision {
     pub bytes: Vec<u8>,
     /// The decided block, if the duty is a block proposal.
     pub block: Option<AnyProposedBlock>,
-    /// The objects to sign, each with the beacon role that it fulfils.
+    /// The signing tasks from the decided value, each with the beacon role of the duty that it belongs to.
     pub items: Vec<(ShareTask, BeaconRole)>,
 }
 
-/// Decodes the value that QBFT decided, and extracts the objects to sign for this kind of duty.
+/// Decodes the value that QBFT decided, and extracts the block, aggregates or sync contributions to sign.
 pub(super) fn decode_decision(plan: &Plan, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
     match plan {
         Plan::Proposal(duty) => decode_block(duty, setup, bytes),
@@ -50,7 +52,7 @@ pub(super) fn decode_decision(plan: &Plan, setup: &RunnerSetup, bytes: &[u8]) ->
     }
 }
 
-/// Decodes the QBFT value of a single-validator duty.
+/// Decodes the QBFT value of a single-validator duty as ssv-spec's consensus data.
 fn decode_duty_data(bytes: &[u8]) -> Result<ProposerConsensusData, Refusal> {
     ProposerConsensusData::from_ssz_bytes(bytes).map_err(|_| Refusal::Undecodable)
 }
@@ -59,8 +61,8 @@ fn decode_duty_data(bytes: &[u8]) -> Result<ProposerConsensusData, Refusal> {
 fn decode_block(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
     let data = decode_duty_data(bytes)?;
     let block = data.block(setup.preset)?;
-    // The block must be the first item, because its signature is required, whereas the payload envelope's
-    // signature is optional.
+    // The block must be the first item: the runner treats the first item's signature as required, and the
+    // payload envelope's as optional.
     let mut items = vec![(ShareTask::new(duty, ShareObject::Block(block.header())), BeaconRole::Proposer)];
     let envelope = block.envelope().map(|envelope| ShareTask::new(duty, ShareObject::Envelope(envelope)));
     items.extend(envelope.map(|task| (task, BeaconRole::Proposer)));
@@ -82,8 +84,8 @@ fn decode_aggregate(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> 
     Ok(Decision { slot: data.duty.slot, bytes: bytes.to_vec(), block: None, items })
 }
 
-/// Parses the SSZ bytes of an `AggregateAndProof` of Electra or later. Gloas has its own `AggregateObject`
-/// variant: its SSZ encoding is the same as Electra's, but its hash tree root differs.
+/// Parses the SSZ bytes of an `AggregateAndProof` of Electra or later. Electra and Gloas encode it
+/// identically but compute different hash tree roots, so `fork` determines the type that is returned.
 fn parse_aggregate(fork: BeaconFork, preset: PresetName, bytes: &[u8]) -> Result<AggregateObject, Refusal> {
     let aggregate = if fork.is_gloas() {
         let aggregate = AnyAggregateAndProofGloas::from_ssz_bytes(preset, bytes);
@@ -128,9 +130,10 @@ fn to_share_object<P: Preset>(
     Ok(ShareObject::Contribution(Box::new(any.map_err(|_| Refusal::Undecodable)?)))
 }
 
-/// Decodes the decided value of an aggregator committee duty into the objects to sign: aggregates first, then
-/// sync contributions. The result includes every validator in the value whose keys we have, even one that
-/// this node's duty does not list. If a validator has conflicting objects, only the first is kept.
+/// Decodes the decided value of an aggregator committee duty into each aggregator's signing tasks: aggregates
+/// first, then sync contributions. Includes every validator whose keys we have, even if it is not in our own
+/// duty. If a validator has two different aggregates, or two different contributions for one subcommittee,
+/// keeps only the first.
 fn decode_aggregators<P: Preset>(slot: Slot, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
     let data =
         AggregatorCommitteeConsensusData::<P>::from_ssz_bytes(bytes).map_err(|_| Refusal::Undecodable)?;
@@ -161,9 +164,9 @@ fn decode_aggregators<P: Preset>(slot: Slot, setup: &RunnerSetup, bytes: &[u8]) 
 /// contributions. Gossip validation rejects a message with more, and penalises its sender.
 const MAX_SIGNATURES_PER_VALIDATOR: usize = 5;
 
-/// Removes duplicate signing tasks of each validator that has more tasks than gossip validation allows in one
-/// message ([`MAX_SIGNATURES_PER_VALIDATOR`]). A validator can exceed the limit if it has many sync committee
-/// positions, or if the QBFT leader is faulty.
+/// Removes a validator's duplicate signing tasks if it has more tasks than the gossip limit of signatures per
+/// validator and message ([`MAX_SIGNATURES_PER_VALIDATOR`]). Duplicates arise if a validator holds several
+/// positions in one sync subcommittee, or if a faulty QBFT leader lists it repeatedly.
 fn deduplicate_above_gossip_limit(items: Vec<(ShareTask, BeaconRole)>) -> Vec<(ShareTask, BeaconRole)> {
     let mut counts = BTreeMap::<ValidatorIndex, usize>::new();
     for (task, _) in &items {
@@ -178,9 +181,9 @@ fn deduplicate_above_gossip_limit(items: Vec<(ShareTask, BeaconRole)>) -> Vec<(S
     items.into_iter().filter(is_kept).collect()
 }
 
-/// Adds a signing task unless the validator already has a different object for the same role and
-/// subcommittee. An identical object is added again, as in ssv-spec, because a validator may have two
-/// positions in one subcommittee.
+/// Adds a signing task unless it conflicts with one in `items`: a different aggregate of the same validator,
+/// or a different sync contribution of the same validator and subcommittee. An identical task is added again,
+/// as in ssv-spec, because a validator may hold two positions in one subcommittee.
 fn push_unless_conflicting(items: &mut Vec<(ShareTask, BeaconRole)>, task: ShareTask, role: BeaconRole) {
     let contradicts = |(other, other_role): &(ShareTask, BeaconRole)| {
         other.validator == task.validator

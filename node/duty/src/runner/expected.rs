@@ -9,8 +9,9 @@ use super::object::Domains;
 use super::request::ShareTask;
 use crate::collector::SignatureId;
 
-/// The signatures that a duty needs before or after consensus, in the order in which we sign them. The same
-/// signing root may occur twice.
+/// The signatures that a duty expects before or after consensus, in the order in which we sign them. A
+/// signing root occurs more than once if, for example, a validator has two positions in one sync
+/// subcommittee.
 #[derive(Debug, Default)]
 pub(super) struct ExpectedSignatures {
     tasks: Vec<ShareTask>,
@@ -28,7 +29,8 @@ impl ExpectedSignatures {
         Self { tasks, ids }
     }
 
-    /// Returns the signing task (validator and object) of each expected signature, in order.
+    /// Returns the signing task of each expected signature, in order: the validator and the message that it
+    /// signs.
     pub(super) fn tasks(&self) -> &[ShareTask] {
         &self.tasks
     }
@@ -48,8 +50,8 @@ impl ExpectedSignatures {
         self.iter().find_map(|(task, other)| (other == id).then_some(task))
     }
 
-    /// Returns the index, in the order in which we sign, of the first expected signature with this validator
-    /// and signing root.
+    /// Returns the index of the signature `id` in our signing order. If it is listed twice, returns the first
+    /// index.
     pub(super) fn signing_order_index(&self, id: SignatureId) -> Option<usize> {
         self.ids.iter().position(|other| *other == id)
     }

@@ -111,8 +111,8 @@ pub struct Runner {
     plan: Plan,
     id: MessageId,
     begun: bool,
-    /// The slot of the previous duty of this role. A builder registration or voluntary exit is refused unless
-    /// its slot is later than this one.
+    /// The slot of this validator's previous duty of the same role. The runner refuses to begin a builder
+    /// registration or voluntary exit at that slot or an earlier one.
     past: Option<types::Slot>,
     pre: SignatureExchange,
     pre_expected: ExpectedSignatures,
@@ -132,10 +132,11 @@ pub struct Runner {
     aggregates: Vec<(CommitteeIndex, Aggregate)>,
     /// The sync contributions from all beacon node responses so far, latest response first.
     contributions: Vec<AnyContribution>,
-    /// Whether we have asked our beacon node for a block or for aggregates. Once we have, we know that the
-    /// duty goes on to consensus.
+    /// Whether we have asked our beacon node for a block or for aggregates. If so, the duty is certain to
+    /// need QBFT, so we may join an instance that other operators have started.
     fetch_started: bool,
-    /// Operators whose QBFT round change arrived before we started consensus.
+    /// Operators whose QBFT round change arrived before our instance started. Once there are f + 1 of them,
+    /// we join the instance without waiting for our own input value.
     round_change_senders: BTreeSet<OperatorId>,
     own_block: Option<OwnBlock>,
     /// The execution payload of our block, if our beacon node built it (from Gloas on).
@@ -147,8 +148,8 @@ pub struct Runner {
     /// Operators whose pre-consensus signing root differs from ours, in a single-validator duty.
     disagreeing: BTreeSet<OperatorId>,
     pending: BTreeMap<(ValidatorIndex, BeaconRole), PendingDuty>,
-    /// Whether a validator's duty failed or was missing from the decided value. ssv-spec does not mark its
-    /// runner as finished in those cases, so [`Self::is_finished`] returns `false` while this is set.
+    /// Whether a validator's duty failed, or the decided value omitted the validator. ssv-spec leaves its
+    /// runner unfinished in both cases. To match it, [`Self::is_finished`] returns `false` while this is set.
     unfinished_in_spec: bool,
     blocked_by: Option<FailureReason>,
     saw_own_value: bool,
@@ -215,9 +216,9 @@ impl Runner {
         }
     }
 
-    /// Returns `true` if the duty is finished as ssv-spec defines it. Unlike [`Self::has_ended`], it returns
-    /// `false` if a validator's duty failed or was missing from the decided value, unless the whole duty
-    /// expired or ended before consensus.
+    /// Returns `true` if ssv-spec would mark this runner as finished. That requires every validator's duty to
+    /// have ended. If one failed or was omitted from the decided value, the runner stays unfinished, unless
+    /// the whole duty expired or ended before consensus.
     #[must_use]
     pub fn is_finished(&self) -> bool {
         self.begun && self.has_ended() && !self.unfinished_in_spec
@@ -264,14 +265,14 @@ impl Runner {
         PreviousDuty { controller: Some(self.consensus.into_controller()), slot }
     }
 
-    /// Advances the runner's state machine by one input, and returns the effects that the caller must
+    /// Steps the runner's state machine: handles one input, and returns the effects that the caller must
     /// perform.
     pub fn step(&mut self, input: Input) -> Step {
         self.run_step(|runner, out| runner.dispatch(input, out))
     }
 
-    /// Dispatches an input to its handler. Ignores inputs that are meant for other kinds of runner, such as
-    /// attestation data.
+    /// Dispatches an input to its handler. Ignores inputs that only other runners use, such as the
+    /// attestation data of a committee duty.
     fn dispatch(&mut self, input: Input, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         match input {
             Input::Begin => self.begin(out)?,
@@ -336,7 +337,8 @@ impl Runner {
         self.begun && !self.is_finished()
     }
 
-    /// Returns `true` if this runner aggregates for a whole SSV committee, and not for a single validator.
+    /// Returns `true` if this is an aggregator committee duty, which aggregates for all validators of an SSV
+    /// committee at once.
     const fn is_aggregator_committee(&self) -> bool {
         self.plan.single_duty().is_none()
     }
@@ -347,8 +349,8 @@ impl Runner {
 fn validate_plan(setup: &RunnerSetup, plan: Plan) -> Result<Plan, Refusal> {
     let ours = |validator| setup.common.keys.get(validator).is_some();
     let Plan::AggregatorCommittee(mut duty) = plan else {
-        // Check the number of validators before validating the duty, in the same order as ssv-spec
-        // (`ssv/proposer.go` `NewProposerRunner`).
+        // Check that the setup holds the keys of exactly one validator before validating the duty. ssv-spec
+        // checks in this order (`ssv/proposer.go` `NewProposerRunner`), so we return the same error.
         let held = setup.common.keys.len();
         if held != 1 {
             return Err(Refusal::NotOneShare { held });

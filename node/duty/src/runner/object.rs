@@ -1,5 +1,5 @@
-//! The objects that our key shares sign, other than attestations and sync committee messages, and their
-//! beacon signing domains.
+//! The beacon chain messages that our key shares sign, such as blocks, aggregates and exits, and their
+//! signing domains. Attestations and sync committee messages are in [`crate::committee`].
 
 use types::beacon::gloas::attestation::AnyAggregateAndProofGloas;
 use types::beacon::gloas::payload::BlindedEnvelope;
@@ -12,7 +12,7 @@ use types::beacon::{
 use types::signing::{compute_domain, signing_root};
 use types::{BeaconDomain, BeaconDomainType, BeaconRole, Epoch, ForkVersion, Root, Slot, TreeHash};
 
-/// An `AggregateAndProof` in the SSZ layout of its fork.
+/// The object that an attestation aggregator signs: an `AggregateAndProof` in the SSZ layout of its fork.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum AggregateObject {
     /// Before Electra.
@@ -34,7 +34,8 @@ impl AggregateObject {
     }
 }
 
-/// An object that a validator's key share signs, other than an attestation or a sync committee message.
+/// A *share object* is a message that a validator's key share signs, such as a block, an aggregate or an
+/// exit. Attestations and sync committee messages have a separate type.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ShareObject {
     /// The epoch, signed to produce the RANDAO reveal.
@@ -64,9 +65,9 @@ pub enum ShareObject {
 }
 
 impl ShareObject {
-    /// Returns the chain head that the object depends on: the block root in an aggregate or sync
-    /// contribution, or a block's parent root. Returns `None` for other objects. We do not sign an object if
-    /// that head is only optimistically imported.
+    /// Returns the root of the head block that this message refers to: the `beacon_block_root` of an
+    /// aggregate or sync contribution, or a block's parent root. Returns `None` for other messages. We do not
+    /// sign the message if our beacon nodes have imported that block only optimistically.
     #[must_use]
     pub fn head(&self) -> Option<Root> {
         use types::preset::ByPreset::{Mainnet, Minimal};
@@ -85,8 +86,9 @@ impl ShareObject {
                 Mainnet(one) => one.contribution.beacon_block_root,
                 Minimal(one) => one.contribution.beacon_block_root,
             },
-            // Payload envelopes and payload attestations have no head to check for optimistic import. They
-            // refer to the current slot's execution payload, which cannot be verified before they are signed.
+            // Payload envelopes and payload attestations are exempt from the check for an optimistic head.
+            // They concern the current slot's execution payload, which cannot have been verified by the time
+            // they must be signed.
             Self::Envelope(_)
             | Self::PayloadAttestation(_)
             | Self::Randao(_)
@@ -99,8 +101,8 @@ impl ShareObject {
         })
     }
 
-    /// Returns the hash tree root of the object to sign. Its signing root is computed from this root and a
-    /// domain.
+    /// Returns the hash tree root of the message to sign. The signing root is computed from this root and the
+    /// signing domain.
     #[must_use]
     pub fn root(&self) -> Root {
         match self {
@@ -119,7 +121,8 @@ impl ShareObject {
         }
     }
 
-    /// If signing this object gives a selection proof, returns the aggregator role that the proof is for.
+    /// If the signature over this message is a selection proof, returns the role that it selects for:
+    /// attestation aggregator or sync committee aggregator.
     pub(super) const fn selection_role(&self) -> Option<BeaconRole> {
         match self {
             Self::SlotSelection(_) => Some(BeaconRole::Aggregator),
@@ -158,7 +161,7 @@ impl ShareObject {
         }
     }
 
-    /// Returns the beacon domain type under which the object is signed.
+    /// Returns the beacon domain type under which this message is signed, such as `DOMAIN_RANDAO`.
     #[must_use]
     pub const fn domain(&self) -> BeaconDomainType {
         match self {
@@ -220,7 +223,7 @@ impl Domains {
         }
     }
 
-    /// Computes the signing root of an object under its domain.
+    /// Computes the signing root of a message from its hash tree root and its beacon signing domain.
     #[must_use]
     pub fn signing_root(&self, object: &ShareObject) -> Root {
         signing_root(object.root(), self.of(object.domain()))

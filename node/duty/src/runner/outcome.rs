@@ -11,25 +11,26 @@ use crate::reason::{DutyPhase, FailureReason};
 use crate::signature_exchange::quorum_size;
 use crate::step::{Effect, End, Outcome, Stage};
 
-/// One validator's unfinished duty: tracks which of its signed objects we have submitted, and which
-/// submissions the beacon nodes have answered.
+/// One validator's unfinished duty: tracks which of its signed messages (such as a block or an aggregate) we
+/// have submitted, and which submissions the beacon nodes have answered.
 #[derive(Debug, Default)]
 pub(super) struct PendingDuty {
-    /// The objects that are not submitted yet, or whose submission the beacon nodes have not answered yet.
+    /// The messages that are not submitted yet, or whose submission the beacon nodes have not answered yet.
     outstanding: BTreeSet<SignatureId>,
-    /// Objects that were submitted.
+    /// The signed messages that we have submitted to the beacon nodes.
     submitted: BTreeSet<SignatureId>,
     /// The failure reason of the first submission that failed, if any.
     failed: Option<FailureReason>,
 }
 
 impl PendingDuty {
-    /// Records that this validator duty is not complete until the object `id` has been submitted.
+    /// Requires the message with signature `id` to be submitted before this validator's duty counts as
+    /// complete.
     pub(super) fn add_object_to_submit(&mut self, id: SignatureId) {
         self.outstanding.insert(id);
     }
 
-    /// Records that a signed object is being submitted to the beacon nodes. Returns `true` if it was not
+    /// Marks the message with signature `id` as submitted to the beacon nodes. Returns `true` if it was not
     /// submitted before.
     pub(super) fn mark_submitted(&mut self, id: SignatureId) -> bool {
         self.outstanding.insert(id);
@@ -38,8 +39,8 @@ impl PendingDuty {
 }
 
 impl Runner {
-    /// Handles the beacon nodes' response to a submission. Ends each validator's duty once all its objects
-    /// are submitted and the beacon nodes have answered for all of them.
+    /// Handles the beacon nodes' response to a submission. Ends a validator's duty once all its signed
+    /// messages are submitted and every submission has a result.
     pub(super) fn on_submitted(
         &mut self,
         ids: &[SignatureId],
@@ -73,8 +74,9 @@ impl Runner {
         }
     }
 
-    /// Ends every validator duty without running QBFT, because no validator is an aggregator or no more
-    /// selection proofs can arrive. In both cases the runner counts as finished, as in ssv-spec.
+    /// Ends every validator's duty before consensus. Called when no validator was selected as aggregator and
+    /// no more selection proofs are expected. As in ssv-spec, the runner then counts as finished, even if
+    /// some duties failed for lack of a selection proof.
     pub(super) fn end_before_consensus(&mut self, out: &mut Vec<Effect>) {
         let ends: Vec<_> =
             self.pending.keys().map(|key| (*key, self.outcome_without_consensus(*key))).collect();
@@ -130,8 +132,8 @@ impl Runner {
         self.unfinished_in_spec = false;
     }
 
-    /// Returns `true` if some operators signed different pre-consensus data from ours, and we would have a
-    /// quorum had they signed the same.
+    /// Returns `true` if disagreement prevented a pre-consensus quorum: some operators signed a different
+    /// root from ours, and with their partial signatures our root would have had a quorum.
     fn disagreement_prevented_quorum(&self) -> bool {
         let agreeing = |id: SignatureId| self.pre.collector().count(id);
         let fewest = self.pre_expected.distinct_ids().into_iter().map(agreeing).min().unwrap_or(0);

@@ -1,10 +1,12 @@
-//! The block built by our beacon node. Blinding a block hashes all its transactions, so it is done only once.
+//! Holds the block that our beacon node built, and caches its blinded form, because blinding hashes all of
+//! the block's transactions.
 
 use types::beacon::AnyProposedBlock;
 
 use super::setup::ProposalForm;
 
-/// The block that our beacon node produced, with a blinded copy if we propose blocks blinded in QBFT.
+/// The block that our own beacon node produced. Also holds its blinded form, if we propose blinded blocks in
+/// QBFT.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct OwnBlock {
     full: AnyProposedBlock,
@@ -16,14 +18,14 @@ impl OwnBlock {
         Self { blinded: (form == ProposalForm::Blinded).then(|| full.to_blinded()), full }
     }
 
-    /// Returns the block to propose in QBFT: the blinded copy if there is one, otherwise the block as
-    /// fetched.
+    /// Returns the block to propose in QBFT: its blinded form if we blinded it, otherwise the block as our
+    /// beacon node returned it.
     pub(super) fn for_qbft(&self) -> &AnyProposedBlock {
         self.blinded.as_ref().unwrap_or(&self.full)
     }
 
-    /// Returns the block as our beacon node produced it, without our blinding. This is the form that we
-    /// submit.
+    /// Returns the block as fetched from our beacon node, before we blinded it. We submit this form if QBFT
+    /// decides on our block.
     pub(super) const fn as_fetched(&self) -> &AnyProposedBlock {
         &self.full
     }

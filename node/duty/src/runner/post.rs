@@ -34,9 +34,9 @@ impl Runner {
         if decodes { Ok(()) } else { Err(Refusal::Undecodable) }
     }
 
-    /// Stores the decided value, and requests our partial signatures for the validators that our duty lists.
-    /// If the value includes further validators, we sign nothing for them, but still collect other operators'
-    /// partial signatures.
+    /// Requests our partial signatures over the contents of the decided value, and stores that value. We sign
+    /// only for the validators in our own duty. The leader may have included others: for those we only
+    /// collect the other operators' partial signatures.
     pub(super) fn sign_decided(&mut self, decision: Decision, out: &mut Vec<Effect>) {
         self.own_block.take_if(|own| decision.block.as_ref() != Some(own.for_qbft()));
         self.store_decision(decision);
@@ -48,8 +48,8 @@ impl Runner {
         self.end_duties_missing_from_decision(out);
     }
 
-    /// Stores the decided value, and derives from it the post-consensus signatures to expect and the objects
-    /// that we must submit.
+    /// Stores the QBFT decision. Also records which post-consensus signatures to expect, and which signed
+    /// messages each validator's duty must submit before it is complete.
     pub(super) fn store_decision(&mut self, decision: Decision) {
         let tasks = decision.items.iter().map(|(task, _)| task.clone()).collect();
         self.post_expected = ExpectedSignatures::new(tasks, &self.setup.domains);
@@ -63,8 +63,8 @@ impl Runner {
         self.decision = Some(decision);
     }
 
-    /// Returns our post-consensus signing tasks: the objects in the decided value whose validator and role
-    /// this node's duty lists. They keep the order of the decided value.
+    /// Returns the tasks that this node signs after consensus: the entries of the decided value whose
+    /// validator and role are in our own duty, in their decided order.
     pub(super) fn own_post_consensus_tasks(&self) -> Vec<(ShareTask, SignatureId)> {
         let Some(decision) = &self.decision else { return Vec::new() };
         let roles = decision.items.iter().map(|(_, role)| *role);
@@ -79,8 +79,8 @@ impl Runner {
             .collect()
     }
 
-    /// Validates and stores an operator's post-consensus partial signatures. The checks run in the same order
-    /// as in ssv-spec.
+    /// Validates and stores a bundle: one operator's message of post-consensus partial signatures. The checks
+    /// run in the same order as in ssv-spec, so that an invalid bundle gets the same error code.
     pub(super) fn on_post_consensus_bundle(
         &mut self,
         signer: OperatorId,
@@ -122,8 +122,9 @@ impl Runner {
         Ok(())
     }
 
-    /// Handles post-consensus recombination results: submits the objects whose signatures are valid. Retries
-    /// a failed recombination if a quorum of partial signatures remains.
+    /// Handles post-consensus recombination results: submits each block, aggregate or contribution whose
+    /// recombined signature is valid. Retries a failed recombination if a quorum remains after the invalid
+    /// partial signatures are dropped.
     ///
     /// # Errors
     /// If any signature failed verification, [`RefusalCode::PostConsensusQuorumWithInvalidSignatures`] in an
@@ -146,8 +147,8 @@ impl Runner {
         })
     }
 
-    /// Submits each decided object whose signature is in `verified`, unless it was already submitted.
-    /// Aggregates are submitted before sync contributions.
+    /// Submits each decided block, payload envelope, aggregate or sync contribution whose recombined
+    /// signature is in `verified`, unless it was already submitted. Aggregates go before sync contributions.
     fn submit_decided_objects(&mut self, verified: &[(SignatureId, SignatureBytes)], out: &mut Vec<Effect>) {
         let Some(decision) = &self.decision else { return };
         let (mut aggregates, mut contributions) = (Vec::new(), Vec::new());
@@ -161,8 +162,8 @@ impl Runner {
             if !can_submit(task, self.own_payload.as_ref()) {
                 continue;
             }
-            // If our own duty does not list this validator, submit its object anyway, since a quorum has
-            // signed it.
+            // The decided value may include a validator that is not in our own duty. Submit its message
+            // anyway, since a quorum of operators has signed it.
             let wanted =
                 self.pending.get_mut(&(task.validator, role)).is_none_or(|state| state.mark_submitted(id));
             if !wanted {
@@ -191,8 +192,8 @@ impl Runner {
     }
 }
 
-/// Returns `true` if we have all the data needed to submit the task's object. Returns `false` only for a
-/// payload envelope whose execution payload our beacon node did not build.
+/// Returns `true` if we have all the data needed to submit the message that `task` signs. We lack it only for
+/// a payload envelope whose execution payload was built by another operator's beacon node.
 fn can_submit(task: &ShareTask, payload: Option<&OwnPayload>) -> bool {
     match &task.object {
         ShareObject::Envelope(envelope) => payload.is_some_and(|own| {

@@ -20,8 +20,8 @@ use crate::refusal::Refusal;
 use crate::step::{Effect, Milestone, Stage};
 
 impl Runner {
-    /// Validates and stores an operator's pre-consensus partial signatures. The checks run in the same order
-    /// as in ssv-spec.
+    /// Validates and stores a bundle: one operator's message of pre-consensus partial signatures. The checks
+    /// run in the same order as in ssv-spec, so that an invalid bundle gets the same error code.
     pub(super) fn on_pre_consensus_bundle(
         &mut self,
         signer: OperatorId,
@@ -43,8 +43,8 @@ impl Runner {
             && let Err(code) = self.pre_expected.check_roots_match(&bundle.messages)
         {
             let mut ids = bundle.messages.iter().map(bundle::signature_id);
-            // Report an operator who signed different data, once per duty, so that the mismatch can be
-            // diagnosed.
+            // This operator signed a different root from ours, for example a builder registration with
+            // another gas limit. Report that once per operator and duty, to help diagnose a missing quorum.
             if code == RefusalCode::WrongSigningRoot
                 && let Some(id) = ids.find(|id| !self.pre_expected.contains(*id))
                 && self.disagreeing.insert(signer)
@@ -125,11 +125,14 @@ impl Runner {
         }
     }
 
-    /// Determines which validators are aggregators, and fetches their aggregates and sync contributions. As
-    /// in ssv-spec, an aggregator committee duty evaluates the selection proofs in order of signing root and
-    /// then validator index, and a single-validator duty in the order in which they were signed. A proof can
-    /// be recombined late, for example after an invalid partial signature. If a late proof selects another
-    /// aggregator, an aggregator committee duty repeats the fetch for all its aggregators.
+    /// Fetches aggregates and sync contributions for the validators whose selection proofs make them
+    /// aggregators.
+    ///
+    /// A selection proof can be recombined late, for example after an invalid partial signature. If a late
+    /// proof adds an aggregator, an aggregator committee duty repeats the fetch for all its aggregators.
+    ///
+    /// The proofs are evaluated in the order of ssv-spec: by signing root and then validator index in an
+    /// aggregator committee duty, and in signing order otherwise.
     fn fetch_for_aggregators(&mut self, fresh: &BTreeSet<SignatureId>, out: &mut Vec<Effect>) {
         let asks_once = self.fetching && !self.is_aggregator_committee();
         if asks_once || self.consensus.is_started() || self.consensus.is_decided() {
@@ -169,9 +172,9 @@ impl Runner {
         }));
     }
 
-    /// Evaluates whether a selection proof makes its validator an aggregator. Returns one entry per
-    /// selection, or adds the proof to `unselected` if there is none. In an aggregator committee duty, a
-    /// validator with two positions in one sync subcommittee is returned twice, as in ssv-spec.
+    /// Evaluates whether a selection proof makes its validator an aggregator. If so, returns the aggregator.
+    /// If not, records the proof in `unselected` and returns an empty list. As in ssv-spec, an aggregator
+    /// committee duty lists a sync aggregator once for each position that it holds in the subcommittee.
     fn evaluate_selection_proof(&mut self, id: SignatureId) -> Vec<SelectedAggregator> {
         let (Some(task), Some(proof)) = (self.pre_expected.task(id), self.proofs.get(&id).copied()) else {
             return Vec::new();
@@ -214,7 +217,7 @@ impl Runner {
         duty.validator_sync_committee_indices.iter().filter(inside).count()
     }
 
-    /// Ends the duty if no validator is an aggregator and no further selection proof can change that.
+    /// Ends the duty if no validator was selected as aggregator, and no more selection proofs are expected.
     fn end_if_nobody_is_selected(&mut self, out: &mut Vec<Effect>) {
         if self.pre_expected.distinct_ids().is_subset(&self.unselected) {
             self.end_before_consensus(out);
@@ -223,9 +226,10 @@ impl Runner {
         }
     }
 
-    /// Ends an aggregator committee duty that has no aggregator, once every operator has sent its partial
-    /// selection proofs and none is still being recombined. A duty that has an aggregator continues even if
-    /// our beacon node failed, because the other operators may still decide a value.
+    /// Ends an aggregator committee duty in which no validator was selected, once no more selection proofs
+    /// are expected: every operator has sent its partial signatures, and no recombination is running. If a
+    /// validator was selected, the duty continues even without data from our beacon node, because another
+    /// operator may propose the aggregates.
     fn end_if_no_more_proofs_expected(&mut self, out: &mut Vec<Effect>) {
         let members = self.setup.common.committee.members();
         let nobody = self.is_aggregator_committee() && self.selected.is_empty() && self.pre.recombining == 0;
@@ -242,8 +246,8 @@ impl Runner {
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
         self.pending_fetches = self.pending_fetches.saturating_sub(1);
-        // An aggregator committee duty accepts further beacon node responses, because each may add aggregates
-        // to its QBFT value.
+        // A single-validator duty ignores beacon node responses once QBFT runs with its input value. An
+        // aggregator committee duty still uses them, because each may add aggregates to that value.
         let has_value = self.consensus.is_started() && self.saw_own_value && !self.is_aggregator_committee();
         let over = has_value || self.consensus.is_decided() || self.has_ended();
         if !self.fetching || over {

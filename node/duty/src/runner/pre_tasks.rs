@@ -1,4 +1,4 @@
-//! The objects that each kind of duty signs before consensus.
+//! Lists what each kind of duty signs before consensus, such as the RANDAO epoch or selection proof data.
 
 use std::collections::BTreeSet;
 
@@ -10,15 +10,16 @@ use super::request::ShareTask;
 use super::selection::to_subcommittee;
 use super::setup::{Plan, RunnerSetup};
 
-/// Returns the objects that a duty signs in its pre-consensus stage: the RANDAO epoch, selection proof data,
-/// a builder registration or a voluntary exit.
+/// Returns a duty's pre-consensus signing tasks: the RANDAO epoch, selection proof data, a builder
+/// registration or a voluntary exit.
 pub(super) fn pre_consensus_tasks(plan: &Plan, setup: &RunnerSetup) -> Vec<ShareTask> {
     let one = |duty: &ValidatorDuty, object| vec![ShareTask::new(duty, object)];
     match plan {
         Plan::Proposal(duty) => one(duty, ShareObject::Randao(setup.epoch_at(duty.slot))),
         Plan::Aggregation(duty) => one(duty, ShareObject::SlotSelection(duty.slot)),
-        // Sign one selection proof per sync committee position, even if two positions are in the same
-        // subcommittee: other operators refuse a message with a different number of signatures.
+        // Sign one selection proof for each of the validator's sync committee positions, even if two are in
+        // the same subcommittee. The other operators expect one signature per position, and refuse a message
+        // with fewer.
         Plan::Contribution(duty) => sync_selection_data(duty, setup)
             .map(|object| ShareTask::new(duty, ShareObject::SyncSelection(object)))
             .collect(),

@@ -46,8 +46,9 @@ pub(super) fn check_proposal(duty: &DutyCheck, full_data: &[u8]) -> Result<(), V
     Ok(())
 }
 
-/// Checks that a proposed Gloas block decodes, respects the list limits, and matches the duty, its payload
-/// bid and the payload root (rules 4 to 8 in the module documentation).
+/// Checks a proposed Gloas block: it decodes, none of its lists is too long, its slot and proposer match the
+/// duty, and its payload bid matches its slot and parent. A payload root must be present if, and only if, the
+/// payload is self-built.
 fn check_block<P: Preset>(data: &ProposerConsensusData) -> Result<(), ValueRefusal> {
     let Ok(proposal) = GloasProposalData::<P>::from_ssz_bytes(&data.data_ssz) else {
         return refuse(RefusalCode::UnmarshalSsz, "not a block with a payload root");

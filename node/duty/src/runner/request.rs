@@ -20,7 +20,7 @@ pub struct ShareRequest {
     pub tasks: Vec<ShareTask>,
 }
 
-/// A request for one partial signature: the validator, and the object that its share signs.
+/// A task for one key share: the validator whose share is to sign, and the message to sign.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ShareTask {
     /// The validator's public key.
@@ -86,7 +86,8 @@ pub enum Aggregate {
     Electra(AnyAttestation),
 }
 
-/// Objects with verified validator signatures, ready for submission to the beacon nodes.
+/// A submission to the beacon nodes: a block, payload envelope or other messages, with verified validator
+/// signatures.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Submission {
     /// A signed block. Whether it is full or blinded determines the beacon API endpoint.
@@ -107,13 +108,13 @@ pub enum Submission {
         /// The envelope.
         contents: Box<SignedEnvelopeContents>,
     },
-    /// Signed objects of one kind: aggregates, sync contributions, a builder registration, a voluntary exit,
-    /// a payload attestation, proposer preferences or builder request authorisations.
+    /// Signed messages, all of one kind: aggregates, sync contributions, a builder registration, a voluntary
+    /// exit, a payload attestation, proposer preferences or builder request authorisations.
     Objects(Vec<SignedShareObject>),
 }
 
-/// An object that the operators' key shares have signed, such as an aggregate, with the validator's
-/// recombined signature.
+/// A message that the operators' key shares have signed (a [`ShareObject`], such as an aggregate), with the
+/// validator's recombined signature.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SignedShareObject {
     /// Identifies the signature. The caller passes it back with the result of the submission.

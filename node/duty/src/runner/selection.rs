@@ -15,8 +15,8 @@ pub enum SelectionScope {
     Subcommittee(u64),
 }
 
-/// A validator that may be selected as aggregator: its selection proof, its committee or subcommittee, and
-/// the `is_aggregator` modulo.
+/// A candidate for the role of aggregator. Holds the inputs of the spec's `is_aggregator` test: the selection
+/// proof, the committee or subcommittee, and the modulo.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Candidate {
     /// The beacon committee or sync subcommittee to aggregate for.

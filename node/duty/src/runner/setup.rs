@@ -17,8 +17,8 @@ use super::selection::Selection;
 use crate::refusal::Refusal;
 use crate::setup::CommonSetup;
 
-/// The duty that a runner is to perform: its kind, such as a block proposal or an exit, and its data. See
-/// [`Runner`](super::Runner).
+/// A *plan* is the duty that a runner is to perform: its kind, such as a block proposal or an exit, and its
+/// data. See [`Runner`](super::Runner).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Plan {
     /// A block proposal.
@@ -124,7 +124,8 @@ impl Plan {
     }
 }
 
-/// Whether we blind our beacon node's block before proposing it in QBFT.
+/// The form in which we propose our beacon node's block in QBFT: always blinded, or as the beacon node
+/// returned it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ProposalForm {
     /// Always propose the block blinded, as SSV's Go node does.
@@ -192,8 +193,8 @@ impl RunnerSetup {
         }
     }
 
-    /// Returns the signing tasks of a decided QBFT `value`: each object to sign, with its validator and
-    /// beacon role.
+    /// Returns the signing tasks of a decided QBFT `value`: each block, aggregate or other message to sign,
+    /// with its validator and beacon role.
     ///
     /// # Errors
     /// Fails if the value does not decode as the consensus data of this kind of duty.

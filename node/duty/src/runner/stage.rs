@@ -13,10 +13,10 @@ use crate::signature_exchange::{BatchResults, SignatureExchange};
 use crate::step::{Effect, Milestone, Stage};
 
 impl Runner {
-    /// Broadcasts our partial signatures once our key shares have signed. If signing failed for some objects,
-    /// an aggregator committee duty broadcasts the signatures that it has. A single-validator duty broadcasts
-    /// nothing, because peers refuse an incomplete set. The exception is a block, whose signature is sent
-    /// even without that of its payload envelope.
+    /// Broadcasts our partial signatures once our key shares have signed. If some are missing, an aggregator
+    /// committee duty broadcasts the rest. A single-validator duty then broadcasts nothing, because other
+    /// operators refuse an incomplete set. As an exception, a block's signature is broadcast even if its
+    /// payload envelope was not signed.
     pub(super) fn on_signed(
         &mut self,
         stage: Stage,
@@ -74,7 +74,8 @@ impl Runner {
         matches!((&self.plan, stage), (Plan::Proposal(_), Stage::Post))
     }
 
-    /// Returns the store of partial signatures for the pre-consensus or post-consensus stage.
+    /// Returns the `SignatureExchange` of a stage: the store of the partial signatures that operators
+    /// exchange before or after consensus.
     const fn exchange_mut(&mut self, stage: Stage) -> &mut SignatureExchange {
         match stage {
             Stage::Pre => &mut self.pre,

@@ -28,7 +28,8 @@ pub(super) enum SelectedAggregator {
 }
 
 impl SelectedAggregator {
-    /// Returns the validator index and role of the duty that this selection belongs to.
+    /// Returns the key that identifies this aggregator's duty within the runner: its validator index and
+    /// role.
     pub(super) const fn duty_key(self) -> (ValidatorIndex, BeaconRole) {
         match self {
             Self::Aggregator { validator, .. } => (validator, BeaconRole::Aggregator),
@@ -37,12 +38,14 @@ impl SelectedAggregator {
     }
 }
 
-/// Encodes a block as the QBFT value of a proposal. Returns `None` if it is too large.
+/// Encodes a block as our QBFT input value. Returns `None` if it exceeds the SSZ size limit of the consensus
+/// data.
 pub(super) fn encode_block_value(duty: &ValidatorDuty, block: &AnyProposedBlock) -> Option<Vec<u8>> {
     encode_duty_value(duty, block.fork().data_version(), block.as_ssz_bytes())
 }
 
-/// Encodes a single-validator duty and its data as a QBFT value. Returns `None` if the data is too large.
+/// Encodes a single-validator duty and its block, aggregate or contributions (`data`) as a QBFT value.
+/// Returns `None` if `data` exceeds the SSZ size limit of the consensus data.
 fn encode_duty_value(duty: &ValidatorDuty, version: DataVersion, data: Vec<u8>) -> Option<Vec<u8>> {
     let data_ssz = ByteList::new(data).ok()?;
     Some(ProposerConsensusData { duty: duty.clone(), version, data_ssz }.as_ssz_bytes())
@@ -93,8 +96,8 @@ fn encode_aggregate<P: Preset>(
     encode_duty_value(duty, fork.data_version(), data)
 }
 
-/// Encodes one validator's sync contributions as a QBFT value. The value's data version is always Altair,
-/// whatever the current fork, as in ssv-spec.
+/// Encodes one validator's sync contributions as a QBFT value. As in ssv-spec, the value's `version` field
+/// always names the Altair fork, whatever the current fork is.
 fn encode_contributions<P: Preset>(
     duty: &ValidatorDuty,
     selected: &[SelectedAggregator],
