@@ -287,7 +287,7 @@ fn start_context(
     let directory = Arc::new(ArcSwap::new(parts.directories.borrow().clone()));
     let exits = Arc::new(Exits::open(Arc::clone(vault), Arc::clone(clock))?);
     let ledger = Arc::new(Ledger::new(Some(identity.id), Arc::clone(&directory), Arc::clone(clock)));
-    ledger.note_journal_end(log);
+    ledger.load_last_journal_slot(log);
     let watch = DoppelgangerWatch::new(safety.doppelganger);
     let guards = Arc::new(Guards::new(watch.clone()));
     let nodes = beacon.clone();

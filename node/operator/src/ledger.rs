@@ -121,7 +121,7 @@ impl Ledger {
 
     /// Notes the last slot that may have records in the on-disk journal from before the restart. Queries for
     /// later slots are then answered from memory alone.
-    pub(crate) fn note_journal_end(&self, log: &DutyLog) {
+    pub(crate) fn load_last_journal_slot(&self, log: &DutyLog) {
         let Some(clock) = &self.clock else { return };
         // The journal may have records up to two epochs in the future, because proposer preferences are
         // signed that early.
@@ -226,7 +226,7 @@ impl Ledger {
     pub fn of_slot(&self, slot: Slot) -> Option<Vec<DutyRecord>> {
         let inner = self.inner.lock();
         let entries = inner.slots.get(&slot)?;
-        Some(entries.iter().map(|entry| self.with_leaders(inner.full_record(entry))).collect())
+        Some(entries.iter().map(|entry| self.with_leaders(inner.record_with_times(entry))).collect())
     }
 
     /// Returns the duty records of `slot` from memory. Adds those that only the on-disk journal has, because
@@ -258,7 +258,7 @@ impl Ledger {
         inner.unwritten.remove(&(slot, committee));
         let entries = inner.slots.get(&slot).into_iter().flatten();
         let ours = entries.filter(|entry| entry.record.committee_id == committee);
-        ours.map(|entry| self.with_leaders(inner.full_record(entry))).collect()
+        ours.map(|entry| self.with_leaders(inner.record_with_times(entry))).collect()
     }
 
     /// Returns the (slot, committee) pairs, up to slot `up_to`, whose duty records have changed since they
@@ -298,7 +298,7 @@ impl Ledger {
             entry.record.committee_id == committee
                 && matches!(entry.record.role, DutyRole::Attester | DutyRole::SyncCommittee)
         };
-        inner.slots.get(&slot)?.iter().find(is_committee_duty).map(|entry| inner.full_record(entry))
+        inner.slots.get(&slot)?.iter().find(is_committee_duty).map(|entry| inner.record_with_times(entry))
     }
 
     /// Records the duties of `slot` that were skipped because their key shares are not yet allowed to sign.
@@ -364,7 +364,7 @@ impl LedgerState {
     }
 
     /// Returns a copy of the record with its duty's message times filled in.
-    fn full_record(&self, entry: &LedgerEntry) -> DutyRecord {
+    fn record_with_times(&self, entry: &LedgerEntry) -> DutyRecord {
         let mut record = entry.record.clone();
         if let Some(noted) = message_times::runner_keys(&record).find_map(|key| self.message_times.get(&key))
         {

@@ -81,7 +81,7 @@ impl Observer {
         let clock = Arc::new(SlotClock::new(rules));
         let directory = Arc::new(ArcSwap::new(directories.borrow().clone()));
         let ledger = Arc::new(Ledger::new(None, Arc::clone(&directory), Arc::clone(&clock)));
-        ledger.note_journal_end(&log);
+        ledger.load_last_journal_slot(&log);
         let nodes = beacon.clone();
         let newest_block = move || TimeEvidence::of(&nodes.status()).newest_block;
         let node = Arc::new(Overview {

@@ -16,14 +16,14 @@ const MAX_MESSAGE_BYTES: usize = 2_048;
 /// Records the signer of a message that arrived before its slot, as evidence that our clock is behind.
 /// Operators whose messages also arrive on time are skipped, without verifying the signature.
 pub(super) fn record_early_signer(context: &Context, data: &[u8]) {
-    if let Some((committee, operator, slot)) = verified_signer(context, data) {
+    if let Some((committee, operator, slot)) = verify_early_message(context, data) {
         context.guards.quorums.record_early_message(committee, operator, slot);
     }
 }
 
 /// Returns the committee, signer and slot of an early QBFT message, if it is validly signed and is new
 /// evidence that our clock is behind.
-fn verified_signer(context: &Context, data: &[u8]) -> Option<(CommitteeId, OperatorId, Slot)> {
+fn verify_early_message(context: &Context, data: &[u8]) -> Option<(CommitteeId, OperatorId, Slot)> {
     let id = validation::claimed_id(data)
         .filter(|id| id.role() == RunnerRole::Committee && data.len() <= MAX_MESSAGE_BYTES)?;
     let directory = context.directory.load();

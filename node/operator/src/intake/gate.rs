@@ -63,12 +63,12 @@ impl<P: MessageHandler> Gate<P> {
     /// Tokio runtime.
     pub fn new(handler: P, pool: CryptoPool) -> Self {
         let handler = Arc::new(handler);
-        let lane = |threads, priority, bounds, urgent_lanes| {
+        let lane = |threads, priority, bounds, urgent_queues| {
             Arc::new(ValidationQueue {
                 handler: Arc::clone(&handler),
                 threads,
                 priority,
-                urgent_lanes,
+                urgent_queues,
                 runtime: tokio::runtime::Handle::current(),
                 state: Mutex::new(QueueState { queue: FairQueue::new(bounds), jobs: 0 }),
             })
@@ -97,7 +97,7 @@ impl<P: MessageHandler> Gate<P> {
             (false, Priority::First) => &self.relayed,
             (false, Priority::Later) => &self.relayed_later,
         };
-        let group = id.map(|id| MessageGroup::for_message(id, is_own));
+        let group = id.map(|id| SubQueueKey::for_message(id, is_own));
         let dropped = lane.state.lock().queue.push(&Arc::from(peer), &group, data.len(), message);
         for (message, bound) in dropped {
             self.handler.dropped(message, bound);
@@ -109,7 +109,7 @@ impl<P: MessageHandler> Gate<P> {
 /// The sub-queue (one duty, or a whole role) that holds a peer's gossip message until it is validated.
 /// Sub-queues are served round-robin, and a full validation queue drops messages from the largest.
 #[derive(Clone, PartialEq, Eq, Hash)]
-enum MessageGroup {
+enum SubQueueKey {
     Duty(MessageId),
     /// One sub-queue for all gossip messages of a role. Used for high-volume messages: registrations, exits,
     /// and everything that we only relay.
@@ -119,7 +119,7 @@ enum MessageGroup {
     Bulk(RunnerRole),
 }
 
-impl MessageGroup {
+impl SubQueueKey {
     /// Returns the sub-queue for a gossip message with this id. `is_own` is `true` if the message is for one
     /// of our duties.
     fn for_message(id: MessageId, is_own: bool) -> Self {
@@ -136,7 +136,7 @@ struct ValidationQueue<P: MessageHandler> {
     /// The higher-priority validation queues that this queue's threads also serve, since a running thread
     /// reaches an urgent message sooner than one that must be woken. Empty unless this queue holds messages
     /// that we only relay.
-    urgent_lanes: Vec<Arc<Self>>,
+    urgent_queues: Vec<Arc<Self>>,
     runtime: tokio::runtime::Handle,
     state: Mutex<QueueState<P::Message>>,
 }
@@ -145,7 +145,7 @@ struct ValidationQueue<P: MessageHandler> {
 struct QueueState<T> {
     /// The messages that await validation, grouped by forwarding peer and then by the duty that they claim to
     /// be for.
-    queue: FairQueue<Arc<[u8]>, Option<MessageGroup>, T>,
+    queue: FairQueue<Arc<[u8]>, Option<SubQueueKey>, T>,
     /// The number of jobs that are draining the queue, at most one per thread.
     jobs: usize,
 }
@@ -172,7 +172,7 @@ impl<P: MessageHandler> ValidationQueue<P> {
 
     /// Handles one message from each higher-priority validation queue that this queue's threads also serve.
     fn serve_urgent_queues(&self) {
-        for lane in &self.urgent_lanes {
+        for lane in &self.urgent_queues {
             lane.handle_next_message();
         }
     }
@@ -189,7 +189,7 @@ impl<P: MessageHandler> ValidationJob<P> {
         let lane = &self.0;
         // Enter the Tokio runtime, because the message handler may spawn tasks.
         let _within = lane.runtime.enter();
-        if !lane.urgent_lanes.is_empty() {
+        if !lane.urgent_queues.is_empty() {
             // A thread that validates relayed messages may run until its queue is empty. This does not starve
             // the higher-priority queues, because it serves them after each of its own messages.
             lane.serve_urgent_queues();

@@ -81,7 +81,7 @@ impl<K: Eq + Hash + Clone, L: Default> RoundRobin<K, L> {
 
     /// Returns the key of the queue with the greatest `weight`. Ties go to the queue that would be served
     /// last.
-    fn heaviest_key(&self, weight: impl Fn(&L) -> usize) -> Option<K> {
+    fn largest_queue_key(&self, weight: impl Fn(&L) -> usize) -> Option<K> {
         let lanes = self.order.iter().filter_map(|key| Some((weight(self.lanes.get(key)?), key)));
         lanes.max_by_key(|(weight, _)| *weight).map(|(_, key)| key.clone())
     }
@@ -131,7 +131,7 @@ impl<D: Eq + Hash + Clone, T> PeerQueue<D, T> {
 
     /// Removes the newest message of the duty that has the most bytes queued.
     fn evict_newest(&mut self) -> Option<(T, usize)> {
-        let duty = self.duties.heaviest_key(|lane| lane.weight)?;
+        let duty = self.duties.largest_queue_key(|lane| lane.weight)?;
         let lane = self.duties.lanes.get_mut(&duty)?;
         let (item, weight) = lane.items.pop_back()?;
         lane.weight = lane.weight.saturating_sub(weight);
@@ -173,7 +173,7 @@ impl<P: Eq + Hash + Clone, D: Eq + Hash + Clone, T> FairQueue<P, D, T> {
             gone.push((item, ReachedBound::Peer));
         }
         while self.weight > self.bounds.total {
-            let Some(heaviest) = self.peers.heaviest_key(|lane| lane.weight) else { break };
+            let Some(heaviest) = self.peers.largest_queue_key(|lane| lane.weight) else { break };
             let Some(item) = self.evict_newest(&heaviest) else { break };
             gone.push((item, ReachedBound::All));
         }

@@ -123,12 +123,12 @@ fn is_at_assigned_position(duty: &ValidatorDuty, committees: &Committees) -> boo
 
 /// The result of checking whether a block includes one duty, with any warnings, such as a wrong head vote.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct InclusionVerdict {
+pub(crate) struct InclusionResult {
     pub included: Option<Inclusion>,
     pub warnings: Vec<Warning>,
 }
 
-impl InclusionVerdict {
+impl InclusionResult {
     /// Stores this inclusion result in the duty's record. The block was seen `micros` after the start of the
     /// duty's slot.
     pub(crate) fn write_into(self, record: &mut DutyRecord, micros: u64) {
@@ -152,7 +152,7 @@ pub(crate) struct InclusionCheck<'a> {
 
 impl InclusionCheck<'_> {
     /// Checks whether the block includes a duty. Returns `None` if there is nothing new to record.
-    pub(crate) fn check(&self, entry: &LedgerEntry) -> Option<InclusionVerdict> {
+    pub(crate) fn check(&self, entry: &LedgerEntry) -> Option<InclusionResult> {
         if entry.record.included.is_some() {
             return None;
         }
@@ -161,7 +161,7 @@ impl InclusionCheck<'_> {
             DutyRole::SyncCommittee => self.check_sync_message(&entry.duty),
             DutyRole::Proposer => self.check_proposal(&entry.duty),
             DutyRole::VoluntaryExit => {
-                self.verdict_if_included(self.block.exits.contains(&entry.record.validator_index))
+                self.result_if_included(self.block.exits.contains(&entry.record.validator_index))
             }
             DutyRole::Aggregator
             | DutyRole::SyncCommitteeContribution
@@ -173,22 +173,22 @@ impl InclusionCheck<'_> {
 
     /// Looks for the validator's attestation in the block. Returns `None` if it is absent and there is
     /// nothing to warn about.
-    fn check_attestation(&self, duty: &ValidatorDuty) -> Option<InclusionVerdict> {
+    fn check_attestation(&self, duty: &ValidatorDuty) -> Option<InclusionResult> {
         let mut warning = None;
         for attestation in &self.block.attestations {
             match attestation.lookup_bit(duty, self.committees) {
-                BitLookup::Yes => return Some(self.attestation_verdict(&attestation.data)),
+                BitLookup::Yes => return Some(self.attestation_result(&attestation.data)),
                 BitLookup::No => {}
                 BitLookup::Unknown => warning = Some(Warning::NotChecked),
                 BitLookup::Reassigned => warning = Some(Warning::Reassigned),
             }
         }
-        warning.map(|warning| InclusionVerdict { included: None, warnings: vec![warning] })
+        warning.map(|warning| InclusionResult { included: None, warnings: vec![warning] })
     }
 
     /// Returns the inclusion result of an attestation that is in the block, with warnings if it was included
     /// late or has a wrong head or target.
-    fn attestation_verdict(&self, data: &AttestationData) -> InclusionVerdict {
+    fn attestation_result(&self, data: &AttestationData) -> InclusionResult {
         let is_right = |slot: Slot, root: Root| self.window.block_at(slot).map(|right| right == root);
         let target_slot = Slot(data.target.epoch.get().saturating_mul(self.slots_per_epoch));
         let (head, target) =
@@ -200,12 +200,12 @@ impl InclusionCheck<'_> {
         ];
         let included = Inclusion { head, target, source: Some(true), ..inclusion_for(self.block) };
         let warnings = warnings.into_iter().filter(|(is_so, _)| *is_so).map(|(_, warning)| warning);
-        InclusionVerdict { included: Some(included), warnings: warnings.collect() }
+        InclusionResult { included: Some(included), warnings: warnings.collect() }
     }
 
     /// Checks whether the block includes the validator's sync committee message. Returns `None` unless the
     /// block is in the slot after the duty and all of the validator's sync committee bits are set.
-    fn check_sync_message(&self, duty: &ValidatorDuty) -> Option<InclusionVerdict> {
+    fn check_sync_message(&self, duty: &ValidatorDuty) -> Option<InclusionResult> {
         let sat = |seat: &u64| {
             let seat = usize::try_from(*seat).ok();
             seat.and_then(|seat| self.block.sync_seats.get(seat)).copied().unwrap_or_default()
@@ -215,18 +215,18 @@ impl InclusionCheck<'_> {
         // A sync aggregate is verified against the block's parent, so every included message has the correct
         // head.
         let included = Inclusion { head: Some(true), ..inclusion_for(self.block) };
-        is_in.then(|| InclusionVerdict { included: Some(included), warnings: Vec::new() })
+        is_in.then(|| InclusionResult { included: Some(included), warnings: Vec::new() })
     }
 
     /// Checks whether the block is this duty's proposal. Returns `None` if its slot or proposer differs.
-    fn check_proposal(&self, duty: &ValidatorDuty) -> Option<InclusionVerdict> {
-        self.verdict_if_included(self.block.slot == duty.slot && self.block.proposer == duty.validator_index)
+    fn check_proposal(&self, duty: &ValidatorDuty) -> Option<InclusionResult> {
+        self.result_if_included(self.block.slot == duty.slot && self.block.proposer == duty.validator_index)
     }
 
     /// Returns the result "included in this block, without warnings" if `is_in` is `true`, and otherwise
     /// `None`.
-    fn verdict_if_included(&self, is_in: bool) -> Option<InclusionVerdict> {
-        is_in.then(|| InclusionVerdict { included: Some(inclusion_for(self.block)), warnings: Vec::new() })
+    fn result_if_included(&self, is_in: bool) -> Option<InclusionResult> {
+        is_in.then(|| InclusionResult { included: Some(inclusion_for(self.block)), warnings: Vec::new() })
     }
 }
 

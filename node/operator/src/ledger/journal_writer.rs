@@ -39,12 +39,12 @@ const DEFAULT_DELAY: Duration = Duration::from_secs(1);
 const THROTTLED_DELAY: Duration = Duration::from_secs(12);
 
 /// The storage that duty records are written to.
-pub(crate) trait RecordSink: Clone + Send + Sync + 'static {
+pub(crate) trait RecordStorage: Clone + Send + Sync + 'static {
     /// Writes records, replacing older ones of the same duties. On failure, nothing is written.
     fn write(&self, records: &[DutyRecord]) -> Result<(), LogError>;
 }
 
-impl RecordSink for DutyLog {
+impl RecordStorage for DutyLog {
     /// Writes duty records to the on-disk journal, replacing older ones of the same duties.
     fn write(&self, records: &[DutyRecord]) -> Result<(), LogError> {
         Self::write(self, records)
@@ -96,7 +96,7 @@ pub(crate) struct JournalWriter {
 impl JournalWriter {
     /// Starts the task that writes duty records to the journal. When the last handle is dropped, the task
     /// writes the pending records and ends.
-    pub(crate) fn start(ledger: Arc<Ledger>, log: impl RecordSink) -> Self {
+    pub(crate) fn start(ledger: Arc<Ledger>, log: impl RecordStorage) -> Self {
         let (wake, mut wakeups) = mpsc::channel::<Wakeup>(1);
         let waiting = Arc::new(PendingWrites::default());
         let collected = Arc::clone(&waiting);
@@ -181,7 +181,7 @@ async fn wait_for_flush_request(wakeups: &mut mpsc::Receiver<Wakeup>, timeout: D
 
 /// Writes the duty records of all queued (slot, committee) pairs to the journal. Returns `false` if the node
 /// is shutting down.
-async fn write_pending(ledger: &Ledger, log: &impl RecordSink, waiting: &PendingWrites) -> bool {
+async fn write_pending(ledger: &Ledger, log: &impl RecordStorage, waiting: &PendingWrites) -> bool {
     let keys = waiting.take();
     let mut batches = keys.chunks(MAX_WRITES_PER_COMMIT);
     while let Some(batch) = batches.next() {
@@ -229,7 +229,7 @@ mod tests {
         writes: Arc<AtomicU64>,
     }
 
-    impl RecordSink for Faulty {
+    impl RecordStorage for Faulty {
         fn write(&self, records: &[DutyRecord]) -> Result<(), LogError> {
             if self.writes.fetch_add(1, Ordering::Relaxed) == 0 {
                 return Err((self.fails)());

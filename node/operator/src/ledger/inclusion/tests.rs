@@ -67,7 +67,7 @@ fn judge_with(
     entry: &LedgerEntry,
     block: &Block,
     committees: Option<&Committees>,
-) -> Option<InclusionVerdict> {
+) -> Option<InclusionResult> {
     InclusionCheck { block, window: &window(), committees, slots_per_epoch: SLOTS_PER_EPOCH }.check(entry)
 }
 
@@ -79,7 +79,7 @@ fn committees(lengths: &[usize]) -> Committees {
     committees
 }
 
-fn check(entry: &LedgerEntry, block: &Block) -> Option<InclusionVerdict> {
+fn check(entry: &LedgerEntry, block: &Block) -> Option<InclusionResult> {
     judge_with(entry, block, Some(&committees(&[3, 4, 5])))
 }
 
@@ -94,7 +94,7 @@ fn an_attestation_in_the_next_block_with_the_right_head_and_target() {
         target: Some(true),
         source: Some(true),
     };
-    assert_eq!(verdict, InclusionVerdict { included: Some(right), warnings: vec![] });
+    assert_eq!(verdict, InclusionResult { included: Some(right), warnings: vec![] });
     let mut record = entry.record;
     verdict.write_into(&mut record, 3_200_000);
     assert_eq!((record.micros.included, record.included), (Some(3_200_000), Some(right)));
@@ -122,7 +122,7 @@ fn the_bits_of_committees_follow_each_other() {
 fn bits_that_cannot_be_placed_are_not_guessed() {
     let mut entry = entry(10, BeaconRole::Attester);
     let together = block(11, vec![attestation(&[0, 1, 2], 12, &[5])]);
-    let verdict = InclusionVerdict { included: None, warnings: vec![Warning::NotChecked] };
+    let verdict = InclusionResult { included: None, warnings: vec![Warning::NotChecked] };
     let unknown = Some(verdict.clone());
     assert_eq!(judge_with(&entry, &together, None), unknown);
     assert_eq!(judge_with(&entry, &together, Some(&committees(&[3, 4]))), unknown, "a committee is missing");
@@ -144,7 +144,7 @@ fn a_duty_of_the_branch_that_lost_is_not_read_from_another_validators_bit() {
     others[1][2] = ValidatorIndex(8);
     let block = block(11, vec![attestation(&[0, 1, 2], 12, &[5])]);
     let verdict = judge_with(&entry, &block, Some(&others)).unwrap();
-    assert_eq!(verdict, InclusionVerdict { included: None, warnings: vec![Warning::Reassigned] });
+    assert_eq!(verdict, InclusionResult { included: None, warnings: vec![Warning::Reassigned] });
     let mut record = entry.record;
     verdict.write_into(&mut record, 1);
     record.outcome = Outcome::Failed;
@@ -271,7 +271,7 @@ fn what_this_node_says_of_itself_stays_whatever_the_chain_says() {
     let verdict = check(&entry, &block(13, vec![attestation(&[1], 4, &[2])])).unwrap();
     verdict.write_into(&mut entry.record, 5);
     assert_eq!(entry.record.warnings, ["clock_off", "included_late"]);
-    InclusionVerdict { included: None, warnings: Vec::new() }.write_into(&mut entry.record, 5);
+    InclusionResult { included: None, warnings: Vec::new() }.write_into(&mut entry.record, 5);
     assert_eq!(entry.record.warnings, own());
 
     // Nor does it stand for what the chain would say.

@@ -53,7 +53,7 @@ impl DryRunTask {
         let Some((plan, runner_plan)) = planned else {
             return self.end_duty(state.slot, None, duty_role, Err(Failure::not_scheduled()));
         };
-        let tasks = match self.objects_to_sign(state, (plan, &runner_plan), &decision) {
+        let tasks = match self.signing_tasks(state, (plan, &runner_plan), &decision) {
             Ok(tasks) => tasks,
             Err(why) => {
                 let validator = runner_plan.entries().first().filter(|_| !role.is_committee_role());
@@ -114,7 +114,7 @@ impl DryRunTask {
 
     /// Returns the objects that we would sign for a decided block, aggregate or contribution. Fails if the
     /// decided value is invalid or a safety check forbids signing.
-    fn objects_to_sign(
+    fn signing_tasks(
         &self,
         state: &SlotState,
         (plan, runner_plan): (&Plan, &RunnerPlan),
@@ -236,7 +236,7 @@ impl DryRunTask {
                 |duty: &ValidatorDuty, role, ours: Root, difference: &dyn Fn(Root) -> Difference| {
                     if let Some(theirs) = signing_roots.get(&(duty.validator_index, role)) {
                         let difference = (*theirs != ours).then(|| difference(*theirs));
-                        let result = check_same_message(difference, plan.follows_gas_limit);
+                        let result = check_matches_production(difference, plan.follows_gas_limit);
                         self.end_duty(state.slot, Some(duty.validator_index), role, result);
                     }
                 };
@@ -265,7 +265,7 @@ fn check_beacon_vote(data: &LocalAttestationData, value: &[u8]) -> DutyResult {
 /// Fails if the operator's production node signed a different validator registration or proposer preference
 /// than we would. A difference only in the gas limit is allowed if we have none configured, since we would
 /// adopt the committee's.
-fn check_same_message(difference: Option<Difference>, follows_gas_limit: bool) -> DutyResult {
+fn check_matches_production(difference: Option<Difference>, follows_gas_limit: bool) -> DutyResult {
     match difference {
         None => Ok(()),
         Some(Difference { gas_limit: Some(_), fee_recipient: None, timestamp: None })
