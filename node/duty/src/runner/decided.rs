@@ -53,13 +53,13 @@ pub(super) fn decode_decision(plan: &Plan, setup: &RunnerSetup, bytes: &[u8]) ->
 }
 
 /// Decodes the QBFT value of a single-validator duty as ssv-spec's consensus data.
-fn decode_duty_data(bytes: &[u8]) -> Result<ProposerConsensusData, Refusal> {
+fn decode_consensus_data(bytes: &[u8]) -> Result<ProposerConsensusData, Refusal> {
     ProposerConsensusData::from_ssz_bytes(bytes).map_err(|_| Refusal::Undecodable)
 }
 
 /// Decodes a decided block proposal into the block header and, if there is one, the payload envelope to sign.
 fn decode_block(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
-    let data = decode_duty_data(bytes)?;
+    let data = decode_consensus_data(bytes)?;
     let block = data.block(setup.preset)?;
     // The block must be the first item: the runner treats the first item's signature as required, and the
     // payload envelope's as optional.
@@ -72,7 +72,7 @@ fn decode_block(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Resu
 /// Decodes the value that QBFT decided for a single-validator aggregation duty into the `AggregateAndProof`
 /// to sign.
 fn decode_aggregate(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
-    let data = decode_duty_data(bytes)?;
+    let data = decode_consensus_data(bytes)?;
     let fork = data.version.fork().ok_or(Refusal::Undecodable)?;
     let object = if fork.has_electra_attestations() {
         parse_aggregate(fork, setup.preset, &data.data_ssz)?
@@ -104,7 +104,7 @@ fn decode_contributions<P: Preset>(
     setup: &RunnerSetup,
     bytes: &[u8],
 ) -> Result<Decision, Refusal> {
-    let data = decode_duty_data(bytes)?;
+    let data = decode_consensus_data(bytes)?;
     let contributions =
         Contributions::<P>::from_ssz_bytes(&data.data_ssz).map_err(|_| Refusal::Undecodable)?;
     let mut items = Vec::with_capacity(contributions.0.len());
@@ -114,7 +114,7 @@ fn decode_contributions<P: Preset>(
             contribution: entry.contribution,
             selection_proof: entry.selection_proof,
         };
-        let object = to_share_object(setup.preset, &signed)?;
+        let object = wrap_contribution(setup.preset, &signed)?;
         items.push((ShareTask::new(duty, object), BeaconRole::SyncCommitteeContribution));
     }
     Ok(Decision { slot: data.duty.slot, bytes: bytes.to_vec(), block: None, items })
@@ -122,7 +122,7 @@ fn decode_contributions<P: Preset>(
 
 /// Wraps a `ContributionAndProof` in a [`ShareObject`], the type that our key shares sign. It is re-encoded
 /// because `ShareObject` is not generic over the preset.
-fn to_share_object<P: Preset>(
+fn wrap_contribution<P: Preset>(
     preset: PresetName,
     signed: &ContributionAndProof<P>,
 ) -> Result<ShareObject, Refusal> {
@@ -243,5 +243,5 @@ fn build_contribution_and_proof<P: Preset>(
         contribution: contribution.clone(),
         selection_proof: contributor.selection_proof,
     };
-    to_share_object(preset, &signed)
+    wrap_contribution(preset, &signed)
 }

@@ -69,7 +69,7 @@ impl ExpectedSignatures {
     /// Checks an operator's post-consensus partial signatures for a block proposal. The block's signature is
     /// required and the payload envelope's is optional, in either order. An unknown or repeated signing root
     /// is refused.
-    pub(super) fn check_proposal_bundle(
+    pub(super) fn check_block_signatures(
         &self,
         entries: &[PartialSignatureMessage],
     ) -> Result<(), RefusalCode> {

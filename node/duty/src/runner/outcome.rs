@@ -26,7 +26,7 @@ pub(super) struct PendingDuty {
 impl PendingDuty {
     /// Requires the message with signature `id` to be submitted before this validator's duty counts as
     /// complete.
-    pub(super) fn add_object_to_submit(&mut self, id: SignatureId) {
+    pub(super) fn require_submission(&mut self, id: SignatureId) {
         self.outstanding.insert(id);
     }
 

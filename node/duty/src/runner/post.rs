@@ -57,7 +57,7 @@ impl Runner {
         let (post, payload) = (&self.post_expected, self.own_payload.as_ref());
         for ((task, id), role) in post.iter().zip(roles).filter(|((task, _), _)| can_submit(task, payload)) {
             if let Some(state) = self.pending.get_mut(&(task.validator, role)) {
-                state.add_object_to_submit(id);
+                state.require_submission(id);
             }
         }
         self.decision = Some(decision);
@@ -112,7 +112,7 @@ impl Runner {
         let validator = self.plan.single_duty().map(|duty| duty.validator_index);
         bundle::validate(bundle, signer, &self.setup.common.committee, decision.slot, validator)?;
         if self.is_proposal_post_consensus(Stage::Post) {
-            self.post_expected.check_proposal_bundle(&bundle.messages)?;
+            self.post_expected.check_block_signatures(&bundle.messages)?;
         } else if validator.is_some() {
             self.post_expected.check_roots_match(&bundle.messages)?;
         }
@@ -136,7 +136,7 @@ impl Runner {
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
         let (verified, all_verified) = self.process_recombination_results(Stage::Post, results, out);
-        self.submit_decided_objects(&verified, out);
+        self.submit_recombined(&verified, out);
         if all_verified {
             return Ok(());
         }
@@ -149,7 +149,7 @@ impl Runner {
 
     /// Submits each decided block, payload envelope, aggregate or sync contribution whose recombined
     /// signature is in `verified`, unless it was already submitted. Aggregates go before sync contributions.
-    fn submit_decided_objects(&mut self, verified: &[(SignatureId, SignatureBytes)], out: &mut Vec<Effect>) {
+    fn submit_recombined(&mut self, verified: &[(SignatureId, SignatureBytes)], out: &mut Vec<Effect>) {
         let Some(decision) = &self.decision else { return };
         let (mut aggregates, mut contributions) = (Vec::new(), Vec::new());
         for &(id, signature) in verified {
