@@ -81,7 +81,7 @@ impl GossipIntake {
     }
 
     /// Applies all gossip validation rules to a message and verifies its signatures.
-    pub(crate) fn validate_signed(&self, message: &InboundMessage) -> Result<Candidate, Refusal> {
+    pub(crate) fn validate_and_verify(&self, message: &InboundMessage) -> Result<Candidate, Refusal> {
         let (clock, exits) = (&self.context.clock, Some(&*self.context.exits));
         let duties = DutyCacheView { duty_cache: &self.duty_cache, exits, rules: &clock.rules().network };
         validate(
@@ -207,7 +207,7 @@ impl MessageHandler for GossipIntake {
             context.directory.load().committee(candidate.committee).is_some_and(|committee| committee.ours)
         };
         let validate = |message: &InboundMessage| {
-            let judged = self.validate_signed(message);
+            let judged = self.validate_and_verify(message);
             if matches!(judged, Err(Refusal::EarlySlot)) {
                 early_message::record_early_signer(context, &message.data);
             }

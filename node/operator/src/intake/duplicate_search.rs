@@ -135,7 +135,7 @@ impl DuplicateSearcher {
         if !is_probe && signed.operator_ids.as_slice() != [own] {
             return Verdict::Ignore;
         }
-        match self.intake.validate_signed(message) {
+        match self.intake.validate_and_verify(message) {
             Ok(candidate) => {
                 self.intake.detect_duplicate_instance(&candidate, &message.from);
                 if is_probe { Verdict::Accept } else { Verdict::Ignore }
