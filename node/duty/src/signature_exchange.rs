@@ -20,7 +20,7 @@ pub(crate) fn quorum_size(committee: &Committee) -> usize {
 
 /// The results of a batch of recombinations, split into verified signatures and failures.
 #[derive(Debug, Default)]
-pub(crate) struct RecombineResults {
+pub(crate) struct BatchResults {
     /// Verified signatures.
     pub verified: Vec<(SignatureId, SignatureBytes)>,
     /// The recombined signatures that failed verification.
@@ -138,13 +138,9 @@ impl SignatureExchange {
 
     /// Splits recombination results into verified signatures and failures. Drops each invalid partial
     /// signature, and emits [`Effect::BadPartialSignature`] for the operator who sent it.
-    pub(crate) fn split_results(
-        &mut self,
-        results: Vec<Recombined>,
-        out: &mut Vec<Effect>,
-    ) -> RecombineResults {
+    pub(crate) fn split_results(&mut self, results: Vec<Recombined>, out: &mut Vec<Effect>) -> BatchResults {
         self.recombining = self.recombining.saturating_sub(1);
-        let mut sorted = RecombineResults::default();
+        let mut sorted = BatchResults::default();
         for Recombined { id, result } in results {
             match result {
                 Ok(signature) => sorted.verified.push((id, signature)),

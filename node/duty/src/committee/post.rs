@@ -10,7 +10,7 @@ use crate::bundle;
 use crate::collector::SignatureId;
 use crate::recombine::Recombined;
 use crate::refusal::Refusal;
-use crate::signature_exchange::RecombineResults;
+use crate::signature_exchange::BatchResults;
 use crate::step::{Effect, Milestone, Stage};
 
 impl CommitteeRunner {
@@ -57,7 +57,7 @@ impl CommitteeRunner {
         results: Vec<Recombined>,
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
-        let RecombineResults { verified, failed, retry } = self.post.split_results(results, out);
+        let BatchResults { verified, failed, retry } = self.post.split_results(results, out);
         failed.iter().for_each(|id| self.mark_signature_invalid(*id));
         let objects =
             verified.into_iter().filter_map(|(id, signature)| self.take_for_submission(id, signature));

@@ -9,7 +9,7 @@ use crate::bundle;
 use crate::collector::SignatureId;
 use crate::recombine::Recombined;
 use crate::refusal::Refusal;
-use crate::signature_exchange::{RecombineResults, SignatureExchange};
+use crate::signature_exchange::{BatchResults, SignatureExchange};
 use crate::step::{Effect, Milestone, Stage};
 
 impl Runner {
@@ -60,7 +60,7 @@ impl Runner {
         out: &mut Vec<Effect>,
     ) -> (Vec<(SignatureId, SignatureBytes)>, bool) {
         let exchange = self.exchange_mut(stage);
-        let RecombineResults { verified, failed, retry } = exchange.split_results(results, out);
+        let BatchResults { verified, failed, retry } = exchange.split_results(results, out);
         if !verified.is_empty() {
             out.push(Effect::Reached(Milestone::Recombined(stage)));
         }

@@ -11,7 +11,7 @@ use crate::reason::FailureReason;
 use crate::recombine::Recombined;
 use crate::refusal::Refusal;
 use crate::runner::{ShareObject, ShareRequest, ShareTask, SignedShareObject, Submission};
-use crate::signature_exchange::{RecombineResults, quorum_size};
+use crate::signature_exchange::{BatchResults, quorum_size};
 use crate::step::{Effect, End, Input, Outcome, Stage, Step};
 
 /// The partial signature types of payload attestation and proposer preferences duties, in the order in which
@@ -192,7 +192,7 @@ impl SignOnly {
     /// [`RefusalCode::ReconstructSignature`] if any signature failed verification. The valid signatures are
     /// still submitted.
     fn on_recombined(&mut self, results: Vec<Recombined>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
-        let RecombineResults { verified, failed, retry } = self.parts.split_results(results, out);
+        let BatchResults { verified, failed, retry } = self.parts.split_results(results, out);
 
         for kind in SIGNATURE_TYPES {
             let objects: Vec<_> = verified
