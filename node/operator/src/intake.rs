@@ -66,8 +66,8 @@ impl GossipIntake {
         handle_gossip(self, pool, network, events).await;
     }
 
-    /// Returns a copy of this gossip validator with an empty record of seen messages. The search for a
-    /// duplicate instance uses it for the gossip that it receives under a temporary peer id.
+    /// Returns a clone of this gossip intake with a fresh (empty) record of seen messages. The search for a
+    /// duplicate instance uses the clone to validate the gossip that it receives under a temporary peer id.
     pub(crate) fn with_fresh_seen_state(&self) -> Self {
         let slots_per_epoch = self.context.clock.slots_per_epoch();
         Self {
@@ -93,11 +93,12 @@ impl GossipIntake {
         )
     }
 
-    /// Checks whether another process signed this accepted message with our operator key, and if so reports
-    /// the duplicate instance and returns `true`.
+    /// Detects a duplicate instance: returns `true`, and reports it, if another process signed this gossip
+    /// message with our operator key.
     ///
-    /// If we are already active and the message is the probe of an instance that is still starting, we answer
-    /// the probe and return `false`, so that the other instance shuts down.
+    /// There is one exception. If we already perform duties and the message is a probe from an instance that
+    /// is still starting, we return `false` and keep running. We answer the probe, which makes the other
+    /// instance shut down.
     pub(crate) fn detect_duplicate_instance(&self, candidate: &Candidate, from: &network::PeerId) -> bool {
         let (identity, message) = (&self.context.identity, &candidate.message);
         if message.operator_ids.as_slice() != [identity.id] {
@@ -113,9 +114,9 @@ impl GossipIntake {
             return false;
         }
         let rules = self.context.clock.rules();
-        // Subtract any forward jump of our clock, which could make our messages from before the restart look
-        // new. This is unnecessary in a standby group, where each instance explicitly claims the slots in
-        // which it sends.
+        // If our clock has jumped forward, messages that we sent before the restart can look newer than our
+        // start, and so seem to come from a duplicate instance. Subtract the jump to prevent this. Instances
+        // in a standby group skip this step, because each records the slots in which it may send.
         let gained = if identity.claimed_slots().is_some() { 0 } else { detector.clock_jump(rules) };
         let since = (slot, earliest_send_slot(rules, role, slot).saturating_sub(gained));
         if let Some(request) = request
@@ -160,8 +161,9 @@ impl GossipIntake {
             tracing::debug!(%slot, %committee, "the message is for none of this node's committees");
             return;
         };
-        // Record the signer as online no later than in the next slot. Proposer preferences name a future
-        // slot, and do not show that their signer will be online then.
+        // Record the signer as online in the message's slot, but cap that at the next slot. Proposer
+        // preferences are for a slot far in the future, and do not show that their signer will be online
+        // then.
         let spoken = slot.min(self.context.clock.slot().next());
         self.context.guards.quorums.record_message(&candidate, spoken);
         let id = RunId { slot, message_id: candidate.message.ssv_message.msg_id };
@@ -195,7 +197,7 @@ impl MessageHandler for GossipIntake {
         self.context.directory.load().is_own_message(id)
     }
 
-    /// Returns the processing priority of the cluster or committee that the message id belongs to.
+    /// Returns the rank (scheduling priority) of the cluster or committee that the message id belongs to.
     fn rank(&self, id: &MessageId) -> Rank {
         self.context.ranks.table().message_rank(&self.context.directory.load(), id)
     }
@@ -231,8 +233,9 @@ impl MessageHandler for GossipIntake {
     /// network layer.
     fn dropped(&self, message: InboundMessage, bound: ReachedBound) {
         self.context.drops.add(bound.into(), 1);
-        // If the message is for one of our duties, let the network deliver it again from another peer.
-        // Otherwise mark it as ignored, since further copies would only add to the load.
+        // If the dropped message is for one of our duties, allow the network to deliver it again when another
+        // peer forwards it. Otherwise mark it as ignored, since receiving it again would only add to the
+        // load.
         if validation::claimed_id(&message.data).is_some_and(|id| self.is_own(&id)) {
             self.context.network.turn_away(message.receipt);
         } else {

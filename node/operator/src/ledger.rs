@@ -40,7 +40,8 @@ use crate::ledger::message_times::{MessageTimes, MessageTimesKey};
 use crate::ledger::scope::Scope;
 use crate::state::directory::Directory;
 
-/// The numbers of scheduled, submitted, failed and running duties since the node started.
+/// The balance of duties since the node started: how many were scheduled, and how many of those were
+/// submitted, failed or are still running.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 pub struct Balance {
     /// Duties that were scheduled, excluding aggregation duties whose validator was not selected as
@@ -74,7 +75,8 @@ struct LedgerState {
     /// [`Ledger::SLOTS`] slots.
     waiting: BTreeMap<Slot, Vec<(ValidatorIndex, DutyRole)>>,
     records: usize,
-    /// Records of slots before this one have been evicted from memory, except for slots with running duties.
+    /// The oldest slot whose duty records are kept in memory. An older slot is kept only if it still has a
+    /// running duty.
     first_kept: Slot,
     /// The first slot from which the in-memory records are complete, so that the on-disk journal need not be
     /// read. `None` if unknown.
@@ -119,8 +121,8 @@ impl Ledger {
         Self { inner: Mutex::default(), own, directory, clock: Some(clock) }
     }
 
-    /// Notes the last slot that may have records in the on-disk journal from before the restart. Queries for
-    /// later slots are then answered from memory alone.
+    /// Finds and remembers the last slot for which the on-disk journal may hold duty records from before the
+    /// restart. The records of later slots can then be read from memory alone.
     pub(crate) fn load_last_journal_slot(&self, log: &DutyLog) {
         let Some(clock) = &self.clock else { return };
         // The journal may have records up to two epochs in the future, because proposer preferences are
@@ -159,8 +161,8 @@ impl Ledger {
         inner.prune();
     }
 
-    /// Applies `change` to every duty record that `scope` selects. `change` must not set the outcome: use
-    /// [`Self::end`], which also updates the totals.
+    /// Applies `change` to every duty record that `scope` selects. To set a duty's outcome, use [`Self::end`]
+    /// instead, which also updates the counts of submitted and failed duties.
     pub(crate) fn update_records(&self, scope: Scope, change: impl Fn(&mut DutyRecord)) {
         let mut inner = self.inner.lock();
         let entries = inner.slots.get_mut(&scope.slot).into_iter().flatten();
@@ -201,7 +203,7 @@ impl Ledger {
         }
     }
 
-    /// Sets the outcome of one validator's duty, unless the duty has already ended.
+    /// Ends one validator's duty by setting its outcome. Does nothing if the duty has already ended.
     pub fn end(&self, slot: Slot, validator: ValidatorIndex, role: BeaconRole, end: impl Into<End>) {
         self.inner.lock().end(slot, validator, role, end.into());
     }
@@ -311,8 +313,8 @@ impl Ledger {
         }
     }
 
-    /// Returns the duties of a recent slot that were skipped because their key shares were not yet allowed to
-    /// sign.
+    /// Returns the duties that were skipped in `slot` because their key shares were still waiting to be
+    /// allowed to sign.
     #[must_use]
     pub fn waiting_in(&self, slot: Slot) -> Vec<(ValidatorIndex, DutyRole)> {
         self.inner.lock().waiting.get(&slot).cloned().unwrap_or_default()
@@ -323,19 +325,20 @@ impl Ledger {
         self.inner.lock().failed_proposals
     }
 
-    /// Returns the numbers of scheduled, submitted, failed and running duties since the node started.
+    /// Returns the balance of duties: the numbers of scheduled, submitted, failed and running duties since
+    /// the node started.
     #[must_use]
     pub fn balance(&self) -> Balance {
         self.inner.lock().balance
     }
 
-    /// Returns the outcome and latency metrics of duties since the node started.
+    /// Returns the figures (metrics) on duty outcomes and latencies since the node started.
     #[must_use]
     pub fn figures(&self) -> Figures {
         self.inner.lock().figures.clone()
     }
 
-    /// Fills in the QBFT leader of each round of the record.
+    /// Returns the duty record with the leader of each QBFT round filled in.
     fn with_leaders(&self, mut record: DutyRecord) -> DutyRecord {
         if let Some(clock) = &self.clock {
             let fork = clock.rules().network.fork_at(record.slot);
@@ -363,7 +366,7 @@ impl LedgerState {
         has_room.then(|| self.message_times.entry(key).or_default())
     }
 
-    /// Returns a copy of the record with its duty's message times filled in.
+    /// Returns a copy of the entry's duty record, with the arrival times of the duty's messages filled in.
     fn record_with_times(&self, entry: &LedgerEntry) -> DutyRecord {
         let mut record = entry.record.clone();
         if let Some(noted) = message_times::runner_keys(&record).find_map(|key| self.message_times.get(&key))
@@ -373,7 +376,7 @@ impl LedgerState {
         record
     }
 
-    /// Sets the outcome of one validator's running duty, and updates the totals and metrics.
+    /// Ends one validator's running duty: sets its outcome, and updates the duty counts and metrics.
     fn end(&mut self, slot: Slot, validator: ValidatorIndex, role: BeaconRole, end: End) {
         let Some(entry) = self.entry(slot, validator, role) else { return };
         if entry.record.outcome != Outcome::Running {
@@ -455,8 +458,8 @@ impl LedgerState {
         ended.or_else(|| self.slots.first_key_value()).map(|(slot, _)| *slot)
     }
 
-    /// Removes a slot's duty records from memory. Duties that are still running are subtracted from the
-    /// totals, because their outcome can no longer be recorded.
+    /// Evicts a slot's duty records from memory. Duties that are still running are subtracted from the counts
+    /// of scheduled and running duties, because their outcome can no longer be recorded.
     fn evict_slot(&mut self, slot: Slot) {
         self.complete_from = self.complete_from.map(|first| first.max(slot.next()));
         let entries = self.slots.remove(&slot).unwrap_or_default();

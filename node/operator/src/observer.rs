@@ -51,8 +51,8 @@ pub struct ObserverParts {
     pub network: NetworkHandle,
     /// Incoming messages and peer events from the gossip network.
     pub events: mpsc::Receiver<NetworkEvent>,
-    /// The current operators and validators of the SSV contract. The observed validators are marked in it as
-    /// if they were this node's own.
+    /// Snapshots of the operators and validators registered in the SSV contract. Each snapshot marks the
+    /// observed validators as this node's own.
     pub directories: watch::Receiver<Arc<Directory>>,
     /// How far the registry has synced the SSV contract's events.
     pub registry: watch::Receiver<RegistryStatus>,
@@ -148,8 +148,8 @@ impl Observer {
     }
 }
 
-/// Updates the observer's snapshot of SSV operators and validators, and its gossip subscriptions, as they
-/// change.
+/// Follows the SSV registry: keeps the observer's snapshot of operators and validators, and its gossip
+/// subscriptions, up to date.
 async fn follow_registry(
     node: Arc<Overview>,
     network: NetworkHandle,

@@ -29,22 +29,25 @@ use crate::state::subscriptions::Subscriptions;
 /// The duplicate instance search measures time in twelfths of a slot. On public networks, a twelfth is one
 /// second.
 const TWELFTHS_PER_SLOT: u64 = 12;
-/// The search for a duplicate instance needs a gossip peer by this time, in twelfths of the slot. Otherwise
-/// the slot's search is inconclusive. The deadline is before attestations are due.
+/// The deadline for having a gossip peer, in twelfths of the slot. Without a peer by then, we could miss a
+/// duplicate instance's attestation messages, so the search for one is inconclusive in that slot.
 const PEERS_DEADLINE_TWELFTHS: u64 = 3;
 /// When the probes for a duplicate instance are sent. Each entry holds the start and end of a time window, in
 /// twelfths of the slot, and the QBFT round of the probe.
 ///
-/// A probe is sent at a random time in its window, because peers would forward only one of two instances'
-/// simultaneous probes. The windows begin after the slot's consensus has normally ended: an answer is a round
-/// change, after which peers would refuse the answering node's messages of earlier rounds. Rounds 2 and 4 are
-/// left free for the answers.
+/// The time within the window is random. If two instances probed at the same moment, peers would forward only
+/// one of the probes.
+///
+/// The windows start after the slot's consensus has normally ended. An answer is a QBFT round change, so
+/// peers then refuse the answering node's messages for earlier rounds, which would disturb a running
+/// consensus. Probes use rounds 1 and 3, and their answers use rounds 2 and 4.
 const PROBE_WINDOWS_TWELFTHS: [(u64, u64, Round); 2] = [(6, 7, Round(1)), (7, 8, Round(3))];
-/// Maximum number of slots to wait for a peer to add us to its gossip mesh.
+/// Maximum number of slots that the search for a duplicate instance waits for a peer to add us to its gossip
+/// mesh.
 pub(crate) const MAX_MESH_WAIT_SLOTS: u64 = 3;
-/// When the search for a duplicate instance gives up its temporary peer id for the node's own, in twelfths of
-/// the slot. This leaves time to find peers by the next slot. Switching earlier could disturb the connections
-/// of a duplicate that has the same peer id.
+/// When the node switches from the temporary peer id, under which it searches for a duplicate instance, to
+/// its own peer id, in twelfths of the slot. The rest of the slot is for finding peers before duties start.
+/// Switching earlier could disturb the connections of a duplicate that has the same peer id.
 const OWN_PEER_ID_AT_TWELFTHS: u64 = 9;
 
 /// Starts searches for a duplicate instance (another process that runs with this operator's key), and holds
@@ -125,8 +128,9 @@ impl DuplicateSearcher {
     /// Checks whether a duplicate instance sent this message, which arrived under our temporary peer id.
     /// Returns the gossip verdict.
     ///
-    /// Only probes are accepted and forwarded. They must be, because if all nodes of a network start at once,
-    /// all have temporary peer ids and nobody else would forward them.
+    /// Only probes (the messages by which instances detect each other) are accepted and forwarded. If all
+    /// nodes of a network start at once, they are all searching, so no probe would spread unless searching
+    /// nodes forwarded it.
     fn check_for_duplicate(&self, message: &InboundMessage) -> Verdict {
         let (clock, own) = (&self.context.clock, self.context.identity.id);
         let sizes = clock.rules().forks_at(clock.slot()).sizes();
@@ -144,9 +148,9 @@ impl DuplicateSearcher {
         }
     }
 
-    /// Returns our committees, those with the most validators first. Peers are least likely to refuse a
-    /// duplicate instance probe in a large committee, because gossip validation lets an operator send
-    /// messages in only two slots per validator and epoch.
+    /// Returns our committees sorted by number of validators, largest first. We prefer to probe for a
+    /// duplicate instance in a large committee. Peers accept an operator's messages for only two slots per
+    /// validator and epoch, and a probe is least likely to exceed that limit there.
     fn committees_by_size(&self) -> Vec<CommitteeId> {
         let directory = self.context.directory.load();
         let mut own: Vec<_> =
@@ -159,8 +163,8 @@ impl DuplicateSearcher {
     /// for which this node has already started consensus in that slot or a later one, as happens if its clock
     /// was ahead before the restart.
     ///
-    /// The probe itself is not stored as a consensus start. If our clock is ahead now, such a record would
-    /// block the committee's duties until the slot really arrives, even after the clock is corrected.
+    /// Sending a probe does not update the committee's stored last consensus slot. If our clock is ahead now,
+    /// that would store a future slot, and the committee's duties would be refused until that slot arrives.
     async fn committee_to_probe(&self, slot: Slot) -> Option<CommitteeId> {
         let committees = self.committees_by_size();
         let last = self.context.signer.last_committee_duty_slots(committees.clone()).await;
@@ -189,8 +193,9 @@ impl DuplicateSearch<'_> {
         let slot = clock.slot();
         self.slots = self.slots.saturating_add(1);
         let detector = context.identity.duplicate_detector();
-        // The search cannot rule out a duplicate instance in a slot in which we have already sent messages,
-        // or after a clock jump. We would mistake the duplicate's reply for one of our own old messages.
+        // The search for a duplicate instance is inconclusive if we have already sent messages for this slot,
+        // or if our clock has jumped forward. In both cases, we could not tell a duplicate's reply from a
+        // replay of one of our own old messages.
         let is_deaf = || context.identity.claimed_slots().is_none() && detector.clock_jump(clock.rules()) > 0;
         let counts = is_due && !searcher.used.contains(slot) && !is_deaf();
         let found = if counts { self.search_slot(slot).await } else { SearchOutcome::Inconclusive };
@@ -234,7 +239,8 @@ impl DuplicateSearch<'_> {
     /// published.
     async fn send_probes(&mut self, slot: Slot) -> bool {
         let searcher = self.searcher;
-        // If this process was suspended, a standby instance may have taken over this slot. Send nothing then.
+        // Do not probe in a slot that this instance has not claimed in its standby group. If this process was
+        // suspended, a standby instance may have taken the slot over.
         if searcher.context.identity.claimed_slots().is_some_and(|own| !own.contains(slot)) {
             return false;
         }
@@ -263,8 +269,8 @@ impl DuplicateSearch<'_> {
     /// mesh.
     async fn has_forwarding_peer(&self) -> bool {
         let peers = self.network.peers().await.unwrap_or_default();
-        // Under the temporary peer id, discovery also connects us to this node's own peer id. Do not count
-        // that connection.
+        // While we search for a duplicate instance under a temporary peer id, discovery may connect us to
+        // this node's regular peer id. That is not another node, so do not count it as a peer.
         let own = self.searcher.context.network.peer_id();
         let connected = peers.iter().filter(|peer| peer.state == PeerState::Connected && peer.peer != own);
         if self.events.is_some() {
@@ -291,9 +297,9 @@ impl DuplicateSearch<'_> {
         }
     }
 
-    /// Passes the peers that our main network service knows to the temporary one that searches for a
-    /// duplicate instance. Other nodes never dial the temporary peer id, but some may have found our main one
-    /// since the search began.
+    /// Shares the peers known to our main network service with the temporary service that searches for a
+    /// duplicate instance. The main service may have gained peers since the search began, because other nodes
+    /// dial it. They never dial the temporary one.
     async fn share_known_peers(&self) {
         if self.events.is_some()
             && let Ok(known) = self.searcher.context.network.known().await

@@ -8,21 +8,21 @@ use types::{
 
 use crate::committee::context::Context;
 
-/// Maximum size of a message that arrived before its slot and is examined as evidence that our clock is
-/// behind. Any first-round message of a committee duty fits. Gossip validation refuses early messages of
-/// later rounds under another rule.
+/// Maximum size of an early gossip message (one that arrives before its slot) that we examine for evidence
+/// that our clock is behind. Only first-round messages of committee duties are examined, and they all fit.
 const MAX_MESSAGE_BYTES: usize = 2_048;
 
-/// Records the signer of a message that arrived before its slot, as evidence that our clock is behind.
-/// Operators whose messages also arrive on time are skipped, without verifying the signature.
+/// Records the signer of an early message (one that arrived before its slot) as evidence that our clock is
+/// behind. If other messages of that operator arrive on time, the message is skipped before its signature is
+/// verified.
 pub(super) fn record_early_signer(context: &Context, data: &[u8]) {
     if let Some((committee, operator, slot)) = verify_early_message(context, data) {
         context.guards.quorums.record_early_message(committee, operator, slot);
     }
 }
 
-/// Returns the committee, signer and slot of an early QBFT message, if it is validly signed and is new
-/// evidence that our clock is behind.
+/// Verifies a QBFT message that arrived before its slot. Returns its committee, signer and slot if it is
+/// validly signed and is new evidence that our clock is behind.
 fn verify_early_message(context: &Context, data: &[u8]) -> Option<(CommitteeId, OperatorId, Slot)> {
     let id = validation::claimed_id(data)
         .filter(|id| id.role() == RunnerRole::Committee && data.len() <= MAX_MESSAGE_BYTES)?;

@@ -33,8 +33,8 @@ pub trait MessageHandler: Send + Sync + 'static {
     /// cheap.
     fn is_own(&self, id: &MessageId) -> bool;
 
-    /// Returns the processing priority ([`Rank`]) of the cluster that one of our messages belongs to. Called
-    /// for each of our messages, so it must be cheap.
+    /// Returns the rank (scheduling priority) of the cluster that a message for one of our duties belongs to.
+    /// Called for every such message, so it must be cheap.
     fn rank(&self, _id: &MessageId) -> Rank {
         Rank::Established
     }
@@ -47,7 +47,8 @@ pub trait MessageHandler: Send + Sync + 'static {
     fn dropped(&self, message: Self::Message, bound: ReachedBound);
 }
 
-/// The queues in which incoming gossip messages wait, by priority, to be validated on the crypto pool.
+/// The gate is the set of priority queues in which incoming gossip messages wait for a thread to validate
+/// them.
 pub struct Gate<P: MessageHandler> {
     handler: Arc<P>,
     own: Arc<ValidationQueue<P>>,
@@ -106,22 +107,24 @@ impl<P: MessageHandler> Gate<P> {
     }
 }
 
-/// The sub-queue (one duty, or a whole role) that holds a peer's gossip message until it is validated.
-/// Sub-queues are served round-robin, and a full validation queue drops messages from the largest.
+/// Identifies the sub-queue (one per duty, or one per role) in which a peer's gossip message waits for
+/// validation. Sub-queues are served round-robin. When the validation queue is full, messages are dropped
+/// from the largest sub-queue.
 #[derive(Clone, PartialEq, Eq, Hash)]
 enum SubQueueKey {
     Duty(MessageId),
     /// One sub-queue for all gossip messages of a role. Used for high-volume messages: registrations, exits,
     /// and everything that we only relay.
     ///
-    /// If these were grouped by duty, each group would be small, so a full queue would drop a block proposal
-    /// instead of them. It would also search 30,000 groups for each drop, on the network's thread.
+    /// With one sub-queue per duty, each would be small. A full queue drops from its largest sub-queue, so it
+    /// would drop a block proposal instead of these messages. It would also have to search 30,000 sub-queues
+    /// for each drop, on the network's thread.
     Bulk(RunnerRole),
 }
 
 impl SubQueueKey {
-    /// Returns the sub-queue for a gossip message with this id. `is_own` is `true` if the message is for one
-    /// of our duties.
+    /// Returns the key of the sub-queue for a gossip message with this id. `is_own` is `true` if the message
+    /// is for one of our duties.
     fn for_message(id: MessageId, is_own: bool) -> Self {
         let is_bulk = matches!(id.role(), RunnerRole::ValidatorRegistration | RunnerRole::VoluntaryExit);
         if is_bulk || !is_own { Self::Bulk(id.role()) } else { Self::Duty(id) }
@@ -133,9 +136,9 @@ struct ValidationQueue<P: MessageHandler> {
     handler: Arc<P>,
     threads: Arc<PriorityThreads>,
     priority: Priority,
-    /// The higher-priority validation queues that this queue's threads also serve, since a running thread
-    /// reaches an urgent message sooner than one that must be woken. Empty unless this queue holds messages
-    /// that we only relay.
+    /// Higher-priority validation queues whose messages this queue's threads also validate. A thread that is
+    /// already running gets to an urgent message sooner than one that must be woken. Only the queues of
+    /// relayed messages have such a list.
     urgent_queues: Vec<Arc<Self>>,
     runtime: tokio::runtime::Handle,
     state: Mutex<QueueState<P::Message>>,
@@ -183,8 +186,8 @@ impl<P: MessageHandler> ValidationQueue<P> {
 struct ValidationJob<P: MessageHandler>(Arc<ValidationQueue<P>>);
 
 impl<P: MessageHandler> ValidationJob<P> {
-    /// Validates queued gossip messages: at most [`MAX_MESSAGES_PER_JOB`] if they are for our duties, or all
-    /// of them if we only relay them.
+    /// Validates the gossip messages in this job's queue. Stops after [`MAX_MESSAGES_PER_JOB`] if they are
+    /// for our duties. If we only relay them, continues until the queue is empty.
     fn run(self) {
         let lane = &self.0;
         // Enter the Tokio runtime, because the message handler may spawn tasks.
@@ -195,9 +198,9 @@ impl<P: MessageHandler> ValidationJob<P> {
             lane.serve_urgent_queues();
             while lane.handle_next_message() {
                 lane.serve_urgent_queues();
-                // Yield the CPU core, because a thread that validates messages for our duties may be waiting
-                // for it. If the queue is long, throughput matters more, so keep running. Lowering this
-                // thread's OS priority instead would be unsafe: a busy host could suspend it while it holds a
+                // While few relayed messages are queued, yield the CPU core after each one, because a thread
+                // that validates messages for our own duties may be waiting for it. We do not lower this
+                // thread's OS priority instead, because a busy host could then suspend it while it holds a
                 // lock.
                 let keeps_up = lane.state.lock().queue.is_short();
                 if keeps_up {

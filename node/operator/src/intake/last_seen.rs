@@ -9,8 +9,9 @@ use std::sync::Arc;
 use common::sync::Mutex;
 use types::{CommitteeId, OperatorId, RunnerRole, Slot};
 
-/// Maximum age, in slots, of a message that still shows its signer to be online. Gossip validation is too
-/// lenient for this: it accepts most messages for an epoch, and voluntary exits at any age.
+/// Maximum age, in slots, of a message that counts as evidence that its signer is online. An older message
+/// may be a replay, since gossip validation accepts most messages for an epoch, and voluntary exits at any
+/// age.
 const MAX_AGE_SLOTS: u64 = 2;
 
 /// For each committee, the newest slot for which each of its operators sent a message.
@@ -42,7 +43,8 @@ impl LastSeen {
         let heard = all.entry(committee).or_default();
         for signer in signers {
             match heard.iter_mut().find(|(operator, _)| operator == signer) {
-                // A stored slot in the future dates from before our clock was set back, so replace it.
+                // If the operator's last-seen slot is in the future, it was recorded before our clock was set
+                // back. Replace it with this message's slot.
                 Some((_, newest)) => *newest = if *newest > now.next() { slot } else { slot.max(*newest) },
                 None => heard.push((*signer, slot)),
             }

@@ -56,8 +56,9 @@ impl Probe {
         is_idle.then_some(Self { kind, slot: inner.height, round: inner.round })
     }
 
-    /// Returns the answer to this duplicate instance probe. Both are QBFT round changes by the same operator,
-    /// so the answer uses the next round: peers accept only one round change per operator and round.
+    /// Returns the answer to this probe for a duplicate instance. The answer uses the next QBFT round,
+    /// because probe and answer are both round changes signed by our operator, and peers accept only one
+    /// round change per operator and round.
     pub(crate) const fn answer(self) -> Self {
         Self { kind: ProbeKind::Answer, round: self.round.next(), ..self }
     }

@@ -34,8 +34,9 @@ pub struct Bounds {
 /// gossip message still fits.
 pub const BOUNDS: Bounds = Bounds { total: 32 * 1024 * 1024, per_peer: 16 * 1024 * 1024, base: 16 * 1024 };
 
-/// Limits of a validation queue for messages that we only relay, which come in bursts. It holds about 60,000
-/// messages, 15,000 per peer. The total is four times the number of selection proofs in a mainnet slot.
+/// Size limits of a validation queue for messages that we only relay: about 60,000 messages, and 15,000 per
+/// peer. Such messages come in bursts, so the queue can hold all selection proofs of a mainnet slot four
+/// times over.
 pub const RELAY_BOUNDS: Bounds = Bounds { total: 64 * 1024 * 1024, per_peer: 16 * 1024 * 1024, base: 512 };
 
 /// The queue limit that caused a message to be dropped.
@@ -79,8 +80,8 @@ impl<K: Eq + Hash + Clone, L: Default> RoundRobin<K, L> {
         taken
     }
 
-    /// Returns the key of the queue with the greatest `weight`. Ties go to the queue that would be served
-    /// last.
+    /// Returns the key of the largest queue, as measured by `weight`. Of equally large queues, picks the one
+    /// that would be served last.
     fn largest_queue_key(&self, weight: impl Fn(&L) -> usize) -> Option<K> {
         let lanes = self.order.iter().filter_map(|key| Some((weight(self.lanes.get(key)?), key)));
         lanes.max_by_key(|(weight, _)| *weight).map(|(_, key)| key.clone())
@@ -129,7 +130,8 @@ impl<D: Eq + Hash + Clone, T> PeerQueue<D, T> {
         popped
     }
 
-    /// Removes the newest message of the duty that has the most bytes queued.
+    /// Evicts the newest message of the duty that has the most bytes queued. Returns it with its weight in
+    /// bytes.
     fn evict_newest(&mut self) -> Option<(T, usize)> {
         let duty = self.duties.largest_queue_key(|lane| lane.weight)?;
         let lane = self.duties.lanes.get_mut(&duty)?;
@@ -193,7 +195,8 @@ impl<P: Eq + Hash + Clone, D: Eq + Hash + Clone, T> FairQueue<P, D, T> {
         self.weight == 0
     }
 
-    /// Returns `true` if fewer than about `SHORT_QUEUE_MESSAGES` messages are queued.
+    /// Returns `true` if the queue is short, meaning that it holds fewer than about `SHORT_QUEUE_MESSAGES`
+    /// messages.
     #[must_use]
     pub fn is_short(&self) -> bool {
         self.weight < SHORT_QUEUE_MESSAGES * self.bounds.base

@@ -17,7 +17,8 @@ pub trait SignerKeys {
     fn keys_of(&self, committee: CommitteeId, signers: &[OperatorId]) -> Result<Arc<CommitteeKeys>, Refusal>;
 }
 
-/// Validates a gossip message and, if it is accepted, records it in `seen`. `now` is the current slot.
+/// Validates a signed gossip message: applies the SSV validation rules and verifies its RSA signatures. An
+/// accepted message is recorded in `seen`. `now` is the current slot.
 ///
 /// Blocks while it verifies the RSA signatures (12 microseconds each), so run it on the crypto pool. `seen`
 /// is locked briefly twice, never during decoding, hashing or verification.

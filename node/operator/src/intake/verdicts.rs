@@ -149,17 +149,19 @@ fn forwarding_urgency(role: RunnerRole, kind: MessageKind, is_own: bool) -> Urge
         (RunnerRole::Proposer, _) if is_own => Urgency::Now,
         (RunnerRole::Proposer, _) => Urgency::High,
         (RunnerRole::ValidatorRegistration | RunnerRole::VoluntaryExit, _) => unhurried,
-        // A committee's batched selection proofs must be forwarded fairly soon, because the Go node sends
-        // them as late as a third into the slot. Forwarding them is cheap: each operator sends only one such
-        // message.
+        // Forward a committee's batched selection proofs with medium urgency. The Go node sends them as late
+        // as a third into the slot, which leaves less time until aggregation. This costs little, since each
+        // operator sends only one batch.
         (RunnerRole::AggregatorCommittee, MessageKind::PreConsensus) => Urgency::Medium,
-        // Selection proofs are sent at the start of the slot, but not needed until two thirds into it.
+        // Forwarding selection proofs is not urgent: they are sent at the start of the slot, but not needed
+        // until two thirds into it.
         (_, MessageKind::PreConsensus) if aggregates => unhurried,
         _ if is_own => Urgency::High,
-        // A decided message only repeats commits that have already been forwarded.
+        // Forwarding a decided message is not urgent, because it only repeats commits that were already
+        // forwarded one by one.
         (_, MessageKind::Decided) => Urgency::Low,
-        // Forward small QBFT messages quickly. Any delay is paid three times (proposal, prepare and commit)
-        // before the committee can sign.
+        // Forward small QBFT messages quickly. Consensus has three consecutive steps (proposal, prepare and
+        // commit), and a forwarding delay slows down each of them.
         (_, MessageKind::Round(bytes)) if !aggregates && bytes < IDONTWANT_FROM => Urgency::High,
         _ => Urgency::Medium,
     }

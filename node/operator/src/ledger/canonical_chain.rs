@@ -73,7 +73,7 @@ impl CanonicalChain {
         self.blocks.first_key_value().is_some_and(|(first, _)| *first <= slot)
     }
 
-    /// Returns `true` if the chain has a block in the slots `from..to`.
+    /// Returns `true` if a canonical block is known in the slots `from..to`.
     pub(crate) fn has_block_between(&self, from: Slot, to: Slot) -> bool {
         from < to && self.blocks.range(from..to).next().is_some()
     }

@@ -139,8 +139,8 @@ impl InclusionResult {
     }
 }
 
-/// Checks which of our duties the newest canonical block includes. Holds the block and the chain data that
-/// this needs.
+/// Checks which of our duties the newest canonical block includes. Holds that block, the recent canonical
+/// block roots and the beacon committees.
 #[derive(Clone, Copy)]
 pub(crate) struct InclusionCheck<'a> {
     pub block: &'a Block,
@@ -223,8 +223,8 @@ impl InclusionCheck<'_> {
         self.result_if_included(self.block.slot == duty.slot && self.block.proposer == duty.validator_index)
     }
 
-    /// Returns the result "included in this block, without warnings" if `is_in` is `true`, and otherwise
-    /// `None`.
+    /// Returns the result for a duty that this block includes, without warnings. Returns `None` if `is_in`
+    /// (whether the block includes the duty) is `false`.
     fn result_if_included(&self, is_in: bool) -> Option<InclusionResult> {
         is_in.then(|| InclusionResult { included: Some(inclusion_for(self.block)), warnings: Vec::new() })
     }
@@ -265,8 +265,9 @@ pub(crate) fn finalize_record(
     if record.included.is_some() {
         figures.include(record.role);
     } else if record.outcome != Outcome::Submitted {
-        // A duty that was not submitted is not expected on chain, so remove its inclusion warnings. Keep
-        // `Reassigned` (a reorg moved the validator's duty), which may explain the failure.
+        // A duty that was not submitted is not expected on chain, so remove the warnings about its inclusion.
+        // Keep only the `Reassigned` warning: it says that a reorg changed the validator's assignment, which
+        // may explain why the duty failed.
         record.warnings.retain(|name| !is_inclusion_warning(name) || name == Warning::Reassigned.name());
     } else if !record.warnings.iter().any(|name| is_inclusion_warning(name))
         && let Some(missing) = not_included_warning(record, window)
@@ -280,8 +281,8 @@ pub(crate) fn finalize_record(
     record.warnings.len() != before
 }
 
-/// Returns `true` if the named warning is about a duty's inclusion on chain, or is unknown. Only such
-/// warnings may be replaced when a later block is checked.
+/// Returns `true` if the named warning is about a duty's inclusion on chain. Unknown names count too. Such
+/// warnings are replaced when a later block is checked, whereas warnings from running the duty are kept.
 fn is_inclusion_warning(name: &str) -> bool {
     Warning::from_name(name).is_none_or(Warning::is_of_chain)
 }

@@ -38,8 +38,8 @@ const MAX_WALK_BACK_BLOCKS: usize = 16;
 /// The number of slots whose beacon committees are cached. On mainnet, the committees of one slot have about
 /// 30,000 validators.
 const CACHED_COMMITTEE_SLOTS: usize = 8;
-/// Number of slots to wait after a duty before late changes to its records are written to the journal. By
-/// then, all of the duty's messages have arrived.
+/// Number of slots after a duty by which all of its messages have normally arrived. Late changes to the
+/// duty's record, such as message arrival times, are written to the journal only after this delay.
 const SETTLE_SLOTS: u64 = 2;
 /// The check of a new head block for our duties is delayed by 1/24 of a slot. Attestation duties start on the
 /// same head event, and should get the beacon node and the CPU first.
@@ -48,8 +48,8 @@ const HEAD_DELAY_SLOT_DIVISOR: u64 = 24;
 /// enough, since the block that skipped ours may itself be reorged out.
 const LOST_AFTER_BLOCKS: usize = 2;
 
-/// Provides the blocks and beacon committees needed to check the inclusion of our duties. If a method returns
-/// `None`, the check that needs its data is skipped or retried.
+/// A source of the blocks and beacon committees needed to check whether our duties were included on chain.
+/// Its methods return `None` if the data cannot be fetched.
 pub(crate) trait BlockSource: Send + Sync + 'static {
     /// Fetches the block with this root.
     fn fetch_block(&self, root: Root) -> impl Future<Output = Option<Block>> + Send;
@@ -57,7 +57,7 @@ pub(crate) trait BlockSource: Send + Sync + 'static {
     /// Fetches the beacon committees of `slot`.
     fn fetch_committees(&self, slot: Slot) -> impl Future<Output = Option<Committees>> + Send;
 
-    /// Checks whether the block's execution payload pays one of the addresses in `owed_to`.
+    /// Returns the block's payout: whether its execution payload pays one of the addresses in `owed_to`.
     fn payout(
         &self,
         root: Root,
@@ -86,7 +86,8 @@ impl BlockSource for BeaconNodes {
             .ok()
     }
 
-    /// Asks the beacon nodes whether the block's execution payload pays one of the addresses in `owed_to`.
+    /// Fetches the block's payout from the beacon nodes: whether its execution payload pays one of the
+    /// addresses in `owed_to`.
     async fn payout(&self, root: Root, slot: Slot, owed_to: &[Address]) -> Option<Payout> {
         let payout = BeaconNodes::payout(self, root, slot, owed_to).await;
         payout
@@ -281,8 +282,8 @@ impl<B: BlockSource> InclusionTracker<B> {
             && self.ledger.has_unincluded_attestation(slot)
             && let Some(committees) = self.blocks.fetch_committees(slot).await
         {
-            // Evict the cache entry that was fetched longest ago, rather than the one with the oldest slot. A
-            // block may still include a late attestation for that slot.
+            // Evict the beacon committees that were fetched longest ago, rather than those of the oldest
+            // slot. An old slot's committees are still needed while blocks include late attestations for it.
             self.committees.truncate(CACHED_COMMITTEE_SLOTS.saturating_sub(1));
             self.committees.push_front((slot, committees));
         }
@@ -309,8 +310,9 @@ impl<B: BlockSource> InclusionTracker<B> {
     /// that are an epoch old. Returns the (slot, committee) pairs to write to the journal.
     fn on_slot(&mut self, now: Slot) -> Vec<(Slot, CommitteeId)> {
         let due = now.saturating_sub(self.clock.slots_per_epoch().saturating_add(SETTLE_SLOTS));
-        // If our clock was ahead and has been set back, we may have finalized the duty records of slots that
-        // are still in the future. Lower `closed`, so that those slots are finalized again.
+        // If our clock was ahead and has been set back, `closed` (the last slot whose duty records were
+        // finalized) may be in the future. Lower it, so that the duties of the coming slots are finalized
+        // too.
         self.closed = self.closed.min(Some(now.saturating_sub(1)));
         let next = self.closed.map_or(due, Slot::next).max(now.saturating_sub(Ledger::SLOTS));
         for slot in (next.get()..=due.get()).map(Slot) {
@@ -334,8 +336,8 @@ impl<B: BlockSource> InclusionTracker<B> {
         unwritten
     }
 
-    /// Returns `true` if enough canonical blocks ([`LOST_AFTER_BLOCKS`]) follow `slot` to declare its
-    /// proposal lost. All blocks from `slot` on must be known.
+    /// Returns `true` if at least [`LOST_AFTER_BLOCKS`] canonical blocks follow `slot`, and we know every
+    /// block since then. A proposal of `slot` that is still not canonical then counts as lost.
     fn has_enough_later_blocks(&self, slot: Slot) -> bool {
         let tip = self.window.tip_slot().unwrap_or(slot);
         let later = (slot.next().get()..=tip.get()).map(Slot);
@@ -349,8 +351,8 @@ fn is_lost_proposal(record: &DutyRecord) -> bool {
     record.warnings.iter().any(|name| name == Warning::NotCanonical.name())
 }
 
-/// Adds a warning to a block proposal that was submitted but is not canonical. Returns `true` if the warning
-/// is new. A reorg that restores the block clears it.
+/// Flags a block proposal as lost, by adding a warning to its record, if it was submitted but is not
+/// canonical. Returns `true` if the warning is new. A reorg that restores the block clears the warning.
 fn flag_lost_proposal(record: &mut DutyRecord) -> bool {
     let is_news = (record.role, record.outcome) == (DutyRole::Proposer, Outcome::Submitted)
         && record.included.is_none()

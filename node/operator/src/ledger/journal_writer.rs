@@ -51,8 +51,8 @@ impl RecordStorage for DutyLog {
     }
 }
 
-/// A message that wakes the journal writer task. `Some` also requests a flush, and its sender is notified
-/// when the flush is done.
+/// A message that wakes the journal writer task. `Some` also requests an immediate flush, and holds the
+/// channel on which the task reports that the flush is done.
 type Wakeup = Option<oneshot::Sender<()>>;
 
 /// The (slot, committee) pairs whose duty records are waiting to be written to the journal.
@@ -139,13 +139,14 @@ impl JournalWriter {
         }
     }
 
-    /// Sets whether the journal is written less often, in order to leave CPU time to duties.
+    /// Turns throttling on or off. While throttled, the journal is written less often, to leave CPU time for
+    /// duties.
     pub(crate) fn set_throttled(&self, is_throttled: bool) {
         self.waiting.is_throttled.store(is_throttled, Ordering::Relaxed);
     }
 
-    /// Returns the number of journal writes that were dropped, because the queue was full or because of a
-    /// bug.
+    /// Returns the number of journal writes that were dropped, either because the queue was full or because
+    /// the write failed with an encoding error or a panic.
     pub(crate) fn dropped_writes(&self) -> u64 {
         self.waiting.dropped_writes.load(Ordering::Relaxed)
     }

@@ -24,13 +24,14 @@ const MAX_ROUNDS: usize = 16;
 /// always set to the default, so that the key does not depend on the fork.
 pub(crate) type MessageTimesKey = (Slot, MessageId);
 
-/// Returns the key under which the arrival times of messages with this slot and id are stored.
+/// Returns the key of the duty runner with this slot and message id. Its message arrival times are stored
+/// under that key.
 pub(crate) fn runner_key(slot: Slot, id: &MessageId) -> MessageTimesKey {
     (slot, MessageId::new(DomainType::default(), id.role(), &id.executor()))
 }
 
-/// Returns the keys under which the message arrival times of this record's duty may be stored, one per
-/// possible runner role.
+/// Returns the key of each duty runner that may perform this record's duty. The duty's message arrival times
+/// are stored under one of them.
 pub(crate) fn runner_keys(record: &DutyRecord) -> impl Iterator<Item = MessageTimesKey> + use<> {
     let domain = DomainType::default();
     let (slot, committee, validator) = (record.slot, record.committee_id, record.public_key);

@@ -3,7 +3,8 @@
 use journal::{DutyRecord, DutyRole};
 use types::{CommitteeId, RunnerRole, Slot, ValidatorIndex};
 
-/// Selects the duty records that one duty runner updates: by slot, committee, role and optionally validator.
+/// The scope of a duty runner: the slot, committee, role and optional validator that select the duty records
+/// that it updates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Scope {
     pub slot: Slot,

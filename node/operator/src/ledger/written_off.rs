@@ -11,7 +11,7 @@ use types::{CommitteeId, Slot};
 
 use super::Ledger;
 
-/// Marks a committee as inactive, so that its failed duties are expected and raise no alert.
+/// An exemption from alerts for an inactive committee, whose duties are expected to fail.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct AlertExemption {
     /// The slot in which the inactive committee became active again. Its alert exemption is kept after that
@@ -36,7 +36,7 @@ impl AlertExemptions {
 }
 
 impl Ledger {
-    /// Sets the inactive committees, whose failed duties raise no alert. Each `bool` is `true` if the node
+    /// Mutes the alerts about failed duties for these inactive committees. Each `bool` is `true` if the node
     /// operator has acknowledged that the committee is inactive.
     pub(crate) fn mute_alerts_for(&self, committees: impl Iterator<Item = (CommitteeId, bool)>, now: Slot) {
         let AlertExemptions(all) = &mut self.inner.lock().alert_exemptions;

@@ -9,8 +9,8 @@ use crate::ledger::Ledger;
 use crate::ledger::scope::Scope;
 
 impl Ledger {
-    /// Records and logs a fault in a block that a QBFT leader proposed. Each kind of flaw counts once per
-    /// leader and duty.
+    /// Records and logs a fault (wrong parent, wrong fee recipient or missed payment) in a block that a QBFT
+    /// leader proposed. Each kind of fault counts once per leader and duty.
     pub(crate) fn record_block_fault(&self, scope: Scope, fault: BlockFault) {
         let mut inner = self.inner.lock();
         let mut entries = inner.slots.get_mut(&scope.slot).into_iter().flatten();
@@ -32,7 +32,8 @@ impl Ledger {
         );
     }
 
-    /// Returns the number of faulty blocks since the node started, by leader and flaw.
+    /// Returns the number of faults found in proposed blocks since the node started, by QBFT leader and kind
+    /// of fault, such as a wrong fee recipient.
     pub(crate) fn block_fault_counts(&self) -> Vec<((OperatorId, Flaw), u64)> {
         self.inner.lock().wrong_blocks.iter().map(|(key, count)| (*key, *count)).collect()
     }

@@ -68,14 +68,14 @@ impl DryRun {
         }
     }
 
-    /// Sets the range of slots whose duties the dry run simulates and evaluates. The range must start at
-    /// least two slots in the future.
+    /// Sets the slots that the dry run judges, meaning that it simulates their duties and records the
+    /// outcomes. The range must start at least two slots in the future.
     pub fn judge(&self, slots: Range<Slot>) {
         *self.slots.lock() = slots;
     }
 
-    /// Returns the dry run's results so far: counts of duty outcomes, causes of failure and beacon node
-    /// response times.
+    /// Returns the dry run's tally (results so far): counts of duty outcomes, causes of failure and beacon
+    /// node response times.
     #[must_use]
     pub fn tally(&self) -> Tally {
         Tally { dropped: self.collector.lock().dropped_count(), ..self.tally.lock().clone() }
@@ -184,8 +184,8 @@ impl DryRunTask {
             statuses: &node.statuses.all(),
             duty_cache: &node.duty_cache,
             proposals: &self.run.proposals,
-            // Include newly registered validators that we could not sign for yet, since the other operators
-            // may already attest for them.
+            // Plan attestations even for newly registered validators, for which a real node would still wait
+            // before signing. The other operators may already attest for them.
             may_attest: &|_, epoch| epoch > Epoch(0),
             may_propose: &|_, _| true,
         };
@@ -223,8 +223,9 @@ impl DryRunTask {
         }
     }
 
-    /// Records the committee duties and proposals for which no decision arrived. If the chain includes the
-    /// duty, it counts as missed: the committee decided, but the decision did not reach this node.
+    /// Records the outcome of committee duties and proposals for which no QBFT decision arrived. If a block
+    /// includes the duty, the committee must have decided without this node receiving it, so the duty counts
+    /// as missed. Otherwise it is excused.
     fn record_undecided_duties(&self, state: &SlotState, decided: &HashSet<(CommitteeId, RunnerRole)>) {
         let records = self.node.ledger.of_slot(state.slot).unwrap_or_default();
         let done = records.iter().filter(|record| record.included.is_some());

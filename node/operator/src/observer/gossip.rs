@@ -54,8 +54,9 @@ impl MessageHandler for GossipHandler {
         if !self.is_own(id) || Probe::parse(&message.ssv_message).is_some() {
             return;
         }
-        // Record the signer as online no later than in the next slot. Proposer preferences name a future
-        // slot, and do not show that their signer will be online then.
+        // Record the signer as online in the message's slot, but cap that at the next slot. Proposer
+        // preferences are for a slot far in the future, and do not show that their signer will be online
+        // then.
         guards.quorums.record_message(&candidate, slot.min(clock.slot().next()));
         let micros = clock.micros_into(slot, unix_micros());
         if let Some(dry_run) = &self.dry_run {

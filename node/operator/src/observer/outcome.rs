@@ -5,8 +5,8 @@ use duty::{End, FailureReason};
 use journal::{DutyRecord, DutyRole, quorum_time};
 use types::Slot;
 
-/// Number of slots after which an observed proposal or sync committee message counts as failed if it is not
-/// on chain. One of these slots allows time to fetch and check the block.
+/// Number of slots after which an observed proposal or sync committee message counts as failed, if no quorum
+/// signed it and no block includes it. This includes one slot for fetching and checking the block.
 const INCLUSION_TIMEOUT_SLOTS: u64 = 3;
 
 /// Fills in when each step of the duty (proposal, decision, signature quorums) happened, from the observed

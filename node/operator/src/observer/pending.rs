@@ -24,8 +24,8 @@ use crate::state::directory::Directory;
 /// A validator that was registered or reactivated in epoch N attests and proposes from epoch N + 2 on.
 const WAITING_EPOCHS: u64 = 2;
 
-/// If an observed committee duty has no QBFT decision after this many slots, it counts as a failure in the
-/// committee's health.
+/// If an observed committee duty has no QBFT decision after this many slots, the observer records that the
+/// committee failed to reach consensus.
 const UNDECIDED_AFTER_SLOTS: u64 = 2;
 
 /// Number of slots that an observer waits after a beacon node outage before it marks duties as failed. This
@@ -72,8 +72,9 @@ impl PendingDuties {
         loop {
             let next = clock.next_slot();
             clock.try_sleep_until(clock.start_of(next)).await;
-            // Pause while no beacon node is ready. Without the chain, an observer cannot tell a missed duty
-            // from one whose gossip it did not receive.
+            // Pause the tracking of duties while no beacon node is ready. Without seeing the blocks, an
+            // observer cannot tell whether a duty was missed or whether only its gossip messages failed to
+            // arrive.
             ready_slots = if beacon.status().is_ready() { ready_slots.saturating_add(1) } else { 0 };
             if ready_slots > CATCH_UP_SLOTS && clock.now() == Some(next) {
                 self.schedule_slot(next);

@@ -69,8 +69,8 @@ impl<B: BlockSource> InclusionTracker<B> {
     }
 
     /// Returns `true` if we have yet to check that the committee's block in `slot` paid its fee recipient.
-    /// The journal write of the block's inclusion waits for this check, so that a missed payment is stored
-    /// with it.
+    /// Until then, the block's inclusion is not written to the journal, so that a single write also records
+    /// any missed payment.
     pub(super) fn awaits_payment_check(&self, slot: Slot, committee: CommitteeId) -> bool {
         self.unchecked.get(&slot).is_some_and(|payment| payment.committee == committee)
     }
@@ -114,8 +114,8 @@ impl<B: BlockSource> InclusionTracker<B> {
     /// Determines whether the block paid the owner's fee recipient, fetching its execution payload if
     /// necessary.
     async fn look_up_payment(&self, record: &DutyRecord, root: Root) -> PaymentCheck {
-        // If our proposal duty is still running, check the payment again later. The other operators may have
-        // published the block before we received the decided value.
+        // If our proposal duty is still running, check the fee recipient's payment again later. The other
+        // operators may have published the block before we received the decided value, which the check needs.
         let undecided =
             if record.outcome == Outcome::Running { PaymentCheck::NotKnown } else { PaymentCheck::Nothing };
         let Some(block) = record.block.as_ref().filter(|block| !block.owed_to.is_empty()) else {
@@ -136,8 +136,9 @@ impl<B: BlockSource> InclusionTracker<B> {
                 return PaymentCheck::Unpaid(block.fee_recipient.unwrap_or_default());
             }
             (true, None) => return undecided,
-            // Fetch the payload to see who was paid. Before Gloas there is no bid, and from Gloas on a
-            // self-built payload need not match its bid.
+            // Fetch the execution payload to see who received the fees. Before Gloas, only the payload shows
+            // this. From Gloas on, a self-built payload may name a different fee recipient than the bid in
+            // its block.
             (false, _) | (true, Some(Origin::Local)) => {}
         }
         match self.blocks.payout(root, record.slot, &block.owed_to).await {

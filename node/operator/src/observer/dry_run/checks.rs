@@ -41,8 +41,9 @@ impl DryRunTask {
     pub(super) async fn check_decision(&self, state: &SlotState, decision: Decision) {
         let (plan, role) = (state.plans.get(&decision.committee), decision.id.role());
         if role == RunnerRole::Committee {
-            // Skip a committee for which we planned no duty. `compare_attesters` reports duties that we
-            // overlooked, using the signatures of the operator's production node.
+            // Ignore the decision of a committee for which the dry run planned no duty. If it should have
+            // planned one, `compare_attesters` notices that the operator's production node signed for it, and
+            // reports it.
             if let Some(plan) = plan.filter(|plan| !plan.committee_duties.is_empty()) {
                 self.check_committee_duty(state, plan, &decision).await;
             }
@@ -112,8 +113,8 @@ impl DryRunTask {
         }
     }
 
-    /// Returns the objects that we would sign for a decided block, aggregate or contribution. Fails if the
-    /// decided value is invalid or a safety check forbids signing.
+    /// Returns a signing task for each block, aggregate or contribution in a decided value. Fails if the
+    /// value is invalid, the chain's fork is unknown, or our clock is ahead of the chain.
     fn signing_tasks(
         &self,
         state: &SlotState,
@@ -143,8 +144,8 @@ impl DryRunTask {
             .map_err(|refusal| Failure::value_refused(refusal.to_string()))
     }
 
-    /// Applies the signer's safety checks to a decided block, aggregate or contribution. For a block, also
-    /// records its slot in the dry run's simulated slashing protection.
+    /// Simulates signing a decided block, aggregate or contribution by applying the signer's safety checks.
+    /// For a block, also raises the dry run's simulated slashing protection watermark to its slot.
     fn simulate_signing(&self, state: &SlotState, task: &ShareTask, role: DutyRole) -> DutyResult {
         if task.object.head().is_some_and(|head| self.beacon.is_unverified(head)) {
             return Err(Failure::safety_refusal(FailureReason::HeadUnverified));
@@ -175,8 +176,9 @@ impl DryRunTask {
         Ok(())
     }
 
-    /// Checks that the validator may sign attestations and blocks. Fails if it was registered too recently,
-    /// or if our copy of the SSV registry is too old.
+    /// Checks that the validator may sign slashable messages (attestations and blocks). Fails if it was
+    /// registered in this or the previous epoch, or if our copy of the SSV registry is too stale to allow
+    /// signing.
     fn check_may_sign_slashable(&self, state: &SlotState, validator: &PublicKeyBytes) -> DutyResult {
         let rules = self.node.clock.rules();
         if !is_past_waiting_period(&state.directory, rules, validator, rules.network.epoch_of(state.slot)) {
@@ -203,7 +205,8 @@ impl DryRunTask {
     }
 
     /// Returns when a QBFT round ends, in milliseconds into the slot. For a block proposal, returns the end
-    /// of the slot, because only the participants know when its rounds started.
+    /// of the slot instead: its round timers start when each operator enters the round, which a dry run
+    /// cannot see.
     pub(super) fn round_end_ms(&self, slot: Slot, role: RunnerRole, round: Round) -> u64 {
         let rules = self.node.clock.rules();
         match rules.round_end(slot, role, round) {
@@ -223,8 +226,8 @@ impl DryRunTask {
         Err(Failure::new(Outcome::Late, "decision_late", detail))
     }
 
-    /// Compares the validator registrations and proposer preferences that we would sign with those that the
-    /// operator's production node signed. These duties skip consensus, so they succeed only if a quorum of
+    /// Compares our signing roots for validator registrations and proposer preferences with those that the
+    /// operator's production node signed. These duties have no consensus, so they succeed only if a quorum of
     /// operators independently builds the same message.
     pub(super) fn compare_signing_roots(&self, state: &SlotState, signing_roots: &SigningRoots) {
         let guess = |duty: &ValidatorDuty, domain| {
@@ -262,9 +265,8 @@ fn check_beacon_vote(data: &LocalAttestationData, value: &[u8]) -> DutyResult {
     BeaconVoteCheck::new(data).check(value).map_err(|refusal| Failure::value_refused(refusal.reason))
 }
 
-/// Fails if the operator's production node signed a different validator registration or proposer preference
-/// than we would. A difference only in the gas limit is allowed if we have none configured, since we would
-/// adopt the committee's.
+/// Checks that our validator registration or proposer preferences match what the operator's production node
+/// signed. The gas limit may differ if we have none configured, since we would then adopt the committee's.
 fn check_matches_production(difference: Option<Difference>, follows_gas_limit: bool) -> DutyResult {
     match difference {
         None => Ok(()),

@@ -63,8 +63,8 @@ pub(super) struct DecisionCollector {
     operator: OperatorId,
     slots: BTreeMap<Slot, SlotMessages>,
     /// The signing roots of the validator registrations and proposer preferences that the operator's
-    /// production node signed. They are stored outside `slots`, because proposer preferences arrive up to two
-    /// epochs before their slot.
+    /// production node signed. They are kept apart from the per-slot messages, because proposer preferences
+    /// arrive up to two epochs before we start collecting for their slot.
     signing_roots: BTreeMap<(Slot, ValidatorIndex, DutyRole), Root>,
     dropped: u64,
 }

@@ -33,8 +33,9 @@ const GRACE_SLOT_DIVISOR: u64 = 2;
 
 /// The beacon vote that our own beacon nodes would attest to.
 pub(super) struct OwnBeaconVote {
-    /// The attestation data from our beacon nodes. If the request failed, it is the data of an earlier slot
-    /// of the epoch. A real node uses the same fallback when it is not the QBFT leader.
+    /// The attestation data from our beacon nodes, against which decided beacon votes are checked. If the
+    /// request failed, the data of an earlier slot of the epoch is used, as it is on a real node that is not
+    /// the QBFT leader.
     pub view: Result<LocalAttestationData, Failure>,
     /// `Ok` if the beacon node's attestation data arrived before the first QBFT round ended.
     pub in_time: DutyResult,
@@ -53,8 +54,8 @@ impl DryRunTask {
         state.own_beacon_vote.get_or_init(|| Box::pin(self.fetch_beacon_vote(state.slot))).await
     }
 
-    /// Fetches attestation data when a real node would, on the head event or when attestations are due, and
-    /// notes whether it came in time.
+    /// Fetches our beacon vote (the attestation data) and records whether it arrived in time. Like a real
+    /// node, sends the request on the slot's head event, or when attestations are due.
     async fn fetch_beacon_vote(&self, slot: Slot) -> OwnBeaconVote {
         let (clock, mut heads) = (&self.node.clock, self.heads.clone());
         let (start, length) = (clock.start_of(slot), clock.slot_millis());
@@ -101,9 +102,9 @@ impl DryRunTask {
         }
     }
 
-    /// Tests whether our beacon nodes can serve the aggregates and contributions that the committee decided
-    /// on, as they must when we lead a QBFT round. Requests are sent only during the duty's slot, since
-    /// beacon nodes do not keep the data longer.
+    /// Requests the decided aggregates and contributions from our beacon nodes, to test that they could
+    /// supply them if we were the QBFT leader. Requests are sent only during the duty's slot, since beacon
+    /// nodes do not keep the data longer.
     pub(super) async fn request_aggregates(
         &self,
         state: &SlotState,
@@ -164,8 +165,9 @@ impl DryRunTask {
         }
     }
 
-    /// Returns `true` if no SSV validator proposes in this slot or an adjacent one, and `false` if the
-    /// proposers are unknown. Other operators' validators count too, because they may share our beacon node.
+    /// Returns `true` if no SSV validator proposes in this slot or an adjacent one, so that a test block
+    /// request cannot disturb a real proposal. Other operators' validators count too, because they may share
+    /// our beacon node. Returns `false` if the proposers are unknown.
     pub(super) fn is_far_from_proposals(&self, SlotState { slot, directory, .. }: &SlotState) -> bool {
         [slot.saturating_sub(1), *slot, slot.next()].into_iter().all(|slot| {
             let proposers = self.node.duty_cache.proposers(self.node.clock.epoch_of(slot), slot);
@@ -190,8 +192,8 @@ impl DryRunTask {
     }
 }
 
-/// Returns the beacon node request for the aggregate or contribution that `task` signs, or `None` for other
-/// objects.
+/// Returns the beacon node request for the aggregate or sync contribution that `task` signs, or `None` if it
+/// signs anything else.
 fn aggregate_request(task: &ShareTask, plan: &Plan) -> Option<AggregateRequest> {
     if let ShareObject::Contribution(signed) = &task.object {
         let subcommittee = match &**signed {

@@ -25,12 +25,13 @@ types::named_enum! {
         Refused => "refused",
         /// The other operators performed the duty, but this node lacked data for it.
         Missed => "missed",
-        /// No operator could have performed the duty, or it is skipped by design.
+        /// The duty does not count against this node: no operator could have performed it, or it is skipped
+        /// on purpose, for example for a newly registered validator.
         Excused => "excused",
     }
 }
 
-/// The kinds of request that a dry run sends to the beacon nodes.
+/// A *question* is a kind of request that a dry run sends to the beacon nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Question {
     /// The attestation data of a slot.
@@ -59,7 +60,7 @@ impl Question {
     }
 }
 
-/// Statistics of the beacon nodes' responses to one kind of request.
+/// Statistics of the beacon nodes' answers (responses) to one kind of request.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Answers {
     /// The number of requests sent.
@@ -85,7 +86,8 @@ pub struct Cause {
     pub detail: String,
 }
 
-/// The results of a dry run: counts of duty outcomes, causes of failure and beacon node response times.
+/// The tally (results) of a dry run: counts of duty outcomes, causes of failure and beacon node response
+/// times.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Tally {
     /// The number of slots that have been simulated completely.
