@@ -46,13 +46,8 @@ pub(crate) mod sign_only {
     pub use crate::sign_only::MAX_PREFERENCES as MOST_PREFERENCES;
 }
 
-impl crate::LocalAttestationData {
-    /// Deprecated alias of [`Self::with_all_watermarks`], kept for compatibility with earlier releases. Pairs
-    /// a beacon vote with all the given slashing protection watermarks.
-    #[doc(hidden)]
-    pub fn whole(vote: impl Into<crate::AnyBeaconVote>, watermarks: Vec<crate::Watermark>) -> Self {
-        Self::with_all_watermarks(vote, watermarks)
-    }
+types::renamed_methods! { crate::LocalAttestationData:
+    whole => with_all_watermarks(vote: impl Into<crate::AnyBeaconVote>, watermarks: Vec<crate::Watermark>) -> Self;
 }
 
 impl Setup {
@@ -74,12 +69,8 @@ impl crate::runner::RunnerSetup {
 }
 
 #[cfg(feature = "restore")]
-#[doc(hidden)]
-impl crate::Runner {
-    /// Deprecated alias of [`Self::into_previous_duty`], kept for compatibility with earlier releases.
-    pub fn into_past(self) -> crate::runner::PreviousDuty {
-        self.into_previous_duty()
-    }
+types::renamed_methods! { crate::Runner:
+    into_past => into_previous_duty(self: Self) -> crate::runner::PreviousDuty;
 }
 
 #[doc(hidden)]
@@ -90,15 +81,7 @@ impl crate::runner::Plan {
     }
 }
 
-#[doc(hidden)]
-impl crate::CommitteeRunner {
-    /// Deprecated alias of [`Self::new_reusing`], kept for compatibility with earlier releases.
-    pub fn after(earlier: Controller, setup: Setup, duty: CommitteeDuty) -> Result<Self, Refusal> {
-        Self::new_reusing(earlier, setup, duty)
-    }
-
-    /// Deprecated alias of [`Self::pending_failures`], kept for compatibility with earlier releases.
-    pub fn obstacles(&self) -> impl Iterator<Item = crate::FailureReason> {
-        self.pending_failures()
-    }
+types::renamed_methods! { crate::CommitteeRunner:
+    after => new_reusing(earlier: Controller, setup: Setup, duty: CommitteeDuty) -> Result<Self, Refusal>;
+    obstacles => pending_failures(self: &Self) -> impl Iterator<Item = crate::FailureReason>;
 }

@@ -92,23 +92,12 @@ pub use SubnetActivity as Hearing;
 #[doc(hidden)]
 pub use SubnetSilence as Unheard;
 
-#[doc(hidden)]
-impl DirectoryBuilder {
-    /// Deprecated alias of [`Self::build`], kept for compatibility with earlier releases.
-    pub fn survey(&mut self, set: &registry::ValidatorSet) -> std::sync::Arc<Directory> {
-        self.build(set)
-    }
+types::renamed_methods! { DirectoryBuilder:
+    survey => build(self: &mut Self, set: &registry::ValidatorSet) -> std::sync::Arc<Directory>;
 }
 
-#[doc(hidden)]
-impl Overview {
-    /// Deprecated alias of [`Self::subnet_activity`], kept for compatibility with earlier releases.
-    pub fn hearing(
-        &self,
-        fork: types::SsvFork,
-    ) -> std::collections::BTreeMap<types::SubnetId, SubnetActivity> {
-        self.subnet_activity(fork)
-    }
+types::renamed_methods! { Overview:
+    hearing => subnet_activity(self: &Self, fork: types::SsvFork) -> std::collections::BTreeMap<types::SubnetId, SubnetActivity>;
 }
 
 #[doc(hidden)]
@@ -117,33 +106,15 @@ impl dry_run::DryRun {
     pub const PATIENCE_SLOTS: u64 = Self::DECISION_TIMEOUT_SLOTS;
 }
 
-#[doc(hidden)]
-impl ShareArmer {
-    /// Deprecated alias of [`Self::retry_pending`], kept for compatibility with earlier releases.
-    pub fn look(&self) -> Result<(), vault::HistoryError> {
-        self.retry_pending()
-    }
+types::renamed_methods! { ShareArmer:
+    look => retry_pending(self: &Self) -> Result<(), vault::HistoryError>;
 }
 
-#[doc(hidden)]
-impl ClockState {
-    /// Deprecated alias of [`Self::next_state`], kept for compatibility with earlier releases.
-    pub fn after(self, nodes: &[beacon::ClockOffset]) -> Self {
-        self.next_state(nodes)
-    }
-
-    /// Deprecated alias of [`Self::exceeds_gossip_disparity`], kept for compatibility with earlier releases.
-    #[must_use]
-    pub fn is_unfit(&self) -> bool {
-        self.exceeds_gossip_disparity()
-    }
+types::renamed_methods! { ClockState:
+    after => next_state(self: Self, nodes: &[beacon::ClockOffset]) -> Self;
+    is_unfit => exceeds_gossip_disparity(self: &Self) -> bool;
 }
 
-#[doc(hidden)]
-impl Conductor {
-    /// Deprecated alias of [`Self::duplicate_instance`], kept for compatibility with earlier releases.
-    #[must_use]
-    pub fn second_copy(&self) -> tokio::sync::watch::Receiver<Option<DuplicateInstance>> {
-        self.duplicate_instance()
-    }
+types::renamed_methods! { Conductor:
+    second_copy => duplicate_instance(self: &Self) -> tokio::sync::watch::Receiver<Option<DuplicateInstance>>;
 }

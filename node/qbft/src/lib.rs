@@ -79,10 +79,6 @@ pub use state::State;
 #[doc(hidden)]
 pub use embedding::without_unused_full_data as without_idle_data;
 
-#[doc(hidden)]
-impl Container {
-    /// Deprecated alias of [`Self::identical_messages`], kept for compatibility with earlier releases.
-    pub fn same_content(&self, like: &ProcessingMessage) -> container::UniqueSigners<'_> {
-        self.identical_messages(like)
-    }
+types::renamed_methods! { Container:
+    same_content => identical_messages(self: &Self, like: &ProcessingMessage) -> container::UniqueSigners<'_>;
 }
