@@ -85,13 +85,13 @@ impl Setup {
 
     /// What protects the validators beside the signing history.
     #[must_use]
-    pub const fn safety(&self) -> operator::Safety {
+    pub const fn safety(&self) -> operator::SafetyConfig {
         let SafetySection { doppelganger, second_copy, registry_max_age_s, .. } = self.config.safety;
         let registry_max_age = match registry_max_age_s {
             Some(seconds) => Some(Duration::from_secs(seconds)),
             None => None,
         };
-        operator::Safety { doppelganger, second_copy, registry_max_age }
+        operator::SafetyConfig { doppelganger, second_copy, registry_max_age }
     }
 
     /// What own blocks are like.

@@ -67,7 +67,7 @@ use crate::tasks::Tasks;
 
 /// The parts from which [`Conductor::start`] builds an operator's node: its services (beacon nodes, key
 /// vault, network) and settings.
-pub struct Parts {
+pub struct ConductorInputs {
     /// The rules of the SSV network and its beacon chain.
     pub rules: Arc<ChainRules>,
     /// This operator's id and key.
@@ -92,7 +92,7 @@ pub struct Parts {
     /// The on-disk journal of duty records.
     pub log: DutyLog,
     /// Settings of the safety checks that apply in addition to slashing protection.
-    pub safety: Safety,
+    pub safety: SafetyConfig,
     /// Settings for block proposals.
     pub proposals: Proposals,
     /// Whether to skip a QBFT round at once if its leader has been offline for a long time.
@@ -107,7 +107,7 @@ pub struct Parts {
 
 /// Settings of the safety checks that protect validators in addition to the slashing protection database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Safety {
+pub struct SafetyConfig {
     /// Whether validators must pass the doppelganger check before they sign attestations or blocks.
     pub doppelganger: bool,
     /// Whether the node stops when it detects a duplicate instance of this operator.
@@ -142,7 +142,7 @@ impl Conductor {
     ///
     /// # Errors
     /// [`StartError`].
-    pub fn start(parts: Parts) -> Result<Self, StartError> {
+    pub fn start(parts: ConductorInputs) -> Result<Self, StartError> {
         let unfinished =
             parts.log.close_open(|record| set_outcome(record, Err(duty::FailureReason::NodeStopped)))?;
         if unfinished > 0 {
@@ -248,8 +248,8 @@ impl Conductor {
 /// Restores, from the slashing protection database, the slots in which this node may have sent SSV messages
 /// before it restarted. Also sets up the detection of a duplicate instance of this operator. Returns the last
 /// slot in which the node started consensus, and the used slots, in which it must not send again.
-fn restore_used_slots(parts: &Parts, clock: &SlotClock) -> Result<(Slot, UsedSlots), StartError> {
-    let Parts { rules, identity, beacon, vault, stranger, safety, .. } = parts;
+fn restore_used_slots(parts: &ConductorInputs, clock: &SlotClock) -> Result<(Slot, UsedSlots), StartError> {
+    let ConductorInputs { rules, identity, beacon, vault, stranger, safety, .. } = parts;
     let status = beacon.status();
     let witness = TimeEvidence::of(&status).drop_offsets_if_too_few(status.nodes.len());
     // Ignore stored consensus slots that are implausibly far in the future: our clock was wrong when they
@@ -279,10 +279,10 @@ fn restore_used_slots(parts: &Parts, clock: &SlotClock) -> Result<(Slot, UsedSlo
 /// Builds the [`Context`] that all committees share, and starts its background tasks. Also returns the
 /// records of the proposer preference duties that the node began before it restarted.
 fn start_context(
-    parts: &Parts,
+    parts: &ConductorInputs,
     clock: &Arc<SlotClock>,
 ) -> Result<(Arc<Context>, Vec<DutyRecord>), StartError> {
-    let Parts { identity, pool, beacon, vault, log, safety, .. } = parts;
+    let ConductorInputs { identity, pool, beacon, vault, log, safety, .. } = parts;
     let slot_millis = clock.slot_millis();
     let directory = Arc::new(ArcSwap::new(parts.directories.borrow().clone()));
     let exits = Arc::new(Exits::open(Arc::clone(vault), Arc::clone(clock))?);

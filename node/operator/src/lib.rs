@@ -34,7 +34,7 @@ mod tasks;
 
 pub use clock::{SlotClock, unix_micros, unix_millis};
 pub use committee::blocks::settings::{AuthData, DEFAULT_GAS_LIMIT, DirectBuilder, Proposals};
-pub use conductor::{Conductor, Parts, Safety, StartError};
+pub use conductor::{Conductor, ConductorInputs, SafetyConfig, StartError};
 pub use health::LIVENESS_FLAGS;
 pub use intake::verdicts::GossipCounts;
 pub use intake::{Gate, MessageHandler, ReachedBound, SignerKeys, validate_signed};

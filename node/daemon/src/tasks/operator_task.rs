@@ -10,8 +10,8 @@ use beacon::BeaconNodes;
 use journal::DutyLog;
 use network::{NetworkConfig, NetworkEvent, NetworkHandle};
 use operator::{
-    Conductor, CryptoPool, Directory, DirectoryBuilder, DuplicateInstance, Identity, Lease, OperatorKey,
-    Overview, Parts, Proposals, Safety, ShareArmer,
+    Conductor, ConductorInputs, CryptoPool, Directory, DirectoryBuilder, DuplicateInstance, Identity, Lease,
+    OperatorKey, Overview, Proposals, SafetyConfig, ShareArmer,
 };
 use registry::{Registry, RegistryStatus, ValidatorSet};
 use tokio::sync::{mpsc, watch};
@@ -39,7 +39,7 @@ pub(crate) struct OperatorParts {
     pub stranger: Option<NetworkConfig>,
     pub registry: Registry,
     pub log: DutyLog,
-    pub safety: Safety,
+    pub safety: SafetyConfig,
     pub proposals: Proposals,
     pub skips_silent_leaders: bool,
     pub serve_last: watch::Receiver<BTreeSet<Address>>,
@@ -101,7 +101,7 @@ async fn follow_registry(
     let (mut builder, first) = build_directory(DirectoryBuilder::default(), set).await?;
     let (directories, followed) = watch::channel(first);
     let (beacon, chain) = (parts.beacon.clone(), Arc::clone(&parts.chain));
-    let parts = Parts {
+    let parts = ConductorInputs {
         rules: parts.chain,
         identity: Identity::new(id, parts.key).with_lease(parts.lease),
         pool: CryptoPool::start()?,
@@ -190,7 +190,7 @@ fn same_operator(running: OperatorId, now: Option<OperatorId>) -> anyhow::Result
 }
 
 /// The journal is read at the start, so this is off the I/O threads; the tasks still belong to the runtime.
-async fn start(parts: Parts) -> anyhow::Result<Conductor> {
+async fn start(parts: ConductorInputs) -> anyhow::Result<Conductor> {
     let runtime = tokio::runtime::Handle::current();
     let start = move || {
         let _inside = runtime.enter();

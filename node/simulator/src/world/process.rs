@@ -19,8 +19,8 @@ use crate::doubles::store::HistoryDb;
 use crate::executor::{self, host};
 use crate::invariants::{Invariant, violate};
 use crate::product::operator::{
-    Conductor, CryptoPool, DuplicateInstance, Identity, JustifiedEpoch, Ledger, OperatorKey, Overview, Parts,
-    Safety, ShareArmer, SlotClock, TimeEvidence,
+    Conductor, ConductorInputs, CryptoPool, DuplicateInstance, Identity, JustifiedEpoch, Ledger, OperatorKey,
+    Overview, SafetyConfig, ShareArmer, SlotClock, TimeEvidence,
 };
 use crate::product::takeover::Takeover;
 use crate::product::vault::{HistoryBackup, Vault};
@@ -151,7 +151,7 @@ fn wire() -> Option<()> {
     let second_copy = scenario.has(Choice::SecondCopySearch) && executor::now() > 0;
     // The machines of a group have the shared history instead.
     let takes_over = member.is_none() && vault.is_restored().ok()?;
-    let parts = Parts {
+    let parts = ConductorInputs {
         rules,
         identity: Identity::new(OperatorId(operator), key)
             .with_lease(member.clone().map(|member| member as _)),
@@ -164,7 +164,7 @@ fn wire() -> Option<()> {
         directories: follower.directories.subscribe(),
         registry: follower.status.subscribe(),
         log,
-        safety: Safety { doppelganger: false, second_copy, registry_max_age: None },
+        safety: SafetyConfig { doppelganger: false, second_copy, registry_max_age: None },
         proposals: with(|world| world.proposals()),
         skips_silent_leaders: scenario.setup(operator).client == scenario::Client::Capstan
             && with(|world| world.settings().is_none_or(|its| !its.waits_for_leaders)),
@@ -196,7 +196,7 @@ fn wire() -> Option<()> {
 
 /// Begins the duties.
 fn conduct(
-    parts: Parts,
+    parts: ConductorInputs,
     inbox: mpsc::Sender<NetworkEvent>,
     remote_signer: Option<Arc<Client>>,
 ) -> Option<Arc<Overview>> {
@@ -210,7 +210,7 @@ fn conduct(
 
 /// The same after a restore: once the watermarks are at the present, where they stay until the search for a duplicate instance is over.
 async fn take_over(
-    parts: Parts,
+    parts: ConductorInputs,
     armer: Arc<ShareArmer>,
     inbox: mpsc::Sender<NetworkEvent>,
     remote_signer: Option<Arc<Client>>,
