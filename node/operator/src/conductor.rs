@@ -41,9 +41,9 @@ use crate::pool::CryptoPool;
 use crate::safety::clock_check::{TimeEvidence, max_plausible_slot};
 use crate::safety::doppelganger::DoppelgangerWatch;
 use crate::safety::duplicate_instance::{DuplicateInstance, SearchStage};
-use crate::safety::freshness::Freshness;
-use crate::safety::guards::{Guards, Monitors};
-use crate::safety::identity::Identity;
+use crate::safety::freshness::RegistryFreshness;
+use crate::safety::guards::{Guards, SlotMonitors};
+use crate::safety::identity::OperatorIdentity;
 use crate::safety::lag;
 use crate::safety::used_slots::UsedSlots;
 use crate::schedule::Schedule;
@@ -71,7 +71,7 @@ pub struct ConductorInputs {
     /// The rules of the SSV network and its beacon chain.
     pub rules: Arc<ChainRules>,
     /// This operator's id and key.
-    pub identity: Identity,
+    pub identity: OperatorIdentity,
     /// The thread pool for cryptography.
     pub pool: CryptoPool,
     /// The beacon nodes.
@@ -291,8 +291,9 @@ fn start_context(
     let watch = DoppelgangerWatch::new(safety.doppelganger);
     let guards = Arc::new(Guards::new(watch.clone()));
     let nodes = beacon.clone();
-    let freshness = Freshness::new(Arc::clone(clock), parts.registry.clone(), safety.registry_max_age)
-        .with_newest_block(move || TimeEvidence::of(&nodes.status()).newest_block);
+    let freshness =
+        RegistryFreshness::new(Arc::clone(clock), parts.registry.clone(), safety.registry_max_age)
+            .with_newest_block(move || TimeEvidence::of(&nodes.status()).newest_block);
     let signer = Signer::new(Arc::clone(vault), Arc::clone(clock), watch, freshness.clone())
         .with_beacon_nodes(beacon.clone())
         .with_validator_owners(Arc::clone(&directory))
@@ -386,9 +387,9 @@ impl Overview {
 
     /// Creates the monitors, which check the clock, the SSV registry, our validators and our committees once
     /// per slot.
-    pub(crate) fn create_monitors(&self, beacon: &BeaconNodes) -> Monitors {
+    pub(crate) fn create_monitors(&self, beacon: &BeaconNodes) -> SlotMonitors {
         let signer = self.signing.as_ref().map(|context| context.signer.clone());
-        Monitors {
+        SlotMonitors {
             clock: Arc::clone(&self.clock),
             beacon: beacon.clone(),
             statuses: self.statuses.clone(),

@@ -32,7 +32,7 @@ use crate::ledger::{Ledger, set_outcome};
 use crate::overview::Overview;
 use crate::pool::CryptoPool;
 use crate::safety::clock_check::TimeEvidence;
-use crate::safety::freshness::Freshness;
+use crate::safety::freshness::RegistryFreshness;
 use crate::state::directory::Directory;
 use crate::state::subscriptions::Subscriptions;
 use crate::state::validator_statuses::ValidatorStatuses;
@@ -93,7 +93,8 @@ impl Observer {
             journal: JournalWriter::start(Arc::clone(&ledger), log.clone()),
             log,
             guards: Arc::default(),
-            freshness: Freshness::new(Arc::clone(&clock), registry, None).with_newest_block(newest_block),
+            freshness: RegistryFreshness::new(Arc::clone(&clock), registry, None)
+                .with_newest_block(newest_block),
             verdicts: VerdictCounters::default(),
             drops: DropCounters::default(),
             findings: ArcSwap::default(),

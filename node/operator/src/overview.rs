@@ -14,7 +14,7 @@ use health::committee::Committees;
 use journal::{DutyLog, DutyRecord, Figures, LogError};
 use types::{Address, CommitteeId, PublicKeyBytes, Slot};
 
-use self::slot_checks::CheckResults;
+use self::slot_checks::SlotCheckResults;
 use crate::clock::SlotClock;
 use crate::committee::context::Context;
 use crate::drops::DropCounters;
@@ -24,11 +24,11 @@ use crate::ledger::{Balance, Ledger};
 use crate::safety::clock_offset::ClockState;
 use crate::safety::doppelganger::DoppelgangerStatus;
 use crate::safety::duplicate_instance::SearchStage;
-use crate::safety::freshness::{Freshness, RegistryAge};
+use crate::safety::freshness::{RegistryAge, RegistryFreshness};
 use crate::safety::guards::Guards;
-use crate::safety::lag::Lag;
+use crate::safety::lag::CpuLag;
 use crate::safety::registration_mismatch::Disagreement;
-use crate::safety::results::Results;
+use crate::safety::results::DutyOutcomes;
 use crate::state::condition::{self, Assigned, Condition};
 use crate::state::costs::Cost;
 use crate::state::directory::Directory;
@@ -84,9 +84,9 @@ pub struct Status {
     /// The number of blocks that our beacon node built with a fee recipient other than the owner's.
     pub strange_blocks: u64,
     /// The outcomes of the latest committee duties.
-    pub results: Results,
+    pub results: DutyOutcomes,
     /// How long this node's tasks wait for the CPU.
-    pub lag: Lag,
+    pub lag: CpuLag,
     /// The number of key shares that cannot sign until the beacon nodes have confirmed our clock.
     pub waiting_shares: usize,
     /// The number of key shares that are waiting for a beacon node to report the justified epoch, which sets
@@ -137,10 +137,10 @@ pub struct Overview {
     pub(crate) journal: JournalWriter,
     pub(crate) log: DutyLog,
     pub(crate) guards: Arc<Guards>,
-    pub(crate) freshness: Freshness,
+    pub(crate) freshness: RegistryFreshness,
     pub(crate) verdicts: VerdictCounters,
     pub(crate) drops: DropCounters,
-    pub(crate) findings: ArcSwap<CheckResults>,
+    pub(crate) findings: ArcSwap<SlotCheckResults>,
     /// The state needed for signing. `None` if the node runs as an observer, which signs nothing.
     pub(crate) signing: Option<Arc<Context>>,
 }

@@ -10,8 +10,8 @@ use beacon::BeaconNodes;
 use journal::DutyLog;
 use network::{NetworkConfig, NetworkEvent, NetworkHandle};
 use operator::{
-    Conductor, ConductorInputs, CryptoPool, Directory, DirectoryBuilder, DuplicateInstance, Identity, Lease,
-    OperatorKey, Overview, Proposals, SafetyConfig, ShareArmer,
+    Conductor, ConductorInputs, CryptoPool, Directory, DirectoryBuilder, DuplicateInstance, Lease,
+    OperatorIdentity, OperatorKey, Overview, Proposals, SafetyConfig, ShareArmer,
 };
 use registry::{Registry, RegistryStatus, ValidatorSet};
 use tokio::sync::{mpsc, watch};
@@ -103,7 +103,7 @@ async fn follow_registry(
     let (beacon, chain) = (parts.beacon.clone(), Arc::clone(&parts.chain));
     let parts = ConductorInputs {
         rules: parts.chain,
-        identity: Identity::new(id, parts.key).with_lease(parts.lease),
+        identity: OperatorIdentity::new(id, parts.key).with_lease(parts.lease),
         pool: CryptoPool::start()?,
         beacon: parts.beacon,
         vault: parts.vault,

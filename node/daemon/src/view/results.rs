@@ -5,7 +5,7 @@ use common::words::plural;
 /// What to say of an active validator whose owner is stopped.
 pub(super) const BRAKED: &str = "the validator is active, but the slashing brake stops its attestations and blocks here: see `capstan status`";
 
-pub(super) fn status(results: &operator::Results) -> api::Results {
+pub(super) fn status(results: &operator::DutyOutcomes) -> api::Results {
     api::Results {
         judged: results.judged,
         failed_here: results.failed_here,

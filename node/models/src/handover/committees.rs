@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use operator::{BlockAt, Freshness, Handover};
+use operator::{BlockAt, Handover, RegistryFreshness};
 use registry::{RegistryStatus, Tip};
 use tokio::sync::watch;
 use types::{Epoch, PublicKeyBytes, Slot};
@@ -77,7 +77,7 @@ impl Reading {
             tip: Some(Arc::new(Tip { block_time: time(self.tip.slot.get()), leaving, ..Tip::default() })),
             ..RegistryStatus::default()
         });
-        Freshness::new(Arc::clone(&CLOCK), status, None).covers_validator(Slot(slot), &VALIDATOR)
+        RegistryFreshness::new(Arc::clone(&CLOCK), status, None).covers_validator(Slot(slot), &VALIDATOR)
     }
 }
 

@@ -27,9 +27,9 @@ use crate::drops::DropCounters;
 use crate::ledger::Ledger;
 use crate::ledger::journal_writer::JournalWriter;
 use crate::pool::{CryptoPool, Priority};
-use crate::safety::freshness::Freshness;
+use crate::safety::freshness::RegistryFreshness;
 use crate::safety::guards::Guards;
-use crate::safety::identity::Identity;
+use crate::safety::identity::OperatorIdentity;
 use crate::safety::used_slots::UsedSlots;
 use crate::state::costs::Costs;
 use crate::state::directory::Directory;
@@ -43,7 +43,7 @@ use crate::state::validator_statuses::ValidatorStatuses;
 /// and batchers.
 pub(crate) struct Context {
     pub clock: Arc<SlotClock>,
-    pub identity: Identity,
+    pub identity: OperatorIdentity,
     pub pool: CryptoPool,
     pub network: NetworkHandle,
     pub beacon: BeaconNodes,
@@ -79,7 +79,7 @@ pub(crate) struct Context {
     pub proposals: Proposals,
     pub skips_silent_leaders: bool,
     pub guards: Arc<Guards>,
-    pub freshness: Freshness,
+    pub freshness: RegistryFreshness,
     /// The Tokio runtime on which committee tasks are spawned. A message may start a task from a crypto pool
     /// thread, which is outside any runtime.
     pub runtime: tokio::runtime::Handle,

@@ -7,7 +7,7 @@ use journal::Party;
 
 use super::Status;
 use crate::safety::doppelganger::DoppelgangerStatus;
-use crate::safety::slowness::SlowParty;
+use crate::safety::slowness::SlowDependency;
 
 impl Status {
     /// Returns every problem that the readiness check reports, whether or not it makes the node unready.
@@ -113,7 +113,7 @@ impl Status {
 
     /// Returns the problem to report if a slow beacon node, remote signer, disk or etcd makes duties fail.
     fn slow_service_reason(&self) -> Option<Reason> {
-        let SlowParty { party, millis } = self.results.slow?;
+        let SlowDependency { party, millis } = self.results.slow?;
         match party {
             Party::BeaconNode => Some(Reason::BeaconNodeSlow { millis }),
             Party::RemoteSigner => Some(Reason::SignerSlow { millis }),
@@ -169,8 +169,8 @@ mod tests {
     use super::*;
     use crate::safety::clock_offset::ClockState;
     use crate::safety::freshness::RegistryAge;
-    use crate::safety::lag::Lag;
-    use crate::safety::results::Results;
+    use crate::safety::lag::CpuLag;
+    use crate::safety::results::DutyOutcomes;
 
     fn ready() -> Status {
         let registry_age = RegistryAge { seconds: Some(1), limit_seconds: 384, ..RegistryAge::default() };
@@ -188,8 +188,9 @@ mod tests {
     }
 
     fn failing(reason: FailureReason, slow: Option<Party>) -> Status {
-        let slow = slow.map(|party| SlowParty { party, millis: 1_500 });
-        let results = Results { judged: 8, failed_here: 4, reason: Some(reason), slow, ..Results::default() };
+        let slow = slow.map(|party| SlowDependency { party, millis: 1_500 });
+        let results =
+            DutyOutcomes { judged: 8, failed_here: 4, reason: Some(reason), slow, ..DutyOutcomes::default() };
         Status { results, ..ready() }
     }
 
@@ -206,7 +207,7 @@ mod tests {
         use FailureReason::{NoAttestationData, NotDecided, OwnValueRefused, SignerFailed};
         assert_eq!(report(&ready(), 3), Report::default());
         let (refused, starved) =
-            (Some("405".to_owned()), Lag { millis: 900, is_strained: true, is_starved: true });
+            (Some("405".to_owned()), CpuLag { millis: 900, is_strained: true, is_starved: true });
         for (status, code, fitness) in [
             (failing(OwnValueRefused, None), Code::DutiesFailing, Impaired),
             (failing(NotDecided, None), Code::DutiesFailing, Impaired),
@@ -280,8 +281,11 @@ mod tests {
     #[test]
     fn what_other_operators_or_owners_cause_is_a_note() {
         let failures_by_others_reason = |missing| {
-            let results =
-                Results { reason_elsewhere: Some(FailureReason::NoProposal), missing, ..Results::default() };
+            let results = DutyOutcomes {
+                reason_elsewhere: Some(FailureReason::NoProposal),
+                missing,
+                ..DutyOutcomes::default()
+            };
             Status { results, ..ready() }
         };
         for (status, code) in [

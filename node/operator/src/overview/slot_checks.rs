@@ -12,7 +12,7 @@ use crate::safety::used_slots::UsedSlots;
 
 /// The results of the latest per-slot status checks.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct CheckResults {
+pub(crate) struct SlotCheckResults {
     /// The number of key shares that cannot attest because their slashing protection watermarks are higher
     /// than the source or target epoch of a current attestation.
     pub blocked_shares: usize,
@@ -44,7 +44,7 @@ impl Overview {
             let nodes = context.beacon.status().nodes;
             let heads = nodes.iter().map(|node| (node.score.and(node.head_slot), node.syncing));
             let reached = lowest_synced_head(heads);
-            let findings = CheckResults {
+            let findings = SlotCheckResults {
                 blocked_shares: self.count_blocked_shares(&context, checks_run).await,
                 sits_out: self.unattestable_epoch(&context).await.or(self.findings.load().sits_out),
                 silent_until: self.last_future_slot(&context, &used).await,

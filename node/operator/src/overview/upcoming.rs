@@ -10,7 +10,7 @@ use crate::state::duty_cache::DutyCache;
 
 /// The current and future proposal and sync committee duties of our validators.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Upcoming {
+pub struct UpcomingDuties {
     /// Proposals from the current slot on, the nearest first.
     pub proposals: Vec<(Slot, ValidatorIndex, CommitteeId)>,
     /// The last slot up to which all proposers are known.
@@ -22,7 +22,7 @@ pub struct Upcoming {
 impl Overview {
     /// Returns the upcoming proposal and sync committee duties of our validators.
     #[must_use]
-    pub fn upcoming(&self) -> Upcoming {
+    pub fn upcoming(&self) -> UpcomingDuties {
         let directory = self.directory.load();
         let committee_of = |key: &PublicKeyBytes| directory.running(key).map(|own| own.committee);
         collect_upcoming(&self.duty_cache, &self.clock.rules().network, self.clock.slot(), committee_of)
@@ -35,8 +35,8 @@ fn collect_upcoming(
     network: &NetworkRules,
     now: Slot,
     committee_of: impl Fn(&PublicKeyBytes) -> Option<CommitteeId>,
-) -> Upcoming {
-    let (mut all, current) = (Upcoming::default(), network.epoch_of(now));
+) -> UpcomingDuties {
+    let (mut all, current) = (UpcomingDuties::default(), network.epoch_of(now));
     let epochs = [current, current.saturating_add(1)];
     for epoch in epochs.into_iter().take_while(|epoch| duties.has_proposers(*epoch)) {
         let last = network.last_slot(epoch);
@@ -75,7 +75,7 @@ mod tests {
     const COMMITTEE: CommitteeId = CommitteeId([7; 32]);
 
     /// In slot 40 of mainnet. Validators below 10 are ours.
-    fn ahead(duties: &DutyCache) -> Upcoming {
+    fn ahead(duties: &DutyCache) -> UpcomingDuties {
         let network = NetworkRules::builtin("mainnet").unwrap();
         collect_upcoming(duties, &network, Slot(40), |key| (key.0[0] < 10).then_some(COMMITTEE))
     }
@@ -94,7 +94,7 @@ mod tests {
     fn own_proposals_are_told_from_now_on_as_far_as_all_are_known() {
         let duties = DutyCache::default();
         duties.put_proposers(Epoch(2), proposers(&[(64, 3), (95, 11)]));
-        assert_eq!(ahead(&duties), Upcoming::default(), "nothing is known of this epoch");
+        assert_eq!(ahead(&duties), UpcomingDuties::default(), "nothing is known of this epoch");
         duties.put_proposers(Epoch(1), proposers(&[(39, 1), (40, 2), (41, 12)]));
         let all = ahead(&duties);
         let own = [(40, 2), (64, 3)].map(|(slot, index)| (Slot(slot), ValidatorIndex(index), COMMITTEE));

@@ -39,14 +39,14 @@ type NewestBlock = Arc<dyn Fn() -> Option<Slot> + Send + Sync>;
 /// Checks whether our copy of the SSV registry is fresh enough to allow signing attestations and blocks. With
 /// a stale copy, we could keep signing for a validator that has moved to other operators.
 #[derive(Clone)]
-pub struct Freshness {
+pub struct RegistryFreshness {
     clock: Arc<SlotClock>,
     registry: watch::Receiver<RegistryStatus>,
     limit: Duration,
     newest_block: NewestBlock,
 }
 
-impl Freshness {
+impl RegistryFreshness {
     /// Creates the check that our copy of the SSV registry is fresh. Signing stops when the copy is older
     /// than `limit`, by default one epoch.
     #[must_use]
@@ -237,14 +237,14 @@ pub(crate) mod tests {
 
     use types::ChainRules;
 
-    /// Returns a [`Freshness`] whose registry was read up to the given time, and a sender to change the
+    /// Returns a [`RegistryFreshness`] whose registry was read up to the given time, and a sender to change the
     /// registry's status.
     pub(crate) fn read_until(
         rules: &Arc<ChainRules>,
         block_time: Option<u64>,
-    ) -> (watch::Sender<RegistryStatus>, Freshness) {
+    ) -> (watch::Sender<RegistryStatus>, RegistryFreshness) {
         let (sender, registry) = watch::channel(RegistryStatus { block_time, ..RegistryStatus::default() });
-        (sender, Freshness::new(Arc::new(SlotClock::new(Arc::clone(rules))), registry, None))
+        (sender, RegistryFreshness::new(Arc::new(SlotClock::new(Arc::clone(rules))), registry, None))
     }
 
     /// Even if we miss a validator's removal from our committee, we stop signing before its new operators
@@ -280,7 +280,7 @@ pub(crate) mod tests {
         let rules = crate::committee::tests::chain();
         let (_registry, freshness) = read_until(&rules, Some(crate::clock::unix_millis() / 1_000 - 300));
         assert!(freshness.age().is_too_old(), "an epoch of the minimal preset has 24 s");
-        let longer = Freshness { limit: Duration::from_secs(400), ..freshness };
+        let longer = RegistryFreshness { limit: Duration::from_secs(400), ..freshness };
         assert!(!longer.age().is_too_old());
     }
 }

@@ -25,11 +25,11 @@ use crate::ledger::Ledger;
 use crate::safety::clock_offset::{AlarmChange, ClockState};
 use crate::safety::committee_watch::{CommitteeWatch, HealthInputs};
 use crate::safety::doppelganger::{DoppelgangerWatch, EpochTick, LivenessQuery};
-use crate::safety::freshness::Freshness;
-use crate::safety::lag::Lag;
+use crate::safety::freshness::RegistryFreshness;
+use crate::safety::lag::CpuLag;
 use crate::safety::quorum_watch::QuorumWatch;
 use crate::safety::recipients::Recipients;
-use crate::safety::registration_mismatch::{Disagreements, MismatchSearch};
+use crate::safety::registration_mismatch::{Disagreements, FieldDiffSearch};
 use crate::safety::results::OutcomeTracker;
 use crate::state::condition::{self, Conditions};
 use crate::state::directory::{Directory, OwnValidator};
@@ -53,7 +53,7 @@ pub(crate) struct Guards {
     pub conditions: Conditions,
     pub results: OutcomeTracker,
     clock: ArcSwap<ClockState>,
-    lag: ArcSwap<Lag>,
+    lag: ArcSwap<CpuLag>,
     wrong_recipient_blocks: AtomicU64,
 }
 
@@ -68,12 +68,12 @@ impl Guards {
     }
 
     /// Returns the last measurement of how long tasks wait for the CPU.
-    pub(crate) fn lag(&self) -> Lag {
+    pub(crate) fn lag(&self) -> CpuLag {
         **self.lag.load()
     }
 
     /// Stores the current CPU lag, and returns the previous value.
-    pub(crate) fn set_lag(&self, lag: Lag) -> Lag {
+    pub(crate) fn set_lag(&self, lag: CpuLag) -> CpuLag {
         *self.lag.swap(Arc::new(lag))
     }
 
@@ -128,11 +128,11 @@ impl Guards {
         own: Option<&Arc<OwnValidator>>,
         domain: BeaconDomainType,
         slot: Slot,
-    ) -> MismatchSearch {
+    ) -> FieldDiffSearch {
         let owner = own.map(|own| own.owner);
         let former = owner.map(|owner| self.recipients.used_since(owner, Slot(0))).unwrap_or_default();
         let network = &rules.network;
-        MismatchSearch {
+        FieldDiffSearch {
             recipients: former.into_iter().chain(owner).chain([types::Address::ZERO]).collect(),
             epoch_seconds: network.slots_per_epoch().saturating_mul(network.seconds_per_slot),
             domain: rules.beacon.domain(domain, network.epoch_of(slot)),
@@ -156,19 +156,19 @@ impl Guards {
 }
 
 /// The task that checks the clock, the registry, our validators and our committees once per slot.
-pub(crate) struct Monitors {
+pub(crate) struct SlotMonitors {
     pub clock: Arc<SlotClock>,
     pub beacon: BeaconNodes,
     pub statuses: ValidatorStatuses,
     pub directory: Arc<ArcSwap<Directory>>,
     pub guards: Arc<Guards>,
-    pub freshness: Freshness,
+    pub freshness: RegistryFreshness,
     pub ledger: Arc<Ledger>,
     /// Returns the shares that were stopped by a failed write to the slashing protection database.
     pub stopped: Box<dyn Fn() -> HashSet<PublicKeyBytes> + Send + Sync>,
 }
 
-impl Monitors {
+impl SlotMonitors {
     /// Runs all checks once per slot, in an endless loop.
     pub(crate) async fn run(self) {
         let mut was_too_old = false;

@@ -52,7 +52,7 @@ impl From<Arc<OperatorPrivateKey>> for OperatorKey {
 
 /// This operator's id and RSA key. Every outgoing SSV message is signed through it.
 #[derive(Clone)]
-pub struct Identity {
+pub struct OperatorIdentity {
     /// The operator's id in the SSV contract.
     pub id: OperatorId,
     key: OperatorKey,
@@ -77,7 +77,7 @@ pub enum SignError {
     DuplicateInstance,
 }
 
-impl Identity {
+impl OperatorIdentity {
     /// Creates the identity of the operator `id`.
     #[must_use]
     pub fn new(id: OperatorId, key: impl Into<OperatorKey>) -> Self {

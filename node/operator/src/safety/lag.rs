@@ -31,7 +31,7 @@ const STRAINED_SLOT_DIVISOR: u64 = 96;
 
 /// CPU lag: how long this node's tasks wait before they get to run.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Lag {
+pub struct CpuLag {
     /// The mean time that tasks waited for the CPU over the last four slots, in milliseconds.
     pub millis: u64,
     /// Whether tasks wait for the CPU long enough to explain late duties.
@@ -40,7 +40,7 @@ pub struct Lag {
     pub is_starved: bool,
 }
 
-impl Lag {
+impl CpuLag {
     /// Computes the CPU lag as the mean of `samples`, in milliseconds. Until there are [`SAMPLES`] of them,
     /// the missing ones count as zero.
     fn from_samples(samples: &VecDeque<u64>, slot_millis: u64) -> Self {
@@ -76,7 +76,7 @@ pub(crate) async fn monitor(guards: Arc<Guards>, pool: CryptoPool, journal: Jour
         samples.truncate(SAMPLES.saturating_sub(1));
         samples
             .push_front(u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX).saturating_sub(pause));
-        let lag = Lag::from_samples(&samples, slot_millis);
+        let lag = CpuLag::from_samples(&samples, slot_millis);
         journal.set_throttled(lag.is_strained);
         match (guards.set_lag(lag).is_starved, lag.reason()) {
             (false, Some(problem)) => tracing::error!("{problem}"),
@@ -92,8 +92,8 @@ mod tests {
 
     #[test]
     fn one_pause_is_no_starvation_and_a_lasting_wait_is() {
-        let lag = |samples: &[u64]| Lag::from_samples(&samples.iter().copied().collect(), 12_000);
-        assert_eq!(lag(&[2; SAMPLES]), Lag { millis: 2, is_strained: false, is_starved: false });
+        let lag = |samples: &[u64]| CpuLag::from_samples(&samples.iter().copied().collect(), 12_000);
+        assert_eq!(lag(&[2; SAMPLES]), CpuLag { millis: 2, is_strained: false, is_starved: false });
         assert!(lag(&[200; SAMPLES]).is_strained && lag(&[200; SAMPLES]).reason().is_none());
         assert!(!lag(&[125; SAMPLES]).is_strained && !lag(&[500; SAMPLES]).is_starved);
         assert!(!lag(&[600_000]).is_starved);

@@ -34,7 +34,7 @@ const MAX_DISAGREEMENTS: usize = 256;
 
 /// The fields in which another operator's builder registration or proposer preferences differ from ours.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Difference {
+pub struct FieldDiff {
     /// The other operator's gas limit, if it differs.
     pub gas_limit: Option<u64>,
     /// The other operator's fee recipient, if it differs.
@@ -43,7 +43,7 @@ pub struct Difference {
     pub timestamp: Option<u64>,
 }
 
-impl Difference {
+impl FieldDiff {
     /// The result when none of the tried values reproduces the other operator's signing root.
     const UNKNOWN: Self = Self { gas_limit: None, fee_recipient: None, timestamp: None };
 
@@ -67,7 +67,7 @@ impl Difference {
     }
 }
 
-impl fmt::Display for Difference {
+impl fmt::Display for FieldDiff {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let parts = [
             self.fee_recipient.map(|theirs| format!("fee recipient {theirs}")),
@@ -82,7 +82,7 @@ impl fmt::Display for Difference {
 /// Finds the fields in which another operator's builder registration or proposer preferences differ from
 /// ours, by hashing likely alternatives.
 #[derive(Debug, Clone)]
-pub(crate) struct MismatchSearch {
+pub(crate) struct FieldDiffSearch {
     /// The fee recipients to try: earlier ones of the owner, the owner's address, and the zero address.
     pub recipients: Vec<Address>,
     /// The length of an epoch in seconds.
@@ -91,9 +91,9 @@ pub(crate) struct MismatchSearch {
     pub domain: BeaconDomain,
 }
 
-impl MismatchSearch {
+impl FieldDiffSearch {
     /// Returns how the builder registration with the signing root `theirs` differs from ours.
-    pub(crate) fn difference(&self, ours: &ValidatorRegistration, theirs: Root) -> Difference {
+    pub(crate) fn difference(&self, ours: &ValidatorRegistration, theirs: Root) -> FieldDiff {
         let times: Vec<_> = alternatives(self.nearby_timestamps(ours.timestamp), ours.timestamp).collect();
         self.find_difference((ours.gas_limit, ours.fee_recipient), &times, |difference| {
             self.signing_root(&with_difference(ours, difference)) == theirs
@@ -102,7 +102,7 @@ impl MismatchSearch {
 
     /// Returns how the proposer preferences with the signing root `theirs` differ from ours. A different
     /// dependent root is reported as an unknown difference.
-    pub(crate) fn preferences_difference(&self, ours: &ProposerPreferences, theirs: Root) -> Difference {
+    pub(crate) fn preferences_difference(&self, ours: &ProposerPreferences, theirs: Root) -> FieldDiff {
         self.find_difference((ours.target_gas_limit, ours.fee_recipient), &[None], |difference| {
             let other = ProposerPreferences {
                 target_gas_limit: difference.gas_limit.unwrap_or(ours.target_gas_limit),
@@ -119,18 +119,18 @@ impl MismatchSearch {
         &self,
         ours: (u64, Address),
         times: &[Option<u64>],
-        is_match: impl Fn(&Difference) -> bool,
-    ) -> Difference {
-        let mut all: Vec<Difference> = Vec::new();
+        is_match: impl Fn(&FieldDiff) -> bool,
+    ) -> FieldDiff {
+        let mut all: Vec<FieldDiff> = Vec::new();
         for gas_limit in alternatives(GAS_LIMITS, ours.0) {
             for fee_recipient in alternatives(self.recipients.iter().copied(), ours.1) {
-                all.extend(times.iter().map(|&timestamp| Difference { gas_limit, fee_recipient, timestamp }));
+                all.extend(times.iter().map(|&timestamp| FieldDiff { gas_limit, fee_recipient, timestamp }));
             }
         }
-        all.sort_by_key(Difference::changed_field_count);
+        all.sort_by_key(FieldDiff::changed_field_count);
         let round = (1..=ROUND_GAS_LIMITS.1)
-            .map(|steps| Difference { gas_limit: Some(steps * ROUND_GAS_LIMITS.0), ..Difference::UNKNOWN });
-        all.into_iter().chain(round).find(is_match).unwrap_or(Difference::UNKNOWN)
+            .map(|steps| FieldDiff { gas_limit: Some(steps * ROUND_GAS_LIMITS.0), ..FieldDiff::UNKNOWN });
+        all.into_iter().chain(round).find(is_match).unwrap_or(FieldDiff::UNKNOWN)
     }
 
     /// Returns the signing root of a builder registration.
@@ -159,7 +159,7 @@ fn alternatives<T: PartialEq + Copy>(
 }
 
 /// Returns our builder registration with the fields of `difference` replaced.
-fn with_difference(ours: &ValidatorRegistration, difference: &Difference) -> ValidatorRegistration {
+fn with_difference(ours: &ValidatorRegistration, difference: &FieldDiff) -> ValidatorRegistration {
     ValidatorRegistration {
         fee_recipient: difference.fee_recipient.unwrap_or(ours.fee_recipient),
         gas_limit: difference.gas_limit.unwrap_or(ours.gas_limit),
@@ -175,7 +175,7 @@ pub struct Disagreement {
     /// The operator.
     pub operator: OperatorId,
     /// The fields in which the other operator's latest mismatching message differed from ours.
-    pub difference: Difference,
+    pub difference: FieldDiff,
     /// The validator for which the other operator most recently signed different values than we did.
     pub validator: PublicKeyBytes,
     /// The slot in which the other operator most recently signed different values than we did.
@@ -196,7 +196,7 @@ impl Disagreements {
         operator: OperatorId,
         slot: Slot,
         validator: PublicKeyBytes,
-        difference: Difference,
+        difference: FieldDiff,
     ) {
         let mut held = self.0.lock();
         let key = (operator, difference.name());
@@ -230,15 +230,15 @@ mod tests {
         }
     }
 
-    fn new_search() -> MismatchSearch {
-        MismatchSearch {
+    fn new_search() -> FieldDiffSearch {
+        FieldDiffSearch {
             recipients: vec![Address::repeat_byte(1), Address::repeat_byte(2), Address::ZERO],
             epoch_seconds: 384,
             domain: compute_domain(BeaconDomainType::ApplicationBuilder, ForkVersion::default(), Root::ZERO),
         }
     }
 
-    fn found(change: impl Fn(&mut ValidatorRegistration)) -> Difference {
+    fn found(change: impl Fn(&mut ValidatorRegistration)) -> FieldDiff {
         let mut theirs = ours();
         change(&mut theirs);
         new_search().difference(&ours(), new_search().signing_root(&theirs))
@@ -247,7 +247,7 @@ mod tests {
     #[test]
     fn one_change_is_found_and_named() {
         let difference = found(|theirs| theirs.gas_limit = 30_000_000);
-        assert_eq!(difference, Difference { gas_limit: Some(30_000_000), ..Difference::UNKNOWN });
+        assert_eq!(difference, FieldDiff { gas_limit: Some(30_000_000), ..FieldDiff::UNKNOWN });
         assert_eq!((difference.name(), difference.to_string().as_str()), ("gas_limit", "gas limit 30000000"));
         assert_eq!(found(|theirs| theirs.gas_limit = 42_500_000).gas_limit, Some(42_500_000));
         let difference = found(|theirs| theirs.fee_recipient = Address::repeat_byte(2));
@@ -268,18 +268,18 @@ mod tests {
         assert_eq!((difference.changed_field_count(), difference.name()), (2, "several"));
         assert!(difference.to_string().contains(" and gas limit 60000000"), "{difference}");
         let difference = found(|theirs| theirs.gas_limit = 31_415_926);
-        assert_eq!((difference, difference.name()), (Difference::UNKNOWN, "unknown"));
+        assert_eq!((difference, difference.name()), (FieldDiff::UNKNOWN, "unknown"));
         assert_eq!(difference.to_string(), "something else");
     }
 
     #[test]
     fn disagreements_are_counted_by_operator_and_kind() {
         let held = Disagreements::default();
-        let gas = |gas_limit| Difference { gas_limit: Some(gas_limit), ..Difference::UNKNOWN };
+        let gas = |gas_limit| FieldDiff { gas_limit: Some(gas_limit), ..FieldDiff::UNKNOWN };
         let key = PublicKeyBytes([7; 48]);
         held.record(OperatorId(3), Slot(10), key, gas(1));
         held.record(OperatorId(3), Slot(20), key, gas(2));
-        held.record(OperatorId(3), Slot(20), key, Difference::UNKNOWN);
+        held.record(OperatorId(3), Slot(20), key, FieldDiff::UNKNOWN);
         held.record(OperatorId(2), Slot(20), key, gas(1));
         let all: Vec<_> =
             held.all().iter().map(|one| (one.operator.get(), one.slot.get(), one.count)).collect();
@@ -295,7 +295,7 @@ mod tests {
                 OperatorId(number),
                 Slot(1_000 - number),
                 PublicKeyBytes([7; 48]),
-                Difference::UNKNOWN,
+                FieldDiff::UNKNOWN,
             );
         }
         assert_eq!(held.all().len(), MAX_DISAGREEMENTS);

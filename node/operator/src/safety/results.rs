@@ -15,7 +15,7 @@ use duty::FailureReason;
 use journal::Party;
 use types::{CommitteeId, OperatorId, Slot};
 
-use crate::safety::slowness::SlowParty;
+use crate::safety::slowness::SlowDependency;
 
 /// Number of slots with committee duties whose outcomes are kept.
 const KEPT_SLOTS: usize = 8;
@@ -42,7 +42,7 @@ pub(crate) struct Failure {
     pub tolerated_leaders: Option<usize>,
     /// The slow dependency (beacon node, remote signer, disk, etcd or CPU) that explains a failure of this
     /// node.
-    pub slow: Option<SlowParty>,
+    pub slow: Option<SlowDependency>,
 }
 
 impl Failure {
@@ -54,7 +54,7 @@ impl Failure {
 
 /// A summary of how many of this node's latest committee duties failed, and why.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Results {
+pub struct DutyOutcomes {
     /// Number of committee duties evaluated: those of the last eight slots that had such a duty.
     pub judged: u64,
     /// Number of recent committee duties that failed or were late because of this node.
@@ -66,7 +66,7 @@ pub struct Results {
     pub reason: Option<FailureReason>,
     /// The dependency (such as the disk) that was slow in at least half of the failures that this node
     /// caused, with its latest measured time. Set only if `reason` is.
-    pub slow: Option<SlowParty>,
+    pub slow: Option<SlowDependency>,
     /// The most common reason of the failures that other operators caused, if they are frequent and recent.
     pub reason_elsewhere: Option<FailureReason>,
     /// The operators whose messages were missing in the failures that other operators caused.
@@ -75,7 +75,7 @@ pub struct Results {
     pub last_failed: Slot,
 }
 
-impl Results {
+impl DutyOutcomes {
     /// Returns `true` if duties are failing because of this node.
     #[must_use]
     pub const fn is_failing(&self) -> bool {
@@ -112,7 +112,7 @@ impl OutcomeTracker {
 
     /// Summarises the recent duty outcomes as of slot `now`. Outcomes older than two epochs are dropped: an
     /// active validator attests in every epoch, so they no longer reflect the node's state.
-    pub(crate) fn summarise(&self, now: Slot, slots_per_epoch: u64) -> Results {
+    pub(crate) fn summarise(&self, now: Slot, slots_per_epoch: u64) -> DutyOutcomes {
         let mut all = self.0.lock();
         // Outcomes for future slots were recorded before the clock was set back, and are dropped too.
         all.retain(|slot, _| (now.saturating_sub(slots_per_epoch.saturating_mul(2))..=now).contains(slot));
@@ -136,7 +136,7 @@ impl OutcomeTracker {
         let (here, elsewhere) = (failures(true), failures(false));
         let missing: BTreeSet<_> =
             elsewhere.iter().flat_map(|(_, failure)| &failure.missing).copied().collect();
-        Results {
+        DutyOutcomes {
             judged,
             failed_here: count(here.iter()),
             failed_elsewhere: count(elsewhere.iter()),
@@ -171,7 +171,7 @@ fn count<T>(all: impl Iterator<Item = T>) -> u64 {
 
 /// Returns the dependency (such as the disk) that was slow in at least half of these failed duties, with its
 /// latest measured time.
-fn main_slow_dependency(failures: &[(Slot, &Failure)]) -> Option<SlowParty> {
+fn main_slow_dependency(failures: &[(Slot, &Failure)]) -> Option<SlowDependency> {
     let of = |party| {
         failures.iter().filter_map(|(_, failure)| failure.slow).filter(move |slow| slow.party == party)
     };
@@ -220,7 +220,7 @@ mod tests {
 
     #[test]
     fn a_party_is_called_slow_if_it_was_in_half_of_the_failures() {
-        let slow = |millis| Some(SlowParty { party: Party::Disk, millis });
+        let slow = |millis| Some(SlowDependency { party: Party::Disk, millis });
         let watch = watch((100..103).map(|slot| (slot, Some(OwnValueRefused))));
         for (slot, millis, named) in [(103, 1_500, None), (104, 1_600, None), (105, 1_700, slow(1_700))] {
             watch.record(

@@ -7,7 +7,7 @@ use duty::FailureReason;
 use journal::{Party, Wait, Waited};
 use vault::{Awaited, Stopwatch};
 
-use crate::safety::lag::Lag;
+use crate::safety::lag::CpuLag;
 use crate::safety::waits::CallTimer;
 
 /// A call to a dependency is slow if it takes longer than the slot length divided by this: 1 s for 12 s
@@ -17,7 +17,7 @@ pub(crate) const SLOW_SLOT_DIVISOR: u64 = 12;
 /// A slow dependency that explains failed duties. A *party* is a beacon node, the remote signer, the disk,
 /// etcd or the CPU.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct SlowParty {
+pub struct SlowDependency {
     /// The dependency.
     pub party: Party,
     /// The duration of the longest call to the dependency, in milliseconds. For the CPU, this is how long
@@ -25,10 +25,10 @@ pub struct SlowParty {
     pub millis: u64,
 }
 
-impl SlowParty {
+impl SlowDependency {
     /// Finds the slow dependency (such as the disk or a beacon node) that explains why a committee duty
     /// failed with `reason`, if there is one.
-    pub(crate) fn find(reason: FailureReason, waited: Waited, lag: Lag, slot_millis: u64) -> Option<Self> {
+    pub(crate) fn find(reason: FailureReason, waited: Waited, lag: CpuLag, slot_millis: u64) -> Option<Self> {
         let is_slow = |wait: &Wait| match wait.party {
             // If the failure already has a specific cause on our side, such as an unreachable beacon node,
             // blame the CPU only when it is severely overloaded.
@@ -85,7 +85,7 @@ pub(crate) struct SigningTimes {
 impl SigningTimes {
     /// Returns the longest wait for the disk, etcd and the remote signer, among the calls that are running or
     /// ended within the last `time`. The CPU wait is taken from `lag`.
-    pub(crate) fn longest_waits(&self, time: Duration, lag: Lag) -> Waited {
+    pub(crate) fn longest_waits(&self, time: Duration, lag: CpuLag) -> Waited {
         let longest = |waits: &CallTimer| waits.longest(time).map(micros);
         Waited {
             beacon_node: None,
@@ -121,28 +121,28 @@ mod tests {
 
     use super::*;
 
-    const STRAINED: Lag = Lag { millis: 200, is_strained: true, is_starved: false };
+    const STRAINED: CpuLag = CpuLag { millis: 200, is_strained: true, is_starved: false };
 
     /// Who is named for a late committee duty during which these calls, one inside the other, took three
     /// seconds.
-    async fn named(calls: &[Awaited]) -> Option<SlowParty> {
+    async fn named(calls: &[Awaited]) -> Option<SlowDependency> {
         let times = SigningTimes::default();
         for quick in [Awaited::History, Awaited::Fence, Awaited::Remote] {
             drop(times.start(quick));
         }
         let _running: Vec<_> = calls.iter().map(|call| times.start(*call)).collect();
         tokio::time::sleep(Duration::from_secs(3)).await;
-        SlowParty::find(
+        SlowDependency::find(
             NotDecided,
-            times.longest_waits(Duration::from_secs(12), Lag::default()),
-            Lag::default(),
+            times.longest_waits(Duration::from_secs(12), CpuLag::default()),
+            CpuLag::default(),
             12_000,
         )
     }
 
     #[tokio::test(start_paused = true)]
     async fn the_one_slow_party_is_named_with_its_own_time() {
-        let slow = |party| Some(SlowParty { party, millis: 3_000 });
+        let slow = |party| Some(SlowDependency { party, millis: 3_000 });
         assert_eq!(named(&[Awaited::History]).await, slow(Party::Disk));
         assert_eq!(named(&[Awaited::Remote]).await, slow(Party::RemoteSigner));
         assert_eq!(named(&[Awaited::History, Awaited::Fence]).await, slow(Party::Etcd));
@@ -159,8 +159,8 @@ mod tests {
                 tokio::time::sleep(Duration::from_millis(millis)).await;
                 drop((fence, write));
             }
-            let waited = times.longest_waits(Duration::from_secs(12), Lag::default());
-            let slow = SlowParty::find(NotDecided, waited, Lag::default(), 12_000);
+            let waited = times.longest_waits(Duration::from_secs(12), CpuLag::default());
+            let slow = SlowDependency::find(NotDecided, waited, CpuLag::default(), 12_000);
             assert_eq!((slow.map(|slow| slow.party), waited.disk), (named, Some(0)));
         }
     }
@@ -168,7 +168,8 @@ mod tests {
     #[test]
     fn a_slow_party_explains_only_what_it_can_cause() {
         let busy = Waited { cpu: Some(200_000), disk: Some(1_100_000), ..Waited::default() };
-        let named = |reason, waited| SlowParty::find(reason, waited, STRAINED, 12_000).map(|slow| slow.party);
+        let named =
+            |reason, waited| SlowDependency::find(reason, waited, STRAINED, 12_000).map(|slow| slow.party);
         assert_eq!(named(NotDecided, busy), Some(Party::Cpu));
         assert_eq!([NoAttestationData, RegistryTooOld].map(|reason| named(reason, busy)), [None; 2]);
         let waited = Waited { beacon_node: Some(9_000_000), ..busy };

@@ -19,8 +19,8 @@ use crate::doubles::store::HistoryDb;
 use crate::executor::{self, host};
 use crate::invariants::{Invariant, violate};
 use crate::product::operator::{
-    Conductor, ConductorInputs, CryptoPool, DuplicateInstance, Identity, JustifiedEpoch, Ledger, OperatorKey,
-    Overview, SafetyConfig, ShareArmer, SlotClock, TimeEvidence,
+    Conductor, ConductorInputs, CryptoPool, DuplicateInstance, JustifiedEpoch, Ledger, OperatorIdentity,
+    OperatorKey, Overview, SafetyConfig, ShareArmer, SlotClock, TimeEvidence,
 };
 use crate::product::takeover::Takeover;
 use crate::product::vault::{HistoryBackup, Vault};
@@ -153,7 +153,7 @@ fn wire() -> Option<()> {
     let takes_over = member.is_none() && vault.is_restored().ok()?;
     let parts = ConductorInputs {
         rules,
-        identity: Identity::new(OperatorId(operator), key)
+        identity: OperatorIdentity::new(OperatorId(operator), key)
             .with_lease(member.clone().map(|member| member as _)),
         pool: CryptoPool::start().ok()?,
         beacon: beacon.clone(),

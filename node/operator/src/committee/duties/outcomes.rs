@@ -10,7 +10,7 @@ use types::{CommitteeId, OperatorId, RunnerRole, Slot, ValidatorIndex};
 use crate::committee::duties::run::DataStatus;
 use crate::committee::{Context, Interpreter, Run};
 use crate::safety::results::Failure;
-use crate::safety::slowness::SlowParty;
+use crate::safety::slowness::SlowDependency;
 use crate::state::ranks::Rank;
 
 /// The duties that failed while a batch of events was handled, collected for logging. Each entry has the
@@ -150,7 +150,7 @@ impl Context {
         slot: Slot,
         record: Option<&DutyRecord>,
         lacks_quorum: bool,
-    ) -> Option<SlowParty> {
+    ) -> Option<SlowDependency> {
         let (now, lag) = (self.micros_since(slot), self.guards.lag());
         let mut waited = self.signer.times.longest_waits(Duration::from_micros(now), lag);
         // A beacon node that answered with an error is failing rather than slow.
@@ -167,7 +167,7 @@ impl Context {
         if lacks_quorum {
             waited = Waited { cpu: waited.cpu, remote_signer: waited.remote_signer, ..Waited::default() };
         }
-        SlowParty::find(reason, waited, lag, self.clock.rules().network.slot_millis())
+        SlowDependency::find(reason, waited, lag, self.clock.rules().network.slot_millis())
     }
 }
 

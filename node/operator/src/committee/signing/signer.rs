@@ -24,7 +24,7 @@ use crate::clock::{SlotClock, unix_millis};
 use crate::pool::CryptoPool;
 use crate::safety::clock_check::{self, REACH_EPOCHS, SigningHorizon, TimeEvidence};
 use crate::safety::doppelganger::DoppelgangerWatch;
-use crate::safety::freshness::Freshness;
+use crate::safety::freshness::RegistryFreshness;
 use crate::safety::handover::Handovers;
 use crate::safety::slowness::{SLOW_SLOT_DIVISOR, SigningTimes};
 use crate::safety::waits::CallTimer;
@@ -53,7 +53,7 @@ pub(crate) struct Signer {
     vault: Arc<Vault>,
     clock: Arc<SlotClock>,
     watch: DoppelgangerWatch,
-    freshness: Freshness,
+    freshness: RegistryFreshness,
     handovers: Handovers,
     beacon: Option<BeaconNodes>,
     /// Maps validators to their owners. After a slashing, signing is paused for all validators of that owner.
@@ -74,7 +74,7 @@ impl Signer {
         vault: Arc<Vault>,
         clock: Arc<SlotClock>,
         watch: DoppelgangerWatch,
-        freshness: Freshness,
+        freshness: RegistryFreshness,
     ) -> Self {
         let (directory, waits) = (Arc::default(), CallTimer::default());
         let (handovers, times) = (freshness.handovers(), SigningTimes::default());

@@ -9,14 +9,14 @@ use vault::{Awaited, Stopwatch};
 use super::promise::run;
 use super::*;
 use crate::committee::aggregates::WantedAggregates;
-use crate::safety::lag::Lag;
-use crate::safety::results::Results;
+use crate::safety::lag::CpuLag;
+use crate::safety::results::DutyOutcomes;
 
 /// More than a party may take in slots of three seconds.
 const TOO_LONG: Duration = Duration::from_millis(300);
 
 /// The results after the committee duty of the world has failed in this way, and one more that tells nothing.
-fn results(world: &World, reason: FailureReason) -> Results {
+fn results(world: &World, reason: FailureReason) -> DutyOutcomes {
     let (context, next) = (&world.context, world.slot.next());
     context.record_committee_duty_result(world.slot, id(), End::Failed(reason));
     context.record_committee_duty_result(next, id(), End::Failed(FailureReason::OwnValueRefused));
@@ -62,7 +62,7 @@ async fn the_party_that_keeps_a_signature_waiting_is_named() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_starved_process_is_named() {
     let world = heard(2).await;
-    world.context.guards.set_lag(Lag { millis: 900, is_strained: true, is_starved: true });
+    world.context.guards.set_lag(CpuLag { millis: 900, is_strained: true, is_starved: true });
     assert_eq!(slow(&world, FailureReason::NotDecided), Some(Party::Cpu));
 }
 

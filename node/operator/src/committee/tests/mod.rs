@@ -78,7 +78,7 @@ use crate::pool::CryptoPool;
 use crate::safety::doppelganger::DoppelgangerWatch;
 use crate::safety::freshness::tests::read_until;
 use crate::safety::guards::Guards;
-use crate::safety::identity::Identity;
+use crate::safety::identity::OperatorIdentity;
 use crate::state::directory::Directory;
 use crate::state::exits::Exits;
 use crate::state::registrations::Registrations;
@@ -184,14 +184,17 @@ impl World {
         watch: DoppelgangerWatch,
         lease: Option<Arc<dyn crate::Lease>>,
     ) -> Self {
-        Self::with_identity(rules, beacon, watch, |own, key| Identity::new(own, key).with_lease(lease)).await
+        Self::with_identity(rules, beacon, watch, |own, key| {
+            OperatorIdentity::new(own, key).with_lease(lease)
+        })
+        .await
     }
 
     async fn with_identity(
         rules: Arc<ChainRules>,
         beacon: &str,
         watch: DoppelgangerWatch,
-        identity: impl FnOnce(OperatorId, Arc<OperatorPrivateKey>) -> Identity,
+        identity: impl FnOnce(OperatorId, Arc<OperatorPrivateKey>) -> OperatorIdentity,
     ) -> Self {
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         // Before the slot is read: on a busy machine the search for primes can outlast its duties.

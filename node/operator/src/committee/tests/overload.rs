@@ -36,7 +36,7 @@ async fn an_attestation_does_not_wait_for_the_signature_of_another_duty() {
     let ((hold, gate), (asked, roles)) = (std::sync::mpsc::sync_channel(0), watch::channel(Vec::new()));
     let identity = |own, key: Arc<OperatorPrivateKey>| {
         let slow = SlowKey { key: key.into(), gate: Mutex::new(gate), asked };
-        Identity::new(own, OperatorKey::Remote(Arc::new(slow)))
+        OperatorIdentity::new(own, OperatorKey::Remote(Arc::new(slow)))
     };
     let mut world = World::with_identity(chain(), &nobody(), DoppelgangerWatch::default(), identity).await;
     let mut peer = Witness::of(&mut world).await;

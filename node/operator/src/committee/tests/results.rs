@@ -7,11 +7,11 @@ use journal::{DutyRole, Outcome};
 use super::promise::run;
 use super::unknown_fork::{AHEAD, prepare_an_attestation, world_under};
 use super::*;
-use crate::safety::lag::Lag;
-use crate::safety::results::Results;
+use crate::safety::lag::CpuLag;
+use crate::safety::results::DutyOutcomes;
 
 /// The results once the next slot's committee duty is due.
-async fn results(world: &mut World) -> Results {
+async fn results(world: &mut World) -> DutyOutcomes {
     let next = world.slot.next();
     world.committee.open(CommitteeEvent::Tick { slot: next }).await;
     assert_eq!(world.context.ledger.balance().failed, 0, "the duty still runs");
@@ -69,7 +69,7 @@ async fn a_round_that_has_just_begun_blames_nobody_who_spoke_in_an_earlier_one()
 #[tokio::test(flavor = "multi_thread")]
 async fn an_overloaded_node_does_not_blame_the_others() {
     let mut world = World::new().await;
-    world.context.guards.set_lag(Lag { millis: 100, is_strained: true, is_starved: false });
+    world.context.guards.set_lag(CpuLag { millis: 100, is_strained: true, is_starved: false });
     run(&mut world).await;
     let results = results(&mut world).await;
     assert_eq!((results.failed_here, results.failed_elsewhere), (1, 0));
@@ -97,7 +97,7 @@ async fn a_share_that_a_failed_write_stopped_signs_again_when_the_disk_works() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_starved_node_whose_attestations_fail_gives_up_aggregates_and_keeps_attesting() {
     let world = world_under(AHEAD).await;
-    world.context.guards.set_lag(Lag { millis: 900, is_strained: true, is_starved: true });
+    world.context.guards.set_lag(CpuLag { millis: 900, is_strained: true, is_starved: true });
     world.context.record_committee_duty_result(
         world.slot.saturating_sub(2),
         id(),

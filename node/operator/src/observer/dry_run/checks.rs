@@ -23,7 +23,7 @@ use crate::clock::unix_millis;
 use crate::committee::signing::signer::{MAX_VERIFICATION_POLLS, VERIFICATION_POLLS_PER_SLOT};
 use crate::observer::pending::is_past_waiting_period;
 use crate::safety::clock_check::{SigningHorizon, TimeEvidence};
-use crate::safety::registration_mismatch::Difference;
+use crate::safety::registration_mismatch::FieldDiff;
 use crate::schedule::assign::RunnerFactory;
 use crate::schedule::plan::Plan;
 
@@ -235,14 +235,13 @@ impl DryRunTask {
             self.node.guards.new_search(self.node.clock.rules(), own, domain, state.slot)
         };
         for plan in state.plans.values() {
-            let compare =
-                |duty: &ValidatorDuty, role, ours: Root, difference: &dyn Fn(Root) -> Difference| {
-                    if let Some(theirs) = signing_roots.get(&(duty.validator_index, role)) {
-                        let difference = (*theirs != ours).then(|| difference(*theirs));
-                        let result = check_matches_production(difference, plan.follows_gas_limit);
-                        self.end_duty(state.slot, Some(duty.validator_index), role, result);
-                    }
-                };
+            let compare = |duty: &ValidatorDuty, role, ours: Root, difference: &dyn Fn(Root) -> FieldDiff| {
+                if let Some(theirs) = signing_roots.get(&(duty.validator_index, role)) {
+                    let difference = (*theirs != ours).then(|| difference(*theirs));
+                    let result = check_matches_production(difference, plan.follows_gas_limit);
+                    self.end_duty(state.slot, Some(duty.validator_index), role, result);
+                }
+            };
             for (duty, ours) in &plan.registrations {
                 let guess = guess(duty, BeaconDomainType::ApplicationBuilder);
                 let root = signing_root(ours.tree_hash_root(), guess.domain);
@@ -267,12 +266,10 @@ fn check_beacon_vote(data: &LocalAttestationData, value: &[u8]) -> DutyResult {
 
 /// Checks that our validator registration or proposer preferences match what the operator's production node
 /// signed. The gas limit may differ if we have none configured, since we would then adopt the committee's.
-fn check_matches_production(difference: Option<Difference>, follows_gas_limit: bool) -> DutyResult {
+fn check_matches_production(difference: Option<FieldDiff>, follows_gas_limit: bool) -> DutyResult {
     match difference {
         None => Ok(()),
-        Some(Difference { gas_limit: Some(_), fee_recipient: None, timestamp: None })
-            if follows_gas_limit =>
-        {
+        Some(FieldDiff { gas_limit: Some(_), fee_recipient: None, timestamp: None }) if follows_gas_limit => {
             Ok(())
         }
         Some(difference) => Err(Failure::new(

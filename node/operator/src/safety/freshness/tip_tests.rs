@@ -31,7 +31,7 @@ const NETWORKS: [(&str, u64); 8] = [
 
 struct Node {
     registry: watch::Sender<RegistryStatus>,
-    freshness: Freshness,
+    freshness: RegistryFreshness,
     network: Arc<NetworkRules>,
     epoch: u64,
 }
@@ -52,7 +52,7 @@ impl Node {
         let (network, clock) = (Arc::clone(&chain.network), SlotClock::new(Arc::new(chain)));
         let (registry, statuses) = watch::channel(RegistryStatus::default());
         let limit = limit.map(|slots| Duration::from_secs(slots * SLOT));
-        let freshness = Freshness::new(Arc::new(clock), statuses, limit);
+        let freshness = RegistryFreshness::new(Arc::new(clock), statuses, limit);
         Self { registry, freshness, epoch: network.slots_per_epoch(), network }
     }
 

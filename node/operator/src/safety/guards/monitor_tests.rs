@@ -23,7 +23,7 @@ const HOUR: u64 = 3_600;
 const OWN: ValidatorIndex = ValidatorIndex(7);
 
 /// Our clock is in slot 100, and the beacon node is `behind` by so many slots.
-async fn monitors(behind: u8) -> (Monitors, FakeNode, watch::Sender<RegistryStatus>) {
+async fn monitors(behind: u8) -> (SlotMonitors, FakeNode, watch::Sender<RegistryStatus>) {
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
     let (node, genesis) = (FakeNode::start().await, unix_millis() / 1_000 - 100 * HOUR);
     node.on(PATH_GENESIS, changed(GENESIS, "genesis_time", &genesis.to_string()));
@@ -45,7 +45,7 @@ async fn monitors(behind: u8) -> (Monitors, FakeNode, watch::Sender<RegistryStat
         activation_epoch: Epoch(0),
         exit_epoch: Epoch(u64::MAX),
     }]);
-    let monitors = Monitors {
+    let monitors = SlotMonitors {
         clock: Arc::new(SlotClock::new(rules)),
         beacon,
         statuses,

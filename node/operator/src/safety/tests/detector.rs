@@ -11,7 +11,7 @@ use types::{
 
 use super::lease::Group;
 use crate::safety::duplicate_instance::{DuplicateDetector, SearchStage, earliest_send_slot};
-use crate::safety::identity::{Identity, MessageSigner, OperatorKey, SignError};
+use crate::safety::identity::{MessageSigner, OperatorIdentity, OperatorKey, SignError};
 use crate::schedule::plan::tests::gloas_chain;
 
 struct Elsewhere;
@@ -22,8 +22,8 @@ impl MessageSigner for Elsewhere {
     }
 }
 
-fn remote() -> Identity {
-    Identity::new(OperatorId(1), OperatorKey::Remote(Arc::new(Elsewhere)))
+fn remote() -> OperatorIdentity {
+    OperatorIdentity::new(OperatorId(1), OperatorKey::Remote(Arc::new(Elsewhere)))
 }
 
 fn about(slot: u64) -> Unsigned {
@@ -37,7 +37,7 @@ fn about(slot: u64) -> Unsigned {
 #[test]
 fn a_message_is_signed_where_the_key_is() {
     let key = Arc::new(OperatorPrivateKey::generate().unwrap());
-    let local = Identity::new(OperatorId(1), Arc::clone(&key));
+    let local = OperatorIdentity::new(OperatorId(1), Arc::clone(&key));
     let signed = local.sign(about(11)).unwrap();
     assert!(key.public_key().verify(&signed.ssv_message.signed_bytes(), &signed.signatures[0]));
     assert_eq!(remote().sign(about(11)).unwrap().signatures[0].as_slice(), [1; 256]);

@@ -12,7 +12,7 @@ use vault::Signer;
 
 use super::log::Log;
 use crate::clock::SlotClock;
-use crate::safety::freshness::Freshness;
+use crate::safety::freshness::RegistryFreshness;
 use crate::safety::handover::Handovers;
 use crate::schedule::plan::tests::chain;
 
@@ -40,7 +40,7 @@ impl Node {
     fn new(limit: Duration) -> Self {
         let (registry, status) = watch::channel(RegistryStatus::default());
         let clock = Arc::new(SlotClock::new(Arc::new(chain())));
-        let handovers = Freshness::new(clock, status, Some(limit)).handovers();
+        let handovers = RegistryFreshness::new(clock, status, Some(limit)).handovers();
         let node = Self { registry, handovers, targets: RefCell::default() };
         node.moves(&[(1, MOVED_IN), (2, MOVED_IN)]);
         node

@@ -32,7 +32,7 @@ use crate::committee::duties::run::RunId;
 use crate::committee::signing::signer::Signer;
 use crate::safety::doppelganger::DoppelgangerWatch;
 use crate::safety::freshness::tests::read_until;
-use crate::safety::identity::Identity;
+use crate::safety::identity::OperatorIdentity;
 
 const LOCAL: &str = include_str!("../../../../types/samples/local.toml");
 
@@ -52,7 +52,7 @@ fn chain(boole: bool) -> Arc<ChainRules> {
 }
 
 struct Operator {
-    identity: Identity,
+    identity: OperatorIdentity,
     vault: Arc<Vault>,
     signer: Signer,
     own: HashMap<ValidatorIndex, Arc<OwnValidator>>,
@@ -84,7 +84,7 @@ impl World {
             .map(|(id, rsa)| {
                 let vault = Arc::new(Vault::on_faulty_disk(Arc::clone(&rules)).unwrap().0);
                 Operator {
-                    identity: Identity::new(*id, Arc::clone(rsa)),
+                    identity: OperatorIdentity::new(*id, Arc::clone(rsa)),
                     signer: Signer::new(
                         Arc::clone(&vault),
                         Arc::clone(&clock),
