@@ -456,7 +456,7 @@ fn wrong_blocks(((leader, flaw), count): ((OperatorId, Flaw), u64)) -> api::Wron
     api::WrongBlocks { leader: leader.get(), flaw: flaw.name().to_owned(), count }
 }
 
-fn registration_difference(one: &operator::Disagreement) -> RegistrationDifference {
+fn registration_difference(one: &operator::RegistrationMismatch) -> RegistrationDifference {
     RegistrationDifference {
         operator: one.operator.get(),
         differs: one.difference.name().to_owned(),

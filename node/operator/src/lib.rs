@@ -55,7 +55,7 @@ pub use safety::handover::{BlockAt, Handover};
 pub use safety::identity::{MessageSigner, OperatorIdentity, OperatorKey, SignError};
 pub use safety::lag::CpuLag;
 pub use safety::lease::{Lease, SlotClaim};
-pub use safety::registration_mismatch::{Disagreement, FieldDiff};
+pub use safety::registration_mismatch::{FieldDiff, RegistrationMismatch};
 pub use safety::results::DutyOutcomes;
 pub use safety::slowness::SlowDependency;
 pub use state::condition::{Assigned as AssignedValidator, Cause, Condition, Unusable};

@@ -27,7 +27,7 @@ use crate::safety::duplicate_instance::SearchStage;
 use crate::safety::freshness::{RegistryAge, RegistryFreshness};
 use crate::safety::guards::Guards;
 use crate::safety::lag::CpuLag;
-use crate::safety::registration_mismatch::Disagreement;
+use crate::safety::registration_mismatch::RegistrationMismatch;
 use crate::safety::results::DutyOutcomes;
 use crate::state::condition::{self, Assigned, Condition};
 use crate::state::costs::Cost;
@@ -80,7 +80,7 @@ pub struct Status {
     /// The offset of our clock from the beacon nodes' clocks.
     pub clock: ClockState,
     /// Operators whose builder registrations differ from ours.
-    pub disagreements: Vec<Disagreement>,
+    pub disagreements: Vec<RegistrationMismatch>,
     /// The number of blocks that our beacon node built with a fee recipient other than the owner's.
     pub strange_blocks: u64,
     /// The outcomes of the latest committee duties.

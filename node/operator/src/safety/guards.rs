@@ -29,7 +29,7 @@ use crate::safety::freshness::RegistryFreshness;
 use crate::safety::lag::CpuLag;
 use crate::safety::quorum_watch::QuorumWatch;
 use crate::safety::recipients::Recipients;
-use crate::safety::registration_mismatch::{Disagreements, FieldDiffSearch};
+use crate::safety::registration_mismatch::{FieldDiffSearch, RegistrationMismatches};
 use crate::safety::results::OutcomeTracker;
 use crate::state::condition::{self, Conditions};
 use crate::state::directory::{Directory, OwnValidator};
@@ -45,7 +45,7 @@ const LIVENESS_GRACE_MS: u64 = 100;
 #[derive(Default)]
 pub(crate) struct Guards {
     pub watch: DoppelgangerWatch,
-    pub disagreements: Disagreements,
+    pub disagreements: RegistrationMismatches,
     pub recipients: Recipients,
     pub heads: RecentHeads,
     pub quorums: QuorumWatch,

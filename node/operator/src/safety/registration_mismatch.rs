@@ -171,7 +171,7 @@ fn with_difference(ours: &ValidatorRegistration, difference: &FieldDiff) -> Vali
 /// A record of an operator that signed different builder registrations or proposer preferences than this
 /// node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Disagreement {
+pub struct RegistrationMismatch {
     /// The operator.
     pub operator: OperatorId,
     /// The fields in which the other operator's latest mismatching message differed from ours.
@@ -186,9 +186,9 @@ pub struct Disagreement {
 
 /// The mismatches of builder registrations and proposer preferences since this node started.
 #[derive(Debug, Default)]
-pub(crate) struct Disagreements(Mutex<BTreeMap<(OperatorId, &'static str), Disagreement>>);
+pub(crate) struct RegistrationMismatches(Mutex<BTreeMap<(OperatorId, &'static str), RegistrationMismatch>>);
 
-impl Disagreements {
+impl RegistrationMismatches {
     /// Records that `operator` signed a different builder registration or proposer preferences than we did.
     /// For each kind of difference, a count and the latest details are kept.
     pub(crate) fn record(
@@ -201,7 +201,7 @@ impl Disagreements {
         let mut held = self.0.lock();
         let key = (operator, difference.name());
         let count = held.get(&key).map_or(0, |known| known.count).saturating_add(1);
-        held.insert(key, Disagreement { operator, difference, validator, slot, count });
+        held.insert(key, RegistrationMismatch { operator, difference, validator, slot, count });
         if held.len() > MAX_DISAGREEMENTS
             && let Some(oldest) = held.iter().min_by_key(|(_, known)| known.slot).map(|(key, _)| *key)
         {
@@ -210,7 +210,7 @@ impl Disagreements {
     }
 
     /// Returns all recorded mismatches of builder registrations and proposer preferences, sorted by operator.
-    pub(crate) fn all(&self) -> Vec<Disagreement> {
+    pub(crate) fn all(&self) -> Vec<RegistrationMismatch> {
         self.0.lock().values().copied().collect()
     }
 }
@@ -274,7 +274,7 @@ mod tests {
 
     #[test]
     fn disagreements_are_counted_by_operator_and_kind() {
-        let held = Disagreements::default();
+        let held = RegistrationMismatches::default();
         let gas = |gas_limit| FieldDiff { gas_limit: Some(gas_limit), ..FieldDiff::UNKNOWN };
         let key = PublicKeyBytes([7; 48]);
         held.record(OperatorId(3), Slot(10), key, gas(1));
@@ -289,7 +289,7 @@ mod tests {
 
     #[test]
     fn the_oldest_leaves_at_the_bound() {
-        let held = Disagreements::default();
+        let held = RegistrationMismatches::default();
         for number in 0..(MAX_DISAGREEMENTS as u64 + 5) {
             held.record(
                 OperatorId(number),
