@@ -123,9 +123,9 @@ impl RegistryFreshness {
     /// Returns the time span (coverage) in which our copy of the registry is fresh enough to allow signing,
     /// measured from the last applied execution block. Newer blocks that are read but not applied yet (the
     /// tip) extend the span if `counts` returns `true` for them.
-    fn coverage(&self, status: &RegistryStatus, counts: impl FnOnce(&Tip) -> bool) -> Coverage<'_> {
+    fn coverage(&self, status: &RegistryStatus, counts: impl FnOnce(&Tip) -> bool) -> SignableSpan<'_> {
         let limit = self.limit.as_secs();
-        let by_cursor = Coverage { clock: &self.clock, read: status.block_time, limit };
+        let by_cursor = SignableSpan { clock: &self.clock, read: status.block_time, limit };
         let (Some(cursor), Some(tip)) = (status.block_time, status.tip.as_deref().filter(|tip| counts(tip)))
         else {
             return by_cursor;
@@ -133,7 +133,7 @@ impl RegistryFreshness {
         let read = cursor.max(tip.block_time);
         let until = cursor.saturating_add(limit).max(self.signable_until(tip.block_time));
         match until.checked_sub(read) {
-            Some(limit) => Coverage { read: Some(read), limit, ..by_cursor },
+            Some(limit) => SignableSpan { read: Some(read), limit, ..by_cursor },
             // The signing deadline is earlier than the newest execution block read, which can happen if the
             // follow distance exceeds an epoch. Measure the registry's age from the last applied block
             // instead.
@@ -206,7 +206,7 @@ fn slot_start_secs(clock: &SlotClock, slot: Slot) -> u64 {
 }
 
 /// The time span that our copy of the registry covers: in it, the copy is fresh enough to allow signing.
-struct Coverage<'a> {
+struct SignableSpan<'a> {
     clock: &'a SlotClock,
     /// Timestamp of the last execution block that was read, in Unix seconds.
     read: Option<u64>,
@@ -214,7 +214,7 @@ struct Coverage<'a> {
     limit: u64,
 }
 
-impl Coverage<'_> {
+impl SignableSpan<'_> {
     /// Returns `true` if `slot` starts within the time span in which our copy of the registry is fresh enough
     /// to allow signing.
     fn covers(&self, slot: Slot) -> bool {

@@ -28,7 +28,7 @@ use crate::safety::doppelganger::{DoppelgangerWatch, EpochTick, LivenessQuery};
 use crate::safety::freshness::RegistryFreshness;
 use crate::safety::lag::CpuLag;
 use crate::safety::quorum_watch::QuorumWatch;
-use crate::safety::recipients::Recipients;
+use crate::safety::recipients::FeeRecipientHistory;
 use crate::safety::registration_mismatch::{FieldDiffSearch, RegistrationMismatches};
 use crate::safety::results::OutcomeTracker;
 use crate::state::condition::{self, Conditions};
@@ -46,7 +46,7 @@ const LIVENESS_GRACE_MS: u64 = 100;
 pub(crate) struct Guards {
     pub watch: DoppelgangerWatch,
     pub disagreements: RegistrationMismatches,
-    pub recipients: Recipients,
+    pub recipients: FeeRecipientHistory,
     pub heads: RecentHeads,
     pub quorums: QuorumWatch,
     pub committees: CommitteeWatch,

@@ -127,7 +127,7 @@ impl Handover {
 }
 
 /// Whether a validator that moved here from other operators still has to wait before it signs.
-enum WaitState {
+enum HandoverWait {
     Waiting { handover: Handover, is_held: bool },
     Over,
 }
@@ -140,7 +140,7 @@ struct MovedValidators {
     /// The validators that moved here from other operators, as the registry listed them when `stages` was
     /// last updated.
     moves: Arc<BTreeMap<PublicKeyBytes, Move>>,
-    stages: BTreeMap<PublicKeyBytes, WaitState>,
+    stages: BTreeMap<PublicKeyBytes, HandoverWait>,
     /// Whether we have logged the warning that validators moved from other operators cannot sign yet.
     is_logged: bool,
 }
@@ -157,8 +157,8 @@ impl MovedValidators {
 
     /// Returns the states of the validators that moved here from other operators and were not yet allowed to
     /// sign their last duty.
-    fn waiting_states(&self) -> impl Iterator<Item = &WaitState> {
-        self.stages.values().filter(|stage| matches!(stage, WaitState::Waiting { is_held: true, .. }))
+    fn waiting_states(&self) -> impl Iterator<Item = &HandoverWait> {
+        self.stages.values().filter(|stage| matches!(stage, HandoverWait::Waiting { is_held: true, .. }))
     }
 
     /// Logs a warning when validators that moved here from other operators start having to wait before they
@@ -215,15 +215,15 @@ impl Handovers {
         table.drop_outdated(&moves);
         let stage = table.stages.entry(signer.validator).or_insert_with(|| {
             let removed = BlockAt { number: moved.removed_block, slot: self.slot_at(moved.removed_time) };
-            WaitState::Waiting { handover: Handover::new(network, removed, registered), is_held: false }
+            HandoverWait::Waiting { handover: Handover::new(network, removed, registered), is_held: false }
         });
-        let WaitState::Waiting { handover, is_held } = stage else { return true };
+        let HandoverWait::Waiting { handover, is_held } = stage else { return true };
         let is_allowed = handover.allows(network, slot, source, newest);
         // A moved validator never has to wait again once we have signed an attestation for it. Check that in
         // the slashing protection database: an earlier `true` from this function is no proof, because another
         // check may have refused that attestation afterwards.
         if !is_allowed && last_target(&signer.share) >= Some(begins) {
-            *stage = WaitState::Over;
+            *stage = HandoverWait::Over;
             table.log_change(signer.validator, false);
             return true;
         }

@@ -63,7 +63,7 @@ impl RecentSlots {
 
 /// One committee's recent activity: its duties, its consensus decisions and its operators' messages.
 #[derive(Debug, Default)]
-struct Activity {
+struct CommitteeActivity {
     evidence: Evidence,
     /// Whether the committee failed to reach consensus although its operators were online, and has not
     /// recovered since.
@@ -84,7 +84,7 @@ struct Activity {
     early: BTreeMap<OperatorId, Slot>,
 }
 
-impl Activity {
+impl CommitteeActivity {
     fn new(first: Slot) -> Self {
         Self { evidence: Evidence { first, ..Evidence::default() }, ..Self::default() }
     }
@@ -128,13 +128,13 @@ fn reached_by_f_plus_one(mut slots: Vec<Slot>, committee_size: usize) -> Option<
 
 /// Tracks which operators are online and which duties are decided in each of our committees.
 #[derive(Debug, Default)]
-pub(crate) struct QuorumWatch(Mutex<HashMap<CommitteeId, Activity>>);
+pub(crate) struct QuorumWatch(Mutex<HashMap<CommitteeId, CommitteeActivity>>);
 
 impl QuorumWatch {
     /// Records that one of our committees has a committee duty in `slot`.
     pub(crate) fn record_duty(&self, committee: CommitteeId, slot: Slot) {
         let mut all = self.0.lock();
-        let activity = all.entry(committee).or_insert_with(|| Activity::new(slot));
+        let activity = all.entry(committee).or_insert_with(|| CommitteeActivity::new(slot));
         // A duty can precede the first recorded one if the clock was set back.
         activity.evidence.first = activity.evidence.first.min(slot);
         activity.duties.add(slot);
@@ -179,7 +179,8 @@ impl QuorumWatch {
     /// if they changed round with us the last time we skipped, and neither the offline operator `silent` nor
     /// a starting operator's probe can have helped.
     pub(crate) fn others_skip_offline_leaders(&self, committee: CommitteeId, silent: OperatorId) -> bool {
-        let last_sent = |activity: &Activity| activity.last_sent.get(&silent).copied().max(activity.probed);
+        let last_sent =
+            |activity: &CommitteeActivity| activity.last_sent.get(&silent).copied().max(activity.probed);
         self.0.lock().get(&committee).is_some_and(|activity| activity.skipped_together > last_sent(activity))
     }
 
@@ -248,8 +249,9 @@ impl QuorumWatch {
         slot: Slot,
         now: Slot,
     ) -> bool {
-        let is_unheard = |activity: &Activity| activity.last_sent.get(&operator) < activity.duties.0.back();
-        let is_new = |activity: &Activity| activity.early.get(&operator) != Some(&slot);
+        let is_unheard =
+            |activity: &CommitteeActivity| activity.last_sent.get(&operator) < activity.duties.0.back();
+        let is_new = |activity: &CommitteeActivity| activity.early.get(&operator) != Some(&slot);
         slot > now.next()
             && self.0.lock().get(&committee).is_some_and(|activity| is_unheard(activity) && is_new(activity))
     }
@@ -273,7 +275,7 @@ impl QuorumWatch {
         now: Slot,
         is_trusted: impl Fn(CommitteeId) -> bool,
     ) -> Option<Slot> {
-        let reached = |(id, activity): (&CommitteeId, &Activity)| {
+        let reached = |(id, activity): (&CommitteeId, &CommitteeActivity)| {
             let size = directory.committee(*id)?.members.len();
             let last_duty = activity.duties.finished(now).next()?;
             let is_silent = |operator| activity.last_sent.get(operator).is_none_or(|slot| *slot < last_duty);
@@ -283,7 +285,7 @@ impl QuorumWatch {
         };
         let all = self.0.lock();
         // If we recently saw any committee reach consensus, our clock agrees with its operators' clocks.
-        let has_decided = |activity: &Activity| {
+        let has_decided = |activity: &CommitteeActivity| {
             activity.decisions.0.back().is_some_and(|slot| slot.saturating_add(DUTY_OVER_SLOTS) >= now)
         };
         all.iter()
@@ -354,7 +356,7 @@ impl QuorumWatch {
     }
 
     /// Applies `change` to a committee's activity. Does nothing before the committee's first duty.
-    fn update(&self, committee: CommitteeId, change: impl FnOnce(&mut Activity)) {
+    fn update(&self, committee: CommitteeId, change: impl FnOnce(&mut CommitteeActivity)) {
         if let Some(activity) = self.0.lock().get_mut(&committee) {
             change(activity);
         }

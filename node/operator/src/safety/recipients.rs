@@ -19,9 +19,9 @@ type Seen = BTreeMap<Address, Vec<(Address, Slot)>>;
 
 /// The current and recent fee recipients of our validators' owners.
 #[derive(Debug, Default)]
-pub(crate) struct Recipients(Mutex<Seen>);
+pub(crate) struct FeeRecipientHistory(Mutex<Seen>);
 
-impl Recipients {
+impl FeeRecipientHistory {
     /// Records each owner's current fee recipient. `pending` adds the (owner, fee recipient) changes from
     /// execution blocks that the registry has not applied yet.
     pub(crate) fn update(&self, directory: &Directory, pending: &[(Address, Address)], now: Slot) {
@@ -56,7 +56,7 @@ mod tests {
 
     #[test]
     fn the_last_recipients_of_an_owner_are_remembered_while_it_has_a_validator_of_ours() {
-        let recipients = Recipients::default();
+        let recipients = FeeRecipientHistory::default();
         for (slot, recipient) in (0..).zip([5, 6, 7, 7, 8, 6, 9]) {
             recipients.update(&Directory::with_recipient(Address::repeat_byte(recipient)), &[], Slot(slot));
         }
@@ -69,7 +69,7 @@ mod tests {
 
     #[test]
     fn a_recipient_counts_before_it_is_applied() {
-        let (recipients, owner) = (Recipients::default(), Directory::PAYING_OWNER);
+        let (recipients, owner) = (FeeRecipientHistory::default(), Directory::PAYING_OWNER);
         let [present, pending] = [1, 2].map(Address::repeat_byte);
         recipients.update(&Directory::with_recipient(present), &[(owner, pending)], Slot(3));
         assert_eq!(recipients.used_since(owner, Slot(3)), [pending, present]);

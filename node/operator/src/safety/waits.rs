@@ -15,11 +15,11 @@ const KEPT: usize = 64;
 
 /// Times the running and recently finished calls to one dependency, such as the disk. Clones share the data.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct CallTimer(Arc<Mutex<Calls>>);
+pub(crate) struct CallTimer(Arc<Mutex<CallTimes>>);
 
 /// The start and end times of the calls to one dependency (such as the disk) that a [`CallTimer`] measures.
 #[derive(Debug, Default)]
-struct Calls {
+struct CallTimes {
     /// The start times of the running calls, keyed by sequence number.
     running: BTreeMap<u64, Instant>,
     begun: u64,
