@@ -63,7 +63,7 @@ impl Deafness {
             let deaf: BTreeSet<_> = deaf.map(|one| one.topic.subnet).collect();
             let is_alone = *network.connected().borrow() == 0;
             if let Some(overview) = overview {
-                overview.note_deafness(fork, |subnet| is_alone || deaf.contains(&subnet));
+                overview.record_cut_off_subnets(fork, |subnet| is_alone || deaf.contains(&subnet));
             }
             self.replace(look.troubles);
             if !look.seek.is_empty() {

@@ -319,7 +319,7 @@ impl NodeView for View {
     }
 
     fn figures(&self) -> Figures {
-        self.node.overview.load_full().map(|overview| overview.figures()).unwrap_or_default()
+        self.node.overview.load_full().map(|overview| overview.duty_metrics()).unwrap_or_default()
     }
 
     fn identity(&self) -> Identity {
@@ -447,7 +447,7 @@ fn safety(status: &operator::Status, overview: Option<&Overview>, brake: api::Sl
         doppelganger,
         registrations_differ,
         blocks_with_other_fee_recipient: status.strange_blocks,
-        wrong_blocks: overview.into_iter().flat_map(Overview::wrong_blocks).map(wrong_blocks).collect(),
+        wrong_blocks: overview.into_iter().flat_map(Overview::faulty_blocks).map(wrong_blocks).collect(),
         brake,
     }
 }

@@ -266,7 +266,7 @@ impl Overview {
     /// Returns, for each validator owner, the signatures, messages and CPU time that this node spent on its
     /// duties in the last [`Cost::SLOTS`] slots.
     #[must_use]
-    pub fn costs(&self) -> BTreeMap<Address, Cost> {
+    pub fn costs_by_owner(&self) -> BTreeMap<Address, Cost> {
         self.signing.as_ref().map(|context| context.costs.by_owner(self.clock.slot())).unwrap_or_default()
     }
 
@@ -322,7 +322,7 @@ impl Overview {
 
     /// Returns how many times our validators have entered the status `condition` since the node started.
     #[must_use]
-    pub fn entered(&self, condition: Condition) -> u64 {
+    pub fn times_entered(&self, condition: Condition) -> u64 {
         self.guards.conditions.times_entered(condition)
     }
 
@@ -338,16 +338,16 @@ impl Overview {
         self.verdicts.counts()
     }
 
-    /// Returns the duty metrics (`Figures`): the outcomes and latencies of duties since the node started.
+    /// Returns the duty metrics (outcomes and latencies) since the node started.
     #[must_use]
-    pub fn figures(&self) -> Figures {
+    pub fn duty_metrics(&self) -> Figures {
         self.ledger.figures()
     }
 
     /// Returns the number of faulty blocks that consensus leaders have proposed since the node started, for
     /// each leader and kind of fault.
     #[must_use]
-    pub fn wrong_blocks(&self) -> Vec<((types::OperatorId, journal::Flaw), u64)> {
+    pub fn faulty_blocks(&self) -> Vec<((types::OperatorId, journal::Flaw), u64)> {
         self.ledger.block_fault_counts()
     }
 

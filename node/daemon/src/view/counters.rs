@@ -17,7 +17,7 @@ pub(super) async fn collect(running: &RunningNode) -> Counters {
     };
     let contract = known.map(|known| known.registry.counts()).unwrap_or_default();
     let gossip = overview.as_ref().map(|overview| overview.gossip()).unwrap_or_default();
-    let entered = |condition| overview.as_ref().map_or(0, |overview| overview.entered(condition));
+    let entered = |condition| overview.as_ref().map_or(0, |overview| overview.times_entered(condition));
     let directions =
         |count: ByDirection| Counts::from([("inbound", count.inbound), ("outbound", count.outbound)]);
     let requests =

@@ -36,7 +36,7 @@ impl Known {
         for (owner, events) in contract_events(&activity, since, own, |owner| owners.contains_key(owner)) {
             owners.entry(owner).or_default().0.contract_events = events;
         }
-        let costs = overview.costs();
+        let costs = overview.costs_by_owner();
         let with_cost = |(address, (owner, _)): (Address, (Owner, _))| {
             let cost = costs.get(&address).copied().unwrap_or_default();
             Owner {

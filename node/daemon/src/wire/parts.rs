@@ -298,7 +298,7 @@ impl<'a> Wiring<'a> {
 
     /// Keeps the armer's justified epoch up to date. The task ends the node if the slashing protection database fails.
     pub(super) fn start_armory(&mut self, signing: &Signing) {
-        let follow = Arc::clone(&signing.armer).follow(self.node.beacon.clone());
+        let follow = Arc::clone(&signing.armer).run_justified_epoch_loop(self.node.beacon.clone());
         // As text, for exit code 1: the next start verifies the file, and tells whether a person must choose.
         let follow = follow.map(|error| Err(anyhow::anyhow!("{error}")));
         self.tasks.start_cancellable("slashing protection database", follow);

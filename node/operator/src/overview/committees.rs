@@ -34,7 +34,7 @@ impl Overview {
     /// Records the subnets on which this node is "deaf" (probably receives no gossip), so that the operators
     /// of our committees there are not reported as offline. If our clock is so wrong that valid messages fail
     /// validation, all subnets count. Call once per slot.
-    pub fn note_deafness(&self, fork: SsvFork, is_cut_off: impl Fn(SubnetId) -> bool) {
+    pub fn record_cut_off_subnets(&self, fork: SsvFork, is_cut_off: impl Fn(SubnetId) -> bool) {
         let (directory, now) = (self.directory.load(), self.clock.slot());
         let is_clock_out_of_sync = self.is_clock_out_of_sync(&directory, now);
         let deaf = directory

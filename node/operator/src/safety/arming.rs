@@ -89,7 +89,7 @@ impl ShareArmer {
     /// Follows the beacon chain's justified epoch in a background loop, once per slot. The loop also retries
     /// pending work on the slashing protection database ([`Self::retry_pending`]), and returns only when that
     /// database has failed permanently.
-    pub async fn follow(self: Arc<Self>, beacon: BeaconNodes) -> HistoryError {
+    pub async fn run_justified_epoch_loop(self: Arc<Self>, beacon: BeaconNodes) -> HistoryError {
         let slot = Duration::from_millis(self.clock.rules().network.slot_millis());
         let asking = async {
             let mut is_logged = false;
@@ -133,7 +133,7 @@ impl ShareArmer {
     pub fn retry_pending(&self) -> Result<(), HistoryError> {
         self.vault.recover()?;
         let is_waiting = self.vault.count_open_floors(Certainty::OpenTime) > 0;
-        let now = is_waiting.then(|| self.checked_slot(None).ok()).flatten();
+        let now = is_waiting.then(|| self.verified_slot(None).ok()).flatten();
         let floor = now.map(|now| self.cautious_watermarks(now, None));
         self.vault.complete_floors(floor.map(|floor| (floor.target, floor.slot)), self.justified.get())
     }
@@ -150,7 +150,7 @@ impl ShareArmer {
         if self.vault.ready() == 0 && self.vault.stopped().is_empty() {
             return Ok(());
         }
-        let now = self.checked_slot(None)?;
+        let now = self.verified_slot(None)?;
         Ok(self.recovered_vault().raise_all(self.cautious_watermarks(now, self.justified.get()))?)
     }
 
@@ -173,7 +173,7 @@ impl ShareArmer {
 
     /// Returns the current slot, after checking our clock against the beacon nodes. `last_block` is the
     /// timestamp of the newest execution block that assigns us a key share.
-    fn checked_slot(&self, last_block: Option<u64>) -> Result<Slot, ClockCheckError> {
+    fn verified_slot(&self, last_block: Option<u64>) -> Result<Slot, ClockCheckError> {
         current_slot(self.clock.rules(), unix_millis(), last_block, &(self.evidence)(), self.gap)
     }
 
@@ -249,7 +249,7 @@ impl Armer for ShareArmer {
     /// Loads key shares into the vault for signing ("arms" them), each with its initial slashing protection
     /// watermarks.
     fn arm(&self, shares: Vec<ShareToArm>, arming: Arming) -> Result<(), ArmFailed> {
-        let now = self.checked_slot(shares.iter().filter_map(|share| share.since).max());
+        let now = self.verified_slot(shares.iter().filter_map(|share| share.since).max());
         let (mut plain, mut encrypted) = (Vec::new(), Vec::new());
         for ShareToArm { place, secret, since } in shares {
             let SharePlace { validator, share } = place;

@@ -114,7 +114,7 @@ impl TimeEvidence {
 
 /// Returns the current slot by our clock (`now`, in Unix milliseconds), corrected by the beacon nodes'
 /// clocks. If ours is measurably slow, the measured offset and its margin of error are added to `now`.
-pub(crate) fn slot_by_clocks(rules: &ChainRules, now: u64, evidence: &TimeEvidence) -> Slot {
+pub(crate) fn clock_corrected_slot(rules: &ChainRules, now: u64, evidence: &TimeEvidence) -> Slot {
     let dates = ClockState::default().next_state(&evidence.clocks);
     let behind = dates.ahead_millis.filter(|ahead| dates.is_off && *ahead < 0);
     let behind = behind.map_or(0, |ahead| ahead.unsigned_abs().saturating_add(dates.error_millis));
@@ -125,7 +125,7 @@ pub(crate) fn slot_by_clocks(rules: &ChainRules, now: u64, evidence: &TimeEviden
 /// latest slot that our clock or a beacon node reports. A record with a later slot must have been written
 /// while the clock was wrong.
 pub(crate) fn max_plausible_slot(rules: &ChainRules, now: u64, evidence: &TimeEvidence) -> Slot {
-    let told = slot_by_clocks(rules, now, evidence).max(evidence.newest_block.unwrap_or_default());
+    let told = clock_corrected_slot(rules, now, evidence).max(evidence.newest_block.unwrap_or_default());
     told.saturating_add(REACH_EPOCHS.saturating_mul(rules.network.slots_per_epoch()))
 }
 
@@ -197,7 +197,7 @@ pub(crate) fn current_slot(
         return Err(ClockCheckError::AheadOfBeaconClocks { millis: ahead_millis.unsigned_abs() });
     }
     let given = last_block.map_or(Slot(0), |time| slot_at(time.saturating_mul(1_000)));
-    let dated = slot_by_clocks(rules, now, evidence);
+    let dated = clock_corrected_slot(rules, now, evidence);
     let (ours, latest) = (slot_at(now), dated.max(head).max(given));
     // Fail if only some beacon nodes report a head block from the future. Either they are faulty, or our
     // clock and the other beacon nodes are behind. We cannot tell which, and a wrong guess would store a

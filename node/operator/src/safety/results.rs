@@ -47,7 +47,7 @@ pub(crate) struct Failure {
 
 impl Failure {
     /// Creates the record of a duty failure that is this node's own fault.
-    pub(crate) const fn own(reason: FailureReason) -> Self {
+    pub(crate) const fn own_fault(reason: FailureReason) -> Self {
         Self { reason, is_own: true, missing: Vec::new(), tolerated_leaders: None, slow: None }
     }
 }
@@ -212,8 +212,8 @@ mod tests {
     fn one_failure_is_bad_luck_and_two_are_not() {
         let watch = watch((100..108).map(|slot| (slot, (slot == 107).then_some(OwnValueRefused))));
         assert!(!watch.summarise(Slot(108), 32).is_failing());
-        watch.record(Slot(108), COMMITTEE, Some(Failure::own(OwnValueRefused)));
-        watch.record(Slot(109), COMMITTEE, Some(Failure::own(NoAttestationData)));
+        watch.record(Slot(108), COMMITTEE, Some(Failure::own_fault(OwnValueRefused)));
+        watch.record(Slot(109), COMMITTEE, Some(Failure::own_fault(NoAttestationData)));
         let results = watch.summarise(Slot(110), 32);
         assert_eq!((results.judged, results.failed_here, results.reason), (8, 3, Some(OwnValueRefused)));
     }
@@ -226,7 +226,7 @@ mod tests {
             watch.record(
                 Slot(slot),
                 COMMITTEE,
-                Some(Failure { slow: slow(millis), ..Failure::own(NotDecided) }),
+                Some(Failure { slow: slow(millis), ..Failure::own_fault(NotDecided) }),
             );
             assert_eq!(watch.summarise(Slot(slot), 32).slow, named);
         }
@@ -310,7 +310,7 @@ mod tests {
         assert_eq!(watch.summarise(Slot(100), 32).judged, 0);
         [100, 101]
             .into_iter()
-            .for_each(|slot| watch.record(Slot(slot), COMMITTEE, Some(Failure::own(OwnValueRefused))));
+            .for_each(|slot| watch.record(Slot(slot), COMMITTEE, Some(Failure::own_fault(OwnValueRefused))));
         assert!(watch.summarise(Slot(102), 32).is_failing());
     }
 }

@@ -10,7 +10,7 @@ use std::sync::{Arc, MutexGuard};
 use common::sync::Mutex;
 use types::{ChainRules, Slot};
 
-use crate::safety::clock_check::{REACH_EPOCHS, TimeEvidence, slot_by_clocks};
+use crate::safety::clock_check::{REACH_EPOCHS, TimeEvidence, clock_corrected_slot};
 
 /// The slots in which this operator may already have sent messages, and must not send again. Clones share the
 /// state.
@@ -38,7 +38,7 @@ impl UsedSlots {
     ) -> Self {
         let reach = REACH_EPOCHS.saturating_mul(rules.network.slots_per_epoch());
         let last = rules.slot_at(now).map(|own| {
-            let dated = slot_by_clocks(rules, now, evidence);
+            let dated = clock_corrected_slot(rules, now, evidence);
             let others = [Some(dated), evidence.undisputed_head(dated).or(evidence.common_block), recorded];
             let last = others.into_iter().flatten().filter(|slot| *slot <= own.saturating_add(reach)).fold(own, Slot::max);
             if last > own {

@@ -182,7 +182,7 @@ fn wire() -> Option<()> {
     // Every failure of a simulated disk passes, so nothing may end the process.
     executor::spawn(
         Arc::clone(&armer)
-            .follow(beacon)
+            .run_justified_epoch_loop(beacon)
             .map(|error| violate(Invariant::Liveness, format!("the node gave up: {error}"))),
     );
     if let Some(member) = member {

@@ -90,7 +90,7 @@ impl Context {
             End::Failed(FailureReason::HeadUnverified | FailureReason::RegistryTooOld)
                 if self.attestation_data.has_missed_slot(slot) && !self.freshness.age().is_too_old() =>
             {
-                Some(Failure::own(FailureReason::NoAttestationData))
+                Some(Failure::own_fault(FailureReason::NoAttestationData))
             }
             // The signer gives `RegistryTooOld` both for a stale SSV registry and for a validator that is
             // being removed from this operator. The registry is fresh here, so this is a removal and not a
@@ -105,7 +105,10 @@ impl Context {
     /// Determines whether this node, a slow dependency, the leader or missing operators caused a failure.
     fn attribute_failure(&self, reason: FailureReason, slot: Slot, committee: CommitteeId) -> Failure {
         let Some(record) = self.ledger.committee_duty_record(slot, committee) else {
-            return Failure { slow: self.slow_dependency(reason, slot, None, false), ..Failure::own(reason) };
+            return Failure {
+                slow: self.slow_dependency(reason, slot, None, false),
+                ..Failure::own_fault(reason)
+            };
         };
         let DutyRecord { operators, leader, heard, micros, .. } = &record;
         let is_other = |operator: &OperatorId| *operator != self.identity.id;
@@ -117,7 +120,7 @@ impl Context {
                 is_own: false,
                 missing: vec![leader],
                 tolerated_leaders: Some(tolerated),
-                ..Failure::own(reason)
+                ..Failure::own_fault(reason)
             };
         }
         let has_participated = |operator: &OperatorId| match micros.decided {
@@ -137,9 +140,9 @@ impl Context {
         let since_the_slot = Duration::from_micros(self.micros_since(slot));
         if reason.is_own() || slow.is_some() || (!lacks_quorum && self.signer.had_slow_write(since_the_slot))
         {
-            return Failure { slow, ..Failure::own(reason) };
+            return Failure { slow, ..Failure::own_fault(reason) };
         }
-        Failure { is_own: false, missing, ..Failure::own(reason) }
+        Failure { is_own: false, missing, ..Failure::own_fault(reason) }
     }
 
     /// Returns the slow dependency (such as the disk, beacon node or remote signer) that explains why this

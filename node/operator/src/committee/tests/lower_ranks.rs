@@ -186,7 +186,7 @@ async fn the_ledger_and_the_setting_give_ranks_subnets_and_costs() {
     joined.serve_last.send_replace([STRANGER].into());
     joined.attested(6, [true, true]).await;
     assert_eq!((joined.rank(), subnets()), (Rank::Last, [ours].into()));
-    let cost = joined.overview().costs()[&STRANGER];
+    let cost = joined.overview().costs_by_owner()[&STRANGER];
     assert_eq!((cost.duties, cost.failed_votes), (4, 1));
 }
 

@@ -262,7 +262,7 @@ async fn without_finality() -> BeaconNodes {
 /// Lets the armer follow until something holds. It must not end before.
 async fn follow_until(armer: ShareArmer, holds: impl Fn() -> bool) {
     tokio::select! {
-        error = Arc::new(armer).follow(without_finality().await) => panic!("{error}"),
+        error = Arc::new(armer).run_justified_epoch_loop(without_finality().await) => panic!("{error}"),
         () = until("the armer has looked", async || holds()) => {}
     }
 }

@@ -115,7 +115,9 @@ fn of_two_own_failures_of_a_duty_the_first_is_its_cause() {
     let (watch, causes) =
         (OutcomeTracker::default(), [FailureReason::NoAttestationData, FailureReason::OwnValueRefused]);
     for slot in [100, 101] {
-        causes.into_iter().for_each(|cause| watch.record(Slot(slot), COMMITTEE, Some(Failure::own(cause))));
+        causes
+            .into_iter()
+            .for_each(|cause| watch.record(Slot(slot), COMMITTEE, Some(Failure::own_fault(cause))));
     }
     assert_eq!(watch.summarise(Slot(102), 32).reason, Some(causes[0]));
 }
