@@ -37,7 +37,7 @@ use crate::safety::used_slots::UsedSlots;
 use crate::schedule::assign::{RunnerFactory, SlotAssignments};
 use crate::schedule::begun_preferences::StartedPreferences;
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
-use crate::schedule::plan::{Plan, PlanInputs};
+use crate::schedule::plan::{DutyPlan, PlanInputs};
 use crate::state::directory::Directory;
 use crate::state::duty_cache::{self, DutyCache};
 use crate::state::exits::ExitDuty;
@@ -291,7 +291,7 @@ impl Schedule {
 
     /// Sheds load by removing aggregates and sync contributions from `plans`, if the node is short of CPU
     /// time and has recently failed attestations or sync committee messages.
-    fn shed_load(&self, slot: Slot, plans: &mut BTreeMap<CommitteeId, Plan>) {
+    fn shed_load(&self, slot: Slot, plans: &mut BTreeMap<CommitteeId, DutyPlan>) {
         let (guards, network) = (&self.context.guards, &self.context.clock.rules().network);
         if guards.lag().is_starved
             && guards.results.summarise(slot, network.slots_per_epoch()).failed_here > 0
@@ -348,7 +348,7 @@ impl Schedule {
     async fn dispatch(
         &self,
         slot: Slot,
-        plans: BTreeMap<CommitteeId, Plan>,
+        plans: BTreeMap<CommitteeId, DutyPlan>,
         (snapshot, watermarks): (&Snapshot, &ShareWatermarks),
     ) -> Vec<PreparedCommitteeDuty> {
         let mut prepared = Vec::new();
@@ -428,7 +428,7 @@ impl Schedule {
     }
 
     /// Plans validator registrations for the owners that have changed their fee recipient.
-    fn plan_recipient_changes(&mut self, slot: Slot, snapshot: &Snapshot) -> BTreeMap<CommitteeId, Plan> {
+    fn plan_recipient_changes(&mut self, slot: Slot, snapshot: &Snapshot) -> BTreeMap<CommitteeId, DutyPlan> {
         let due = self.changes.take_due(self.context.clock.rules(), snapshot.directory.block, slot);
         plan::plan_recipient_changes(&self.plan_inputs(snapshot), &due, slot)
     }
@@ -436,7 +436,7 @@ impl Schedule {
     /// Plans the signing of proposer preferences for our proposals after `slot`. Each proposal is planned
     /// once, and again if its dependent root changes. Skips proposals in a fork that this node does not
     /// support.
-    fn plan_preferences(&mut self, slot: Slot, snapshot: &Snapshot) -> BTreeMap<CommitteeId, Plan> {
+    fn plan_preferences(&mut self, slot: Slot, snapshot: &Snapshot) -> BTreeMap<CommitteeId, DutyPlan> {
         let forks = self.context.beacon.fork_notices();
         let mut proposals = self.preferences.filter_unstarted(slot, self.duty_cache.proposals_after(slot));
         proposals.retain(|(_, duty)| !forks.iter().any(|fork| fork.forbids(self.epoch_of(duty.slot))));
@@ -456,7 +456,7 @@ impl Schedule {
 
     /// Adds the voluntary exits that are due to `plans`. An exit is postponed while the beacon chain does not
     /// know its validator.
-    fn add_exits(&self, slot: Slot, snapshot: &Snapshot, plans: &mut BTreeMap<CommitteeId, Plan>) {
+    fn add_exits(&self, slot: Slot, snapshot: &Snapshot, plans: &mut BTreeMap<CommitteeId, DutyPlan>) {
         let due = self.context.exits.take_due(slot);
         for (exit, planned) in plan::plan_exits(&self.plan_inputs(snapshot), &due) {
             match planned {
@@ -478,7 +478,7 @@ impl Schedule {
     fn build_runners(
         &self,
         slot: Slot,
-        (id, plan): (CommitteeId, &Plan),
+        (id, plan): (CommitteeId, &DutyPlan),
         snapshot: &Snapshot,
         watermarks: &ShareWatermarks,
     ) -> SlotAssignments {
@@ -592,7 +592,7 @@ impl Schedule {
         slot: Slot,
         snapshot: &Snapshot,
         watermarks: &ShareWatermarks,
-    ) -> BTreeMap<CommitteeId, Plan> {
+    ) -> BTreeMap<CommitteeId, DutyPlan> {
         let known = PlanInputs {
             may_attest: &|share, epoch| watermarks.may_attest(share, epoch),
             may_propose: &|share, slot| watermarks.block_watermark(share) < slot,

@@ -32,7 +32,7 @@ use self::tally::{DutyResult, Failure};
 use crate::committee::attestations::data::AttestationDataCache;
 use crate::committee::blocks::settings::Proposals;
 use crate::overview::Overview;
-use crate::schedule::plan::{self, Plan, PlanInputs};
+use crate::schedule::plan::{self, DutyPlan, PlanInputs};
 use crate::state::directory::Directory;
 use crate::state::heads::SeenHead;
 
@@ -108,7 +108,7 @@ pub(super) struct DryRunTask {
 struct SlotState {
     slot: Slot,
     directory: Arc<Directory>,
-    plans: BTreeMap<CommitteeId, Plan>,
+    plans: BTreeMap<CommitteeId, DutyPlan>,
     own_beacon_vote: OnceCell<OwnBeaconVote>,
     /// The aggregates and sync contributions that the dry run has already requested from the beacon nodes.
     asked: Mutex<BTreeSet<AggregateRequest>>,

@@ -21,7 +21,7 @@ use crate::committee::duties::deadlines;
 use crate::committee::duties::run::Assignment;
 use crate::committee::duties::runner::DutyRunner;
 use crate::committee::gas_limit::poll::{Draft, GasLimitVotes};
-use crate::schedule::plan::Plan;
+use crate::schedule::plan::DutyPlan;
 use crate::state::directory::{Committee, OwnValidator};
 
 /// Builds the duty runners of one committee for one slot.
@@ -49,7 +49,7 @@ pub(crate) struct SlotAssignments {
 impl RunnerFactory<'_> {
     /// Builds the duty runners for all duties of `plan`. From the Boole fork on, one runner does the
     /// aggregation for the whole committee. Before that fork, each validator has its own aggregation runner.
-    pub(crate) fn assign(&self, plan: &Plan) -> SlotAssignments {
+    pub(crate) fn assign(&self, plan: &DutyPlan) -> SlotAssignments {
         let mut assigned = SlotAssignments::default();
         if !plan.committee_duties.is_empty() {
             match self.committee_duty_runner(plan) {
@@ -112,7 +112,7 @@ impl RunnerFactory<'_> {
     }
 
     /// Builds the runner for the plan's attestations and sync committee messages.
-    fn committee_duty_runner(&self, plan: &Plan) -> Result<Assignment, Refusal> {
+    fn committee_duty_runner(&self, plan: &DutyPlan) -> Result<Assignment, Refusal> {
         let (keys, signers) = keys_and_signers(plan.committee_duties.iter(), plan);
         let duty = CommitteeDuty { slot: self.slot, validator_duties: plan.committee_duties.clone() };
         let runner = CommitteeRunner::new(self.committee_duty_setup(Arc::clone(&keys)), duty)?;
@@ -121,7 +121,7 @@ impl RunnerFactory<'_> {
 
     /// Builds the runner for `runner_plan` and adds it to `assigned`. If it cannot be built, records its
     /// duties as refused.
-    fn add_runner(&self, plan: &Plan, runner_plan: RunnerPlan, assigned: &mut SlotAssignments) {
+    fn add_runner(&self, plan: &DutyPlan, runner_plan: RunnerPlan, assigned: &mut SlotAssignments) {
         let entries = runner_plan.entries().to_vec();
         let (keys, signers) = keys_and_signers(entries.iter(), plan);
         let highest_block = matches!(runner_plan, RunnerPlan::Proposal(_))
@@ -142,7 +142,7 @@ impl RunnerFactory<'_> {
     /// proposer preferences in `preferences` if that is `Some`, and a payload attestation otherwise.
     fn add_sign_only(
         &self,
-        plan: &Plan,
+        plan: &DutyPlan,
         duty: ValidatorDuty,
         preferences: Option<ProposerPreferences>,
         assigned: &mut SlotAssignments,
@@ -262,7 +262,7 @@ type Signers = Arc<HashMap<ValidatorIndex, vault::Signer>>;
 /// them.
 fn keys_and_signers<'a>(
     duties: impl Iterator<Item = &'a ValidatorDuty>,
-    plan: &Plan,
+    plan: &DutyPlan,
 ) -> (Arc<CommitteeKeys>, Signers) {
     let of =
         |duty: &ValidatorDuty| plan.own.get(&duty.validator_index).map(|own| (duty.validator_index, own));

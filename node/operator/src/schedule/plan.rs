@@ -44,7 +44,7 @@ pub(crate) struct PlanInputs<'a> {
 
 /// The duties of one committee in one slot.
 #[derive(Debug, Default)]
-pub(crate) struct Plan {
+pub(crate) struct DutyPlan {
     /// Attestations and sync committee messages.
     pub committee_duties: Vec<ValidatorDuty>,
     /// The aggregation and sync contribution duties of validators that may be aggregators. Their selection
@@ -68,7 +68,7 @@ pub(crate) struct Plan {
     pub own: HashMap<ValidatorIndex, Arc<OwnValidator>>,
 }
 
-impl Plan {
+impl DutyPlan {
     /// Merges the duties of `other` into this plan.
     pub(crate) fn add(&mut self, other: Self) {
         self.committee_duties.extend(other.committee_duties);
@@ -96,12 +96,12 @@ impl Plan {
 
 /// The plans of one slot, by committee.
 #[derive(Default)]
-struct Plans(BTreeMap<CommitteeId, Plan>);
+struct Plans(BTreeMap<CommitteeId, DutyPlan>);
 
 impl Plans {
     /// Returns the plan of the validator's committee, after adding the validator to it. Creates the plan if
     /// there is none.
-    fn for_validator(&mut self, own: &Arc<OwnValidator>, index: ValidatorIndex) -> &mut Plan {
+    fn for_validator(&mut self, own: &Arc<OwnValidator>, index: ValidatorIndex) -> &mut DutyPlan {
         let plan = self.0.entry(own.committee).or_default();
         plan.own.entry(index).or_insert_with(|| Arc::clone(own));
         plan
@@ -109,7 +109,7 @@ impl Plans {
 }
 
 /// Plans the attestations, sync messages, aggregations, proposals and registrations of `slot`, by committee.
-pub(crate) fn plan(inputs: &PlanInputs<'_>, slot: Slot) -> BTreeMap<CommitteeId, Plan> {
+pub(crate) fn plan(inputs: &PlanInputs<'_>, slot: Slot) -> BTreeMap<CommitteeId, DutyPlan> {
     let mut plans = Plans::default();
     inputs.add_attestations(slot, &mut plans);
     inputs.add_sync_messages(slot, &mut plans);
@@ -125,7 +125,7 @@ pub(crate) fn plan(inputs: &PlanInputs<'_>, slot: Slot) -> BTreeMap<CommitteeId,
 pub(crate) fn plan_preferences(
     inputs: &PlanInputs<'_>,
     proposals: &[(Root, ProposerDuty)],
-) -> BTreeMap<CommitteeId, Plan> {
+) -> BTreeMap<CommitteeId, DutyPlan> {
     let mut plans = Plans::default();
     for (dependent_root, duty) in proposals {
         let epoch = inputs.epoch_of(duty.slot);
@@ -186,7 +186,7 @@ pub(crate) fn withheld_duties(inputs: &PlanInputs<'_>, slot: Slot) -> Vec<(Valid
 pub(crate) fn plan_exits(
     inputs: &PlanInputs<'_>,
     exits: &[PendingExit],
-) -> Vec<(PendingExit, Option<(CommitteeId, Plan)>)> {
+) -> Vec<(PendingExit, Option<(CommitteeId, DutyPlan)>)> {
     let plan = |exit: &PendingExit| {
         let own = inputs.directory.own(&exit.validator)?;
         let validator = inputs.statuses.get(&exit.validator)?;
@@ -199,7 +199,10 @@ pub(crate) fn plan_exits(
         let epoch = inputs.rules.network.epoch_of(exit.slot);
         let message = VoluntaryExit { epoch, validator_index: validator.index };
         let own_validators = HashMap::from([(validator.index, Arc::clone(own))]);
-        Some((own.committee, Plan { exits: vec![(duty, message)], own: own_validators, ..Plan::default() }))
+        Some((
+            own.committee,
+            DutyPlan { exits: vec![(duty, message)], own: own_validators, ..DutyPlan::default() },
+        ))
     };
     exits.iter().map(|exit| (*exit, plan(exit))).collect()
 }
@@ -212,7 +215,7 @@ pub(crate) fn plan_recipient_changes(
     inputs: &PlanInputs<'_>,
     changes: &BTreeMap<Address, Slot>,
     now: Slot,
-) -> BTreeMap<CommitteeId, Plan> {
+) -> BTreeMap<CommitteeId, DutyPlan> {
     let mut plans = Plans::default();
     // Fast path: in nearly all slots, no fee recipient has changed.
     if changes.is_empty() {

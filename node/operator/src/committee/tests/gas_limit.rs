@@ -9,7 +9,7 @@ use types::{
 use super::registered::begin_signing;
 use super::*;
 use crate::DEFAULT_GAS_LIMIT;
-use crate::schedule::plan::Plan;
+use crate::schedule::plan::DutyPlan;
 
 /// The registration of so many slots ago, begun.
 async fn register(world: &mut World, slots_ago: u64) -> RunId {
@@ -19,7 +19,8 @@ async fn register(world: &mut World, slots_ago: u64) -> RunId {
         timestamp: slots_ago,
         pubkey: public(50),
     };
-    let plan = |duty| Plan { registrations: vec![(duty, ours)], follows_gas_limit: true, ..Plan::default() };
+    let plan =
+        |duty| DutyPlan { registrations: vec![(duty, ours)], follows_gas_limit: true, ..DutyPlan::default() };
     let slot = world.slot.saturating_sub(slots_ago);
     begin_signing(world, BeaconRole::ValidatorRegistration, slot, plan).await
 }
@@ -108,7 +109,8 @@ async fn preferences_are_signed_anew_for_late_operators_and_who_differs_is_named
         fee_recipient: Address::repeat_byte(1),
         target_gas_limit: DEFAULT_GAS_LIMIT,
     };
-    let plan = |duty| Plan { preferences: vec![(duty, ours)], follows_gas_limit: true, ..Plan::default() };
+    let plan =
+        |duty| DutyPlan { preferences: vec![(duty, ours)], follows_gas_limit: true, ..DutyPlan::default() };
     let run = begin_signing(&mut world, BeaconRole::ProposerPreferences, proposal_slot, plan).await;
     hear(&mut world, run, &others[2..], 77_000_000).await;
     assert_eq!(signed(&mut world, run).await, DEFAULT_GAS_LIMIT);
@@ -133,7 +135,7 @@ async fn an_operator_with_a_setting_signs_the_preferences_of_the_others_too() {
         fee_recipient: Address::repeat_byte(1),
         target_gas_limit: 60_000_000,
     };
-    let plan = |duty| Plan { preferences: vec![(duty, ours)], ..Plan::default() };
+    let plan = |duty| DutyPlan { preferences: vec![(duty, ours)], ..DutyPlan::default() };
     let run = begin_signing(&mut world, BeaconRole::ProposerPreferences, proposal_slot, plan).await;
     assert_eq!(signed(&mut world, run).await, 60_000_000);
     hear(&mut world, run, &others[..2], DEFAULT_GAS_LIMIT).await;

@@ -11,7 +11,7 @@ use super::registered::begin_signing;
 use super::*;
 use crate::committee::messages::outbox::QUEUE_CAPACITY;
 use crate::safety::identity::{MessageSigner, OperatorKey, SignError};
-use crate::schedule::plan::Plan;
+use crate::schedule::plan::DutyPlan;
 
 /// Signs the messages of attestations at once, and any other when the test has let go of the other end of
 /// `gate`.
@@ -43,7 +43,7 @@ async fn an_attestation_does_not_wait_for_the_signature_of_another_duty() {
     let (slot, fee_recipient) = (world.slot, Address::repeat_byte(1));
     let registration =
         ValidatorRegistration { fee_recipient, gas_limit: 1, timestamp: 1, pubkey: public(50) };
-    let plan = |duty| Plan { registrations: vec![(duty, registration)], ..Plan::default() };
+    let plan = |duty| DutyPlan { registrations: vec![(duty, registration)], ..DutyPlan::default() };
     let registering = begin_signing(&mut world, BeaconRole::ValidatorRegistration, slot, plan).await;
     let vote = [world.assignment(), world.begin(), world.attestation_data().await];
     tokio::spawn(world.committee.run(world.inbox));

@@ -11,7 +11,7 @@ use types::{Address, SignatureBytes, TreeHash, signing};
 
 use super::registered::begin_signing;
 use super::*;
-use crate::schedule::plan::Plan;
+use crate::schedule::plan::DutyPlan;
 
 const fn preferences(proposal_slot: Slot, dependent_root: Root) -> ProposerPreferences {
     ProposerPreferences {
@@ -26,7 +26,7 @@ const fn preferences(proposal_slot: Slot, dependent_root: Root) -> ProposerPrefe
 /// What the schedule does with the preferences for a proposal that depends on this block.
 async fn begin(world: &mut World, proposal: Slot, dependent_root: Root) -> RunId {
     let preferences = preferences(proposal, dependent_root);
-    let plan = |duty| Plan { preferences: vec![(duty, preferences)], ..Plan::default() };
+    let plan = |duty| DutyPlan { preferences: vec![(duty, preferences)], ..DutyPlan::default() };
     begin_signing(world, BeaconRole::ProposerPreferences, proposal, plan).await
 }
 

@@ -9,7 +9,7 @@ use types::{
 
 use super::*;
 use crate::schedule::assign::RunnerFactory;
-use crate::schedule::plan::Plan;
+use crate::schedule::plan::DutyPlan;
 use crate::state::directory::OwnValidator;
 
 const OURS: ValidatorRegistration = ValidatorRegistration {
@@ -39,13 +39,13 @@ pub(super) async fn begin_signing(
     world: &mut World,
     role: BeaconRole,
     slot: Slot,
-    plan: impl FnOnce(ValidatorDuty) -> Plan,
+    plan: impl FnOnce(ValidatorDuty) -> DutyPlan,
 ) -> RunId {
     let duty = ValidatorDuty::without_committee(role, public(50), VALIDATOR, slot);
     let rules = Arc::clone(world.context.clock.rules());
     world.context.ledger.schedule(rules.network.epoch_of(slot), id(), std::slice::from_ref(&duty));
     let own = HashMap::from([(VALIDATOR, Arc::new(own_validator(world)))]);
-    let plan = Plan { own, ..plan(duty) };
+    let plan = DutyPlan { own, ..plan(duty) };
     let committee = listed(&world.rsa);
     let factory = RunnerFactory {
         rules: &rules,
@@ -63,7 +63,7 @@ pub(super) async fn begin_signing(
 
 /// The registration of the world's validator, begun.
 async fn begin(world: &mut World, ours: ValidatorRegistration) -> RunId {
-    let plan = |duty| Plan { registrations: vec![(duty, ours)], ..Plan::default() };
+    let plan = |duty| DutyPlan { registrations: vec![(duty, ours)], ..DutyPlan::default() };
     let slot = world.slot;
     begin_signing(world, BeaconRole::ValidatorRegistration, slot, plan).await
 }

@@ -25,7 +25,7 @@ use crate::observer::pending::is_past_waiting_period;
 use crate::safety::clock_check::{SigningHorizon, TimeEvidence};
 use crate::safety::registration_mismatch::FieldDiff;
 use crate::schedule::assign::RunnerFactory;
-use crate::schedule::plan::Plan;
+use crate::schedule::plan::DutyPlan;
 
 /// The slashing protection watermarks (latest attestation epochs and block slot) that a validator would have
 /// if the dry run signed.
@@ -80,7 +80,7 @@ impl DryRunTask {
 
     /// Checks whether each validator would have signed the decided beacon vote in time, and records the
     /// outcomes.
-    async fn check_committee_duty(&self, state: &SlotState, plan: &Plan, decision: &Decision) {
+    async fn check_committee_duty(&self, state: &SlotState, plan: &DutyPlan, decision: &Decision) {
         let (slot, own) = (state.slot, self.own_beacon_vote(state).await);
         let is_gloas = self.node.clock.rules().forks_at(slot).beacon.is_gloas();
         let decided = AnyBeaconVote::decode(&decision.value, is_gloas).map(|vote| vote.beacon);
@@ -118,7 +118,7 @@ impl DryRunTask {
     fn signing_tasks(
         &self,
         state: &SlotState,
-        (plan, runner_plan): (&Plan, &RunnerPlan),
+        (plan, runner_plan): (&DutyPlan, &RunnerPlan),
         decision: &Decision,
     ) -> Result<Vec<(ShareTask, BeaconRole)>, Failure> {
         self.check_fork_and_clock(state.slot)?;
@@ -294,7 +294,7 @@ fn beacon_role_for(role: RunnerRole) -> Option<BeaconRole> {
 
 /// Returns the planned proposal, aggregation or contribution that a decision is for, or `None` if we planned
 /// none.
-fn runner_plan(plan: &Plan, slot: Slot, decision: &Decision) -> Option<RunnerPlan> {
+fn runner_plan(plan: &DutyPlan, slot: Slot, decision: &Decision) -> Option<RunnerPlan> {
     let runner = decision.id.role();
     if runner == RunnerRole::AggregatorCommittee {
         let duty = AggregatorCommitteeDuty { slot, validator_duties: plan.candidates.clone() };

@@ -22,7 +22,7 @@ use super::tally::{DutyResult, Failure, Outcome, Question};
 use super::{DryRunTask, SlotState};
 use crate::clock::unix_millis;
 use crate::committee::duties::deadlines;
-use crate::schedule::plan::Plan;
+use crate::schedule::plan::DutyPlan;
 use crate::schedule::wait_for_head;
 
 /// Maximum number of block production requests in a dry run. No more are sent after the first success.
@@ -108,7 +108,7 @@ impl DryRunTask {
     pub(super) async fn request_aggregates(
         &self,
         state: &SlotState,
-        plan: &Plan,
+        plan: &DutyPlan,
         tasks: &[(ShareTask, BeaconRole)],
     ) {
         let (slot, clock) = (state.slot, &self.node.clock);
@@ -194,7 +194,7 @@ impl DryRunTask {
 
 /// Returns the beacon node request for the aggregate or sync contribution that `task` signs, or `None` if it
 /// signs anything else.
-fn aggregate_request(task: &ShareTask, plan: &Plan) -> Option<AggregateRequest> {
+fn aggregate_request(task: &ShareTask, plan: &DutyPlan) -> Option<AggregateRequest> {
     if let ShareObject::Contribution(signed) = &task.object {
         let subcommittee = match &**signed {
             Mainnet(one) => one.contribution.subcommittee_index,

@@ -184,7 +184,7 @@ impl World {
     }
 
     /// Our beacon node would attest from epoch 4 to epoch 5.
-    fn plan_slot(&self, plan: Plan) -> SlotState {
+    fn plan_slot(&self, plan: DutyPlan) -> SlotState {
         let own =
             OwnBeaconVote { view: Ok(LocalAttestationData::new(vote(4, 5), Vec::new())), in_time: Ok(()) };
         SlotState {
@@ -196,10 +196,10 @@ impl World {
         }
     }
 
-    fn plan(&self) -> Plan {
+    fn plan(&self) -> DutyPlan {
         let committee_duties =
             [BeaconRole::Attester, BeaconRole::SyncCommittee].map(|role| self.duty(role)).into();
-        Plan { committee_duties, proposals: vec![self.duty(BeaconRole::Proposer)], ..Plan::default() }
+        DutyPlan { committee_duties, proposals: vec![self.duty(BeaconRole::Proposer)], ..DutyPlan::default() }
     }
 
     async fn decide(&self, role: RunnerRole, value: Vec<u8>, millis: u64) -> Vec<String> {
@@ -286,7 +286,7 @@ async fn a_registration_must_be_the_running_nodes_but_for_a_gas_limit_that_is_fo
         ValidatorRegistration { fee_recipient, gas_limit: 36_000_000, timestamp: 900, pubkey: world.key };
     let compare = |theirs: ValidatorRegistration, follows_gas_limit| {
         let registrations = vec![(world.duty(BeaconRole::ValidatorRegistration), ours)];
-        let state = world.plan_slot(Plan { registrations, follows_gas_limit, ..Plan::default() });
+        let state = world.plan_slot(DutyPlan { registrations, follows_gas_limit, ..DutyPlan::default() });
         let domain = chain().beacon.domain(BeaconDomainType::ApplicationBuilder, Epoch(0));
         let root = signing_root(theirs.tree_hash_root(), domain);
         world.judge.compare_signing_roots(
@@ -318,7 +318,7 @@ async fn a_block_is_asked_for_only_where_no_validator_of_the_contract_is_near() 
     world.judge.node.duty_cache.put_proposers(Epoch(1), duties);
     let is_far = |slot: &u64| {
         world.slot = Slot(*slot);
-        world.judge.is_far_from_proposals(&world.plan_slot(Plan::default()))
+        world.judge.is_far_from_proposals(&world.plan_slot(DutyPlan::default()))
     };
     // The neighbours of 8 and 15 are not known.
     assert_eq!((8..16).filter(is_far).collect::<Vec<_>>(), [9, 10, 14]);

@@ -159,10 +159,10 @@ impl World {
     }
 
     /// Every operator gets the duties of the plan and runs them, until there is nothing left to say.
-    async fn run(&mut self, plan: impl Fn() -> Plan) -> usize {
+    async fn run(&mut self, plan: impl Fn() -> DutyPlan) -> usize {
         for place in 0..self.operators.len() {
             let operator = &self.operators[place];
-            let plan = Plan { own: operator.own.clone(), ..plan() };
+            let plan = DutyPlan { own: operator.own.clone(), ..plan() };
             let shares = operator.own.values().map(|own| own.share).collect();
             let share_watermarks = operator.signer.share_watermarks(shares).await;
             let factory = RunnerFactory {
@@ -314,7 +314,7 @@ fn contribution(subcommittee_index: u64) -> SyncCommitteeContribution<Minimal> {
 async fn a_block_is_proposed_by_all_and_in_full_by_those_who_have_it() {
     let mut world = World::new(false, &[17]);
     let duty = world.duty(BeaconRole::Proposer, 17, &[]);
-    world.run(|| Plan { proposals: vec![duty.clone()], ..Plan::default() }).await;
+    world.run(|| DutyPlan { proposals: vec![duty.clone()], ..DutyPlan::default() }).await;
     world.assert_all_submitted(1);
 
     let header = block().header();
@@ -340,13 +340,13 @@ fn signature_of(proposal: &AnySignedProposal) -> SignatureBytes {
     SignatureBytes::from_ssz_bytes(&bytes[start..start + 96]).unwrap()
 }
 
-fn candidates(world: &World) -> Plan {
+fn candidates(world: &World) -> DutyPlan {
     let candidates = vec![
         world.duty(BeaconRole::Aggregator, 17, &[]),
         world.duty(BeaconRole::Aggregator, 18, &[]),
         world.duty(BeaconRole::SyncCommitteeContribution, 18, &[1, 2, 30]),
     ];
-    Plan { candidates, ..Plan::default() }
+    DutyPlan { candidates, ..DutyPlan::default() }
 }
 
 fn assert_aggregated(world: &World) {
@@ -387,7 +387,7 @@ fn assert_aggregated(world: &World) {
 async fn in_alan_each_validator_aggregates_by_itself() {
     let mut world = World::new(false, &[17, 18]);
     let plan = candidates(&world);
-    let duties = world.run(|| Plan { candidates: plan.candidates.clone(), ..Plan::default() }).await;
+    let duties = world.run(|| DutyPlan { candidates: plan.candidates.clone(), ..DutyPlan::default() }).await;
     assert_eq!(duties, 3);
     world.assert_all_submitted(3);
     assert_aggregated(&world);
@@ -397,7 +397,7 @@ async fn in_alan_each_validator_aggregates_by_itself() {
 async fn in_boole_the_committee_aggregates_as_one() {
     let mut world = World::new(true, &[17, 18]);
     let plan = candidates(&world);
-    let duties = world.run(|| Plan { candidates: plan.candidates.clone(), ..Plan::default() }).await;
+    let duties = world.run(|| DutyPlan { candidates: plan.candidates.clone(), ..DutyPlan::default() }).await;
     assert_eq!(duties, 1);
     world.assert_all_submitted(3);
     assert_aggregated(&world);
@@ -413,7 +413,7 @@ async fn a_registration_needs_no_consensus() {
         timestamp: 1,
         pubkey: duty.public_key,
     };
-    world.run(|| Plan { registrations: vec![(duty.clone(), registration)], ..Plan::default() }).await;
+    world.run(|| DutyPlan { registrations: vec![(duty.clone(), registration)], ..DutyPlan::default() }).await;
     world.assert_all_submitted(1);
     assert_eq!(world.objects(3), [(ValidatorIndex(17), ShareObject::Registration(registration))]);
 }
@@ -427,7 +427,7 @@ async fn an_exit_is_signed_by_those_who_wrote_the_request_down() {
         let pending = PendingExit { slot: SLOT, validator: duty.public_key };
         assert!(operator.vault.put_exit(pending).unwrap());
     }
-    world.run(|| Plan { exits: vec![(duty.clone(), exit)], ..Plan::default() }).await;
+    world.run(|| DutyPlan { exits: vec![(duty.clone(), exit)], ..DutyPlan::default() }).await;
     // The fourth does not sign it, and hands in what the others signed.
     world.assert_all_submitted(1);
     assert_eq!(world.objects(3), [(ValidatorIndex(17), ShareObject::Exit(exit))]);
@@ -437,7 +437,7 @@ async fn an_exit_is_signed_by_those_who_wrote_the_request_down() {
 async fn a_payload_attestation_is_signed_as_it_was_seen() {
     let mut world = World::new(false, &[17]);
     let duty = world.duty(BeaconRole::PayloadAttester, 17, &[]);
-    world.run(|| Plan { payload_attestations: vec![duty.clone()], ..Plan::default() }).await;
+    world.run(|| DutyPlan { payload_attestations: vec![duty.clone()], ..DutyPlan::default() }).await;
     world.assert_all_submitted(1);
     let seen = world.seen.unwrap();
     assert_eq!(world.objects(3), [(ValidatorIndex(17), ShareObject::PayloadAttestation(seen))]);
@@ -448,7 +448,7 @@ async fn without_a_block_nobody_attests_to_its_payload() {
     let mut world = World::new(false, &[17]);
     world.seen = None;
     let duty = world.duty(BeaconRole::PayloadAttester, 17, &[]);
-    world.run(|| Plan { payload_attestations: vec![duty.clone()], ..Plan::default() }).await;
+    world.run(|| DutyPlan { payload_attestations: vec![duty.clone()], ..DutyPlan::default() }).await;
     assert!(world.operators.iter().all(|operator| operator.outcomes[0].end == End::NotSelected));
     assert_eq!(world.objects(0), []);
 }
@@ -465,7 +465,7 @@ async fn wishes_to_builders_are_signed_for_the_slot_of_the_proposal() {
         fee_recipient: Address::repeat_byte(2),
         target_gas_limit: 60_000_000,
     };
-    world.run(|| Plan { preferences: vec![(duty.clone(), preferences)], ..Plan::default() }).await;
+    world.run(|| DutyPlan { preferences: vec![(duty.clone(), preferences)], ..DutyPlan::default() }).await;
     world.assert_all_submitted(1);
     assert_eq!(world.objects(3), [(ValidatorIndex(17), ShareObject::Preferences(preferences))]);
 }

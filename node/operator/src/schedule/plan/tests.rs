@@ -116,7 +116,7 @@ impl World {
         }
     }
 
-    fn plan(&self, slot: Slot) -> Plan {
+    fn plan(&self, slot: Slot) -> DutyPlan {
         plan(&self.plan_inputs(), slot).remove(&COMMITTEE).unwrap_or_default()
     }
 }
