@@ -96,9 +96,9 @@ impl DutyPlan {
 
 /// The plans of one slot, by committee.
 #[derive(Default)]
-struct Plans(BTreeMap<CommitteeId, DutyPlan>);
+struct PlansByCommittee(BTreeMap<CommitteeId, DutyPlan>);
 
-impl Plans {
+impl PlansByCommittee {
     /// Returns the plan of the validator's committee, after adding the validator to it. Creates the plan if
     /// there is none.
     fn for_validator(&mut self, own: &Arc<OwnValidator>, index: ValidatorIndex) -> &mut DutyPlan {
@@ -110,7 +110,7 @@ impl Plans {
 
 /// Plans the attestations, sync messages, aggregations, proposals and registrations of `slot`, by committee.
 pub(crate) fn plan(inputs: &PlanInputs<'_>, slot: Slot) -> BTreeMap<CommitteeId, DutyPlan> {
-    let mut plans = Plans::default();
+    let mut plans = PlansByCommittee::default();
     inputs.add_attestations(slot, &mut plans);
     inputs.add_sync_messages(slot, &mut plans);
     inputs.add_proposals(slot, &mut plans);
@@ -126,7 +126,7 @@ pub(crate) fn plan_preferences(
     inputs: &PlanInputs<'_>,
     proposals: &[(Root, ProposerDuty)],
 ) -> BTreeMap<CommitteeId, DutyPlan> {
-    let mut plans = Plans::default();
+    let mut plans = PlansByCommittee::default();
     for (dependent_root, duty) in proposals {
         let epoch = inputs.epoch_of(duty.slot);
         let Some(own) = inputs.own_attester(&duty.public_key, epoch) else {
@@ -216,7 +216,7 @@ pub(crate) fn plan_recipient_changes(
     changes: &BTreeMap<Address, Slot>,
     now: Slot,
 ) -> BTreeMap<CommitteeId, DutyPlan> {
-    let mut plans = Plans::default();
+    let mut plans = PlansByCommittee::default();
     // Fast path: in nearly all slots, no fee recipient has changed.
     if changes.is_empty() {
         return plans.0;
@@ -259,7 +259,7 @@ impl PlanInputs<'_> {
     /// The aggregation is planned even if slashing protection stops only our key share from attesting, since
     /// aggregates are not slashable. The other operators still attest for that validator. If we were the QBFT
     /// leader and had not planned its aggregation, our proposal would omit its aggregate.
-    fn add_attestations(&self, slot: Slot, plans: &mut Plans) {
+    fn add_attestations(&self, slot: Slot, plans: &mut PlansByCommittee) {
         let epoch = self.epoch_of(slot);
         for duty in self.duty_cache.attesters(epoch, slot) {
             let Some(own) = self.own_attester(&duty.public_key, epoch) else {
@@ -294,7 +294,7 @@ impl PlanInputs<'_> {
     ///
     /// Nothing is planned in epoch 0. The block root to sign is agreed as part of a `BeaconVote`, whose
     /// source epoch must be lower than its target epoch. That is impossible when the target is epoch 0.
-    fn add_sync_messages(&self, slot: Slot, plans: &mut Plans) {
+    fn add_sync_messages(&self, slot: Slot, plans: &mut PlansByCommittee) {
         let (network, epoch) = (&self.rules.network, self.epoch_of(slot));
         if epoch == Epoch(0) {
             return;
@@ -317,7 +317,7 @@ impl PlanInputs<'_> {
     }
 
     /// Plans the payload attestations (PTC duties) of our validators in `slot`.
-    fn add_payload_attestations(&self, slot: Slot, plans: &mut Plans) {
+    fn add_payload_attestations(&self, slot: Slot, plans: &mut PlansByCommittee) {
         let epoch = self.epoch_of(slot);
         for duty in self.duty_cache.ptc_duties(epoch, slot) {
             if let Some(own) = self.own_attester(&duty.public_key, epoch) {
@@ -329,7 +329,7 @@ impl PlanInputs<'_> {
     /// Plans the block proposals of our validators in `slot`. Skips a validator if slashing protection does
     /// not let its key share sign blocks yet, because the share was just registered or restored from a
     /// backup.
-    fn add_proposals(&self, slot: Slot, plans: &mut Plans) {
+    fn add_proposals(&self, slot: Slot, plans: &mut PlansByCommittee) {
         let epoch = self.epoch_of(slot);
         for duty in self.duty_cache.proposers(epoch, slot) {
             let Some(own) = self.own_attester(&duty.public_key, epoch) else {
@@ -350,7 +350,7 @@ impl PlanInputs<'_> {
     /// Plans the periodic builder registrations: each validator registers once every ten epochs, in a slot
     /// derived from its validator index. As in the Go node, only validators that will be active in ten epochs
     /// do so (`operator/duties/validator_registration.go`).
-    fn add_registrations(&self, slot: Slot, plans: &mut Plans) {
+    fn add_registrations(&self, slot: Slot, plans: &mut PlansByCommittee) {
         for (own, index) in self.registrants(slot) {
             if self.slots_since_registration(index, slot) == Some(0) {
                 self.add_registration(own, index, slot, slot, plans);
@@ -386,7 +386,7 @@ impl PlanInputs<'_> {
         index: ValidatorIndex,
         slot: Slot,
         now: Slot,
-        plans: &mut Plans,
+        plans: &mut PlansByCommittee,
     ) {
         if !RunnerRole::ValidatorRegistration.exists_in(self.rules.forks_at(slot)) {
             return;
