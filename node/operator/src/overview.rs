@@ -29,10 +29,10 @@ use crate::safety::guards::Guards;
 use crate::safety::lag::CpuLag;
 use crate::safety::registration_mismatch::RegistrationMismatch;
 use crate::safety::results::DutyOutcomes;
-use crate::state::condition::{self, Assigned, Condition};
+use crate::state::condition::{self, AssignedValidator, Condition};
 use crate::state::costs::Cost;
 use crate::state::directory::Directory;
-use crate::state::duty_cache::{Coverage, DutyCache};
+use crate::state::duty_cache::{DutyCache, ReuseRule};
 use crate::state::ranks::{Rank, RankTable};
 use crate::state::validator_statuses::{Statuses, ValidatorStatuses};
 
@@ -184,7 +184,7 @@ impl Overview {
             stopped_shares: self.stopped_shares().len(),
             duties_known: !lacks_statuses
                 && (asked.is_empty()
-                    || self.duty_cache.has_attesters(epoch, &asked, Coverage::for_registry(&directory))),
+                    || self.duty_cache.has_attesters(epoch, &asked, ReuseRule::for_registry(&directory))),
             balance: self.ledger.balance(),
             journal_writes_left_out: self.journal.dropped_writes(),
             refusals: self.verdicts.refusal_counts(),
@@ -310,7 +310,7 @@ impl Overview {
     /// Returns the status of each validator assigned to this operator, ordered by public key. Validators
     /// removed since the node started come last.
     #[must_use]
-    pub fn validators(&self) -> Vec<Assigned> {
+    pub fn validators(&self) -> Vec<AssignedValidator> {
         let mut all =
             condition::own_conditions(&self.directory.load(), &self.statuses, &self.stopped_shares());
         for one in &mut all {

@@ -166,7 +166,7 @@ impl fmt::Display for Cause {
 
 /// A validator assigned to this operator, with the reason why this node does or does not perform its duties.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Assigned {
+pub struct AssignedValidator {
     /// The validator's public key.
     pub public_key: PublicKeyBytes,
     /// The validator's index, if the beacon chain knows it.
@@ -183,7 +183,7 @@ pub struct Assigned {
     pub observed: Option<bool>,
 }
 
-impl Assigned {
+impl AssignedValidator {
     /// Returns a sentence for the user that explains why this node does or does not perform the validator's
     /// duties. It also mentions a slashing or an ongoing doppelganger check.
     #[must_use]
@@ -211,12 +211,12 @@ pub(crate) fn own_conditions(
     directory: &Directory,
     statuses: &ValidatorStatuses,
     stopped: &HashSet<PublicKeyBytes>,
-) -> Vec<Assigned> {
+) -> Vec<AssignedValidator> {
     let known = statuses.all();
     let entry = |public_key: PublicKeyBytes, committee, cause| {
         let known = known.get(&public_key);
         let slashed = known.is_some_and(|known| Cause::from_status(*known) == Cause::Left { slashed: true });
-        Assigned {
+        AssignedValidator {
             public_key,
             index: known.map(|known| known.index),
             committee,
@@ -252,17 +252,17 @@ pub(crate) fn own_conditions(
 /// count of changes to each condition.
 #[derive(Debug, Default)]
 struct ConditionHistory {
-    last: BTreeMap<PublicKeyBytes, Assigned>,
-    removed: VecDeque<Assigned>,
+    last: BTreeMap<PublicKeyBytes, AssignedValidator>,
+    removed: VecDeque<AssignedValidator>,
     entered: BTreeMap<Condition, u64>,
 }
 
 impl ConditionHistory {
     /// Returns the validators that are slashed now but were not at the last update. The first update after a
     /// restart returns all slashed validators, since they may have been slashed while the node was down.
-    fn newly_slashed<'a>(&self, now: &'a [Assigned]) -> Vec<&'a Assigned> {
+    fn newly_slashed<'a>(&self, now: &'a [AssignedValidator]) -> Vec<&'a AssignedValidator> {
         let was_slashed =
-            |one: &Assigned| self.last.get(&one.public_key).is_some_and(|before| before.slashed);
+            |one: &AssignedValidator| self.last.get(&one.public_key).is_some_and(|before| before.slashed);
         now.iter().filter(|one| one.slashed && !was_slashed(one)).collect()
     }
 }
@@ -277,7 +277,7 @@ pub(crate) struct Conditions(Mutex<ConditionHistory>);
 impl Conditions {
     /// Stores our validators' current conditions (ready, liquidated and so on), and logs what has changed
     /// since the last update. `is_removed` means that this operator was removed from the contract.
-    pub(crate) fn update(&self, now: Vec<Assigned>, is_removed: bool) {
+    pub(crate) fn update(&self, now: Vec<AssignedValidator>, is_removed: bool) {
         let mut seen = self.0.lock();
         // Fast path: in most slots no condition has changed. The old and the new list of validators are both
         // ordered by key, so they can be compared directly.
@@ -287,15 +287,15 @@ impl Conditions {
         log_slashings(&seen.newly_slashed(&now));
         let assigned: HashSet<_> = now.iter().map(|one| one.public_key).collect();
         // A validator whose status is unknown keeps its previous condition, and is not logged.
-        let last_told = |one: Assigned| {
+        let last_told = |one: AssignedValidator| {
             if one.cause == Cause::NotAsked { seen.last.get(&one.public_key).copied() } else { Some(one) }
         };
         let told = now.into_iter().filter_map(last_told);
         let now: BTreeMap<_, _> = told.map(|one| (one.public_key, one)).collect();
         let cause = if is_removed { Cause::OperatorRemoved } else { Cause::Removed };
         let gone = seen.last.values().filter(|one| !now.contains_key(&one.public_key));
-        let gone: Vec<_> = gone.map(|one| Assigned { cause, ..*one }).collect();
-        let is_news = |one: &&Assigned| {
+        let gone: Vec<_> = gone.map(|one| AssignedValidator { cause, ..*one }).collect();
+        let is_news = |one: &&AssignedValidator| {
             let before = seen.last.get(&one.public_key).map(|before| before.cause.condition());
             before != Some(one.cause.condition())
         };
@@ -319,13 +319,13 @@ impl Conditions {
     }
 
     /// Returns the validators that were removed since the node started.
-    pub(crate) fn removed(&self) -> Vec<Assigned> {
+    pub(crate) fn removed(&self) -> Vec<AssignedValidator> {
         self.0.lock().removed.iter().copied().collect()
     }
 }
 
 /// Logs an error for each newly slashed validator, up to [`MAX_LOGGED_VALIDATORS`], and a count of the rest.
-fn log_slashings(slashed: &[&Assigned]) {
+fn log_slashings(slashed: &[&AssignedValidator]) {
     for one in slashed.iter().take(MAX_LOGGED_VALIDATORS) {
         tracing::error!(
             validator = %one.public_key, index = one.index.map(ValidatorIndex::get), committee = %one.committee,
@@ -343,8 +343,8 @@ fn log_slashings(slashed: &[&Assigned]) {
 
 /// Logs the validators whose condition changed: one line for each that is not ready, and one line in total
 /// for all that became ready.
-fn log_changes(changed: &[Assigned]) {
-    let (ready, others): (Vec<&Assigned>, Vec<&Assigned>) =
+fn log_changes(changed: &[AssignedValidator]) {
+    let (ready, others): (Vec<&AssignedValidator>, Vec<&AssignedValidator>) =
         changed.iter().partition(|one| one.cause.condition() == Condition::Ready);
     for one in others.iter().take(MAX_LOGGED_VALIDATORS) {
         let (validator, state) = (one.public_key, one.cause.condition().name());

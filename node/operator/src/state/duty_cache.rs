@@ -27,7 +27,7 @@ pub(crate) type IndexSet = BTreeSet<ValidatorIndex>;
 /// Decides whether cached duties can be reused for a set of validators: the cache must cover exactly that
 /// set, or at least that set.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Coverage {
+pub(crate) enum ReuseRule {
     Exactly,
     /// Cached duties are reused even if some of their validators have since been removed. Used when the node
     /// serves several owners. Otherwise one owner could remove a validator in every block, and so force a
@@ -35,7 +35,7 @@ pub(crate) enum Coverage {
     AtLeast,
 }
 
-impl Coverage {
+impl ReuseRule {
     /// Returns the rule for reusing cached duties: [`Self::AtLeast`] if our validators belong to several
     /// owners, and [`Self::Exactly`] otherwise.
     pub(crate) const fn for_registry(directory: &Directory) -> Self {
@@ -134,7 +134,7 @@ pub(crate) struct DutyCache(RwLock<CachedDuties>);
 
 impl DutyCache {
     /// Returns `true` if fresh attester duties of `epoch` are cached for these validators.
-    pub(crate) fn has_attesters(&self, epoch: Epoch, indices: &IndexSet, coverage: Coverage) -> bool {
+    pub(crate) fn has_attesters(&self, epoch: Epoch, indices: &IndexSet, coverage: ReuseRule) -> bool {
         self.read().attesters.fresh(epoch).is_some_and(|page| coverage.is_satisfied(&page.indices, indices))
     }
 
@@ -144,7 +144,7 @@ impl DutyCache {
     }
 
     /// Returns `true` if the sync committee duties of `period` are cached for these validators.
-    pub(crate) fn has_sync_duties(&self, period: u64, indices: &IndexSet, coverage: Coverage) -> bool {
+    pub(crate) fn has_sync_duties(&self, period: u64, indices: &IndexSet, coverage: ReuseRule) -> bool {
         self.read().periods.get(&period).is_some_and(|page| coverage.is_satisfied(&page.indices, indices))
     }
 
@@ -237,7 +237,7 @@ impl DutyCache {
     }
 
     /// Returns `true` if fresh payload attestation (PTC) duties of `epoch` are cached for these validators.
-    pub(crate) fn has_ptc_duties(&self, epoch: Epoch, indices: &IndexSet, coverage: Coverage) -> bool {
+    pub(crate) fn has_ptc_duties(&self, epoch: Epoch, indices: &IndexSet, coverage: ReuseRule) -> bool {
         self.read().payloads.fresh(epoch).is_some_and(|page| coverage.is_satisfied(&page.indices, indices))
     }
 
@@ -373,19 +373,19 @@ mod tests {
         let duty_cache = DutyCache::default();
         let indices = BTreeSet::from([ValidatorIndex(8)]);
         duty_cache.put_attesters(Epoch(1), indices.clone(), duties(1, &[8, 9]));
-        assert!(duty_cache.has_attesters(Epoch(1), &indices, Coverage::Exactly));
+        assert!(duty_cache.has_attesters(Epoch(1), &indices, ReuseRule::Exactly));
         assert!(!duty_cache.has_attesters(
             Epoch(1),
             &BTreeSet::from([ValidatorIndex(8), ValidatorIndex(9)]),
-            Coverage::Exactly
+            ReuseRule::Exactly
         ));
         assert!(duty_cache.invalidate(Epoch(1), &head(1, 2)).is_empty());
         assert_eq!(duty_cache.invalidate(Epoch(1), &head(2, 2)), BTreeSet::from([Epoch(1)]));
         assert!(duty_cache.invalidate(Epoch(1), &head(2, 2)).is_empty(), "told once");
-        assert!(!duty_cache.has_attesters(Epoch(1), &indices, Coverage::Exactly));
+        assert!(!duty_cache.has_attesters(Epoch(1), &indices, ReuseRule::Exactly));
         assert_eq!(duty_cache.attesters(Epoch(1), Slot(9)).len(), 1);
         duty_cache.put_attesters(Epoch(1), indices.clone(), duties(2, &[8]));
-        assert!(duty_cache.has_attesters(Epoch(1), &indices, Coverage::Exactly));
+        assert!(duty_cache.has_attesters(Epoch(1), &indices, ReuseRule::Exactly));
         assert!(duty_cache.attesters(Epoch(1), Slot(9)).is_empty());
     }
 
@@ -446,7 +446,7 @@ mod tests {
             duty_cache.put_attesters(Epoch(epoch), BTreeSet::new(), duties(1, &[epoch * 8]));
         }
         let kept: Vec<_> = (0..6)
-            .filter(|epoch| duty_cache.has_attesters(Epoch(*epoch), &BTreeSet::new(), Coverage::Exactly))
+            .filter(|epoch| duty_cache.has_attesters(Epoch(*epoch), &BTreeSet::new(), ReuseRule::Exactly))
             .collect();
         assert_eq!(kept, [3, 4, 5]);
     }

@@ -17,7 +17,7 @@ use types::{Address, Epoch, NetworkRules, ValidatorIndex};
 
 use crate::clock::SlotClock;
 use crate::state::directory::{Directory, OwnValidator};
-use crate::state::duty_cache::{Coverage, DutyCache, IndexSet};
+use crate::state::duty_cache::{DutyCache, IndexSet, ReuseRule};
 use crate::state::registry_view::DirectoryView;
 use crate::state::sync_membership::PERIOD_AHEAD_EPOCHS;
 use crate::state::validator_statuses::{Statuses, ValidatorStatuses};
@@ -345,10 +345,10 @@ impl DutyFetcher {
         Ok(())
     }
 
-    /// Returns the [`Coverage`] rule: whether cached duties must have been fetched for exactly our
+    /// Returns the [`ReuseRule`] rule: whether cached duties must have been fetched for exactly our
     /// validators, or at least for them.
-    fn coverage(&self) -> Coverage {
-        Coverage::for_registry(&self.directory.load())
+    fn coverage(&self) -> ReuseRule {
+        ReuseRule::for_registry(&self.directory.load())
     }
 
     /// Returns `true` if at least half of `epoch` has passed.

@@ -98,7 +98,7 @@ fn removed_validators_are_remembered_up_to_the_bound_and_until_they_are_back() {
     let numbered = |number: u16| {
         let mut public_key = key(0);
         public_key.0[..2].copy_from_slice(&number.to_be_bytes());
-        Assigned { public_key, ..all[0] }
+        AssignedValidator { public_key, ..all[0] }
     };
     let many = (0..=u16::try_from(REMOVED_KEPT).unwrap()).map(numbered);
     conditions.update(many.collect(), false);
@@ -150,7 +150,7 @@ fn a_validator_under_observation_is_not_said_to_sign() {
     let statuses = ValidatorStatuses::default();
     statuses.add(&[known(1, ValidatorStatus::ActiveOngoing)]);
     let one = own_conditions(&directory(), &statuses, &HashSet::new())[0];
-    let because = |observed| Assigned { observed, ..one }.because();
+    let because = |observed| AssignedValidator { observed, ..one }.because();
     assert_eq!(because(None), "the validator is active");
     assert!(
         because(Some(false)).contains("signs no attestations") && !because(Some(false)).contains("elsewhere")
