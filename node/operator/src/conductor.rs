@@ -46,20 +46,20 @@ use crate::safety::guards::{Guards, SlotMonitors};
 use crate::safety::identity::OperatorIdentity;
 use crate::safety::lag;
 use crate::safety::used_slots::UsedSlots;
-use crate::schedule::Schedule;
+use crate::schedule::DutyScheduler;
 use crate::schedule::begun_preferences::{StartedPreferences, read_preference_records};
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
 use crate::schedule::head_events::HeadEvents;
 use crate::schedule::ranking::PriorityUpdater;
 use crate::schedule::reminders::ResendTask;
-use crate::state::costs::Costs;
+use crate::state::costs::ClusterCosts;
 use crate::state::directory::Directory;
 use crate::state::duty_fetcher::DutyFetcher;
-use crate::state::exits::Exits;
+use crate::state::exits::ExitTracker;
 use crate::state::heads::SeenHead;
 use crate::state::preferences::Preferences;
-use crate::state::ranks::Ranks;
-use crate::state::registrations::Registrations;
+use crate::state::ranks::ClusterPriorities;
+use crate::state::registrations::RegistrationCache;
 use crate::state::registry_view::DirectoryView;
 use crate::state::subscriptions::Subscriptions;
 use crate::state::validator_statuses::ValidatorStatuses;
@@ -188,7 +188,7 @@ impl Conductor {
             spoken,
             used: used.clone(),
         };
-        let schedule = Schedule {
+        let schedule = DutyScheduler {
             searcher: parts.safety.second_copy.then(|| Arc::new(searcher)),
             context: Arc::clone(&context),
             duty_cache: Arc::clone(duty_cache),
@@ -285,7 +285,7 @@ fn start_context(
     let ConductorInputs { identity, pool, beacon, vault, log, safety, .. } = parts;
     let slot_millis = clock.slot_millis();
     let directory = Arc::new(ArcSwap::new(parts.directories.borrow().clone()));
-    let exits = Arc::new(Exits::open(Arc::clone(vault), Arc::clone(clock))?);
+    let exits = Arc::new(ExitTracker::open(Arc::clone(vault), Arc::clone(clock))?);
     let ledger = Arc::new(Ledger::new(Some(identity.id), Arc::clone(&directory), Arc::clone(clock)));
     ledger.load_last_journal_slot(log);
     let watch = DoppelgangerWatch::new(safety.doppelganger);
@@ -318,13 +318,13 @@ fn start_context(
         ledger: Arc::clone(&ledger),
         journal: JournalWriter::start(ledger, log.clone()),
         directory,
-        ranks: Ranks::default(),
+        ranks: ClusterPriorities::default(),
         precedence: SigningPrecedence::default(),
-        costs: Costs::default(),
+        costs: ClusterCosts::default(),
         recombiner,
         batches,
         drops: DropCounters::default(),
-        registrations: Registrations::default(),
+        registrations: RegistrationCache::default(),
         preferences: Preferences::from_records(&earlier),
         authorisations: BuilderAuthorisations::default(),
         aggregates,

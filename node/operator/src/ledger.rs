@@ -255,7 +255,7 @@ impl Ledger {
     /// Returns a committee's duty records of `slot` so that they can be written to the journal, and marks
     /// them as written.
     #[must_use]
-    pub fn of_committee(&self, slot: Slot, committee: CommitteeId) -> Vec<DutyRecord> {
+    pub fn take_for_journal(&self, slot: Slot, committee: CommitteeId) -> Vec<DutyRecord> {
         let mut inner = self.inner.lock();
         inner.unwritten.remove(&(slot, committee));
         let entries = inner.slots.get(&slot).into_iter().flatten();

@@ -341,7 +341,7 @@ impl Overview {
     /// Returns the duty metrics (outcomes and latencies) since the node started.
     #[must_use]
     pub fn duty_metrics(&self) -> Figures {
-        self.ledger.figures()
+        self.ledger.duty_metrics()
     }
 
     /// Returns the number of faulty blocks that consensus leaders have proposed since the node started, for
@@ -363,6 +363,6 @@ impl Overview {
     /// yet. Such duties have no duty record.
     #[must_use]
     pub fn waiting_duties(&self, slot: Slot) -> Vec<(types::ValidatorIndex, journal::DutyRole)> {
-        self.ledger.waiting_in(slot)
+        self.ledger.skipped_duties(slot)
     }
 }

@@ -47,7 +47,7 @@ use crate::state::registrations::is_current;
 use crate::state::validator_statuses::Statuses;
 
 /// The scheduler task: in every slot, it plans the duties and sends them to the task of each SSV committee.
-pub(crate) struct Schedule {
+pub(crate) struct DutyScheduler {
     pub context: Arc<Context>,
     pub duty_cache: Arc<DutyCache>,
     pub routes: Arc<Routes>,
@@ -145,7 +145,7 @@ pub(crate) async fn wait_for_head(heads: &mut watch::Receiver<Option<SeenHead>>,
     std::future::pending().await
 }
 
-impl Schedule {
+impl DutyScheduler {
     /// Runs the task forever, one iteration per slot.
     pub(crate) async fn run(mut self) {
         if let Some(own) = self.context.identity.claimed_slots().cloned() {
@@ -598,7 +598,7 @@ impl Schedule {
             may_propose: &|share, slot| watermarks.block_watermark(share) < slot,
             ..self.plan_inputs(snapshot)
         };
-        self.context.ledger.record_skipped_duties(slot, plan::withheld_duties(&known, slot));
+        self.context.ledger.record_skipped_duties(slot, plan::skipped_duties(&known, slot));
         plan::plan(&known, slot)
     }
 

@@ -31,12 +31,12 @@ use crate::safety::freshness::RegistryFreshness;
 use crate::safety::guards::Guards;
 use crate::safety::identity::OperatorIdentity;
 use crate::safety::used_slots::UsedSlots;
-use crate::state::costs::Costs;
+use crate::state::costs::ClusterCosts;
 use crate::state::directory::Directory;
-use crate::state::exits::Exits;
+use crate::state::exits::ExitTracker;
 use crate::state::preferences::Preferences;
-use crate::state::ranks::{Rank, Ranks};
-use crate::state::registrations::Registrations;
+use crate::state::ranks::{ClusterPriorities, Rank};
+use crate::state::registrations::RegistrationCache;
 use crate::state::validator_statuses::ValidatorStatuses;
 
 /// The services and state that all committee tasks share: clock, keys, network, beacon nodes, duty records
@@ -57,13 +57,13 @@ pub(crate) struct Context {
     pub ledger: Arc<Ledger>,
     pub journal: JournalWriter,
     pub directory: Arc<ArcSwap<Directory>>,
-    pub ranks: Ranks,
+    pub ranks: ClusterPriorities,
     pub precedence: SigningPrecedence,
-    pub costs: Costs,
+    pub costs: ClusterCosts,
     pub recombiner: Recombiner,
     pub drops: DropCounters,
     pub starts: ConsensusStarts,
-    pub registrations: Registrations,
+    pub registrations: RegistrationCache,
     pub preferences: Preferences,
     pub authorisations: BuilderAuthorisations,
     pub aggregates: BatchSubmitter<SignedAggregate>,
@@ -74,7 +74,7 @@ pub(crate) struct Context {
     pub contribution_requests: SingleFlight<(Slot, Root, u64), AnyContribution, BeaconError>,
     /// Shares one request for payload attestation data among all payload attesters of a slot.
     pub payload_data_requests: SingleFlight<Slot, Option<PayloadAttestationData>, BeaconError>,
-    pub exits: Arc<Exits>,
+    pub exits: Arc<ExitTracker>,
     pub statuses: ValidatorStatuses,
     pub proposals: Proposals,
     pub skips_silent_leaders: bool,

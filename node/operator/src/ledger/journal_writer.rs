@@ -186,7 +186,7 @@ async fn write_pending(ledger: &Ledger, log: &impl RecordStorage, waiting: &Pend
     let keys = waiting.take();
     let mut batches = keys.chunks(MAX_WRITES_PER_COMMIT);
     while let Some(batch) = batches.next() {
-        let records = batch.iter().flat_map(|(slot, committee)| ledger.of_committee(*slot, *committee));
+        let records = batch.iter().flat_map(|(slot, committee)| ledger.take_for_journal(*slot, *committee));
         let (records, log): (Vec<_>, _) = (records.collect(), log.clone());
         match tokio::task::spawn_blocking(move || log.write(&records)).await {
             Ok(Ok(())) => {}

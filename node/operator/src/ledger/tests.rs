@@ -88,7 +88,7 @@ fn who_is_not_selected_had_nothing_to_do() {
     assert_eq!(sums(&ledger), (1, 1, 0, 0));
     assert_eq!(ledger.balance().not_selected, 1);
     assert_eq!(ledger.of_slot(Slot(9)).unwrap()[0].outcome, Outcome::NotSelected);
-    assert!(ledger.figures().intervals.is_empty());
+    assert!(ledger.duty_metrics().intervals.is_empty());
 }
 
 #[test]

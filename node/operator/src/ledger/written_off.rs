@@ -67,7 +67,8 @@ mod tests {
                 ledger.schedule(Epoch(0), id, &[duty]);
                 ledger.end(slot, validator, role, End::Failed(FailureReason::NoProposal));
             }
-            let ended = ledger.figures().ended.into_iter().map(|(end, count)| (end.in_dead_committee, count));
+            let ended =
+                ledger.duty_metrics().ended.into_iter().map(|(end, count)| (end.in_dead_committee, count));
             assert_eq!(ended.collect::<Vec<_>>(), [(false, 1), (true, 1)]);
             assert_eq!((ledger.failed_proposals(), ledger.balance().failed), (failed_proposals, 2));
             ledger.mute_alerts_for(std::iter::empty(), Slot(21 + Ledger::SLOTS));

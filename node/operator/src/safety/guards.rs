@@ -31,7 +31,7 @@ use crate::safety::quorum_watch::QuorumWatch;
 use crate::safety::recipients::FeeRecipientHistory;
 use crate::safety::registration_mismatch::{FieldDiffSearch, RegistrationMismatches};
 use crate::safety::results::OutcomeTracker;
-use crate::state::condition::{self, Conditions};
+use crate::state::condition::{self, ConditionTracker};
 use crate::state::directory::{Directory, OwnValidator};
 use crate::state::recent_heads::RecentHeads;
 use crate::state::validator_statuses::ValidatorStatuses;
@@ -50,7 +50,7 @@ pub(crate) struct Guards {
     pub heads: RecentHeads,
     pub quorums: QuorumWatch,
     pub committees: CommitteeWatch,
-    pub conditions: Conditions,
+    pub conditions: ConditionTracker,
     pub results: OutcomeTracker,
     clock: ArcSwap<ClockState>,
     lag: ArcSwap<CpuLag>,

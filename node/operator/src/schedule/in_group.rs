@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use types::Slot;
 
-use super::{DuplicateRisk, MAX_ABSENCE_SLOTS, SEARCHING, Schedule, exits};
+use super::{DuplicateRisk, DutyScheduler, MAX_ABSENCE_SLOTS, SEARCHING, exits};
 use crate::clock::unix_millis;
 use crate::intake::duplicate_search::{DuplicateSearcher, MAX_MESH_WAIT_SLOTS, SearchOutcome};
 use crate::safety::duplicate_instance::SearchStage;
@@ -24,7 +24,7 @@ fn is_claim_recent(claim: &SlotClaim, slot: Slot) -> bool {
     slot.get().abs_diff(claim.slot.get()) <= MAX_ABSENCE_SLOTS
 }
 
-impl Schedule {
+impl DutyScheduler {
     /// Runs the scheduler forever as a member of a standby group. In each slot, this instance performs the
     /// duties if it is the group's active one, and otherwise stands by.
     pub(super) async fn run_in_group(mut self, own: &ClaimedSlots) {

@@ -168,7 +168,7 @@ pub(crate) fn signing_shares(
 
 /// Returns the attestations and proposals of `slot` that are skipped because slashing protection does not let
 /// their key shares sign yet.
-pub(crate) fn withheld_duties(inputs: &PlanInputs<'_>, slot: Slot) -> Vec<(ValidatorIndex, DutyRole)> {
+pub(crate) fn skipped_duties(inputs: &PlanInputs<'_>, slot: Slot) -> Vec<(ValidatorIndex, DutyRole)> {
     let epoch = inputs.epoch_of(slot);
     let share = |key: &PublicKeyBytes| Some(inputs.own_attester(key, epoch)?.share);
     let attestations = inputs.duty_cache.attesters(epoch, slot).into_iter();

@@ -272,9 +272,9 @@ impl ConditionHistory {
 ///
 /// **Bound**: one entry for each of our validators, plus [`REMOVED_KEPT`] removed ones.
 #[derive(Debug, Default)]
-pub(crate) struct Conditions(Mutex<ConditionHistory>);
+pub(crate) struct ConditionTracker(Mutex<ConditionHistory>);
 
-impl Conditions {
+impl ConditionTracker {
     /// Stores our validators' current conditions (ready, liquidated and so on), and logs what has changed
     /// since the last update. `is_removed` means that this operator was removed from the contract.
     pub(crate) fn update(&self, now: Vec<AssignedValidator>, is_removed: bool) {

@@ -75,9 +75,9 @@ type Buckets = BTreeMap<u64, HashMap<Payer, Cost>>;
 
 /// The work that each cluster has caused in the last [`Cost::SLOTS`] slots.
 #[derive(Debug, Default)]
-pub(crate) struct Costs(Mutex<Buckets>);
+pub(crate) struct ClusterCosts(Mutex<Buckets>);
 
-impl Costs {
+impl ClusterCosts {
     /// Charges `cost` (duties, messages, CPU time) to `payer`, the cluster or committee that caused the work
     /// in slot `now`.
     pub(crate) fn charge(&self, now: Slot, payer: Payer, cost: Cost) {
@@ -141,7 +141,7 @@ mod tests {
 
     #[test]
     fn owners_share_their_committee_duties_and_pay_alone_for_the_rest() {
-        let (costs, now, domain) = (Costs::default(), Slot(100), DomainType([0; 4]));
+        let (costs, now, domain) = (ClusterCosts::default(), Slot(100), DomainType([0; 4]));
         let directory = directory(&[(1, OLD), (1, STRANGER)]);
         for (owner, duties) in [(OLD, 3), (STRANGER, 1)] {
             costs.charge(now, (committee(1), Some(owner)), Cost { duties, ..Cost::default() });
@@ -157,7 +157,7 @@ mod tests {
 
     #[test]
     fn committees_that_come_and_go_are_forgotten() {
-        let costs = Costs::default();
+        let costs = ClusterCosts::default();
         for slot in 0..1_000 {
             costs.charge(
                 Slot(slot),

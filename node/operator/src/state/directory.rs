@@ -52,7 +52,7 @@ pub struct OwnValidator {
 
 /// The committee and liquidation state of a validator registered on the SSV contract, ours or not.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Registered {
+pub(crate) struct RegistryEntry {
     /// The committee that operates the validator.
     pub committee: CommitteeId,
     /// Whether the validator's cluster is liquidated.
@@ -76,7 +76,7 @@ pub struct Directory {
     /// Validators assigned to this operator whose share cannot sign.
     pub(crate) unusable: HashMap<PublicKeyBytes, (CommitteeId, Unusable)>,
     /// Every validator on the network.
-    pub(crate) validators: SharedMap<PublicKeyBytes, Registered>,
+    pub(crate) validators: SharedMap<PublicKeyBytes, RegistryEntry>,
     /// Every operator on the network.
     pub(crate) operators: HashSet<OperatorId>,
 }

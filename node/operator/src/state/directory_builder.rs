@@ -14,7 +14,7 @@ use types::{CommitteeId, OperatorId, PublicKeyBytes};
 
 use crate::clock::unix_millis;
 use crate::state::condition::Unusable;
-use crate::state::directory::{Committee, Directory, OwnValidator, Registered};
+use crate::state::directory::{Committee, Directory, OwnValidator, RegistryEntry};
 use crate::state::selection::{Selected, Selection};
 
 /// Builds successive registry snapshots ([`Directory`]), reusing the parsed keys that have not changed.
@@ -56,7 +56,7 @@ impl DirectoryBuilder {
         directory.has_several_owners =
             rows.first().is_some_and(|first| rows.iter().any(|row| row.owner != first.owner));
         for row in &rows {
-            let Some(&Registered { committee, .. }) = directory.validators.get(&row.key) else { continue };
+            let Some(&RegistryEntry { committee, .. }) = directory.validators.get(&row.key) else { continue };
             ours.insert(committee);
             match self.own_validator(set, row, committee) {
                 Some(Ok(own)) => drop(directory.own.insert(row.key, own)),
@@ -80,7 +80,7 @@ impl DirectoryBuilder {
 
     /// Applies the validator records that changed since the last build, updating each committee's validator
     /// count. Returns all registered validators.
-    fn apply_row_changes(&mut self, set: &ValidatorSet) -> SharedMap<PublicKeyBytes, Registered> {
+    fn apply_row_changes(&mut self, set: &ValidatorSet) -> SharedMap<PublicKeyBytes, RegistryEntry> {
         let mut validators = self.last.validators.clone();
         for (key, _, row) in self.rows.changes_to(set.validators()) {
             let before = match row {
@@ -88,7 +88,7 @@ impl DirectoryBuilder {
                     let committee = row.committee_id();
                     let (_, count) = self.sizes.entry(committee).or_insert_with(|| (row.operators(), 0));
                     *count = count.saturating_add(1);
-                    validators.insert(key, Registered { committee, liquidated: row.liquidated })
+                    validators.insert(key, RegistryEntry { committee, liquidated: row.liquidated })
                 }
                 None => validators.remove(&key),
             };

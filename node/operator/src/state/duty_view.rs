@@ -5,14 +5,14 @@ use types::{Epoch, PublicKeyBytes, Slot, ValidatorIndex};
 use validation::{DutyKnowledge, DutyView};
 
 use crate::state::duty_cache::DutyCache;
-use crate::state::exits::Exits;
+use crate::state::exits::ExitTracker;
 
 /// Gives gossip validation read access to the cached duties and to the exits requested on the contract.
 pub(crate) struct DutyCacheView<'a> {
     pub duty_cache: &'a DutyCache,
     /// The requested voluntary exits. `None` in an observer node, which tracks no exits and ignores their
     /// messages.
-    pub exits: Option<&'a Exits>,
+    pub exits: Option<&'a ExitTracker>,
     pub rules: &'a NetworkRules,
 }
 

@@ -48,7 +48,7 @@ const MAX_CONCURRENT_SUBMISSIONS: usize = 8;
 const MIN_RESEND_INTERVAL: Duration = Duration::from_mins(5);
 
 /// The voluntary exits that have been requested on the contract and are not yet done.
-pub(crate) struct Exits {
+pub(crate) struct ExitTracker {
     vault: Arc<Vault>,
     clock: Arc<SlotClock>,
     requests: Mutex<Requests>,
@@ -83,7 +83,7 @@ struct Requests {
     last_repetition: Option<Instant>,
 }
 
-impl Exits {
+impl ExitTracker {
     /// Loads the pending exit requests that an earlier run left in the slashing protection database.
     ///
     /// # Errors

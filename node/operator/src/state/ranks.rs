@@ -196,13 +196,13 @@ impl ClusterResults {
 
 /// The current ranks (scheduling priorities) of our clusters, shared between tasks.
 #[derive(Debug, Default)]
-pub(crate) struct Ranks {
+pub(crate) struct ClusterPriorities {
     order: ArcSwap<RankTable>,
     /// The number of warnings about lower-priority committees in this epoch, including the suppressed ones.
     warnings: AtomicU64,
 }
 
-impl Ranks {
+impl ClusterPriorities {
     /// Returns the current table of the clusters' scheduling priorities.
     pub(crate) fn table(&self) -> Guard<Arc<RankTable>> {
         self.order.load()

@@ -15,9 +15,9 @@ use crate::state::directory::Directory;
 
 /// The newest signed builder registration of each of our validators.
 #[derive(Debug, Default)]
-pub(crate) struct Registrations(Mutex<BTreeMap<PublicKeyBytes, SignedValidatorRegistration>>);
+pub(crate) struct RegistrationCache(Mutex<BTreeMap<PublicKeyBytes, SignedValidatorRegistration>>);
 
-impl Registrations {
+impl RegistrationCache {
     /// Stores a signed builder registration, unless a newer one of the same validator is stored.
     pub(crate) fn insert(&self, registration: SignedValidatorRegistration) {
         let key = registration.message.pubkey;
@@ -77,7 +77,7 @@ mod tests {
 
     #[test]
     fn the_newest_of_each_validator_is_sent_once_in_an_epoch() {
-        let held = Registrations::default();
+        let held = RegistrationCache::default();
         held.insert(registration(1, 20));
         held.insert(registration(1, 10));
         held.insert(registration(2, 10));
@@ -96,7 +96,7 @@ mod tests {
         let paying = Directory::with_recipient;
         let key = *paying(Address::ZERO).own.keys().next().unwrap();
         let message = ValidatorRegistration { pubkey: key, ..registration(1, 10).message };
-        let held = Registrations::default();
+        let held = RegistrationCache::default();
         held.insert(message.sign(SignatureBytes([1; 96])));
         let sent = |directory: &Directory| {
             let wanted = |message: &ValidatorRegistration| is_current(directory, message);

@@ -13,7 +13,7 @@ use registry::SharedMap;
 use types::{CommitteeId, OperatorId, PublicKeyBytes, ValidatorIndex};
 use validation::{CommitteeView, RegistryView, ValidatorStanding, ValidatorView};
 
-use crate::state::directory::{Directory, Registered};
+use crate::state::directory::{Directory, RegistryEntry};
 use crate::state::validator_statuses::{Statuses, ValidatorStatuses};
 
 /// A snapshot of the registry and the validator statuses for gossip validation.
@@ -29,7 +29,7 @@ pub(crate) struct DirectoryView {
 /// lookup here causes far fewer CPU cache misses than separate lookups in the registry and the status map. If
 /// two keys have the same hash, at most one is stored here, and the other takes the slower lookups.
 #[derive(Debug, Default, Clone)]
-struct ValidatorLookup(SharedMap<u64, (PublicKeyBytes, Registered, ValidatorStanding)>);
+struct ValidatorLookup(SharedMap<u64, (PublicKeyBytes, RegistryEntry, ValidatorStanding)>);
 
 impl ValidatorLookup {
     /// Returns an 8-byte hash of a public key: the XOR of its 8-byte words.
@@ -38,7 +38,7 @@ impl ValidatorLookup {
     }
 
     /// Stores the validator's registration and status. Removes its entry if either is `None`.
-    fn set(&mut self, key: PublicKeyBytes, registered: Option<&Registered>, known: Option<&Validator>) {
+    fn set(&mut self, key: PublicKeyBytes, registered: Option<&RegistryEntry>, known: Option<&Validator>) {
         match registered.zip(known) {
             Some((registered, known)) => {
                 self.0.insert(Self::key_hash(&key), (key, *registered, to_standing(*known)))
@@ -48,7 +48,7 @@ impl ValidatorLookup {
     }
 
     /// Returns the validator's registration and status, or `None` if this index does not hold them.
-    fn get(&self, key: &PublicKeyBytes) -> Option<(Registered, ValidatorStanding)> {
+    fn get(&self, key: &PublicKeyBytes) -> Option<(RegistryEntry, ValidatorStanding)> {
         let (of, registered, standing) = self.0.get(&Self::key_hash(key))?;
         (of == key).then_some((*registered, *standing))
     }
@@ -62,7 +62,7 @@ struct CommitteeIndices(SharedMap<CommitteeId, Arc<Vec<ValidatorIndex>>>);
 type IndexEntry = Option<(CommitteeId, ValidatorIndex)>;
 
 /// Returns a validator's committee and validator index, if both its registration and its status are known.
-fn index_entry(registered: Option<&Registered>, known: Option<&Validator>) -> IndexEntry {
+fn index_entry(registered: Option<&RegistryEntry>, known: Option<&Validator>) -> IndexEntry {
     Some((registered?.committee, known?.index))
 }
 
@@ -171,7 +171,7 @@ impl RegistryView for DirectoryView {
 
     /// Returns the validator's committee, liquidation state and beacon chain status, for gossip validation.
     fn validator(&self, key: &PublicKeyBytes) -> Option<ValidatorView<'_>> {
-        let (Registered { committee, liquidated }, standing) = self.lookup.get(key).or_else(|| {
+        let (RegistryEntry { committee, liquidated }, standing) = self.lookup.get(key).or_else(|| {
             let standing = self.statuses.get(key).copied().map_or(ValidatorStanding::Unknown, to_standing);
             Some((*self.directory.validators.get(key)?, standing))
         })?;
@@ -199,7 +199,7 @@ mod tests {
         let mut directory = Directory::default();
         directory.committees.insert(id, Arc::new(committee));
         for validator in 1..=4 {
-            let registered = Registered { committee: id, liquidated: false };
+            let registered = RegistryEntry { committee: id, liquidated: false };
             directory.validators.insert(PublicKeyBytes([validator; 48]), registered);
         }
         let statuses = ValidatorStatuses::default();

@@ -15,7 +15,7 @@ use types::{
 };
 use validation::{RegistryView, ValidatorStanding};
 
-use super::directory::{Committee, Directory, OwnValidator, Registered};
+use super::directory::{Committee, Directory, OwnValidator, RegistryEntry};
 use super::directory_builder::DirectoryBuilder;
 use super::epoch_position::EpochPosition;
 use super::foreign_refresh::ForeignStatusRefresh;
@@ -51,7 +51,7 @@ fn directory(validators: u32, own: u64) -> Directory {
     let (id, keys) = (CommitteeId::of(&members), Arc::new(qbft::CommitteeKeys::new(Vec::new())));
     let mut directory = Directory { operator: Some(OperatorId(1)), ..Directory::default() };
     directory.committees.insert(id, Arc::new(Committee { id, members, keys, validators, ours: true }));
-    let registered = Registered { committee: id, liquidated: false };
+    let registered = RegistryEntry { committee: id, liquidated: false };
     directory.validators.extend((0..validators.into()).map(|number| (key(number), registered)));
     let model = Directory::with_recipient(Address::ZERO).own.into_values().next().unwrap();
     let own_validator =
@@ -206,7 +206,7 @@ fn who_is_not_registered_or_not_heard_any_more_is_forgotten() {
     for number in [7, 8] {
         fewer
             .validators
-            .insert(key(number), Registered { committee: CommitteeId([9; 32]), liquidated: false });
+            .insert(key(number), RegistryEntry { committee: CommitteeId([9; 32]), liquidated: false });
     }
     node.directory = Arc::new(fewer);
     let known = |node: &Node| [6, 7, 8, 9].map(|number| node.statuses.was_fetched(&key(number)));

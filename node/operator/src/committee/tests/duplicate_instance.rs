@@ -17,7 +17,7 @@ use crate::intake::{GossipIntake, MessageHandler};
 use crate::safety::duplicate_instance::SearchStage;
 use crate::safety::identity::SignError;
 use crate::safety::lease::{Lease, SlotClaim};
-use crate::state::directory::Registered;
+use crate::state::directory::RegistryEntry;
 use crate::state::duty_cache::DutyCache;
 use crate::state::registry_view::DirectoryView;
 
@@ -26,7 +26,7 @@ fn intake(world: &World) -> GossipIntake {
     let context = &world.context;
     let mut directory = Directory::clone(&context.directory.load());
     directory.operators = members().into_iter().collect();
-    directory.validators.insert(public(50), Registered { committee: id(), liquidated: false });
+    directory.validators.insert(public(50), RegistryEntry { committee: id(), liquidated: false });
     let statuses = ValidatorStatuses::default();
     statuses.add(&[Validator {
         public_key: public(50),

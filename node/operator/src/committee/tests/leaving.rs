@@ -12,7 +12,7 @@ use super::*;
 use crate::committee::routes::Routes;
 use crate::committee::submit::submit;
 use crate::ledger::scope::Scope;
-use crate::schedule::Schedule;
+use crate::schedule::DutyScheduler;
 use crate::schedule::begun_preferences::StartedPreferences;
 use crate::schedule::exits;
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
@@ -20,11 +20,11 @@ use crate::state::duty_cache::DutyCache;
 use crate::state::duty_fetcher::tests::beacon_node;
 
 /// A world whose validator's owner has asked for its exit, and its schedule.
-async fn asked() -> (World, Schedule) {
+async fn asked() -> (World, DutyScheduler) {
     asked_in(World::new().await).await
 }
 
-async fn asked_in(world: World) -> (World, Schedule) {
+async fn asked_in(world: World) -> (World, DutyScheduler) {
     let context = &world.context;
     let mut directory = Directory::clone(&context.directory.load());
     directory.own.insert(public(50), Arc::new(own_validator(&world)));
@@ -44,7 +44,7 @@ async fn asked_in(world: World) -> (World, Schedule) {
     let duty_cache = Arc::new(DutyCache::default());
     let heads = tokio::sync::watch::channel(None).1;
     let changes = FeeRecipientChanges::new(tokio::sync::broadcast::channel(1).1);
-    let schedule = Schedule {
+    let schedule = DutyScheduler {
         context: Arc::clone(context),
         duty_cache,
         routes,
@@ -89,7 +89,7 @@ async fn an_exit_that_the_chain_knows_of_is_done() {
     open_all(&mut world).await;
     let balance = world.context.ledger.balance();
     assert_eq!((world.committee.runs.len(), balance.running, balance.submitted), (0, 0, 1));
-    let reopened = Exits::open(Arc::clone(&world.vault), Arc::clone(&world.context.clock)).unwrap();
+    let reopened = ExitTracker::open(Arc::clone(&world.vault), Arc::clone(&world.context.clock)).unwrap();
     assert!(world.context.exits.pending().is_empty() && reopened.pending().is_empty());
 }
 

@@ -80,8 +80,8 @@ use crate::safety::freshness::tests::read_until;
 use crate::safety::guards::Guards;
 use crate::safety::identity::OperatorIdentity;
 use crate::state::directory::Directory;
-use crate::state::exits::Exits;
-use crate::state::registrations::Registrations;
+use crate::state::exits::ExitTracker;
+use crate::state::registrations::RegistrationCache;
 use crate::state::validator_statuses::ValidatorStatuses;
 
 const LOCAL: &str = include_str!("../../../../types/samples/local.toml");
@@ -259,7 +259,7 @@ impl World {
             precedence: Default::default(),
             costs: Default::default(),
             drops: DropCounters::default(),
-            registrations: Registrations::default(),
+            registrations: RegistrationCache::default(),
             preferences: crate::state::preferences::Preferences::default(),
             authorisations: BuilderAuthorisations::default(),
             aggregates,
@@ -268,7 +268,7 @@ impl World {
             aggregate_requests: SingleFlight::default(),
             contribution_requests: SingleFlight::default(),
             payload_data_requests: SingleFlight::default(),
-            exits: Arc::new(Exits::open(Arc::clone(&vault), Arc::clone(&clock)).unwrap()),
+            exits: Arc::new(ExitTracker::open(Arc::clone(&vault), Arc::clone(&clock)).unwrap()),
             statuses: ValidatorStatuses::default(),
             proposals: Proposals::default(),
             skips_silent_leaders: true,

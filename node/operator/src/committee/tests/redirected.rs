@@ -8,7 +8,7 @@ use tokio::sync::broadcast;
 use super::registered::own_validator;
 use super::*;
 use crate::committee::routes::Routes;
-use crate::schedule::Schedule;
+use crate::schedule::DutyScheduler;
 use crate::schedule::begun_preferences::StartedPreferences;
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
 use crate::state::duty_cache::DutyCache;
@@ -37,7 +37,7 @@ async fn a_new_recipient_is_registered_once_the_directory_has_it() {
     let routes = Arc::new(Routes::default());
     routes.insert_mailbox(id(), world.mailbox.clone());
     let (tell, told) = broadcast::channel(1);
-    let mut schedule = Schedule {
+    let mut schedule = DutyScheduler {
         context: Arc::clone(&context),
         duty_cache: Arc::new(DutyCache::default()),
         routes,

@@ -7,7 +7,7 @@ use test_support::beacon_node::{PATH_SPEC, spec_with_heze};
 use super::registered::own_validator;
 use super::*;
 use crate::committee::routes::Routes;
-use crate::schedule::Schedule;
+use crate::schedule::DutyScheduler;
 use crate::schedule::begun_preferences::StartedPreferences;
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
 use crate::state::duty_cache::DutyCache;
@@ -38,8 +38,8 @@ pub(super) async fn world_under(heze: u64) -> World {
     world
 }
 
-pub(super) fn schedule(world: &World, duty_cache: DutyCache) -> Schedule {
-    Schedule {
+pub(super) fn schedule(world: &World, duty_cache: DutyCache) -> DutyScheduler {
+    DutyScheduler {
         context: Arc::clone(&world.context),
         duty_cache: Arc::new(duty_cache),
         routes: Arc::new(Routes::default()),

@@ -238,12 +238,12 @@ async fn accounts_are_closed_after_an_epoch_and_written() {
     let to_write = tracker.on_slot(Slot(112));
     assert_eq!(to_write.first(), Some(&(Slot(100), COMMITTEE)));
     assert_eq!(to_write.last(), Some(&(Slot(110), COMMITTEE)), "what may still change waits");
-    let _ = ledger.of_committee(Slot(100), COMMITTEE);
+    let _ = ledger.take_for_journal(Slot(100), COMMITTEE);
     assert_eq!(tracker.on_slot(Slot(112)).first(), Some(&(Slot(101), COMMITTEE)), "written");
     assert_eq!(warnings(&ledger, 104), "", "slot 104 is not an epoch old");
     tracker.on_slot(Slot(115));
     assert_eq!((warnings(&ledger, 104).as_str(), included(&ledger, 103)), ("not_included", Some(104)));
-    let figures = ledger.figures();
+    let figures = ledger.duty_metrics();
     let role = journal::DutyRole::Attester;
     assert_eq!(figures.warned, [((role, "not_included".to_owned()), 1)].into());
     assert_eq!(
@@ -327,7 +327,7 @@ async fn a_proposal_that_is_reorganised_away_is_lost_and_counted_once() {
         tracker.on_slot(Slot(now));
         assert_eq!(warnings(&ledger, 102), "not_canonical");
     }
-    assert_eq!(ledger.figures().warned, [((DutyRole::Proposer, "not_canonical".to_owned()), 1)].into());
+    assert_eq!(ledger.duty_metrics().warned, [((DutyRole::Proposer, "not_canonical".to_owned()), 1)].into());
 }
 
 #[tokio::test]

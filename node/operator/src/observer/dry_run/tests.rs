@@ -23,7 +23,7 @@ use crate::committee::tests::{chain, nobody};
 use crate::ledger::Ledger;
 use crate::ledger::journal_writer::JournalWriter;
 use crate::safety::freshness::tests::read_until;
-use crate::state::directory::{Committee, Registered};
+use crate::state::directory::{Committee, RegistryEntry};
 
 const COMMITTEE: CommitteeId = CommitteeId([3; 32]);
 const VALIDATOR: ValidatorIndex = ValidatorIndex(7);
@@ -148,7 +148,7 @@ impl World {
         let members = (1..=4).map(OperatorId).collect();
         let committee = Committee { id: COMMITTEE, members, keys, validators: 1, ours: true };
         directory.committees.insert(COMMITTEE, Arc::new(committee));
-        directory.validators.insert(key, Registered { committee: COMMITTEE, liquidated: false });
+        directory.validators.insert(key, RegistryEntry { committee: COMMITTEE, liquidated: false });
         let directory = Arc::new(ArcSwap::from_pointee(directory));
         let ledger = Arc::new(Ledger::new(None, Arc::clone(&directory), Arc::clone(&clock)));
         let log = DutyLog::open(folder.path()).unwrap();

@@ -177,8 +177,8 @@ fn a_validator_whose_whole_committee_waits_neither_attests_nor_aggregates() {
 fn the_attestations_that_are_left_out_for_a_waiting_share_are_known() {
     let slot = Slot(100);
     let world = World::new(slot, &[1, 2]);
-    assert_eq!(withheld_duties(&world.plan_inputs(), slot), []);
-    let left_out = withheld_duties(&PlanInputs { may_attest: &|_, _| false, ..world.plan_inputs() }, slot);
+    assert_eq!(skipped_duties(&world.plan_inputs(), slot), []);
+    let left_out = skipped_duties(&PlanInputs { may_attest: &|_, _| false, ..world.plan_inputs() }, slot);
     assert_eq!(left_out, [1, 2].map(|number| (index(number), DutyRole::Attester)));
 }
 

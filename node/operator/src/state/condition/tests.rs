@@ -84,7 +84,7 @@ fn every_validator_has_its_condition_and_its_cause() {
 #[test]
 fn removed_validators_are_remembered_up_to_the_bound_and_until_they_are_back() {
     let (conditions, all) =
-        (Conditions::default(), own_conditions(&directory(), &nobody_deposited(), &HashSet::new()));
+        (ConditionTracker::default(), own_conditions(&directory(), &nobody_deposited(), &HashSet::new()));
     conditions.update(all.clone(), false);
     assert!(conditions.removed().is_empty());
     conditions.update(all[1..].to_vec(), false);
@@ -110,7 +110,7 @@ fn removed_validators_are_remembered_up_to_the_bound_and_until_they_are_back() {
 
 #[test]
 fn nothing_is_told_of_validators_that_no_beacon_node_was_asked_about() {
-    let conditions = Conditions::default();
+    let conditions = ConditionTracker::default();
     let unasked = own_conditions(&directory(), &ValidatorStatuses::default(), &HashSet::new());
     assert_eq!(unasked[0].cause, Cause::NotAsked);
     conditions.update(unasked.clone(), false);
@@ -123,7 +123,7 @@ fn nothing_is_told_of_validators_that_no_beacon_node_was_asked_about() {
 
 #[test]
 fn a_slashing_is_news_once_whatever_else_is_wrong_with_the_validator() {
-    let (conditions, statuses) = (Conditions::default(), ValidatorStatuses::default());
+    let (conditions, statuses) = (ConditionTracker::default(), ValidatorStatuses::default());
     let look = |chain: &[Validator]| {
         statuses.add(chain);
         let now = own_conditions(&directory(), &statuses, &HashSet::new());

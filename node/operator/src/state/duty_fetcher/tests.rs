@@ -15,7 +15,7 @@ use types::{CommitteeId, CommitteeIndex, OperatorId, PublicKeyBytes, Root};
 use validation::RegistryView;
 
 use crate::clock::unix_millis;
-use crate::state::directory::{Committee, Registered};
+use crate::state::directory::{Committee, RegistryEntry};
 use crate::state::ranks::tests::{OLD, STRANGER as A_STRANGER, directory as directory_of, key};
 
 const ATTESTERS: &str = "/eth/v1/validator/duties/attester/";
@@ -85,7 +85,7 @@ fn directory(own: PublicKeyBytes) -> Directory {
     };
     let mut directory = Directory { operator: Some(OperatorId(1)), ..Directory::default() };
     for key in [own, STRANGER] {
-        directory.validators.insert(key, Registered { committee: committee.id, liquidated: false });
+        directory.validators.insert(key, RegistryEntry { committee: committee.id, liquidated: false });
     }
     directory.own.insert(own, Arc::new(own_validator));
     directory.committees.insert(committee.id, committee);

@@ -31,9 +31,9 @@ fn door(vault: &Arc<Vault>, clock: &SlotClock) -> ShareArmer {
 }
 
 /// Nobody asks for anything.
-pub(crate) fn none() -> Exits {
+pub(crate) fn none() -> ExitTracker {
     let clock = clock();
-    Exits::open(sound(&clock), clock).unwrap()
+    ExitTracker::open(sound(&clock), clock).unwrap()
 }
 
 fn request(clock: &SlotClock, slot: Slot, number: u8, own: bool) -> ExitRequest {
@@ -53,7 +53,7 @@ fn exit(slot: u64, number: u8) -> PendingExit {
 async fn an_exit_survives_a_restart_until_it_is_done() {
     let clock = clock();
     let vault = sound(&clock);
-    let open = || Arc::new(Exits::open(Arc::clone(&vault), Arc::clone(&clock)).unwrap());
+    let open = || Arc::new(ExitTracker::open(Arc::clone(&vault), Arc::clone(&clock)).unwrap());
     let exits = open();
     let asked = request(&clock, Slot(500), 1, true);
     door(&vault, &clock).keep_exits(&[asked]).unwrap();
@@ -84,7 +84,7 @@ async fn an_exit_that_is_not_on_disk_is_not_taken_on() {
     let clock = clock();
     let (vault, broken) = Vault::on_faulty_disk(Arc::clone(clock.rules())).unwrap();
     let vault = Arc::new(vault);
-    let exits = Arc::new(Exits::open(Arc::clone(&vault), Arc::clone(&clock)).unwrap());
+    let exits = Arc::new(ExitTracker::open(Arc::clone(&vault), Arc::clone(&clock)).unwrap());
     let asked = request(&clock, Slot(500), 1, true);
     broken.store(true, Ordering::SeqCst);
     assert!(door(&vault, &clock).keep_exits(&[asked]).is_err());
@@ -96,7 +96,7 @@ async fn an_exit_that_is_not_on_disk_is_not_taken_on() {
     for _ in 0..2 {
         door(&vault, &clock).keep_exits(&[asked]).unwrap();
     }
-    let exits = Exits::open(Arc::clone(&vault), Arc::clone(&clock)).unwrap();
+    let exits = ExitTracker::open(Arc::clone(&vault), Arc::clone(&clock)).unwrap();
     assert_eq!(exits.pending(), [exit(504, 1)], "nobody has to be told of it any more");
 }
 
@@ -104,7 +104,7 @@ async fn an_exit_that_is_not_on_disk_is_not_taken_on() {
 async fn an_exit_ends_with_the_registration_of_its_validator() {
     let clock = clock();
     let vault = sound(&clock);
-    let exits = Arc::new(Exits::open(Arc::clone(&vault), Arc::clone(&clock)).unwrap());
+    let exits = Arc::new(ExitTracker::open(Arc::clone(&vault), Arc::clone(&clock)).unwrap());
     for number in [1, 2] {
         let asked = request(&clock, Slot(500), number, true);
         door(&vault, &clock).keep_exits(&[asked]).unwrap();
@@ -118,7 +118,7 @@ async fn an_exit_ends_with_the_registration_of_its_validator() {
 #[tokio::test(flavor = "multi_thread")]
 async fn foreign_exits_are_announced_for_a_while_and_never_run() {
     let clock = clock();
-    let exits = Arc::new(Exits::open(sound(&clock), Arc::clone(&clock)).unwrap());
+    let exits = Arc::new(ExitTracker::open(sound(&clock), Arc::clone(&clock)).unwrap());
     exits.on_request(request(&clock, Slot(500), 2, false)).await;
     exits.on_request(request(&clock, Slot(500), 2, false)).await;
     let key = exit(504, 2).validator;
@@ -132,7 +132,7 @@ async fn foreign_exits_are_announced_for_a_while_and_never_run() {
 async fn the_signatures_for_an_own_exit_are_accepted_though_its_event_was_lost_in_a_burst() {
     let clock = clock();
     let vault = sound(&clock);
-    let exits = Arc::new(Exits::open(Arc::clone(&vault), Arc::clone(&clock)).unwrap());
+    let exits = Arc::new(ExitTracker::open(Arc::clone(&vault), Arc::clone(&clock)).unwrap());
     let (own, foreign) = (request(&clock, Slot(500), 1, true), request(&clock, Slot(500), 2, false));
     door(&vault, &clock).keep_exits(&[own]).unwrap();
     let (registry, requests) = broadcast::channel(1);
@@ -153,7 +153,7 @@ async fn a_bulk_exit_takes_few_commits_of_the_history() {
     door(&vault, &clock).keep_exits(&requests).unwrap();
     assert_eq!(commits(), before + 1);
 
-    let exits = Arc::new(Exits::open(Arc::clone(&vault), Arc::clone(&clock)).unwrap());
+    let exits = Arc::new(ExitTracker::open(Arc::clone(&vault), Arc::clone(&clock)).unwrap());
     // All finish while another erasure runs.
     let running = exits.erasing.acquire().await.unwrap();
     let mut all = futures::future::join_all(exits.pending().into_iter().map(|exit| exits.complete(exit)));

@@ -157,7 +157,7 @@ fn with_one_owner_nothing_is_ranked() {
 
 #[test]
 fn only_the_warnings_about_lower_ranks_have_a_budget() {
-    let ranks = Ranks::default();
+    let ranks = ClusterPriorities::default();
     let told = |rank| (0..500).filter(|_| ranks.try_claim_warning(rank)).count();
     assert_eq!([told(Unproven), told(Last), told(Established)], [32, 0, 500]);
     assert_eq!(ranks.reset_warning_budget(), 968);
