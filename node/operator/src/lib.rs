@@ -78,8 +78,11 @@ pub mod block_rounds {
 /// Deprecated aliases of safety-related types, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::{
-    DoppelgangerStatus as Observation, DuplicateInstance as SecondCopy, JustifiedEpoch as Justified,
-    ShareArmer as Armory, SlowParty as Slow, TimeEvidence as ChainWitness,
+    ConductorInputs as Parts, CpuLag as Lag, DoppelgangerStatus as Observation,
+    DuplicateInstance as SecondCopy, DutyOutcomes as Results, FieldDiff as Difference,
+    JustifiedEpoch as Justified, OperatorIdentity as Identity, RegistrationMismatch as Disagreement,
+    RegistryFreshness as Freshness, SafetyConfig as Safety, ShareArmer as Armory, SlowParty as Slow,
+    TimeEvidence as ChainWitness,
 };
 
 /// Deprecated alias of [`DirectoryBuilder`], kept for compatibility with earlier releases.
@@ -97,6 +100,8 @@ types::renamed_methods! { DirectoryBuilder:
 }
 
 types::renamed_methods! { Overview:
+    entered => times_entered(self: &Self, condition: Condition) -> u64;
+    figures => duty_metrics(self: &Self) -> journal::Figures;
     hearing => subnet_activity(self: &Self, fork: types::SsvFork) -> std::collections::BTreeMap<types::SubnetId, SubnetActivity>;
 }
 
@@ -107,6 +112,7 @@ impl dry_run::DryRun {
 }
 
 types::renamed_methods! { ShareArmer:
+    follow => run_justified_epoch_loop(self: std::sync::Arc<Self>, nodes: beacon::BeaconNodes) -> impl Future<Output = vault::HistoryError>;
     look => retry_pending(self: &Self) -> Result<(), vault::HistoryError>;
 }
 

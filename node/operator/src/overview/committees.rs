@@ -31,7 +31,7 @@ impl Overview {
         self.guards.committees.acknowledge(committees);
     }
 
-    /// Records the subnets on which this node is "deaf" (probably receives no gossip), so that the operators
+    /// Records the subnets on which this node is probably cut off from gossip, so that the operators
     /// of our committees there are not reported as offline. If our clock is so wrong that valid messages fail
     /// validation, all subnets count. Call once per slot.
     pub fn record_cut_off_subnets(&self, fork: SsvFork, is_cut_off: impl Fn(SubnetId) -> bool) {

@@ -5,8 +5,8 @@
 //! message comes from a duplicate instance if all of these hold:
 //!
 //! * Its only signer is this operator, and the signature is valid (the intake has verified it).
-//! * This process did not send it. All our messages are signed in `OperatorIdentity::sign`, which records them before
-//!   they are published.
+//! * This process did not send it. All our messages are signed in `OperatorIdentity::sign`, which records
+//!   them before they are published.
 //! * It was sent in a later slot than the one in which this process started. Messages of an earlier process
 //!   may still arrive: they are for slots up to the one in which it stopped, or, for proposer preferences, up
 //!   to an epoch ahead ([`earliest_send_slot`]).

@@ -205,7 +205,7 @@ fn slot_start_secs(clock: &SlotClock, slot: Slot) -> u64 {
     clock.start_of(slot).div_ceil(1_000)
 }
 
-/// The time span that our copy of the registry covers: in it, the copy is fresh enough to allow signing.
+/// The time span in which our copy of the registry is fresh enough to allow signing.
 struct SignableSpan<'a> {
     clock: &'a SlotClock,
     /// Timestamp of the last execution block that was read, in Unix seconds.
@@ -237,8 +237,8 @@ pub(crate) mod tests {
 
     use types::ChainRules;
 
-    /// Returns a [`RegistryFreshness`] whose registry was read up to the given time, and a sender to change the
-    /// registry's status.
+    /// Returns a [`RegistryFreshness`] whose registry was read up to the given time, and a sender to change
+    /// the registry's status.
     pub(crate) fn read_until(
         rules: &Arc<ChainRules>,
         block_time: Option<u64>,

@@ -14,8 +14,8 @@ use crate::safety::waits::CallTimer;
 /// slots.
 pub(crate) const SLOW_SLOT_DIVISOR: u64 = 12;
 
-/// A slow dependency that explains failed duties. A *party* is a beacon node, the remote signer, the disk,
-/// etcd or the CPU.
+/// A slow dependency that explains failed duties. It is a beacon node, the remote signer, the disk, etcd or
+/// the CPU.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SlowDependency {
     /// The dependency.
