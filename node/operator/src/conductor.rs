@@ -57,7 +57,7 @@ use crate::state::directory::Directory;
 use crate::state::duty_fetcher::DutyFetcher;
 use crate::state::exits::ExitTracker;
 use crate::state::heads::SeenHead;
-use crate::state::preferences::Preferences;
+use crate::state::preferences::PreferencesCache;
 use crate::state::ranks::ClusterPriorities;
 use crate::state::registrations::RegistrationCache;
 use crate::state::registry_view::DirectoryView;
@@ -325,7 +325,7 @@ fn start_context(
         batches,
         drops: DropCounters::default(),
         registrations: RegistrationCache::default(),
-        preferences: Preferences::from_records(&earlier),
+        preferences: PreferencesCache::from_records(&earlier),
         authorisations: BuilderAuthorisations::default(),
         aggregates,
         contributions,

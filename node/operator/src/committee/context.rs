@@ -34,7 +34,7 @@ use crate::safety::used_slots::UsedSlots;
 use crate::state::costs::ClusterCosts;
 use crate::state::directory::Directory;
 use crate::state::exits::ExitTracker;
-use crate::state::preferences::Preferences;
+use crate::state::preferences::PreferencesCache;
 use crate::state::ranks::{ClusterPriorities, Rank};
 use crate::state::registrations::RegistrationCache;
 use crate::state::validator_statuses::ValidatorStatuses;
@@ -64,7 +64,7 @@ pub(crate) struct Context {
     pub drops: DropCounters,
     pub starts: ConsensusStarts,
     pub registrations: RegistrationCache,
-    pub preferences: Preferences,
+    pub preferences: PreferencesCache,
     pub authorisations: BuilderAuthorisations,
     pub aggregates: BatchSubmitter<SignedAggregate>,
     pub contributions: BatchSubmitter<SignedContribution>,

@@ -14,13 +14,13 @@ use types::beacon::gloas::preferences::SignedProposerPreferences;
 
 /// The signed proposer preferences of our validators' upcoming proposals.
 #[derive(Debug, Default)]
-pub(crate) struct Preferences {
+pub(crate) struct PreferencesCache {
     held: Mutex<Vec<SignedProposerPreferences>>,
     /// Set when preferences were submitted and no beacon node accepted them.
     needs_resubmit: AtomicBool,
 }
 
-impl Preferences {
+impl PreferencesCache {
     /// Restores the signed proposer preferences from the duty records written before a restart. They are
     /// flagged for resending, since the beacon nodes may have restarted too.
     pub(crate) fn from_records(records: &[DutyRecord]) -> Self {

@@ -260,7 +260,7 @@ impl World {
             costs: Default::default(),
             drops: DropCounters::default(),
             registrations: RegistrationCache::default(),
-            preferences: crate::state::preferences::Preferences::default(),
+            preferences: crate::state::preferences::PreferencesCache::default(),
             authorisations: BuilderAuthorisations::default(),
             aggregates,
             contributions,

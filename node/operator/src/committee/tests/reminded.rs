@@ -11,7 +11,7 @@ use crate::committee::submit::submit;
 use crate::ledger::scope::Scope;
 use crate::schedule::reminders::ResendTask;
 use crate::state::duty_fetcher::tests::beacon_node;
-use crate::state::preferences::Preferences;
+use crate::state::preferences::PreferencesCache;
 
 const PREFERENCES: &str = "/eth/v1/validator/proposer_preferences";
 
@@ -53,7 +53,7 @@ async fn preferences_are_offered_until_they_are_taken_and_again_to_a_node_that_m
     let data_dir = tempfile::tempdir().unwrap();
     let log = DutyLog::open(data_dir.path()).unwrap();
     log.write(&world.context.ledger.of_slot(slot).unwrap()).unwrap();
-    let restarted = Preferences::from_records(&log.of_slot(slot).unwrap());
+    let restarted = PreferencesCache::from_records(&log.of_slot(slot).unwrap());
     assert!(restarted.take_resubmit_flag());
     assert_eq!(
         (restarted.upcoming(slot).len(), restarted.upcoming(slot)),
