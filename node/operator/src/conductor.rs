@@ -61,7 +61,7 @@ use crate::state::preferences::PreferencesCache;
 use crate::state::ranks::ClusterPriorities;
 use crate::state::registrations::RegistrationCache;
 use crate::state::registry_view::DirectoryView;
-use crate::state::subscriptions::Subscriptions;
+use crate::state::subscriptions::GossipSubscriptions;
 use crate::state::validator_statuses::ValidatorStatuses;
 use crate::tasks::Tasks;
 
@@ -434,7 +434,7 @@ async fn follow_registry(
         }
         ranking.update(&context, clock.slot()).await;
         forks.advance(clock.slot());
-        let subscriptions = Subscriptions::current(&watch);
+        let subscriptions = GossipSubscriptions::current(&watch);
         let is_hidden = matches!(*presence.borrow_and_update(), SearchStage::Hidden { .. });
         if is_hidden {
             // A duplicate instance may be using our peer id, so stay off the network while checking for one.

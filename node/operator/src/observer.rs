@@ -34,7 +34,7 @@ use crate::pool::CryptoPool;
 use crate::safety::clock_check::TimeEvidence;
 use crate::safety::freshness::RegistryFreshness;
 use crate::state::directory::Directory;
-use crate::state::subscriptions::Subscriptions;
+use crate::state::subscriptions::GossipSubscriptions;
 use crate::state::validator_statuses::ValidatorStatuses;
 use crate::tasks::Tasks;
 
@@ -164,7 +164,7 @@ async fn follow_registry(
         let directory = directories.borrow_and_update().clone();
         let is_new = !Arc::ptr_eq(&node.directory.swap(Arc::clone(&directory)), &directory);
         forks.advance(clock.slot());
-        let wanted = Subscriptions::current(&forks.watch());
+        let wanted = GossipSubscriptions::current(&forks.watch());
         if is_new || joined.as_ref() != Some(&wanted) {
             wake_fetcher.notify_one();
             let done = wanted.join(&network, joined.as_ref(), &directory).await;

@@ -24,7 +24,7 @@ use crate::intake::GossipIntake;
 use crate::intake::probe::{Probe, ProbeKind};
 use crate::safety::duplicate_instance::SearchStage;
 use crate::safety::used_slots::UsedSlots;
-use crate::state::subscriptions::Subscriptions;
+use crate::state::subscriptions::GossipSubscriptions;
 
 /// The duplicate instance search measures time in twelfths of a slot. On public networks, a twelfth is one
 /// second.
@@ -288,7 +288,7 @@ impl DuplicateSearch<'_> {
         }
         let context = &self.searcher.context;
         let forks = ForkLifecycle::new(Arc::clone(&context.clock.rules().network), context.clock.slot());
-        let topics = Subscriptions::current(&forks.watch()).topics(&context.directory.load());
+        let topics = GossipSubscriptions::current(&forks.watch()).topics(&context.directory.load());
         if let Err(error) = self.network.subscribe(topics.keys().copied().collect::<Vec<_>>()).await {
             tracing::error!(%error, "duplicate instance check: cannot subscribe to topics");
         }

@@ -13,7 +13,7 @@ use crate::state::directory::Directory;
 /// layer whenever this struct changes. It includes the epoch so that this happens every epoch, which
 /// refreshes the topics' peer scoring parameters.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Subscriptions {
+pub(crate) struct GossipSubscriptions {
     epoch: Epoch,
     /// The current SSV fork, whose domain is announced to peers.
     pub announced: SsvFork,
@@ -21,7 +21,7 @@ pub(crate) struct Subscriptions {
     pub forks: Vec<SsvFork>,
 }
 
-impl Subscriptions {
+impl GossipSubscriptions {
     /// Returns the SSV forks whose gossip topics this node should subscribe to now.
     pub(crate) fn current(forks: &ForkWatch) -> Self {
         let announced = forks.current();
@@ -119,7 +119,7 @@ mod tests {
             (354, Boole, vec![Boole]),
         ] {
             forks.advance(Slot(slot));
-            let subscriptions = Subscriptions::current(&watch);
+            let subscriptions = GossipSubscriptions::current(&watch);
             assert_eq!((subscriptions.announced, &subscriptions.forks), (announced, &heard), "slot {slot}");
             let expected: BTreeMap<_, _> = heard
                 .iter()
@@ -138,11 +138,11 @@ mod tests {
     fn what_is_heard_is_due_with_each_epoch_and_each_change_of_forks_and_not_in_between() {
         let mut forks = lifecycle(10, 0);
         let watch = forks.watch();
-        let mut last = Subscriptions::current(&watch);
+        let mut last = GossipSubscriptions::current(&watch);
         let mut due = Vec::new();
         for slot in 1..390 {
             forks.advance(Slot(slot));
-            let now = Subscriptions::current(&watch);
+            let now = GossipSubscriptions::current(&watch);
             if now != last {
                 due.push(slot);
                 last = now;
@@ -157,7 +157,7 @@ mod tests {
     #[test]
     fn a_node_without_validators_is_on_one_subnet_and_hears_its_committees() {
         let forks = lifecycle(10, 320);
-        let subscriptions = Subscriptions::current(&forks.watch());
+        let subscriptions = GossipSubscriptions::current(&forks.watch());
         let mut directory = directory(0);
         assert!(subscriptions.topics(&directory).is_empty(), "not registered");
         directory.operator = Some(OperatorId(1));
@@ -178,7 +178,7 @@ mod tests {
     #[test]
     fn a_large_operator_leaves_no_topic_out_around_a_fork() {
         let (forks, directory) = (lifecycle(10, 320), directory(2000));
-        let topics = Subscriptions::current(&forks.watch()).topics(&directory);
+        let topics = GossipSubscriptions::current(&forks.watch()).topics(&directory);
         assert_eq!(topics.len(), 2 * SubnetId::COUNT as usize);
     }
 }
