@@ -51,7 +51,7 @@ const MIN_RESEND_INTERVAL: Duration = Duration::from_mins(5);
 pub(crate) struct ExitTracker {
     vault: Arc<Vault>,
     clock: Arc<SlotClock>,
-    requests: Mutex<Requests>,
+    requests: Mutex<ExitRequests>,
     /// Limits exit submissions to the beacon nodes to [`MAX_CONCURRENT_SUBMISSIONS`] at a time.
     pub offers: Semaphore,
     /// Allows only one deletion of finished exit requests at a time, so that requests which finish meanwhile
@@ -70,7 +70,7 @@ pub(crate) struct ExitDuty {
 
 /// The voluntary exit requests held in memory, with the progress of those for our validators.
 #[derive(Default)]
-struct Requests {
+struct ExitRequests {
     /// The number of exit requests on the contract, by duty slot and validator.
     announced: BTreeMap<(Slot, PublicKeyBytes), u64>,
     /// The requests for our validators, mirroring the slashing protection database.
@@ -94,7 +94,7 @@ impl ExitTracker {
             tracing::info!(exits = pending.len(), "resuming exits from before the restart");
         }
         let announced = pending.iter().map(|exit| ((exit.slot, exit.validator), 1)).collect();
-        let requests = Mutex::new(Requests { announced, pending, ..Requests::default() });
+        let requests = Mutex::new(ExitRequests { announced, pending, ..ExitRequests::default() });
         Ok(Self {
             vault,
             clock,
@@ -264,7 +264,7 @@ impl ExitTracker {
     }
 }
 
-impl Requests {
+impl ExitRequests {
     /// Records an exit request seen on the contract, for gossip validation. At most [`MAX_SEEN_REQUESTS`]
     /// requests are kept, and the oldest is dropped first.
     fn record_request(&mut self, exit: PendingExit) {
