@@ -51,7 +51,7 @@ struct LastSent {
 
 /// One wake-up signal per kind of request, so that a slow or failing request does not delay the other kinds.
 #[derive(Debug, Default)]
-struct Wakeups {
+struct WakeupSignals {
     statuses: Notify,
     foreign: Notify,
     seats: Notify,
@@ -75,7 +75,7 @@ enum RequestKind {
     Subscriptions,
 }
 
-impl Wakeups {
+impl WakeupSignals {
     /// Returns the wake-up signal for this kind of request.
     const fn signal(&self, kind: RequestKind) -> &Notify {
         &self.requests[kind as usize]
@@ -91,7 +91,7 @@ impl DutyFetcher {
     /// Runs forever, updating duties and validator statuses in every slot and whenever `wake_fetcher` is
     /// notified.
     pub(crate) async fn run(self) {
-        let wakeups = Wakeups::default();
+        let wakeups = WakeupSignals::default();
         tokio::join!(
             self.trigger_updates(&wakeups),
             self.wake_at_slot_end(&wakeups),
@@ -110,7 +110,7 @@ impl DutyFetcher {
 
     /// Wakes the request loops at the start of every slot and whenever `wake_fetcher` is notified. If the
     /// registry has changed, first publishes the new snapshot to gossip validation.
-    async fn trigger_updates(&self, wakeups: &Wakeups) {
+    async fn trigger_updates(&self, wakeups: &WakeupSignals) {
         let mut shown = None;
         loop {
             let directory = self.directory.load_full();
@@ -148,7 +148,7 @@ impl DutyFetcher {
 
     /// Runs forever, sending one kind of beacon node request whenever its wake-up signal arrives. Retries
     /// once after a failure.
-    async fn request_loop(&self, wakeups: &Wakeups, kind: RequestKind) {
+    async fn request_loop(&self, wakeups: &WakeupSignals, kind: RequestKind) {
         let (mut sent, mut has_failed) = (LastSent::default(), false);
         loop {
             let was_woken = self.wait_for_wakeup(wakeups.signal(kind), std::mem::take(&mut has_failed)).await;

@@ -19,13 +19,13 @@ pub(crate) struct DutyCacheView<'a> {
 impl DutyView for DutyCacheView<'_> {
     /// Returns whether the validator proposes in `slot`, according to the cached duties.
     fn proposes(&self, slot: Slot, validator: ValidatorIndex) -> DutyKnowledge {
-        to_knowledge(self.duty_cache.proposes(self.rules.epoch_of(slot), slot, validator))
+        to_duty_knowledge(self.duty_cache.proposes(self.rules.epoch_of(slot), slot, validator))
     }
 
     /// Returns whether the validator may tell builders its proposer preferences for `slot`, which requires
     /// that it proposes in that slot.
     fn tells_builders(&self, slot: Slot, validator: ValidatorIndex) -> DutyKnowledge {
-        to_knowledge(self.duty_cache.may_send_preferences(self.rules.epoch_of(slot), slot, validator))
+        to_duty_knowledge(self.duty_cache.may_send_preferences(self.rules.epoch_of(slot), slot, validator))
     }
 
     /// Returns `true` if the validator is in the sync committee of `epoch` or of the epoch after. The latter
@@ -43,7 +43,7 @@ impl DutyView for DutyCacheView<'_> {
 
 /// Converts a duty cache lookup to a [`DutyKnowledge`]: the validator has the duty, does not have it, or
 /// (`None`) the duties are not fetched yet.
-const fn to_knowledge(has_duty: Option<bool>) -> DutyKnowledge {
+const fn to_duty_knowledge(has_duty: Option<bool>) -> DutyKnowledge {
     match has_duty {
         Some(true) => DutyKnowledge::Yes,
         Some(false) => DutyKnowledge::No,

@@ -41,7 +41,7 @@ impl ValidatorLookup {
     fn set(&mut self, key: PublicKeyBytes, registered: Option<&RegistryEntry>, known: Option<&Validator>) {
         match registered.zip(known) {
             Some((registered, known)) => {
-                self.0.insert(Self::key_hash(&key), (key, *registered, to_standing(*known)))
+                self.0.insert(Self::key_hash(&key), (key, *registered, to_gossip_status(*known)))
             }
             None => self.0.remove(&Self::key_hash(&key)),
         };
@@ -134,7 +134,7 @@ impl DirectoryView {
 
 /// Converts a validator's beacon chain status to its *standing* in gossip validation: attesting, pending
 /// until an epoch, or not attesting.
-const fn to_standing(validator: Validator) -> ValidatorStanding {
+const fn to_gossip_status(validator: Validator) -> ValidatorStanding {
     let index = validator.index;
     match validator.status {
         ValidatorStatus::ActiveOngoing | ValidatorStatus::ActiveExiting => {

@@ -9,7 +9,7 @@ use beacon::BeaconError;
 use tokio::task::spawn_blocking;
 use types::Epoch;
 
-use super::{DutyFetcher, Wakeups};
+use super::{DutyFetcher, WakeupSignals};
 use crate::clock::unix_millis;
 use crate::state::epoch_position::EpochPosition;
 use crate::state::foreign_refresh::ForeignStatusRefresh;
@@ -38,7 +38,7 @@ impl DutyFetcher {
 
     /// Near the end of each slot, when its duties are done, wakes the loops that fetch validator statuses and
     /// sync committee members.
-    pub(super) async fn wake_at_slot_end(&self, wakeups: &Wakeups) {
+    pub(super) async fn wake_at_slot_end(&self, wakeups: &WakeupSignals) {
         loop {
             let now = self.epoch_position();
             let slot = if now.is_quiet { now.slot.next() } else { now.slot };
@@ -51,7 +51,7 @@ impl DutyFetcher {
 
     /// Refreshes the statuses of our validators on every wake-up, forever. Wakes the loop for other
     /// operators' validators after each refresh.
-    pub(super) async fn own_status_loop(&self, wakeups: &Wakeups) {
+    pub(super) async fn own_status_loop(&self, wakeups: &WakeupSignals) {
         let (mut refresh, mut has_failed) = (OwnStatusRefresh::default(), false);
         loop {
             let was_woken = self.wait_for_wakeup(&wakeups.statuses, std::mem::take(&mut has_failed)).await;
@@ -73,7 +73,7 @@ impl DutyFetcher {
         &self,
         refresh: &mut OwnStatusRefresh,
         now: EpochPosition,
-        wakeups: &Wakeups,
+        wakeups: &WakeupSignals,
     ) -> Result<(), BeaconError> {
         let keys = refresh.keys_to_fetch(&self.directory.load(), &self.statuses.all(), now);
         for keys in keys.chunks(MAX_BATCH_VALIDATORS) {
@@ -91,7 +91,7 @@ impl DutyFetcher {
     }
 
     /// Refreshes the statuses of other operators' validators on every wake-up, forever.
-    pub(super) async fn foreign_status_loop(&self, wakeups: &Wakeups) {
+    pub(super) async fn foreign_status_loop(&self, wakeups: &WakeupSignals) {
         let mut foreign = ForeignStatusRefresh::default();
         loop {
             wakeups.foreign.notified().await;
@@ -109,7 +109,7 @@ impl DutyFetcher {
     async fn refresh_foreign_statuses(
         &self,
         foreign: &mut ForeignStatusRefresh,
-        wakeups: &Wakeups,
+        wakeups: &WakeupSignals,
     ) -> Result<(), BeaconError> {
         let mut answer = None;
         loop {
@@ -138,7 +138,7 @@ impl DutyFetcher {
 
     /// Keeps the cached sync committee members on our subnets up to date, forever. Once per epoch, compares
     /// them with the beacon node's full list of members.
-    pub(super) async fn sync_member_loop(&self, wakeups: &Wakeups) {
+    pub(super) async fn sync_member_loop(&self, wakeups: &WakeupSignals) {
         let (mut seats, mut checked) = (SyncMembership::default(), None);
         loop {
             wakeups.seats.notified().await;
