@@ -19,9 +19,9 @@ pub(crate) type LastSeenSlots = HashMap<CommitteeId, Vec<(OperatorId, Slot)>>;
 
 /// A shared record of the slot in which each committee's operators were last seen.
 #[derive(Clone, Default)]
-pub(crate) struct LastSeen(Arc<Mutex<LastSeenSlots>>);
+pub(crate) struct OperatorsLastSeen(Arc<Mutex<LastSeenSlots>>);
 
-impl LastSeen {
+impl OperatorsLastSeen {
     /// Records that `signers` were online in `slot`, unless their message is too old or too far ahead of slot
     /// `now`.
     pub(crate) fn record(
@@ -66,7 +66,7 @@ mod tests {
 
     #[test]
     fn a_message_that_may_be_a_replay_is_no_sign_of_life() {
-        let (voices, committee, signer) = (LastSeen::default(), CommitteeId([1; 32]), OperatorId(2));
+        let (voices, committee, signer) = (OperatorsLastSeen::default(), CommitteeId([1; 32]), OperatorId(2));
         let after = |role, slot, now| {
             voices.record(committee, &[signer], (role, Slot(slot)), Slot(now));
             voices.snapshot(|_| true).get(&committee).map(|heard| heard[0].1.get())

@@ -13,7 +13,7 @@ use types::{OperatorId, PartialSignatureType, RunnerRole, Slot};
 use validation::{Candidate, Content, Refusal, claimed_id};
 
 use crate::clock::SlotClock;
-use crate::intake::last_seen::LastSeen;
+use crate::intake::last_seen::OperatorsLastSeen;
 
 /// Counts of accepted, ignored and rejected gossip messages since the node started.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -32,7 +32,7 @@ pub struct GossipCounts {
 
 /// Shared counters of gossip verdicts, and the slots in which operators were last seen.
 #[derive(Clone, Default)]
-pub(crate) struct VerdictCounters(Arc<Mutex<GossipCounts>>, LastSeen);
+pub(crate) struct VerdictCounters(Arc<Mutex<GossipCounts>>, OperatorsLastSeen);
 
 impl VerdictCounters {
     /// Validates a message, reports the verdict to the network and counts it. Returns an accepted message
@@ -89,7 +89,7 @@ impl VerdictCounters {
     }
 
     /// Returns the record of the slots in which each committee's operators were last seen.
-    pub(crate) const fn last_seen(&self) -> &LastSeen {
+    pub(crate) const fn last_seen(&self) -> &OperatorsLastSeen {
         &self.1
     }
 
