@@ -1,7 +1,7 @@
 //! The path of a gossip message from the network to a committee's mailbox. A message is relayed and processed
 //! only after it has passed validation and its signatures have been verified.
 //!
-//! 1. The [`Gate`] queues it, fairly by peer and duty, and our own duties apart from relayed ones.
+//! 1. The [`ValidationQueues`] queues it, fairly by peer and duty, and our own duties apart from relayed ones.
 //! 2. The crypto pool applies the validation rules, verifies the RSA signatures and records it as seen.
 //! 3. The verdict goes to the network, and an accepted message to the mailbox of its committee.
 //!
@@ -30,7 +30,7 @@ use tokio::sync::mpsc;
 use types::{CommitteeId, MessageId, OperatorId, RunnerRole, Thresholds};
 use validation::{Candidate, Inbound, PeerKey, Refusal, SeenState};
 
-pub use self::gate::{Gate, MessageHandler};
+pub use self::gate::{MessageHandler, ValidationQueues};
 pub use self::queue::ReachedBound;
 pub use self::validate::{SignerKeys, validate_signed};
 use crate::clock::SlotClock;
@@ -260,14 +260,14 @@ pub(crate) async fn handle_gossip(
     network: NetworkHandle,
     events: mpsc::Receiver<NetworkEvent>,
 ) {
-    // Create the validation queues (`Gate`) before moving to the network's Tokio runtime, so that tasks
+    // Create the validation queues (`ValidationQueues`) before moving to the network's Tokio runtime, so that tasks
     // spawned by the handler run on the caller's runtime.
-    network.host(queue_gossip(Gate::new(handler, pool), events)).await;
+    network.host(queue_gossip(ValidationQueues::new(handler, pool), events)).await;
 }
 
 /// Adds every gossip message from `events` to the validation queues, and logs peer events.
 async fn queue_gossip(
-    gate: Gate<impl MessageHandler<Message = InboundMessage>>,
+    gate: ValidationQueues<impl MessageHandler<Message = InboundMessage>>,
     mut events: mpsc::Receiver<NetworkEvent>,
 ) {
     while let Some(event) = events.recv().await {

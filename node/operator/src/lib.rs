@@ -37,7 +37,7 @@ pub use committee::blocks::settings::{AuthData, DEFAULT_GAS_LIMIT, DirectBuilder
 pub use conductor::{Conductor, ConductorInputs, SafetyConfig, StartError};
 pub use health::LIVENESS_FLAGS;
 pub use intake::verdicts::GossipCounts;
-pub use intake::{Gate, MessageHandler, ReachedBound, SignerKeys, validate_signed};
+pub use intake::{MessageHandler, ReachedBound, SignerKeys, ValidationQueues, validate_signed};
 pub use journal::Party;
 pub use ledger::{Balance, Ledger};
 pub use observer::{Observer, ObserverParts, dry_run};

@@ -3,7 +3,7 @@
 //! Ten times the main network's messages, half of them invalid, forwarded by 50 identities, arrive beside the
 //! messages of one operator's committees. Quiet runs with only the latter take turns with them. Messages are
 //! injected where the transport delivers its bytes, through a queue of the same length. From there on
-//! everything is the node's own: the gate ([`operator::Gate`]), the crypto pool and validation. A message's
+//! everything is the node's own: the gate ([`operator::ValidationQueues`]), the crypto pool and validation. A message's
 //! latency ends when it is accepted and would go to its committee's mailbox.
 //!
 //! The number of runs is fixed, all of them count, and the cores are kept awake in both kinds ([`Awake`]). A
@@ -26,7 +26,7 @@ use bench::measure::Figure;
 use bench::steal::steal_ticks;
 use bench::verdict::Verdict;
 use network::EVENT_QUEUE;
-use operator::{CryptoPool, Gate, MessageHandler, ReachedBound, validate_signed};
+use operator::{CryptoPool, MessageHandler, ReachedBound, ValidationQueues, validate_signed};
 use tokio::sync::{Notify, mpsc};
 use types::{CommitteeId, MessageId, Slot, SubnetId};
 use validation::{Context, Inbound, PeerKey, Refusal, SeenState, Topic};
@@ -239,7 +239,7 @@ impl Flood {
             seen: Mutex::new(SeenState::new(self.gossip.rules.network.slots_per_epoch())),
             tally: Arc::clone(&tally),
         };
-        let gate = Gate::new(handler, self.pool.clone());
+        let gate = ValidationQueues::new(handler, self.pool.clone());
         let (sender, mut events) = mpsc::channel::<Delivery>(EVENT_QUEUE);
         let sources = [(duty.to_vec(), true), (flood.to_vec(), false)]
             .map(|(deliveries, is_duty)| (deliveries, is_duty, sender.clone(), Arc::clone(&tally)))

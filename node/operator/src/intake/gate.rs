@@ -24,7 +24,7 @@ use crate::state::ranks::Rank;
 /// This is about a millisecond of work.
 const MAX_MESSAGES_PER_JOB: usize = 32;
 
-/// Validates and processes the gossip messages that are taken from the validation queues ([`Gate`]).
+/// Validates and processes the gossip messages that are taken from the validation queues ([`ValidationQueues`]).
 pub trait MessageHandler: Send + Sync + 'static {
     /// A gossip message together with its metadata.
     type Message: Send;
@@ -49,7 +49,7 @@ pub trait MessageHandler: Send + Sync + 'static {
 
 /// The gate is the set of priority queues in which incoming gossip messages wait for a thread to validate
 /// them.
-pub struct Gate<P: MessageHandler> {
+pub struct ValidationQueues<P: MessageHandler> {
     handler: Arc<P>,
     own: Arc<ValidationQueue<P>>,
     own_later: Arc<ValidationQueue<P>>,
@@ -59,7 +59,7 @@ pub struct Gate<P: MessageHandler> {
     relayed_later: Arc<ValidationQueue<P>>,
 }
 
-impl<P: MessageHandler> Gate<P> {
+impl<P: MessageHandler> ValidationQueues<P> {
     /// Creates the validation queues, whose messages `handler` processes on `pool`. Must be called inside a
     /// Tokio runtime.
     pub fn new(handler: P, pool: CryptoPool) -> Self {

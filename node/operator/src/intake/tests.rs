@@ -71,7 +71,7 @@ impl MessageHandler for Starter {
 #[tokio::test]
 async fn what_takes_messages_in_may_start_tasks() {
     let (told, mut started) = tokio::sync::mpsc::channel(1);
-    let gate = Gate::new(Starter(told), CryptoPool::start().unwrap());
+    let gate = ValidationQueues::new(Starter(told), CryptoPool::start().unwrap());
     gate.admit(b"peer", &[], 7);
     assert_eq!(started.recv().await, Some(7));
 }
@@ -101,7 +101,7 @@ impl MessageHandler for Notes {
 #[tokio::test]
 async fn everything_that_is_let_in_is_taken_once_though_some_of_it_fails() {
     let (taken, mut notes) = tokio::sync::mpsc::channel(4_096);
-    let gate = Gate::new(Notes { taken }, CryptoPool::start().unwrap());
+    let gate = ValidationQueues::new(Notes { taken }, CryptoPool::start().unwrap());
     for number in 0..1_000 {
         if number % 100 == 0 {
             gate.admit(b"liar", &[], None);

@@ -10,7 +10,7 @@ use types::{
     RunnerRole, SignedSsvMessage, SsvMessage,
 };
 
-use crate::intake::{Gate, MessageHandler, ReachedBound};
+use crate::intake::{MessageHandler, ReachedBound, ValidationQueues};
 use crate::pool::CryptoPool;
 use crate::state::ranks::Rank;
 
@@ -80,7 +80,7 @@ impl MessageHandler for Stalling {
 
 /// A gate with a flood of one kind that occupies every thread it can get.
 struct Flooded {
-    gate: Gate<Stalling>,
+    gate: ValidationQueues<Stalling>,
     pool: CryptoPool,
     outcomes: mpsc::Receiver<Outcome>,
     _stall: std::sync::mpsc::SyncSender<()>,
@@ -91,7 +91,8 @@ impl Flooded {
         let ((stall, until), (sender, outcomes)) = (std::sync::mpsc::sync_channel(0), mpsc::channel(1_024));
         let pool = CryptoPool::start().unwrap();
         let handler = Stalling { stalls_own: is_own, until: Mutex::new(until), outcomes: sender };
-        let flooded = Self { gate: Gate::new(handler, pool.clone()), pool, outcomes, _stall: stall };
+        let flooded =
+            Self { gate: ValidationQueues::new(handler, pool.clone()), pool, outcomes, _stall: stall };
         for _ in 0..500 {
             flooded.admit(is_own, 0);
         }
