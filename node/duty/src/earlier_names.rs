@@ -74,7 +74,7 @@ types::renamed_methods! { crate::Runner:
 }
 
 #[doc(hidden)]
-impl crate::runner::Plan {
+impl crate::runner::DutySpec {
     /// Deprecated alias of [`Self::pre_consensus_type`], kept for compatibility with earlier releases.
     pub const fn pre_type(&self) -> types::PartialSignatureType {
         self.pre_consensus_type()

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use anyhow::Result;
 use crypto::bls::sign;
 use duty::runner::{
-    Candidate, Domains, Plan, ProposalForm, RunnerSetup, Selection, SelectionScope, ShareRequest, ShareTask,
-    ValueCheckContext,
+    Candidate, Domains, DutySpec, ProposalForm, RunnerSetup, Selection, SelectionScope, ShareRequest,
+    ShareTask, ValueCheckContext,
 };
 use duty::{CommonSetup, Setup, SignRequest, Signed, SigningObject, SigningTask, Withheld};
 use qbft::Committee;
@@ -110,24 +110,24 @@ impl<'a> Env<'a> {
     }
 
     /// The plan of a duty that is not a committee's votes.
-    pub(super) fn plan(&self, duty: &Duty) -> Result<Plan> {
+    pub(super) fn plan(&self, duty: &Duty) -> Result<DutySpec> {
         let duty = match duty {
-            Duty::Aggregators(duty) => return Ok(Plan::AggregatorCommittee(duty.clone())),
+            Duty::Aggregators(duty) => return Ok(DutySpec::AggregatorCommittee(duty.clone())),
             Duty::Committee(_) => anyhow::bail!("votes have a machine of their own"),
             Duty::Validator(duty) => duty.clone(),
         };
         Ok(match duty.role {
-            BeaconRole::Proposer => Plan::Proposal(duty),
-            BeaconRole::Aggregator => Plan::Aggregation(duty),
-            BeaconRole::SyncCommitteeContribution => Plan::Contribution(alan::with_real_positions(duty)?),
+            BeaconRole::Proposer => DutySpec::Proposal(duty),
+            BeaconRole::Aggregator => DutySpec::Aggregation(duty),
+            BeaconRole::SyncCommitteeContribution => DutySpec::Contribution(alan::with_real_positions(duty)?),
             BeaconRole::ValidatorRegistration => {
                 let registration = self.registration(&duty);
-                Plan::Registration(duty, registration)
+                DutySpec::Registration(duty, registration)
             }
             BeaconRole::VoluntaryExit => {
                 let epoch = Epoch(duty.slot.get() / SLOTS_PER_EPOCH);
                 let exit = VoluntaryExit { epoch, validator_index: duty.validator_index };
-                Plan::Exit(duty, exit)
+                DutySpec::Exit(duty, exit)
             }
             BeaconRole::Attester
             | BeaconRole::SyncCommittee

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use anyhow::{Context, Result, ensure};
-use duty::runner::{Plan, PreviousDuty, Progress, Runner};
+use duty::runner::{DutySpec, PreviousDuty, Progress, Runner};
 use duty::{BeaconVoteCheck, CommitteeRunner, Refusal, Stage};
 use qbft::{Config, Controller, ValueCheck};
 use serde_json::{Value, json};
@@ -227,7 +227,7 @@ fn votes_controller(env: &Env<'_>, runner: &BaseRunnerJson, duty: &CommitteeDuty
     controller(runner.controller.as_ref(), setup.common.qbft_config(), setup.message_id(), &check)
 }
 
-fn plan_controller(env: &Env<'_>, runner: &BaseRunnerJson, plan: &Plan) -> Result<Controller> {
+fn plan_controller(env: &Env<'_>, runner: &BaseRunnerJson, plan: &DutySpec) -> Result<Controller> {
     let setup = env.runner_setup(plan.slot());
     let check = setup.value_check(plan);
     controller(runner.controller.as_ref(), setup.common.qbft_config(), setup.message_id(plan), &check)

@@ -6,7 +6,7 @@ use types::{
     Round, RunnerRole, Slot,
 };
 
-use super::{Plan, Runner, decided};
+use super::{DutySpec, Runner, decided};
 use crate::acceptance::ConsensusRunner;
 use crate::consensus::{Decided, value_from_bytes};
 use crate::reason::FailureReason;
@@ -29,12 +29,14 @@ impl ConsensusRunner for Runner {
     /// started QBFT and we have not, we first join the instance without an input value of our own.
     fn on_qbft_message(&mut self, message: ProcessingMessage, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         match self.plan {
-            Plan::Registration(..) => return Err(RefusalCode::ValidatorRegistrationNoConsensusPhase.into()),
-            Plan::Exit(..) => return Err(RefusalCode::ValidatorExitNoConsensusPhase.into()),
-            Plan::Proposal(_)
-            | Plan::Aggregation(_)
-            | Plan::Contribution(_)
-            | Plan::AggregatorCommittee(_) => {}
+            DutySpec::Registration(..) => {
+                return Err(RefusalCode::ValidatorRegistrationNoConsensusPhase.into());
+            }
+            DutySpec::Exit(..) => return Err(RefusalCode::ValidatorExitNoConsensusPhase.into()),
+            DutySpec::Proposal(_)
+            | DutySpec::Aggregation(_)
+            | DutySpec::Contribution(_)
+            | DutySpec::AggregatorCommittee(_) => {}
         }
         // In a block proposal we may join QBFT before the RANDAO reveal is recombined: we need the reveal
         // only to fetch our own block, not to vote on the leader's. But if a recombined reveal has failed

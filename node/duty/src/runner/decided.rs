@@ -18,7 +18,7 @@ use types::{
 
 use super::object::{AggregateObject, ShareObject};
 use super::request::ShareTask;
-use super::setup::{Plan, RunnerSetup};
+use super::setup::{DutySpec, RunnerSetup};
 use crate::refusal::Refusal;
 
 /// A value that QBFT decided, with the block, aggregates or sync contributions to sign that were decoded from
@@ -36,19 +36,23 @@ pub(super) struct Decision {
 }
 
 /// Decodes the value that QBFT decided, and extracts the block, aggregates or sync contributions to sign.
-pub(super) fn decode_decision(plan: &Plan, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
+pub(super) fn decode_decision(
+    plan: &DutySpec,
+    setup: &RunnerSetup,
+    bytes: &[u8],
+) -> Result<Decision, Refusal> {
     match plan {
-        Plan::Proposal(duty) => decode_block(duty, setup, bytes),
-        Plan::Aggregation(duty) => decode_aggregate(duty, setup, bytes),
-        Plan::Contribution(duty) => match setup.preset {
+        DutySpec::Proposal(duty) => decode_block(duty, setup, bytes),
+        DutySpec::Aggregation(duty) => decode_aggregate(duty, setup, bytes),
+        DutySpec::Contribution(duty) => match setup.preset {
             PresetName::Mainnet => decode_contributions::<Mainnet>(duty, setup, bytes),
             PresetName::Minimal => decode_contributions::<Minimal>(duty, setup, bytes),
         },
-        Plan::AggregatorCommittee(duty) => match setup.preset {
+        DutySpec::AggregatorCommittee(duty) => match setup.preset {
             PresetName::Mainnet => decode_aggregators::<Mainnet>(duty.slot, setup, bytes),
             PresetName::Minimal => decode_aggregators::<Minimal>(duty.slot, setup, bytes),
         },
-        Plan::Registration(..) | Plan::Exit(..) => Err(Refusal::WrongPhase),
+        DutySpec::Registration(..) | DutySpec::Exit(..) => Err(Refusal::WrongPhase),
     }
 }
 

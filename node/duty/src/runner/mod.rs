@@ -1,6 +1,6 @@
 //! The runner of all duties that begin with pre-consensus partial signatures: block proposal, aggregation and
 //! sync contribution (Alan), the aggregator committee duty (Boole), builder registration and voluntary exit.
-//! A [`Plan`] selects the duty.
+//! A [`DutySpec`] selects the duty.
 //!
 //! ```text
 //!  Begin ─> BeginConsensus, Sign ─> Broadcast ─> quorum ─> Recombine
@@ -93,7 +93,7 @@ pub use request::{Aggregate, Fetch, Fetched, ShareRequest, ShareTask, SignedShar
 #[cfg(feature = "restore")]
 pub use restore::{Progress, StoredSignature};
 pub use selection::{Candidate, Selection, SelectionScope, SpecSelection};
-pub use setup::{Plan, PreviousDuty, ProposalForm, RunnerSetup, ValueCheckContext};
+pub use setup::{DutySpec, PreviousDuty, ProposalForm, RunnerSetup, ValueCheckContext};
 
 use decided::Decision;
 use expected::ExpectedSignatures;
@@ -108,7 +108,7 @@ pub use crate::earlier_names::runner::*;
 #[derive(Debug)]
 pub struct Runner {
     setup: RunnerSetup,
-    plan: Plan,
+    plan: DutySpec,
     id: MessageId,
     begun: bool,
     /// The slot of this validator's previous duty of the same role. The runner refuses to begin a builder
@@ -164,8 +164,8 @@ impl Runner {
     /// [`Refusal::NotOneShare`] if a single-validator duty does not have exactly one validator's keys,
     /// [`RefusalCode::NoValidatorShares`] if none of the duty's validators is ours, and the code for an empty
     /// or malformed duty.
-    pub fn new(setup: RunnerSetup, plan: Plan, past: PreviousDuty) -> Result<Self, Refusal> {
-        let plan = validate_plan(&setup, plan)?;
+    pub fn new(setup: RunnerSetup, plan: DutySpec, past: PreviousDuty) -> Result<Self, Refusal> {
+        let plan = validate_duty_spec(&setup, plan)?;
         let id = setup.message_id(&plan);
         let controller = past.controller.unwrap_or_else(|| Controller::new(setup.common.qbft_config(), id));
         let pending = plan.entries().iter().map(|duty| (duty_key(duty), PendingDuty::default())).collect();
@@ -203,15 +203,15 @@ impl Runner {
         })
     }
 
-    /// Returns this runner's `Plan`: the kind of duty that it performs, with the duty's data.
+    /// Returns this runner's `DutySpec`: the kind of duty that it performs, with the duty's data.
     #[must_use]
-    pub const fn plan(&self) -> &Plan {
+    pub const fn plan(&self) -> &DutySpec {
         &self.plan
     }
 
     /// Sets the gas limit of a builder registration, unless the duty has already begun.
     pub const fn set_gas_limit(&mut self, gas_limit: u64) {
-        if let (Plan::Registration(_, registration), false) = (&mut self.plan, self.begun) {
+        if let (DutySpec::Registration(_, registration), false) = (&mut self.plan, self.begun) {
             registration.gas_limit = gas_limit;
         }
     }
@@ -344,11 +344,11 @@ impl Runner {
     }
 }
 
-/// Validates a `Plan`, the duty that a runner is to perform. For an aggregator committee duty, also removes
+/// Validates a `DutySpec`, the duty that a runner is to perform. For an aggregator committee duty, also removes
 /// the validators whose keys we lack.
-fn validate_plan(setup: &RunnerSetup, plan: Plan) -> Result<Plan, Refusal> {
+fn validate_duty_spec(setup: &RunnerSetup, plan: DutySpec) -> Result<DutySpec, Refusal> {
     let ours = |validator| setup.common.keys.get(validator).is_some();
-    let Plan::AggregatorCommittee(mut duty) = plan else {
+    let DutySpec::AggregatorCommittee(mut duty) = plan else {
         // Check that the setup holds the keys of exactly one validator before validating the duty. ssv-spec
         // checks in this order (`ssv/proposer.go` `NewProposerRunner`), so we return the same error.
         let held = setup.common.keys.len();
@@ -366,5 +366,5 @@ fn validate_plan(setup: &RunnerSetup, plan: Plan) -> Result<Plan, Refusal> {
     };
     setup.common.retain_known_validators(&mut duty.validator_duties)?;
     duty.validate(ours)?;
-    Ok(Plan::AggregatorCommittee(duty))
+    Ok(DutySpec::AggregatorCommittee(duty))
 }

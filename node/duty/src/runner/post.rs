@@ -12,7 +12,7 @@ use super::expected::ExpectedSignatures;
 use super::object::ShareObject;
 use super::own_block::OwnBlock;
 use super::request::{ShareRequest, ShareTask, SignedShareObject, Submission};
-use super::{Plan, Runner, duty_key};
+use super::{DutySpec, Runner, duty_key};
 use crate::bundle;
 use crate::collector::SignatureId;
 use crate::recombine::Recombined;
@@ -88,14 +88,14 @@ impl Runner {
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
         match self.plan {
-            Plan::Registration(..) => {
+            DutySpec::Registration(..) => {
                 return Err(RefusalCode::ValidatorRegistrationNoPostConsensusPhase.into());
             }
-            Plan::Exit(..) => return Err(RefusalCode::ValidatorExitNoPostConsensusPhase.into()),
-            Plan::Proposal(_)
-            | Plan::Aggregation(_)
-            | Plan::Contribution(_)
-            | Plan::AggregatorCommittee(_) => {}
+            DutySpec::Exit(..) => return Err(RefusalCode::ValidatorExitNoPostConsensusPhase.into()),
+            DutySpec::Proposal(_)
+            | DutySpec::Aggregation(_)
+            | DutySpec::Contribution(_)
+            | DutySpec::AggregatorCommittee(_) => {}
         }
         if !self.is_running() {
             return Err(RefusalCode::NoRunningDuty.into());

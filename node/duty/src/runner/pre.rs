@@ -9,7 +9,7 @@ use super::object::ShareObject;
 use super::own_block::OwnBlock;
 use super::request::{Fetch, Fetched, SignedShareObject, Submission};
 use super::selection::{Candidate, SelectionScope, aggregator_modulo, sync_modulo, to_subcommittee};
-use super::setup::Plan;
+use super::setup::DutySpec;
 use super::value::{self, SelectedAggregator};
 use super::{Runner, duty_key};
 use crate::bundle;
@@ -88,8 +88,8 @@ impl Runner {
     /// block or aggregates from the beacon node.
     fn on_pre_consensus_signatures(&mut self, fresh: &BTreeSet<SignatureId>, out: &mut Vec<Effect>) {
         match &self.plan {
-            Plan::Registration(..) | Plan::Exit(..) => self.submit_without_consensus(fresh, out),
-            Plan::Proposal(duty) => {
+            DutySpec::Registration(..) | DutySpec::Exit(..) => self.submit_without_consensus(fresh, out),
+            DutySpec::Proposal(duty) => {
                 let slot = duty.slot;
                 let proof = fresh.iter().find_map(|id| self.proofs.get(id)).copied();
                 if let (Some(randao_reveal), false) = (proof, self.fetch_started) {
@@ -98,8 +98,10 @@ impl Runner {
                     out.push(Effect::Fetch(Fetch::Block { slot, randao_reveal }));
                 }
             }
-            Plan::Aggregation(_) | Plan::AggregatorCommittee(_) => self.fetch_for_aggregators(fresh, out),
-            Plan::Contribution(_) => {
+            DutySpec::Aggregation(_) | DutySpec::AggregatorCommittee(_) => {
+                self.fetch_for_aggregators(fresh, out)
+            }
+            DutySpec::Contribution(_) => {
                 let all = self.pre_expected.distinct_ids();
                 if all.iter().all(|id| self.proofs.contains_key(id)) {
                     self.fetch_for_aggregators(&all, out);
@@ -254,12 +256,12 @@ impl Runner {
             return Ok(());
         }
         let value = match (&self.plan, fetched) {
-            (Plan::Proposal(duty), Some(Fetched::Block(block))) => {
+            (DutySpec::Proposal(duty), Some(Fetched::Block(block))) => {
                 let own = OwnBlock::new(*block, self.setup.proposal_form);
                 self.own_payload = None;
                 value::encode_block_value(duty, self.own_block.insert(own).for_qbft())
             }
-            (Plan::Proposal(duty), Some(Fetched::SelfBuilt(block, payload))) => {
+            (DutySpec::Proposal(duty), Some(Fetched::SelfBuilt(block, payload))) => {
                 let own = OwnBlock::new(*block, self.setup.proposal_form);
                 self.own_payload = Some(*payload);
                 value::encode_block_value(duty, self.own_block.insert(own).for_qbft())

@@ -8,26 +8,26 @@ use types::{BeaconRole, ValidatorDuty};
 use super::object::ShareObject;
 use super::request::ShareTask;
 use super::selection::to_subcommittee;
-use super::setup::{Plan, RunnerSetup};
+use super::setup::{DutySpec, RunnerSetup};
 
 /// Returns a duty's pre-consensus signing tasks: the RANDAO epoch, selection proof data, a builder
 /// registration or a voluntary exit.
-pub(super) fn pre_consensus_tasks(plan: &Plan, setup: &RunnerSetup) -> Vec<ShareTask> {
+pub(super) fn pre_consensus_tasks(plan: &DutySpec, setup: &RunnerSetup) -> Vec<ShareTask> {
     let one = |duty: &ValidatorDuty, object| vec![ShareTask::new(duty, object)];
     match plan {
-        Plan::Proposal(duty) => one(duty, ShareObject::Randao(setup.epoch_at(duty.slot))),
-        Plan::Aggregation(duty) => one(duty, ShareObject::SlotSelection(duty.slot)),
+        DutySpec::Proposal(duty) => one(duty, ShareObject::Randao(setup.epoch_at(duty.slot))),
+        DutySpec::Aggregation(duty) => one(duty, ShareObject::SlotSelection(duty.slot)),
         // Sign one selection proof for each of the validator's sync committee positions, even if two are in
         // the same subcommittee. The other operators expect one signature per position, and refuse a message
         // with fewer.
-        Plan::Contribution(duty) => sync_selection_data(duty, setup)
+        DutySpec::Contribution(duty) => sync_selection_data(duty, setup)
             .map(|object| ShareTask::new(duty, ShareObject::SyncSelection(object)))
             .collect(),
-        Plan::AggregatorCommittee(duty) => {
+        DutySpec::AggregatorCommittee(duty) => {
             duty.validator_duties.iter().flat_map(|entry| selection_proof_tasks(entry, setup)).collect()
         }
-        Plan::Registration(duty, registration) => one(duty, ShareObject::Registration(*registration)),
-        Plan::Exit(duty, exit) => one(duty, ShareObject::Exit(*exit)),
+        DutySpec::Registration(duty, registration) => one(duty, ShareObject::Registration(*registration)),
+        DutySpec::Exit(duty, exit) => one(duty, ShareObject::Exit(*exit)),
     }
 }
 

@@ -4,7 +4,7 @@ use qbft::Controller;
 use types::{OperatorId, SignatureBytes};
 
 use super::expected::ExpectedSignatures;
-use super::setup::{Plan, PreviousDuty, RunnerSetup};
+use super::setup::{DutySpec, PreviousDuty, RunnerSetup};
 use super::{Runner, decided, pre_tasks};
 use crate::collector::SignatureId;
 use crate::consensus::Consensus;
@@ -37,7 +37,7 @@ impl Runner {
     ///
     /// # Errors
     /// The errors of [`Runner::new`], and a refusal if the decided value does not decode.
-    pub fn restore(setup: RunnerSetup, plan: Plan, progress: Progress) -> Result<Self, Refusal> {
+    pub fn restore(setup: RunnerSetup, plan: DutySpec, progress: Progress) -> Result<Self, Refusal> {
         let mut runner = Self::new(setup, plan, PreviousDuty::default())?;
         let slot = runner.plan.slot();
         runner.begun = true;

@@ -20,7 +20,7 @@ use crate::setup::CommonSetup;
 /// A *plan* is the duty that a runner is to perform: its kind, such as a block proposal or an exit, and its
 /// data. See [`Runner`](super::Runner).
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Plan {
+pub enum DutySpec {
     /// A block proposal.
     Proposal(ValidatorDuty),
     /// Aggregation of attestations by one validator (in SSV's Alan fork).
@@ -35,7 +35,7 @@ pub enum Plan {
     Exit(ValidatorDuty, VoluntaryExit),
 }
 
-impl Plan {
+impl DutySpec {
     /// Returns the slot of the duty.
     #[must_use]
     pub const fn slot(&self) -> Slot {
@@ -167,7 +167,7 @@ pub struct RunnerSetup {
 impl RunnerSetup {
     /// Returns the SSV message id of the duty.
     #[must_use]
-    pub fn message_id(&self, plan: &Plan) -> MessageId {
+    pub fn message_id(&self, plan: &DutySpec) -> MessageId {
         let executor: Option<&PublicKeyBytes> = plan.single_duty().map(|duty| &duty.public_key);
         match executor {
             Some(key) => MessageId::validator(self.common.domain, plan.role(), key),
@@ -177,7 +177,7 @@ impl RunnerSetup {
 
     /// Returns the QBFT value check of the duty.
     #[must_use]
-    pub fn value_check(&self, plan: &Plan) -> Arc<dyn ValueCheck> {
+    pub fn value_check(&self, plan: &DutySpec) -> Arc<dyn ValueCheck> {
         match plan.single_duty() {
             None => Arc::new(AggregationCheck { preset: self.preset, beacon_fork: self.beacon_fork }),
             Some(duty) => Arc::new(DutyCheck {
@@ -198,7 +198,7 @@ impl RunnerSetup {
     ///
     /// # Errors
     /// Fails if the value does not decode as the consensus data of this kind of duty.
-    pub fn tasks_of(&self, plan: &Plan, value: &[u8]) -> Result<Vec<(ShareTask, BeaconRole)>, Refusal> {
+    pub fn tasks_of(&self, plan: &DutySpec, value: &[u8]) -> Result<Vec<(ShareTask, BeaconRole)>, Refusal> {
         Ok(decided::decode_decision(plan, self, value)?.items)
     }
 

@@ -3,7 +3,7 @@
 use types::{PartialSignatureType, RefusalCode, SignatureBytes};
 
 use super::Runner;
-use super::setup::Plan;
+use super::setup::DutySpec;
 use crate::answer::Withheld;
 use crate::bundle;
 use crate::collector::SignatureId;
@@ -71,7 +71,7 @@ impl Runner {
     /// Returns `true` for the post-consensus stage of a block proposal, in which the payload envelope's
     /// signature is optional.
     pub(super) const fn is_proposal_post_consensus(&self, stage: Stage) -> bool {
-        matches!((&self.plan, stage), (Plan::Proposal(_), Stage::Post))
+        matches!((&self.plan, stage), (DutySpec::Proposal(_), Stage::Post))
     }
 
     /// Returns the `SignatureExchange` of a stage: the store of the partial signatures that operators

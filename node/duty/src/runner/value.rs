@@ -16,7 +16,7 @@ use types::{
 };
 
 use super::request::Aggregate;
-use super::{Plan, Runner};
+use super::{DutySpec, Runner};
 
 /// A validator that was selected as aggregator, with its selection proof.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -61,12 +61,12 @@ impl Runner {
         let decode = |any: &AnyContribution| SyncCommitteeContribution::from_ssz_bytes(&any.as_ssz_bytes());
         let contributions: Vec<_> = self.contributions.iter().flat_map(decode).collect();
         match &self.plan {
-            Plan::Aggregation(duty) => encode_aggregate::<P>(duty, fork, selected, aggregates),
-            Plan::Contribution(duty) => encode_contributions::<P>(duty, selected, &contributions),
-            Plan::AggregatorCommittee(_) => {
+            DutySpec::Aggregation(duty) => encode_aggregate::<P>(duty, fork, selected, aggregates),
+            DutySpec::Contribution(duty) => encode_contributions::<P>(duty, selected, &contributions),
+            DutySpec::AggregatorCommittee(_) => {
                 encode_aggregator_committee_value(fork, selected, aggregates, &contributions)
             }
-            Plan::Proposal(_) | Plan::Registration(..) | Plan::Exit(..) => None,
+            DutySpec::Proposal(_) | DutySpec::Registration(..) | DutySpec::Exit(..) => None,
         }
     }
 }

@@ -1,6 +1,6 @@
 //! The duties that each runner is tried with.
 
-use duty::runner::Plan;
+use duty::runner::DutySpec;
 use types::beacon::{ValidatorRegistration, VoluntaryExit};
 use types::{
     Address, AggregatorCommitteeDuty, BeaconFork, BeaconRole, Epoch, SsvFork, ValidatorDuty, ValidatorIndex,
@@ -15,13 +15,14 @@ pub fn entry(role: BeaconRole, index: u64) -> ValidatorDuty {
     duties::entry(role, index, STANDING.public_keys[usize::from(index != FIRST)])
 }
 
-fn recipe(plan: Plan, fork: SsvFork, beacon_fork: BeaconFork, selects: Selects) -> Recipe {
+fn recipe(plan: DutySpec, fork: SsvFork, beacon_fork: BeaconFork, selects: Selects) -> Recipe {
     Recipe { plan, fork, beacon_fork, selects }
 }
 
 pub fn proposer() -> Vec<Recipe> {
-    let one =
-        |fork, beacon| recipe(Plan::Proposal(entry(BeaconRole::Proposer, FIRST)), fork, beacon, Selects::All);
+    let one = |fork, beacon| {
+        recipe(DutySpec::Proposal(entry(BeaconRole::Proposer, FIRST)), fork, beacon, Selects::All)
+    };
     vec![
         one(SsvFork::Alan, BeaconFork::Electra),
         one(SsvFork::Boole, BeaconFork::Electra),
@@ -32,7 +33,7 @@ pub fn proposer() -> Vec<Recipe> {
 
 pub fn aggregator() -> Vec<Recipe> {
     let one = |beacon, selects| {
-        recipe(Plan::Aggregation(entry(BeaconRole::Aggregator, FIRST)), SsvFork::Alan, beacon, selects)
+        recipe(DutySpec::Aggregation(entry(BeaconRole::Aggregator, FIRST)), SsvFork::Alan, beacon, selects)
     };
     vec![
         one(BeaconFork::Deneb, Selects::All),
@@ -45,19 +46,19 @@ pub fn aggregator() -> Vec<Recipe> {
 pub fn contribution() -> Vec<Recipe> {
     let one = |selects| {
         let duty = entry(BeaconRole::SyncCommitteeContribution, FIRST);
-        recipe(Plan::Contribution(duty), SsvFork::Alan, BeaconFork::Fulu, selects)
+        recipe(DutySpec::Contribution(duty), SsvFork::Alan, BeaconFork::Fulu, selects)
     };
     vec![one(Selects::All), one(Selects::All), one(Selects::Some), one(Selects::Nobody)]
 }
 
 /// Two aggregators, the first of them in the sync committee too.
-pub fn aggregator_committee_plan() -> Plan {
+pub fn aggregator_committee_plan() -> DutySpec {
     let validator_duties = vec![
         entry(BeaconRole::Aggregator, FIRST),
         entry(BeaconRole::Aggregator, FIRST + 1),
         entry(BeaconRole::SyncCommitteeContribution, FIRST),
     ];
-    Plan::AggregatorCommittee(AggregatorCommitteeDuty { slot: SLOT, validator_duties })
+    DutySpec::AggregatorCommittee(AggregatorCommitteeDuty { slot: SLOT, validator_duties })
 }
 
 pub fn aggregator_committee() -> Vec<Recipe> {
@@ -77,7 +78,7 @@ pub fn registration() -> Vec<Recipe> {
         timestamp: 1_616_508_000,
         pubkey: STANDING.public_keys[0],
     };
-    let plan = Plan::Registration(entry(BeaconRole::ValidatorRegistration, FIRST), registration);
+    let plan = DutySpec::Registration(entry(BeaconRole::ValidatorRegistration, FIRST), registration);
     [SsvFork::Alan, SsvFork::Boole]
         .map(|fork| recipe(plan.clone(), fork, BeaconFork::Fulu, Selects::All))
         .into()
@@ -85,7 +86,7 @@ pub fn registration() -> Vec<Recipe> {
 
 pub fn exit() -> Vec<Recipe> {
     let exit = VoluntaryExit { epoch: Epoch(1), validator_index: ValidatorIndex(FIRST) };
-    let plan = Plan::Exit(entry(BeaconRole::VoluntaryExit, FIRST), exit);
+    let plan = DutySpec::Exit(entry(BeaconRole::VoluntaryExit, FIRST), exit);
     [SsvFork::Alan, SsvFork::Boole]
         .map(|fork| recipe(plan.clone(), fork, BeaconFork::Fulu, Selects::All))
         .into()

@@ -4,7 +4,7 @@ use std::sync::{Arc, LazyLock};
 
 use duty::collector::Collector;
 use duty::runner::{
-    Candidate as Selected, Domains, Fetch, Fetched, Plan, PreviousDuty, Progress, ProposalForm, Runner,
+    Candidate as Selected, Domains, DutySpec, Fetch, Fetched, PreviousDuty, Progress, ProposalForm, Runner,
     RunnerSetup, Selection, ShareObject, ShareRequest, Submission, ValueCheckContext,
 };
 use duty::{CommonSetup, Effect, Input, Milestone, Stage};
@@ -20,7 +20,7 @@ use super::tag::Tag;
 
 /// One duty under one fork.
 pub struct Recipe {
-    pub plan: Plan,
+    pub plan: DutySpec,
     pub fork: SsvFork,
     pub beacon_fork: BeaconFork,
     pub selects: Selects,
@@ -150,12 +150,12 @@ pub fn setup(recipe: &Recipe, own: Own) -> RunnerSetup {
             verifier: Arc::new(Tag),
             cut_off: CUT_OFF_ROUND,
             keys: Arc::clone(match &recipe.plan {
-                Plan::AggregatorCommittee(_) => &STANDING.keys,
-                Plan::Proposal(_)
-                | Plan::Aggregation(_)
-                | Plan::Contribution(_)
-                | Plan::Registration(..)
-                | Plan::Exit(..) => &STANDING.first_keys,
+                DutySpec::AggregatorCommittee(_) => &STANDING.keys,
+                DutySpec::Proposal(_)
+                | DutySpec::Aggregation(_)
+                | DutySpec::Contribution(_)
+                | DutySpec::Registration(..)
+                | DutySpec::Exit(..) => &STANDING.first_keys,
             }),
         },
         domains: Domains::default(),
@@ -229,7 +229,7 @@ impl Machine for Walking {
     }
 
     fn decides(&self) -> bool {
-        !matches!(self.runner.plan(), Plan::Registration(..) | Plan::Exit(..))
+        !matches!(self.runner.plan(), DutySpec::Registration(..) | DutySpec::Exit(..))
     }
     fn entries(&self) -> usize {
         self.runner.plan().entries().len()

@@ -15,7 +15,7 @@ mod gloas;
 mod refusals;
 mod world;
 
-use duty::runner::{Plan, PreviousDuty, Runner, Submission};
+use duty::runner::{DutySpec, PreviousDuty, Runner, Submission};
 use duty::{End, FailureReason, Input, SubmitError};
 use types::beacon::{ValidatorRegistration, VoluntaryExit};
 use types::message::full_data_root;
@@ -26,34 +26,34 @@ use types::{
 
 use world::{Conduct, Recipe, Weather, World, committee_plan, entry};
 
-fn registration(keys: &[PublicKeyBytes]) -> Plan {
+fn registration(keys: &[PublicKeyBytes]) -> DutySpec {
     let registration = ValidatorRegistration {
         fee_recipient: Address::repeat_byte(1),
         gas_limit: 30_000_000,
         timestamp: 1_616_508_000,
         pubkey: keys[0],
     };
-    Plan::Registration(entry(BeaconRole::ValidatorRegistration, 100, keys[0]), registration)
+    DutySpec::Registration(entry(BeaconRole::ValidatorRegistration, 100, keys[0]), registration)
 }
 
-fn exit(keys: &[PublicKeyBytes]) -> Plan {
+fn exit(keys: &[PublicKeyBytes]) -> DutySpec {
     let exit = VoluntaryExit { epoch: Epoch(1), validator_index: ValidatorIndex(100) };
-    Plan::Exit(entry(BeaconRole::VoluntaryExit, 100, keys[0]), exit)
+    DutySpec::Exit(entry(BeaconRole::VoluntaryExit, 100, keys[0]), exit)
 }
 
-fn proposal(keys: &[PublicKeyBytes]) -> Plan {
-    Plan::Proposal(entry(BeaconRole::Proposer, 100, keys[0]))
+fn proposal(keys: &[PublicKeyBytes]) -> DutySpec {
+    DutySpec::Proposal(entry(BeaconRole::Proposer, 100, keys[0]))
 }
 
-fn aggregation(keys: &[PublicKeyBytes]) -> Plan {
-    Plan::Aggregation(entry(BeaconRole::Aggregator, 100, keys[0]))
+fn aggregation(keys: &[PublicKeyBytes]) -> DutySpec {
+    DutySpec::Aggregation(entry(BeaconRole::Aggregator, 100, keys[0]))
 }
 
-fn contribution(keys: &[PublicKeyBytes]) -> Plan {
-    Plan::Contribution(entry(BeaconRole::SyncCommitteeContribution, 100, keys[0]))
+fn contribution(keys: &[PublicKeyBytes]) -> DutySpec {
+    DutySpec::Contribution(entry(BeaconRole::SyncCommitteeContribution, 100, keys[0]))
 }
 
-const fn recipe(plan: fn(&[PublicKeyBytes]) -> Plan, fork: SsvFork, beacon_fork: BeaconFork) -> Recipe {
+const fn recipe(plan: fn(&[PublicKeyBytes]) -> DutySpec, fork: SsvFork, beacon_fork: BeaconFork) -> Recipe {
     Recipe { plan, fork, beacon_fork, selected: true }
 }
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use crypto::bls::{SecretKey, Signature, sign, verify};
 use crypto::threshold::CoefficientCache;
 use duty::runner::{
-    Candidate, Domains, Fetch, Fetched, Plan, PreviousDuty, Progress, ProposalForm, Runner, RunnerSetup,
+    Candidate, Domains, DutySpec, Fetch, Fetched, PreviousDuty, Progress, ProposalForm, Runner, RunnerSetup,
     Selection, ShareObject, ShareRequest, Submission, ValueCheckContext,
 };
 use duty::{CommitteeKeys, CommonSetup, Effect, Input, Outcome, Stage, SubmitError, Withheld, recombine};
@@ -104,7 +104,7 @@ pub struct World {
     pub nodes: Vec<Node>,
     pub keys: Arc<CommitteeKeys>,
     pub setups: Vec<RunnerSetup>,
-    pub plan: Plan,
+    pub plan: DutySpec,
     pub beacon: Result<(), SubmitError>,
     pub weather: Weather,
     wire: VecDeque<(usize, SignedSsvMessage)>,
@@ -112,17 +112,17 @@ pub struct World {
 }
 
 /// A committee's duty: two aggregators, the first of them in the sync committee too.
-pub fn committee_plan(keys: &[PublicKeyBytes]) -> Plan {
+pub fn committee_plan(keys: &[PublicKeyBytes]) -> DutySpec {
     let duties = vec![
         entry(BeaconRole::Aggregator, 100, keys[0]),
         entry(BeaconRole::Aggregator, 101, keys[1]),
         entry(BeaconRole::SyncCommitteeContribution, 100, keys[0]),
     ];
-    Plan::AggregatorCommittee(AggregatorCommitteeDuty { slot: SLOT, validator_duties: duties })
+    DutySpec::AggregatorCommittee(AggregatorCommitteeDuty { slot: SLOT, validator_duties: duties })
 }
 
 pub struct Recipe {
-    pub plan: fn(&[PublicKeyBytes]) -> Plan,
+    pub plan: fn(&[PublicKeyBytes]) -> DutySpec,
     pub fork: SsvFork,
     pub beacon_fork: BeaconFork,
     pub selected: bool,
@@ -396,12 +396,12 @@ impl World {
 }
 
 /// The plan of an operator with this conduct.
-fn plan_of(conduct: Conduct, plan: &Plan) -> Plan {
-    if let Plan::Registration(duty, registration) = plan
+fn plan_of(conduct: Conduct, plan: &DutySpec) -> DutySpec {
+    if let DutySpec::Registration(duty, registration) = plan
         && conduct == Conduct::Disagreeing
     {
         let gas_limit = registration.gas_limit + 1;
-        return Plan::Registration(duty.clone(), ValidatorRegistration { gas_limit, ..*registration });
+        return DutySpec::Registration(duty.clone(), ValidatorRegistration { gas_limit, ..*registration });
     }
     plan.clone()
 }

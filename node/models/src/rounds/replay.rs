@@ -13,7 +13,7 @@ use std::sync::{Arc, LazyLock};
 
 use crypto::threshold::CoefficientCache;
 use duty::runner::{
-    Candidate, Domains, Fetched, Plan, PreviousDuty, ProposalForm, RunnerSetup, Selection, Submission,
+    Candidate, Domains, DutySpec, Fetched, PreviousDuty, ProposalForm, RunnerSetup, Selection, Submission,
     ValueCheckContext,
 };
 use duty::{CommitteeKeys, CommonSetup, Effect, Runner, recombine};
@@ -90,7 +90,7 @@ impl Operators {
                 selection: Arc::new(NoSelection),
                 facts: ValueCheckContext { current_epoch: Epoch(1), highest_block: Some(Slot(40)) },
             };
-            let plan = Plan::Proposal(entry(BeaconRole::Proposer, VALIDATOR, DEALT.public_keys[0]));
+            let plan = DutySpec::Proposal(entry(BeaconRole::Proposer, VALIDATOR, DEALT.public_keys[0]));
             let runner = Runner::new(setup, plan, PreviousDuty::default()).unwrap();
             Operator { runner, said: Words::default(), has_asked: false, round: 0 }
         };

@@ -1,6 +1,6 @@
 //! One interface to the three kinds of duty runner: [`CommitteeRunner`], [`SignOnly`] and [`Runner`].
 
-use duty::runner::Plan;
+use duty::runner::DutySpec;
 use duty::sign_only::SignOnly;
 use duty::{CommitteeRunner, Input, Runner, Step};
 use types::beacon::ValidatorRegistration;
@@ -60,7 +60,7 @@ impl DutyRunner {
         match self {
             Self::Committee(_) => true,
             Self::SignOnly(_) => false,
-            Self::Other(runner) => !matches!(runner.plan(), Plan::Registration(..) | Plan::Exit(..)),
+            Self::Other(runner) => !matches!(runner.plan(), DutySpec::Registration(..) | DutySpec::Exit(..)),
         }
     }
 
@@ -73,7 +73,7 @@ impl DutyRunner {
     /// Returns the validator registration to be signed, if this is a registration duty.
     pub(crate) const fn registration(&self) -> Option<&ValidatorRegistration> {
         let Self::Other(runner) = self else { return None };
-        if let Plan::Registration(_, registration) = runner.plan() { Some(registration) } else { None }
+        if let DutySpec::Registration(_, registration) = runner.plan() { Some(registration) } else { None }
     }
 
     /// Returns the proposer preferences to be signed, if this is a preferences duty.
