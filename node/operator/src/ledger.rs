@@ -43,7 +43,7 @@ use crate::state::directory::Directory;
 /// The balance of duties since the node started: how many were scheduled, and how many of those were
 /// submitted, failed or are still running.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
-pub struct Balance {
+pub struct DutyCounts {
     /// Duties that were scheduled, excluding aggregation duties whose validator was not selected as
     /// aggregator.
     pub scheduled: u64,
@@ -81,7 +81,7 @@ struct LedgerState {
     /// The first slot from which the in-memory records are complete, so that the on-disk journal need not be
     /// read. `None` if unknown.
     complete_from: Option<Slot>,
-    balance: Balance,
+    balance: DutyCounts,
     figures: Figures,
     failed_proposals: u64,
     alert_exemptions: written_off::AlertExemptions,
@@ -328,7 +328,7 @@ impl Ledger {
     /// Returns the balance of duties: the numbers of scheduled, submitted, failed and running duties since
     /// the node started.
     #[must_use]
-    pub fn balance(&self) -> Balance {
+    pub fn balance(&self) -> DutyCounts {
         self.inner.lock().balance
     }
 

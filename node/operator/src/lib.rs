@@ -39,7 +39,7 @@ pub use health::LIVENESS_FLAGS;
 pub use intake::verdicts::GossipCounts;
 pub use intake::{MessageHandler, ReachedBound, SignerKeys, ValidationQueues, validate_signed};
 pub use journal::Party;
-pub use ledger::{Balance, Ledger};
+pub use ledger::{DutyCounts, Ledger};
 pub use observer::{Observer, ObserverParts, dry_run};
 pub use overview::subnet_activity::{SubnetActivity, SubnetSilence};
 pub use overview::upcoming::UpcomingDuties;

@@ -20,7 +20,7 @@ use crate::committee::context::Context;
 use crate::drops::DropCounters;
 use crate::intake::verdicts::{GossipCounts, VerdictCounters};
 use crate::ledger::journal_writer::JournalWriter;
-use crate::ledger::{Balance, Ledger};
+use crate::ledger::{DutyCounts, Ledger};
 use crate::safety::clock_offset::ClockState;
 use crate::safety::doppelganger::DoppelgangerStatus;
 use crate::safety::duplicate_instance::SearchStage;
@@ -66,7 +66,7 @@ pub struct Status {
     /// Whether our validators' duties for the current epoch are known.
     pub duties_known: bool,
     /// Totals of duties by outcome since the node started.
-    pub balance: Balance,
+    pub balance: DutyCounts,
     /// The number of writes to the duty journal (the on-disk log of duties) that were dropped.
     pub journal_writes_left_out: u64,
     /// The number of gossip messages that failed validation, for each validation rule.

@@ -4,13 +4,13 @@ use journal::{DutyRole, Outcome};
 use types::Slot;
 
 use super::{Invariant, require};
-use crate::product::operator::{Balance, Ledger};
+use crate::product::operator::{DutyCounts, Ledger};
 use crate::scenario::{Fault, Kind, SLOTS_PER_EPOCH};
 use crate::world::{World, now_slot};
 
 /// After every event.
 pub fn check_sums(ledger: &Ledger) {
-    let balance @ Balance { scheduled, submitted, failed, running, .. } = ledger.balance();
+    let balance @ DutyCounts { scheduled, submitted, failed, running, .. } = ledger.balance();
     require!(scheduled == submitted + failed + running, Invariant::Ledger, "{balance:?}");
 }
 
