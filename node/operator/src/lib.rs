@@ -81,7 +81,7 @@ pub use self::{
     ConductorInputs as Parts, CpuLag as Lag, DoppelgangerStatus as Observation,
     DuplicateInstance as SecondCopy, DutyOutcomes as Results, FieldDiff as Difference,
     JustifiedEpoch as Justified, OperatorIdentity as Identity, RegistrationMismatch as Disagreement,
-    RegistryFreshness as Freshness, SafetyConfig as Safety, ShareArmer as Armory, SlowParty as Slow,
+    RegistryFreshness as Freshness, SafetyConfig as Safety, ShareArmer as Armory, SlowDependency as Slow,
     TimeEvidence as ChainWitness,
 };
 
