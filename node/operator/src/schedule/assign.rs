@@ -4,8 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use duty::runner::{
-    Domains, Plan as RunnerPlan, PreviousDuty, ProposalForm, RunnerSetup, ShareObject, SpecSelection,
-    ValueCheckContext,
+    Domains, DutySpec, PreviousDuty, ProposalForm, RunnerSetup, ShareObject, SpecSelection, ValueCheckContext,
 };
 use duty::sign_only::{self, SignOnly};
 use duty::{AttestationIndex, CommitteeKeys, CommitteeRunner, CommonSetup, Refusal, Runner, Setup};
@@ -61,22 +60,22 @@ impl RunnerFactory<'_> {
             SsvFork::Boole if !plan.candidates.is_empty() => {
                 let validator_duties = plan.candidates.clone();
                 let duty = AggregatorCommitteeDuty { slot: self.slot, validator_duties };
-                self.add_runner(plan, RunnerPlan::AggregatorCommittee(duty), &mut assigned);
+                self.add_runner(plan, DutySpec::AggregatorCommittee(duty), &mut assigned);
             }
             SsvFork::Boole => {}
             SsvFork::Alan => {
                 for duty in plan.candidates.iter().cloned() {
                     let runner_plan = if duty.role == BeaconRole::Aggregator {
-                        RunnerPlan::Aggregation(duty)
+                        DutySpec::Aggregation(duty)
                     } else {
-                        RunnerPlan::Contribution(duty)
+                        DutySpec::Contribution(duty)
                     };
                     self.add_runner(plan, runner_plan, &mut assigned);
                 }
             }
         }
         for duty in plan.proposals.iter().cloned() {
-            self.add_runner(plan, RunnerPlan::Proposal(duty), &mut assigned);
+            self.add_runner(plan, DutySpec::Proposal(duty), &mut assigned);
         }
         for duty in plan.payload_attestations.iter().cloned() {
             self.add_sign_only(plan, duty, None, &mut assigned);
@@ -85,10 +84,10 @@ impl RunnerFactory<'_> {
             self.add_sign_only(plan, duty, Some(preferences), &mut assigned);
         }
         for (duty, registration) in plan.registrations.iter().cloned() {
-            self.add_runner(plan, RunnerPlan::Registration(duty, registration), &mut assigned);
+            self.add_runner(plan, DutySpec::Registration(duty, registration), &mut assigned);
         }
         for (duty, exit) in plan.exits.iter().cloned() {
-            self.add_runner(plan, RunnerPlan::Exit(duty, exit), &mut assigned);
+            self.add_runner(plan, DutySpec::Exit(duty, exit), &mut assigned);
         }
         for duty in &mut assigned.at_once {
             let poll = self.gas_limit_votes(&duty.runner);
@@ -121,10 +120,10 @@ impl RunnerFactory<'_> {
 
     /// Builds the runner for `runner_plan` and adds it to `assigned`. If it cannot be built, records its
     /// duties as refused.
-    fn add_runner(&self, plan: &DutyPlan, runner_plan: RunnerPlan, assigned: &mut SlotAssignments) {
+    fn add_runner(&self, plan: &DutyPlan, runner_plan: DutySpec, assigned: &mut SlotAssignments) {
         let entries = runner_plan.entries().to_vec();
         let (keys, signers) = keys_and_signers(entries.iter(), plan);
-        let highest_block = matches!(runner_plan, RunnerPlan::Proposal(_))
+        let highest_block = matches!(runner_plan, DutySpec::Proposal(_))
             .then(|| entries.first().and_then(|duty| plan.own.get(&duty.validator_index)))
             .flatten()
             .map(|own| (self.highest_block)(own.share));

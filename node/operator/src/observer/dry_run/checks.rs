@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use duty::runner::{Plan as RunnerPlan, ShareTask};
+use duty::runner::{DutySpec, ShareTask};
 use duty::{AnyBeaconVote, BeaconVoteCheck, FailureReason, LocalAttestationData, Watermark};
 use journal::DutyRole;
 use qbft::ValueCheck;
@@ -118,7 +118,7 @@ impl DryRunTask {
     fn signing_tasks(
         &self,
         state: &SlotState,
-        (plan, runner_plan): (&DutyPlan, &RunnerPlan),
+        (plan, runner_plan): (&DutyPlan, &DutySpec),
         decision: &Decision,
     ) -> Result<Vec<(ShareTask, BeaconRole)>, Failure> {
         self.check_fork_and_clock(state.slot)?;
@@ -294,20 +294,20 @@ fn beacon_role_for(role: RunnerRole) -> Option<BeaconRole> {
 
 /// Returns the planned proposal, aggregation or contribution that a decision is for, or `None` if we planned
 /// none.
-fn runner_plan(plan: &DutyPlan, slot: Slot, decision: &Decision) -> Option<RunnerPlan> {
+fn runner_plan(plan: &DutyPlan, slot: Slot, decision: &Decision) -> Option<DutySpec> {
     let runner = decision.id.role();
     if runner == RunnerRole::AggregatorCommittee {
         let duty = AggregatorCommitteeDuty { slot, validator_duties: plan.candidates.clone() };
-        return (!plan.candidates.is_empty()).then_some(RunnerPlan::AggregatorCommittee(duty));
+        return (!plan.candidates.is_empty()).then_some(DutySpec::AggregatorCommittee(duty));
     }
     let (role, key) = (beacon_role_for(runner)?, decision.id.validator_key());
     let mut duties = plan.proposals.iter().chain(&plan.candidates);
     let duty = duties.find(|duty| duty.role == role && duty.public_key == key)?.clone();
     Some(if role == BeaconRole::Proposer {
-        RunnerPlan::Proposal(duty)
+        DutySpec::Proposal(duty)
     } else if role == BeaconRole::Aggregator {
-        RunnerPlan::Aggregation(duty)
+        DutySpec::Aggregation(duty)
     } else {
-        RunnerPlan::Contribution(duty)
+        DutySpec::Contribution(duty)
     })
 }
