@@ -42,7 +42,7 @@ use crate::intake::probe::{Probe, ProbeKind};
 use crate::intake::verdicts::VerdictCounters;
 use crate::pool::CryptoPool;
 use crate::safety::duplicate_instance::{SearchStage, earliest_send_slot};
-use crate::state::costs::Cost;
+use crate::state::costs::DutyCost;
 use crate::state::directory::Directory;
 use crate::state::duty_cache::DutyCache;
 use crate::state::duty_view::DutyCacheView;
@@ -167,7 +167,7 @@ impl GossipIntake {
         let spoken = slot.min(self.context.clock.slot().next());
         self.context.guards.quorums.record_message(&candidate, spoken);
         let id = RunId { slot, message_id: candidate.message.ssv_message.msg_id };
-        let (now, cost) = (self.context.clock.slot(), Cost::for_receiving(validation_time));
+        let (now, cost) = (self.context.clock.slot(), DutyCost::for_receiving(validation_time));
         self.context.costs.charge_message(now, &self.context.directory.load(), &id.message_id, cost);
         if let Some(own) = self.context.identity.claimed_slots() {
             if id.role() == RunnerRole::Committee {

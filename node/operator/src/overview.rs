@@ -30,7 +30,7 @@ use crate::safety::lag::CpuLag;
 use crate::safety::registration_mismatch::RegistrationMismatch;
 use crate::safety::results::DutyOutcomes;
 use crate::state::condition::{self, AssignedValidator, Condition};
-use crate::state::costs::Cost;
+use crate::state::costs::DutyCost;
 use crate::state::directory::Directory;
 use crate::state::duty_cache::{DutyCache, ReuseRule};
 use crate::state::ranks::{Rank, RankTable};
@@ -264,9 +264,9 @@ impl Overview {
     }
 
     /// Returns, for each validator owner, the signatures, messages and CPU time that this node spent on its
-    /// duties in the last [`Cost::SLOTS`] slots.
+    /// duties in the last [`DutyCost::SLOTS`] slots.
     #[must_use]
-    pub fn costs_by_owner(&self) -> BTreeMap<Address, Cost> {
+    pub fn costs_by_owner(&self) -> BTreeMap<Address, DutyCost> {
         self.signing.as_ref().map(|context| context.costs.by_owner(self.clock.slot())).unwrap_or_default()
     }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::Owner;
-use operator::{Cost, Overview, Rank};
+use operator::{DutyCost, Overview, Rank};
 use registry::{Action, Activity};
 use types::{Address, CommitteeId, OperatorId, SubnetId};
 
@@ -31,7 +31,7 @@ impl Known {
                 owner.is_served_last |= rank == Some(Rank::Last);
             }
         }
-        let since = self.clock.start_of(now.saturating_sub(Cost::SLOTS)) / 1_000;
+        let since = self.clock.start_of(now.saturating_sub(DutyCost::SLOTS)) / 1_000;
         let activity = self.registry.activity().borrow().clone().unwrap_or_default();
         for (owner, events) in contract_events(&activity, since, own, |owner| owners.contains_key(owner)) {
             owners.entry(owner).or_default().0.contract_events = events;

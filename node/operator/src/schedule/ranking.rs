@@ -8,7 +8,7 @@ use tokio::sync::watch;
 use types::{Address, Slot, SubnetId};
 
 use crate::committee::context::Context;
-use crate::state::costs::Cost;
+use crate::state::costs::DutyCost;
 use crate::state::directory::Directory;
 use crate::state::ranks::{Cluster, ClusterResults, Rank};
 
@@ -73,10 +73,10 @@ impl PriorityUpdater {
             if is_committee_duty {
                 *completed.entry((own.committee, own.owner)).or_default() |= is_submitted;
             }
-            let cost = Cost {
+            let cost = DutyCost {
                 duties: 1,
                 failed_votes: u64::from(is_committee_duty && !is_submitted),
-                ..Cost::default()
+                ..DutyCost::default()
             };
             context.costs.charge(now, (own.committee, Some(own.owner)), cost);
         }

@@ -18,7 +18,7 @@ const BUCKETS: u64 = 8;
 
 /// The cost of a set of duties to this node: the numbers of duties and messages, and the CPU time.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Cost {
+pub struct DutyCost {
     /// The number of scheduled duties, including aggregation duties for which the validator was not selected.
     /// Each takes one or two partial signatures.
     pub duties: u64,
@@ -32,7 +32,7 @@ pub struct Cost {
     pub micros: u64,
 }
 
-impl Cost {
+impl DutyCost {
     /// Maximum number of slots over which costs are summed.
     pub const SLOTS: u64 = BUCKET_SLOTS * BUCKETS;
 
@@ -71,16 +71,16 @@ fn micros(time: Duration) -> u64 {
 /// Who a cost is charged to: a committee and an owner, which identify a cluster. If the owner is `None`, all
 /// clusters of the committee share the cost.
 type Payer = (CommitteeId, Option<Address>);
-type Buckets = BTreeMap<u64, HashMap<Payer, Cost>>;
+type Buckets = BTreeMap<u64, HashMap<Payer, DutyCost>>;
 
-/// The work that each cluster has caused in the last [`Cost::SLOTS`] slots.
+/// The work that each cluster has caused in the last [`DutyCost::SLOTS`] slots.
 #[derive(Debug, Default)]
 pub(crate) struct ClusterCosts(Mutex<Buckets>);
 
 impl ClusterCosts {
     /// Charges `cost` (duties, messages, CPU time) to `payer`, the cluster or committee that caused the work
     /// in slot `now`.
-    pub(crate) fn charge(&self, now: Slot, payer: Payer, cost: Cost) {
+    pub(crate) fn charge(&self, now: Slot, payer: Payer, cost: DutyCost) {
         self.recent_buckets(now)
             .entry(now.get() / BUCKET_SLOTS)
             .or_default()
@@ -91,7 +91,7 @@ impl ClusterCosts {
 
     /// Charges the cost of signing or validating a message to the committee or cluster whose duty it belongs
     /// to.
-    pub(crate) fn charge_message(&self, now: Slot, directory: &Directory, id: &MessageId, cost: Cost) {
+    pub(crate) fn charge_message(&self, now: Slot, directory: &Directory, id: &MessageId, cost: DutyCost) {
         if id.role().is_committee_role() {
             self.charge(now, (id.committee_id(), None), cost);
         } else if let Some(own) = directory.own(&id.validator_key()) {
@@ -101,8 +101,8 @@ impl ClusterCosts {
 
     /// Returns the work that each owner's duties have recently caused. Work for a whole committee is divided
     /// among its owners in proportion to their number of duties.
-    pub(crate) fn by_owner(&self, now: Slot) -> BTreeMap<Address, Cost> {
-        let (mut sums, mut duties) = (HashMap::<Payer, Cost>::new(), HashMap::<CommitteeId, u64>::new());
+    pub(crate) fn by_owner(&self, now: Slot) -> BTreeMap<Address, DutyCost> {
+        let (mut sums, mut duties) = (HashMap::<Payer, DutyCost>::new(), HashMap::<CommitteeId, u64>::new());
         for (payer, cost) in self.recent_buckets(now).values().flatten() {
             sums.entry(*payer).or_default().add(*cost);
         }
@@ -110,7 +110,7 @@ impl ClusterCosts {
             let all = duties.entry(*committee).or_default();
             *all = all.saturating_add(cost.duties);
         }
-        let mut owners = BTreeMap::<Address, Cost>::new();
+        let mut owners = BTreeMap::<Address, DutyCost>::new();
         for ((committee, owner), own) in &sums {
             let Some(owner) = owner else { continue };
             let shared = sums.get(&(*committee, None)).copied().unwrap_or_default();
@@ -144,14 +144,14 @@ mod tests {
         let (costs, now, domain) = (ClusterCosts::default(), Slot(100), DomainType([0; 4]));
         let directory = directory(&[(1, OLD), (1, STRANGER)]);
         for (owner, duties) in [(OLD, 3), (STRANGER, 1)] {
-            costs.charge(now, (committee(1), Some(owner)), Cost { duties, ..Cost::default() });
+            costs.charge(now, (committee(1), Some(owner)), DutyCost { duties, ..DutyCost::default() });
         }
         let vote = MessageId::committee(domain, RunnerRole::Committee, &committee(1));
         let registration = MessageId::validator(domain, RunnerRole::ValidatorRegistration, &key(1));
         for id in [vote; 4].iter().chain(&[registration; 10]) {
-            costs.charge_message(now, &directory, id, Cost::for_sending(Duration::from_micros(500)));
+            costs.charge_message(now, &directory, id, DutyCost::for_sending(Duration::from_micros(500)));
         }
-        let of = |duties, sent| Cost { duties, sent, micros: 500 * sent, ..Cost::default() };
+        let of = |duties, sent| DutyCost { duties, sent, micros: 500 * sent, ..DutyCost::default() };
         assert_eq!(costs.by_owner(now), [(OLD, of(3, 3)), (STRANGER, of(1, 11))].into());
     }
 
@@ -162,11 +162,11 @@ mod tests {
             costs.charge(
                 Slot(slot),
                 (committee(slot), Some(STRANGER)),
-                Cost { duties: 1, ..Cost::default() },
+                DutyCost { duties: 1, ..DutyCost::default() },
             );
         }
-        assert_eq!(costs.by_owner(Slot(999))[&STRANGER].duties, Cost::SLOTS);
+        assert_eq!(costs.by_owner(Slot(999))[&STRANGER].duties, DutyCost::SLOTS);
         assert_eq!(costs.recent_buckets(Slot(999)).values().flatten().count(), 64);
-        assert!(costs.by_owner(Slot(999 + Cost::SLOTS)).is_empty());
+        assert!(costs.by_owner(Slot(999 + DutyCost::SLOTS)).is_empty());
     }
 }

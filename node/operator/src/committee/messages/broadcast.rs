@@ -12,7 +12,7 @@ use crate::committee::{Context, Run, RunId};
 use crate::ledger::scope::Scope;
 use crate::pool::Priority;
 use crate::safety::waits::CallTimer;
-use crate::state::costs::Cost;
+use crate::state::costs::DutyCost;
 use crate::state::ranks::Rank;
 
 /// Number of messages signed in one job of the crypto pool. Jobs are kept short, so that an attestation waits
@@ -108,7 +108,7 @@ impl Broadcaster {
         let mut signed = Vec::new();
         let (now, directory) = (self.context.clock.slot(), self.context.directory.load());
         for (id, scope, message, took) in answers.unwrap_or_default() {
-            self.context.costs.charge_message(now, &directory, &id.message_id, Cost::for_sending(took));
+            self.context.costs.charge_message(now, &directory, &id.message_id, DutyCost::for_sending(took));
             if !self.context.identity.is_local() && id.role() != RunnerRole::ValidatorRegistration {
                 self.context.note_wait(scope, Party::RemoteSigner, took);
             }
