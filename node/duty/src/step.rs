@@ -12,7 +12,7 @@ use crate::committee::{CommitteeSubmission, LocalAttestationData, SignRequest, S
 use crate::reason::FailureReason;
 use crate::recombine::{RecombineTask, Recombined};
 use crate::refusal::Refusal;
-use crate::runner::{Fetch, Fetched, ShareObject, ShareRequest, Submission};
+use crate::runner::{Fetch, Fetched, ShareRequest, Signable, Submission};
 
 /// The result of one step of a duty runner: the effects to perform and, if the input was refused, the reason.
 /// The caller must perform the effects even after a refusal, because the runner's state may already have
@@ -95,7 +95,7 @@ pub enum Input {
     /// The answer to [`Effect::Sign`] for payload attestations and proposer preferences. Each result includes
     /// the message that it is for, because a reorg may have changed what the duty must sign since the
     /// request.
-    ObjectsSigned(Vec<(ShareObject, Result<SignatureBytes, Withheld>)>),
+    ObjectsSigned(Vec<(Signable, Result<SignatureBytes, Withheld>)>),
     /// The answer to [`Effect::Submit`].
     Submitted {
         /// The validator and signing root of each submitted message.

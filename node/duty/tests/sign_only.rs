@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use crypto::bls::{SecretKey, Signature, sign, verify};
 use crypto::threshold::CoefficientCache;
-use duty::runner::{Domains, ShareObject, SignedShareObject, Submission};
+use duty::runner::{Domains, Signable, SignedDutyMessage, Submission};
 use duty::sign_only::{Setup, SignOnly};
 use duty::{CommitteeKeys, Effect, End, FailureReason, Input, SubmitError, recombine};
 use qbft::Committee;
@@ -36,7 +36,7 @@ struct Node {
     id: OperatorId,
     machine: SignOnly,
     share: SecretKey,
-    submitted: Vec<SignedShareObject>,
+    submitted: Vec<SignedDutyMessage>,
     ends: Vec<End>,
     sent: usize,
     disagreeing: Vec<OperatorId>,
@@ -99,8 +99,8 @@ impl World {
     }
 
     /// Lets a node begin, for the first time or anew, with these objects; whether it was accepted.
-    fn begin(&mut self, place: usize, objects: Vec<ShareObject>) -> bool {
-        if let [ShareObject::PayloadAttestation(seen)] = objects.as_slice() {
+    fn begin(&mut self, place: usize, objects: Vec<Signable>) -> bool {
+        if let [Signable::PayloadAttestation(seen)] = objects.as_slice() {
             return self.feed(place, Input::PayloadAttestationData(Some(*seen)));
         }
         let operators: Vec<_> = self.nodes.iter().map(|node| node.id).collect();
@@ -167,8 +167,8 @@ impl World {
     }
 }
 
-fn seen(payload_present: bool) -> Vec<ShareObject> {
-    vec![ShareObject::PayloadAttestation(PayloadAttestationData {
+fn seen(payload_present: bool) -> Vec<Signable> {
+    vec![Signable::PayloadAttestation(PayloadAttestationData {
         beacon_block_root: Root::repeat_byte(1),
         slot: SLOT,
         payload_present,
@@ -176,8 +176,8 @@ fn seen(payload_present: bool) -> Vec<ShareObject> {
     })]
 }
 
-fn preferences(dependent: u8) -> ShareObject {
-    ShareObject::Preferences(ProposerPreferences {
+fn preferences(dependent: u8) -> Signable {
+    Signable::Preferences(ProposerPreferences {
         dependent_root: Root::repeat_byte(dependent),
         proposal_slot: SLOT,
         validator_index: VALIDATOR,
@@ -186,9 +186,9 @@ fn preferences(dependent: u8) -> ShareObject {
     })
 }
 
-fn leave(builder: &str) -> ShareObject {
+fn leave(builder: &str) -> Signable {
     let data = ByteList::new(builder.as_bytes().to_vec()).unwrap();
-    ShareObject::RequestAuth(BuilderRequestAuth { data, slot: SLOT })
+    Signable::RequestAuth(BuilderRequestAuth { data, slot: SLOT })
 }
 
 #[test]
@@ -311,7 +311,7 @@ fn an_object_of_another_duty_is_refused() {
     let mut world = World::new(BeaconRole::ProposerPreferences);
     assert!(!world.begin(0, seen(true)));
     let exit = types::beacon::VoluntaryExit { epoch: types::Epoch(1), validator_index: VALIDATOR };
-    assert!(!world.begin(0, vec![ShareObject::Exit(exit)]));
+    assert!(!world.begin(0, vec![Signable::Exit(exit)]));
     assert_eq!(world.nodes[0].sent, 0);
     let setup_of_another_role = duty_of(BeaconRole::Attester, PublicKeyBytes([1; 48]));
     let setup = Setup {

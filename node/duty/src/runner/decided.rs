@@ -16,7 +16,7 @@ use types::{
     RefusalCode, Slot, ValidatorDuty, ValidatorIndex,
 };
 
-use super::object::{AggregateObject, ShareObject};
+use super::object::{AggregateObject, Signable};
 use super::request::ShareTask;
 use super::setup::{DutySpec, RunnerSetup};
 use crate::refusal::Refusal;
@@ -67,8 +67,8 @@ fn decode_block(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Resu
     let block = data.block(setup.preset)?;
     // The block must be the first item: the runner treats the first item's signature as required, and the
     // payload envelope's as optional.
-    let mut items = vec![(ShareTask::new(duty, ShareObject::Block(block.header())), BeaconRole::Proposer)];
-    let envelope = block.envelope().map(|envelope| ShareTask::new(duty, ShareObject::Envelope(envelope)));
+    let mut items = vec![(ShareTask::new(duty, Signable::Block(block.header())), BeaconRole::Proposer)];
+    let envelope = block.envelope().map(|envelope| ShareTask::new(duty, Signable::Envelope(envelope)));
     items.extend(envelope.map(|task| (task, BeaconRole::Proposer)));
     Ok(Decision { slot: data.duty.slot, bytes: bytes.to_vec(), block: Some(block), items })
 }
@@ -84,7 +84,7 @@ fn decode_aggregate(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> 
         let aggregate = AggregateAndProof::from_ssz_bytes(&data.data_ssz);
         AggregateObject::Phase0(Box::new(aggregate.map_err(|_| Refusal::Undecodable)?))
     };
-    let items = vec![(ShareTask::new(duty, ShareObject::Aggregate(object)), BeaconRole::Aggregator)];
+    let items = vec![(ShareTask::new(duty, Signable::Aggregate(object)), BeaconRole::Aggregator)];
     Ok(Decision { slot: data.duty.slot, bytes: bytes.to_vec(), block: None, items })
 }
 
@@ -124,14 +124,14 @@ fn decode_contributions<P: Preset>(
     Ok(Decision { slot: data.duty.slot, bytes: bytes.to_vec(), block: None, items })
 }
 
-/// Wraps a `ContributionAndProof` in a [`ShareObject`], the type that our key shares sign. It is re-encoded
-/// because `ShareObject` is not generic over the preset.
+/// Wraps a `ContributionAndProof` in a [`Signable`], the type that our key shares sign. It is re-encoded
+/// because `Signable` is not generic over the preset.
 fn wrap_contribution<P: Preset>(
     preset: PresetName,
     signed: &ContributionAndProof<P>,
-) -> Result<ShareObject, Refusal> {
+) -> Result<Signable, Refusal> {
     let any = AnyContributionAndProof::from_ssz_bytes(preset, &signed.as_ssz_bytes());
-    Ok(ShareObject::Contribution(Box::new(any.map_err(|_| Refusal::Undecodable)?)))
+    Ok(Signable::Contribution(Box::new(any.map_err(|_| Refusal::Undecodable)?)))
 }
 
 /// Decodes the decided value of an aggregator committee duty into each aggregator's signing tasks: aggregates
@@ -144,7 +144,7 @@ fn decode_aggregators<P: Preset>(slot: Slot, setup: &RunnerSetup, bytes: &[u8]) 
     let mut items = Vec::new();
     for aggregator in &data.aggregators {
         if let Some(public_key) = validator_public_key(setup, aggregator.validator_index) {
-            let object = ShareObject::Aggregate(build_aggregate_and_proof(&data, aggregator, setup.preset)?);
+            let object = Signable::Aggregate(build_aggregate_and_proof(&data, aggregator, setup.preset)?);
             let validator = aggregator.validator_index;
             push_unless_conflicting(
                 &mut items,
@@ -236,7 +236,7 @@ fn build_contribution_and_proof<P: Preset>(
     data: &AggregatorCommitteeConsensusData<P>,
     contributor: &AssignedAggregator,
     preset: PresetName,
-) -> Result<ShareObject, Refusal> {
+) -> Result<Signable, Refusal> {
     let contribution = data
         .sync_committee_contributions
         .iter()

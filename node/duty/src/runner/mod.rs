@@ -88,8 +88,8 @@ use crate::step::{Effect, Input, Stage, Step, duty_key};
 use crate::waiting::EarlyMessages;
 
 pub use check::{AggregationCheck, DutyCheck};
-pub use object::{AggregateObject, Domains, ShareObject};
-pub use request::{Aggregate, Fetch, Fetched, ShareRequest, ShareTask, SignedShareObject, Submission};
+pub use object::{AggregateObject, Domains, Signable};
+pub use request::{Aggregate, Fetch, Fetched, ShareRequest, ShareTask, SignedDutyMessage, Submission};
 #[cfg(feature = "restore")]
 pub use restore::{Progress, StoredSignature};
 pub use selection::{Candidate, Selection, SelectionScope, SpecSelection};

@@ -37,7 +37,7 @@ impl AggregateObject {
 /// A *share object* is a message that a validator's key share signs, such as a block, an aggregate or an
 /// exit. Attestations and sync committee messages have a separate type.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum ShareObject {
+pub enum Signable {
     /// The epoch, signed to produce the RANDAO reveal.
     Randao(Epoch),
     /// A block header. It is slashable, so slashing protection must approve the signature.
@@ -64,7 +64,7 @@ pub enum ShareObject {
     RequestAuth(BuilderRequestAuth),
 }
 
-impl ShareObject {
+impl Signable {
     /// Returns the root of the head block that this message refers to: the `beacon_block_root` of an
     /// aggregate or sync contribution, or a block's parent root. Returns `None` for other messages. We do not
     /// sign the message if our beacon nodes have imported that block only optimistically.
@@ -225,7 +225,7 @@ impl Domains {
 
     /// Computes the signing root of a message from its hash tree root and its beacon signing domain.
     #[must_use]
-    pub fn signing_root(&self, object: &ShareObject) -> Root {
+    pub fn signing_root(&self, object: &Signable) -> Root {
         signing_root(object.root(), self.of(object.domain()))
     }
 }

@@ -9,9 +9,9 @@ use types::{
 
 use super::decided::Decision;
 use super::expected::ExpectedSignatures;
-use super::object::ShareObject;
+use super::object::Signable;
 use super::own_block::OwnBlock;
-use super::request::{ShareRequest, ShareTask, SignedShareObject, Submission};
+use super::request::{ShareRequest, ShareTask, SignedDutyMessage, Submission};
 use super::{DutySpec, Runner, duty_key};
 use crate::bundle;
 use crate::collector::SignatureId;
@@ -169,7 +169,7 @@ impl Runner {
             if !wanted {
                 continue;
             }
-            if let (ShareObject::Envelope(_), Some(payload)) = (&task.object, &self.own_payload) {
+            if let (Signable::Envelope(_), Some(payload)) = (&task.object, &self.own_payload) {
                 let contents = Box::new(payload.clone().sign(signature));
                 out.push(Effect::Submit(Submission::Envelope { id, contents }));
                 continue;
@@ -181,7 +181,7 @@ impl Runner {
                 out.push(Effect::Submit(Submission::Block { id, proposal, decided }));
                 continue;
             }
-            let object = SignedShareObject { id, object: task.object.clone(), signature };
+            let object = SignedDutyMessage { id, object: task.object.clone(), signature };
             if role == BeaconRole::Aggregator { &mut aggregates } else { &mut contributions }.push(object);
         }
         for objects in [aggregates, contributions] {
@@ -196,20 +196,20 @@ impl Runner {
 /// a payload envelope whose execution payload was built by another operator's beacon node.
 fn can_submit(task: &ShareTask, payload: Option<&OwnPayload>) -> bool {
     match &task.object {
-        ShareObject::Envelope(envelope) => payload.is_some_and(|own| {
+        Signable::Envelope(envelope) => payload.is_some_and(|own| {
             own.envelope.beacon_block_root == envelope.beacon_block_root
                 && own.envelope.blinded() == *envelope
         }),
-        ShareObject::Randao(_)
-        | ShareObject::Block(_)
-        | ShareObject::SlotSelection(_)
-        | ShareObject::SyncSelection(_)
-        | ShareObject::Aggregate(_)
-        | ShareObject::Contribution(_)
-        | ShareObject::Registration(_)
-        | ShareObject::Exit(_)
-        | ShareObject::PayloadAttestation(_)
-        | ShareObject::Preferences(_)
-        | ShareObject::RequestAuth(_) => true,
+        Signable::Randao(_)
+        | Signable::Block(_)
+        | Signable::SlotSelection(_)
+        | Signable::SyncSelection(_)
+        | Signable::Aggregate(_)
+        | Signable::Contribution(_)
+        | Signable::Registration(_)
+        | Signable::Exit(_)
+        | Signable::PayloadAttestation(_)
+        | Signable::Preferences(_)
+        | Signable::RequestAuth(_) => true,
     }
 }

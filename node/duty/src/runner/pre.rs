@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 
 use types::{Mainnet, Minimal, OperatorId, PartialSignatureMessages, PresetName, RefusalCode, ValidatorDuty};
 
-use super::object::ShareObject;
+use super::object::Signable;
 use super::own_block::OwnBlock;
-use super::request::{Fetch, Fetched, SignedShareObject, Submission};
+use super::request::{Fetch, Fetched, SignedDutyMessage, Submission};
 use super::selection::{Candidate, SelectionScope, aggregator_modulo, sync_modulo, to_subcommittee};
 use super::setup::DutySpec;
 use super::value::{self, SelectedAggregator};
@@ -119,7 +119,7 @@ impl Runner {
             if let (Some(task), Some(&signature)) = (task, self.proofs.get(id))
                 && self.pending.get_mut(&key).is_some_and(|state| state.mark_submitted(*id))
             {
-                objects.push(SignedShareObject { id: *id, object: task.object.clone(), signature });
+                objects.push(SignedDutyMessage { id: *id, object: task.object.clone(), signature });
             }
         }
         if !objects.is_empty() {
@@ -188,7 +188,7 @@ impl Runner {
             duty.validator_index == validator && task.object.selection_role() == Some(duty.role)
         };
         for duty in self.plan.entries().iter().filter(is_meant) {
-            if let ShareObject::SyncSelection(data) = &task.object {
+            if let Signable::SyncSelection(data) = &task.object {
                 let subcommittee = data.subcommittee_index;
                 if selects(SelectionScope::Subcommittee(subcommittee), sync_modulo(self.setup.preset)) {
                     let one = SelectedAggregator::Contributor { validator, subcommittee, proof };

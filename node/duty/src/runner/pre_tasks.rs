@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use types::beacon::SyncAggregatorSelectionData;
 use types::{BeaconRole, ValidatorDuty};
 
-use super::object::ShareObject;
+use super::object::Signable;
 use super::request::ShareTask;
 use super::selection::to_subcommittee;
 use super::setup::{DutySpec, RunnerSetup};
@@ -15,19 +15,19 @@ use super::setup::{DutySpec, RunnerSetup};
 pub(super) fn pre_consensus_tasks(plan: &DutySpec, setup: &RunnerSetup) -> Vec<ShareTask> {
     let one = |duty: &ValidatorDuty, object| vec![ShareTask::new(duty, object)];
     match plan {
-        DutySpec::Proposal(duty) => one(duty, ShareObject::Randao(setup.epoch_at(duty.slot))),
-        DutySpec::Aggregation(duty) => one(duty, ShareObject::SlotSelection(duty.slot)),
+        DutySpec::Proposal(duty) => one(duty, Signable::Randao(setup.epoch_at(duty.slot))),
+        DutySpec::Aggregation(duty) => one(duty, Signable::SlotSelection(duty.slot)),
         // Sign one selection proof for each of the validator's sync committee positions, even if two are in
         // the same subcommittee. The other operators expect one signature per position, and refuse a message
         // with fewer.
         DutySpec::Contribution(duty) => sync_selection_data(duty, setup)
-            .map(|object| ShareTask::new(duty, ShareObject::SyncSelection(object)))
+            .map(|object| ShareTask::new(duty, Signable::SyncSelection(object)))
             .collect(),
         DutySpec::AggregatorCommittee(duty) => {
             duty.validator_duties.iter().flat_map(|entry| selection_proof_tasks(entry, setup)).collect()
         }
-        DutySpec::Registration(duty, registration) => one(duty, ShareObject::Registration(*registration)),
-        DutySpec::Exit(duty, exit) => one(duty, ShareObject::Exit(*exit)),
+        DutySpec::Registration(duty, registration) => one(duty, Signable::Registration(*registration)),
+        DutySpec::Exit(duty, exit) => one(duty, Signable::Exit(*exit)),
     }
 }
 
@@ -46,11 +46,11 @@ fn sync_selection_data<'a>(
 /// one, over the slot. A sync committee member signs one for each of its subcommittees.
 fn selection_proof_tasks(duty: &ValidatorDuty, setup: &RunnerSetup) -> Vec<ShareTask> {
     if duty.role != BeaconRole::SyncCommitteeContribution {
-        return vec![ShareTask::new(duty, ShareObject::SlotSelection(duty.slot))];
+        return vec![ShareTask::new(duty, Signable::SlotSelection(duty.slot))];
     }
     let mut seen = BTreeSet::new();
     sync_selection_data(duty, setup)
         .filter(|data| seen.insert(data.subcommittee_index))
-        .map(|data| ShareTask::new(duty, ShareObject::SyncSelection(data)))
+        .map(|data| ShareTask::new(duty, Signable::SyncSelection(data)))
         .collect()
 }

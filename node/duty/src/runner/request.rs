@@ -5,7 +5,7 @@ use types::beacon::gloas::proposal::{OwnPayload, SignedEnvelopeContents};
 use types::beacon::{AnyAttestation, AnyContribution, AnyProposedBlock, AnySignedProposal, Attestation};
 use types::{CommitteeIndex, PublicKeyBytes, SignatureBytes, Slot, ValidatorDuty, ValidatorIndex};
 
-use super::object::ShareObject;
+use super::object::Signable;
 use crate::collector::SignatureId;
 use crate::step::Stage;
 
@@ -28,12 +28,12 @@ pub struct ShareTask {
     /// The validator's index.
     pub validator: ValidatorIndex,
     /// What it signs.
-    pub object: ShareObject,
+    pub object: Signable,
 }
 
 impl ShareTask {
     /// Creates a signing task for the validator of `duty`.
-    pub(crate) const fn new(duty: &ValidatorDuty, object: ShareObject) -> Self {
+    pub(crate) const fn new(duty: &ValidatorDuty, object: Signable) -> Self {
         Self { public_key: duty.public_key, validator: duty.validator_index, object }
     }
 }
@@ -110,17 +110,17 @@ pub enum Submission {
     },
     /// Signed messages, all of one kind: aggregates, sync contributions, a builder registration, a voluntary
     /// exit, a payload attestation, proposer preferences or builder request authorisations.
-    Objects(Vec<SignedShareObject>),
+    Objects(Vec<SignedDutyMessage>),
 }
 
-/// A message that the operators' key shares have signed (a [`ShareObject`], such as an aggregate), with the
+/// A message that the operators' key shares have signed (a [`Signable`], such as an aggregate), with the
 /// validator's recombined signature.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SignedShareObject {
+pub struct SignedDutyMessage {
     /// Identifies the signature. The caller passes it back with the result of the submission.
     pub id: SignatureId,
     /// What was signed.
-    pub object: ShareObject,
+    pub object: Signable,
     /// The validator's signature.
     pub signature: SignatureBytes,
 }

@@ -37,7 +37,7 @@ use types::{
 use crate::collector::SignatureId;
 use crate::recombine::CommitteeKeys;
 use crate::refusal::Refusal;
-use crate::runner::{Domains, ShareObject};
+use crate::runner::{Domains, Signable};
 use crate::signature_exchange::SignatureExchange;
 use crate::step::Stage;
 
@@ -71,7 +71,7 @@ pub struct Setup {
 /// signature type and signing root.
 #[derive(Debug, Clone)]
 struct MessageToSign {
-    object: ShareObject,
+    object: Signable,
     kind: PartialSignatureType,
     /// The validator and signing root under which this message's partial signatures are stored.
     id: SignatureId,
@@ -86,7 +86,7 @@ pub struct SignOnly {
     id: MessageId,
     /// The proposer preferences and builder request authorisations to sign when the duty next begins. Empty
     /// for a payload attestation, whose data comes from the beacon node.
-    objects: Vec<ShareObject>,
+    objects: Vec<Signable>,
     /// Whether payload attestation data has been requested from the beacon node.
     fetching: bool,
     begun: bool,
@@ -112,7 +112,7 @@ impl SignOnly {
     /// # Errors
     /// [`RefusalCode::WrongBeaconRoleType`] for any other role, and [`RefusalCode::NoValidatorShares`] if the
     /// validator's keys are not in `setup`.
-    pub fn new(setup: Setup, duty: ValidatorDuty, objects: Vec<ShareObject>) -> Result<Self, Refusal> {
+    pub fn new(setup: Setup, duty: ValidatorDuty, objects: Vec<Signable>) -> Result<Self, Refusal> {
         let (role, per_signer) = match duty.role {
             BeaconRole::PayloadAttester => (RunnerRole::PayloadAttester, 1),
             BeaconRole::ProposerPreferences => {
@@ -182,13 +182,13 @@ impl SignOnly {
     pub fn preferences(&self) -> Option<&ProposerPreferences> {
         self.objects
             .iter()
-            .find_map(|object| if let ShareObject::Preferences(it) = object { Some(it) } else { None })
+            .find_map(|object| if let Signable::Preferences(it) = object { Some(it) } else { None })
     }
 
     /// Sets the target gas limit of the proposer preferences. It takes effect when the duty next begins.
     pub fn set_gas_limit(&mut self, gas_limit: u64) {
         for object in &mut self.objects {
-            if let ShareObject::Preferences(preferences) = object {
+            if let Signable::Preferences(preferences) = object {
                 preferences.target_gas_limit = gas_limit;
             }
         }
@@ -196,27 +196,27 @@ impl SignOnly {
 
     /// Returns the partial signature type for a message to sign (`object`), or `None` if that message belongs
     /// to another role or slot than this duty's.
-    fn signature_type_for(&self, object: &ShareObject) -> Option<PartialSignatureType> {
+    fn signature_type_for(&self, object: &Signable) -> Option<PartialSignatureType> {
         let (kind, role, slot): (_, _, Slot) = match object {
-            ShareObject::PayloadAttestation(data) => {
+            Signable::PayloadAttestation(data) => {
                 (PartialSignatureType::PayloadAttestation, BeaconRole::PayloadAttester, data.slot)
             }
-            ShareObject::Preferences(preferences) => {
+            Signable::Preferences(preferences) => {
                 let kind = PartialSignatureType::ProposerPreferences;
                 (kind, BeaconRole::ProposerPreferences, preferences.proposal_slot)
             }
-            ShareObject::RequestAuth(auth) => {
+            Signable::RequestAuth(auth) => {
                 (PartialSignatureType::BuilderRequestAuth, BeaconRole::ProposerPreferences, auth.slot)
             }
-            ShareObject::Randao(_)
-            | ShareObject::Block(_)
-            | ShareObject::SlotSelection(_)
-            | ShareObject::SyncSelection(_)
-            | ShareObject::Aggregate(_)
-            | ShareObject::Contribution(_)
-            | ShareObject::Registration(_)
-            | ShareObject::Exit(_)
-            | ShareObject::Envelope(_) => return None,
+            Signable::Randao(_)
+            | Signable::Block(_)
+            | Signable::SlotSelection(_)
+            | Signable::SyncSelection(_)
+            | Signable::Aggregate(_)
+            | Signable::Contribution(_)
+            | Signable::Registration(_)
+            | Signable::Exit(_)
+            | Signable::Envelope(_) => return None,
         };
         (role == self.duty.role && slot == self.duty.slot).then_some(kind)
     }

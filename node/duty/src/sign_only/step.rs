@@ -10,7 +10,7 @@ use crate::collector::SignatureId;
 use crate::reason::FailureReason;
 use crate::recombine::Recombined;
 use crate::refusal::Refusal;
-use crate::runner::{ShareObject, ShareRequest, ShareTask, SignedShareObject, Submission};
+use crate::runner::{ShareRequest, ShareTask, Signable, SignedDutyMessage, Submission};
 use crate::signature_exchange::{BatchResults, quorum_size};
 use crate::step::{Effect, End, Input, Outcome, Stage, Step};
 
@@ -40,7 +40,7 @@ impl SignOnly {
             }
             Input::Begin => self.begin(self.objects.clone(), out)?,
             Input::PayloadAttestationData(Some(data)) => {
-                self.begin(vec![ShareObject::PayloadAttestation(data)], out)?;
+                self.begin(vec![Signable::PayloadAttestation(data)], out)?;
             }
             Input::PayloadAttestationData(None) => self.end_duty(End::NotSelected, out),
             Input::ObjectsSigned(results) => self.on_signed(&results, out)?,
@@ -69,7 +69,7 @@ impl SignOnly {
     /// Begins or restarts the duty with the messages to sign (`objects`), and requests our partial signature
     /// for each one that we have not signed yet. At most [`MAX_PREFERENCES`] different proposer preferences
     /// are signed.
-    fn begin(&mut self, objects: Vec<ShareObject>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    fn begin(&mut self, objects: Vec<Signable>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let is_payload_attestation = self.duty.role == BeaconRole::PayloadAttester;
         if is_payload_attestation && (self.begun || self.ended) {
             return Err(RefusalCode::DutyAlreadyPassed.into());
@@ -104,7 +104,7 @@ impl SignOnly {
     /// signature type.
     fn on_signed(
         &mut self,
-        results: &[(ShareObject, Result<SignatureBytes, Withheld>)],
+        results: &[(Signable, Result<SignatureBytes, Withheld>)],
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
         let signer = self.setup.committee.own();
@@ -214,12 +214,12 @@ impl SignOnly {
         kind: PartialSignatureType,
         id: SignatureId,
         signature: SignatureBytes,
-    ) -> Option<SignedShareObject> {
+    ) -> Option<SignedDutyMessage> {
         let asked = self.asked.iter().find(|asked| asked.id == id && asked.kind == kind)?;
         if !self.submitted.insert(id) {
             return None;
         }
-        Some(SignedShareObject { id, object: asked.object.clone(), signature })
+        Some(SignedDutyMessage { id, object: asked.object.clone(), signature })
     }
 
     /// Handles the beacon nodes' response to a submission. The response for a payload attestation or proposer

@@ -5,7 +5,7 @@ use std::sync::{Arc, LazyLock};
 use duty::collector::Collector;
 use duty::runner::{
     Candidate as Selected, Domains, DutySpec, Fetch, Fetched, PreviousDuty, Progress, ProposalForm, Runner,
-    RunnerSetup, Selection, ShareObject, ShareRequest, Submission, ValueCheckContext,
+    RunnerSetup, Selection, ShareRequest, Signable, Submission, ValueCheckContext,
 };
 use duty::{CommonSetup, Effect, Input, Milestone, Stage};
 use qbft::{CUT_OFF_ROUND, Committee, Controller};
@@ -85,26 +85,26 @@ fn answer(fetch: &Fetch, fork: BeaconFork, own: Own, rng: &mut Rng) -> Option<Fe
 }
 
 /// What a validator does once in a slot.
-fn subject(object: &ShareObject) -> (&'static str, u64) {
+fn subject(object: &Signable) -> (&'static str, u64) {
     match object {
-        ShareObject::Randao(_) => ("randao", 0),
-        ShareObject::Block(_) => ("block", 0),
-        ShareObject::SlotSelection(_) => ("slot selection", 0),
-        ShareObject::SyncSelection(data) => ("sync selection", data.subcommittee_index),
-        ShareObject::Aggregate(_) => ("aggregate", 0),
-        ShareObject::Contribution(signed) => (
+        Signable::Randao(_) => ("randao", 0),
+        Signable::Block(_) => ("block", 0),
+        Signable::SlotSelection(_) => ("slot selection", 0),
+        Signable::SyncSelection(data) => ("sync selection", data.subcommittee_index),
+        Signable::Aggregate(_) => ("aggregate", 0),
+        Signable::Contribution(signed) => (
             "contribution",
             match signed.as_ref() {
                 AnyContributionAndProof::Mainnet(signed) => signed.contribution.subcommittee_index,
                 AnyContributionAndProof::Minimal(signed) => signed.contribution.subcommittee_index,
             },
         ),
-        ShareObject::Registration(_) => ("registration", 0),
-        ShareObject::Exit(_) => ("exit", 0),
-        ShareObject::Envelope(_) => ("envelope", 0),
-        ShareObject::PayloadAttestation(_) => ("payload attestation", 0),
-        ShareObject::Preferences(_) => ("preferences", 0),
-        ShareObject::RequestAuth(_) => ("request authorisation", 0),
+        Signable::Registration(_) => ("registration", 0),
+        Signable::Exit(_) => ("exit", 0),
+        Signable::Envelope(_) => ("envelope", 0),
+        Signable::PayloadAttestation(_) => ("payload attestation", 0),
+        Signable::Preferences(_) => ("preferences", 0),
+        Signable::RequestAuth(_) => ("request authorisation", 0),
     }
 }
 

@@ -1,6 +1,6 @@
 //! Proposals and aggregates at a slot of Gloas.
 
-use duty::runner::{AggregateObject, ShareObject, Submission};
+use duty::runner::{AggregateObject, Signable, Submission};
 use duty::{End, FailureReason, Input, Stage};
 use types::beacon::{ProposedBlock, SignedProposal};
 use types::preset::ByPreset;
@@ -86,8 +86,8 @@ fn a_proposers_bundle_holds_the_block_and_at_most_the_envelope() {
     let conducts = [Conduct::Honest, Conduct::Refusing, Conduct::Refusing, Conduct::Honest];
     let mut world = run(3, &GLOAS_PROPOSAL, &conducts, 1);
     let request = world.nodes[1].post_requests[0].clone();
-    assert!(matches!(request.tasks[0].object, ShareObject::Block(_)));
-    assert!(matches!(request.tasks[1].object, ShareObject::Envelope(_)));
+    assert!(matches!(request.tasks[0].object, Signable::Block(_)));
+    assert!(matches!(request.tasks[1].object, Signable::Envelope(_)));
     let roots: Vec<Root> = request
         .tasks
         .iter()
@@ -128,7 +128,7 @@ fn aggregates_are_signed_under_their_progressive_root() {
         for submission in &world.nodes[0].objects {
             let Submission::Objects(objects) = submission else { panic!() };
             for object in objects {
-                if let ShareObject::Aggregate(aggregate) = &object.object {
+                if let Signable::Aggregate(aggregate) = &object.object {
                     let AggregateObject::Gloas(gloas) = aggregate else { panic!("{aggregate:?}") };
                     let bytes = gloas.as_ssz_bytes();
                     let electra = types::beacon::AnyAggregateAndProof::from_ssz_bytes(

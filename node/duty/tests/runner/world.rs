@@ -8,7 +8,7 @@ use crypto::bls::{SecretKey, Signature, sign, verify};
 use crypto::threshold::CoefficientCache;
 use duty::runner::{
     Candidate, Domains, DutySpec, Fetch, Fetched, PreviousDuty, Progress, ProposalForm, Runner, RunnerSetup,
-    Selection, ShareObject, ShareRequest, Submission, ValueCheckContext,
+    Selection, ShareRequest, Signable, Submission, ValueCheckContext,
 };
 use duty::{CommitteeKeys, CommonSetup, Effect, Input, Outcome, Stage, SubmitError, Withheld, recombine};
 use qbft::{CUT_OFF_ROUND, Committee, RoundRobin};
@@ -317,7 +317,7 @@ impl World {
             if node.conduct == Conduct::Watching {
                 return Err(Withheld::Doppelganger);
             }
-            let is_envelope = matches!(task.object, ShareObject::Envelope(_));
+            let is_envelope = matches!(task.object, Signable::Envelope(_));
             let refuses = refuses || (is_envelope && node.conduct == Conduct::NoEnvelopes);
             if refuses { Err(Withheld::Refused) } else { Ok(sign(&node.shares[&task.validator], root)) }
         };

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use beacon::{BeaconError, Call, PayloadFacts};
 use duty::collector::SignatureId;
-use duty::runner::{AggregateObject, ShareObject, SignedShareObject, Submission};
+use duty::runner::{AggregateObject, Signable, SignedDutyMessage, Submission};
 use duty::{Input, SubmitError};
 use types::beacon::SignedVoluntaryExit;
 use types::beacon::gloas::payload_attestation::PayloadAttestationMessage;
@@ -85,34 +85,34 @@ pub(crate) async fn submit(
 async fn submit_objects(
     context: &Context,
     slot: Slot,
-    objects: Vec<SignedShareObject>,
+    objects: Vec<SignedDutyMessage>,
 ) -> Result<Refused, BeaconError> {
     let rules = context.clock.rules();
     let fork = rules.beacon.fork_at(rules.network.epoch_of(slot));
     let (mut aggregates, mut contributions) = (Vec::new(), Vec::new());
     let (mut preferences, mut registrations) = (Vec::new(), Vec::new());
     let mut payload_attestations = Vec::new();
-    for SignedShareObject { id: SignatureId { validator, .. }, object, signature } in objects {
+    for SignedDutyMessage { id: SignatureId { validator, .. }, object, signature } in objects {
         match object {
-            ShareObject::Aggregate(aggregate) => aggregates.push(match aggregate {
+            Signable::Aggregate(aggregate) => aggregates.push(match aggregate {
                 AggregateObject::Phase0(message) => message.sign(signature),
                 AggregateObject::Electra(message) => message.sign(signature),
                 AggregateObject::Gloas(message) => message.sign(signature),
             }),
-            ShareObject::Contribution(message) => contributions.push(message.sign(signature)),
-            ShareObject::Registration(message) => {
+            Signable::Contribution(message) => contributions.push(message.sign(signature)),
+            Signable::Registration(message) => {
                 let signed = message.sign(signature);
                 context.registrations.insert(signed);
                 registrations.push(signed);
             }
-            ShareObject::PayloadAttestation(data) => {
+            Signable::PayloadAttestation(data) => {
                 payload_attestations.push(PayloadAttestationMessage {
                     validator_index: validator,
                     data,
                     signature,
                 });
             }
-            ShareObject::Preferences(message) => {
+            Signable::Preferences(message) => {
                 let signed = message.sign(signature);
                 if context.preferences.insert(signed) {
                     let duty = (validator, BeaconRole::ProposerPreferences);
@@ -120,15 +120,15 @@ async fn submit_objects(
                 }
                 preferences.push(signed);
             }
-            ShareObject::RequestAuth(message) => context.store_auth(validator, &message.sign(signature)),
-            ShareObject::Exit(message) => submit_exit(context, slot, &message.sign(signature)).await?,
+            Signable::RequestAuth(message) => context.store_auth(validator, &message.sign(signature)),
+            Signable::Exit(message) => submit_exit(context, slot, &message.sign(signature)).await?,
             // These signatures are never submitted on their own. They only become part of a block, an
             // execution payload or an aggregate.
-            ShareObject::Randao(_)
-            | ShareObject::Block(_)
-            | ShareObject::SlotSelection(_)
-            | ShareObject::SyncSelection(_)
-            | ShareObject::Envelope(_) => {}
+            Signable::Randao(_)
+            | Signable::Block(_)
+            | Signable::SlotSelection(_)
+            | Signable::SyncSelection(_)
+            | Signable::Envelope(_) => {}
         }
     }
     if !aggregates.iter().all(|aggregate| aggregate.fits(fork)) {

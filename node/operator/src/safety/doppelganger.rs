@@ -29,7 +29,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, MutexGuard};
 
 use common::sync::Mutex;
-use duty::runner::ShareObject;
+use duty::runner::Signable;
 use sha2::{Digest, Sha256};
 use types::{BeaconRole, Epoch, Root, ValidatorIndex};
 
@@ -82,20 +82,18 @@ impl ValidatorCheck {
 
 /// Returns the duty role of a message to be signed (`object`) if doppelganger protection withholds its
 /// signature until the validator has passed the check. Returns `None` for messages that are never withheld.
-pub(crate) const fn withheld_role(object: &ShareObject) -> Option<BeaconRole> {
+pub(crate) const fn withheld_role(object: &Signable) -> Option<BeaconRole> {
     match object {
-        ShareObject::Randao(_) | ShareObject::Block(_) | ShareObject::Envelope(_) => {
-            Some(BeaconRole::Proposer)
-        }
-        ShareObject::Aggregate(_) => Some(BeaconRole::Aggregator),
-        ShareObject::SlotSelection(_)
-        | ShareObject::SyncSelection(_)
-        | ShareObject::Contribution(_)
-        | ShareObject::Registration(_)
-        | ShareObject::Exit(_)
-        | ShareObject::PayloadAttestation(_)
-        | ShareObject::Preferences(_)
-        | ShareObject::RequestAuth(_) => None,
+        Signable::Randao(_) | Signable::Block(_) | Signable::Envelope(_) => Some(BeaconRole::Proposer),
+        Signable::Aggregate(_) => Some(BeaconRole::Aggregator),
+        Signable::SlotSelection(_)
+        | Signable::SyncSelection(_)
+        | Signable::Contribution(_)
+        | Signable::Registration(_)
+        | Signable::Exit(_)
+        | Signable::PayloadAttestation(_)
+        | Signable::Preferences(_)
+        | Signable::RequestAuth(_) => None,
     }
 }
 
@@ -484,7 +482,7 @@ mod tests {
 
     #[test]
     fn selection_proofs_are_signed_under_observation() {
-        assert_eq!(withheld_role(&ShareObject::SlotSelection(types::Slot(1))), None);
+        assert_eq!(withheld_role(&Signable::SlotSelection(types::Slot(1))), None);
     }
 
     #[test]

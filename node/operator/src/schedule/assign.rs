@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use duty::runner::{
-    Domains, DutySpec, PreviousDuty, ProposalForm, RunnerSetup, ShareObject, SpecSelection, ValueCheckContext,
+    Domains, DutySpec, PreviousDuty, ProposalForm, RunnerSetup, Signable, SpecSelection, ValueCheckContext,
 };
 use duty::sign_only::{self, SignOnly};
 use duty::{AttestationIndex, CommitteeKeys, CommitteeRunner, CommonSetup, Refusal, Runner, Setup};
@@ -155,9 +155,9 @@ impl RunnerFactory<'_> {
             keys: Arc::clone(&keys),
             domains: domains_for(self.rules, network.epoch_of(duty.slot)),
         };
-        let auth = |data| ShareObject::RequestAuth(BuilderRequestAuth { data, slot: duty.slot });
+        let auth = |data| Signable::RequestAuth(BuilderRequestAuth { data, slot: duty.slot });
         let auths = plan.auth_data.iter().filter(|_| preferences.is_some()).cloned().map(auth);
-        let objects = preferences.map(ShareObject::Preferences).into_iter().chain(auths).collect();
+        let objects = preferences.map(Signable::Preferences).into_iter().chain(auths).collect();
         match SignOnly::new(setup, duty.clone(), objects) {
             Ok(runner) => {
                 let runner = DutyRunner::SignOnly(Box::new(runner));

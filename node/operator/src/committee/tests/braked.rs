@@ -1,7 +1,7 @@
 //! The slashing brake: the node follows its committee, and withholds the attestations and blocks of one
 //! owner.
 
-use duty::runner::{ShareObject, ShareRequest, ShareTask};
+use duty::runner::{ShareRequest, ShareTask, Signable};
 use duty::{SignRequest, SigningObject, SigningTask, Stage, Withheld};
 use types::Address;
 use types::beacon::{AttestationData, BeaconBlockHeader};
@@ -80,8 +80,11 @@ async fn withheld(world: &World, validator: ValidatorIndex) -> Vec<Option<Withhe
 
     let [parent_root, state_root, body_root] = [1, 2, 3].map(Root::repeat_byte);
     let header = BeaconBlockHeader { slot, proposer_index: validator, parent_root, state_root, body_root };
-    let tasks = [ShareObject::Block(header), ShareObject::Randao(data.target.epoch)]
-        .map(|object| ShareTask { public_key: signers[&validator].validator, validator, object });
+    let tasks = [Signable::Block(header), Signable::Randao(data.target.epoch)].map(|object| ShareTask {
+        public_key: signers[&validator].validator,
+        validator,
+        object,
+    });
     let others =
         signer.sign_objects((signers, ShareRequest { stage: Stage::Post, slot, tasks: tasks.into() }));
     votes.iter().map(|one| one.signature).chain(others.await).map(Result::err).collect()

@@ -3,7 +3,7 @@
 
 use beacon::{Validator, ValidatorStatus};
 use duty::collector::SignatureId;
-use duty::runner::{ShareObject, SignedShareObject, Submission};
+use duty::runner::{Signable, SignedDutyMessage, Submission};
 use registry::{BlockRef, ExitRequest};
 use types::beacon::VoluntaryExit;
 
@@ -110,9 +110,9 @@ async fn is_taken(world: &World, meanwhile: impl Future<Output = ()>) -> bool {
         role: RunnerRole::VoluntaryExit,
         validator: Some(VALIDATOR),
     };
-    let exit = SignedShareObject {
+    let exit = SignedDutyMessage {
         id: SignatureId { validator: VALIDATOR, root: Root::ZERO },
-        object: ShareObject::Exit(VoluntaryExit { epoch: Epoch(1), validator_index: VALIDATOR }),
+        object: Signable::Exit(VoluntaryExit { epoch: Epoch(1), validator_index: VALIDATOR }),
         signature: types::SignatureBytes([1; 96]),
     };
     let (answers, ()) =

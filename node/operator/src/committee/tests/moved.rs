@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use duty::Withheld;
-use duty::runner::{ShareObject, ShareRequest, ShareTask};
+use duty::runner::{ShareRequest, ShareTask, Signable};
 use registry::{BlockRef, Move};
 use types::beacon::BeaconBlockHeader;
 
@@ -28,7 +28,7 @@ async fn propose(world: &World) -> Result<(), Withheld> {
     let [parent_root, state_root, body_root] = [1, 2, 3].map(Root::repeat_byte);
     let header =
         BeaconBlockHeader { slot: world.slot, proposer_index: VALIDATOR, parent_root, state_root, body_root };
-    let task = ShareTask { public_key: public(50), validator: VALIDATOR, object: ShareObject::Block(header) };
+    let task = ShareTask { public_key: public(50), validator: VALIDATOR, object: Signable::Block(header) };
     let request = ShareRequest { stage: duty::Stage::Post, slot: world.slot, tasks: vec![task] };
     let signers = Arc::new(HashMap::from([(VALIDATOR, share(world.own))]));
     world.context.signer.sign_objects((signers, request)).await.remove(0).map(|_| ())

@@ -1,7 +1,7 @@
 //! A registry that is too old: the node follows its committee, and signs nothing that a validator's next
 //! operators may sign too.
 
-use duty::runner::{ShareObject, ShareRequest, ShareTask};
+use duty::runner::{ShareRequest, ShareTask, Signable};
 use duty::{Stage, Withheld};
 use types::beacon::BeaconBlockHeader;
 
@@ -39,7 +39,7 @@ async fn a_block_is_of_its_own_slot_whatever_the_duty() {
     let [parent_root, state_root, body_root] = [1, 2, 3].map(Root::repeat_byte);
     let header =
         BeaconBlockHeader { slot: world.slot, proposer_index: VALIDATOR, parent_root, state_root, body_root };
-    let task = ShareTask { public_key: public(50), validator: VALIDATOR, object: ShareObject::Block(header) };
+    let task = ShareTask { public_key: public(50), validator: VALIDATOR, object: Signable::Block(header) };
     let request = ShareRequest { stage: Stage::Post, slot: before, tasks: vec![task] };
     let signers = Arc::new(HashMap::from([(VALIDATOR, share(world.own))]));
     let signed = world.context.signer.sign_objects((signers, request)).await;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use duty::Stage;
 use duty::collector::SignatureId;
-use duty::runner::ShareObject;
+use duty::runner::Signable;
 use journal::Outcome;
 use types::beacon::gloas::preferences::ProposerPreferences;
 use types::{Address, SignatureBytes, TreeHash, signing};
@@ -40,7 +40,7 @@ async fn signed(world: &mut World) -> Option<Root> {
     let Some(Input::ObjectsSigned(answers)) = answer_within(world, Duration::from_secs(5)).await else {
         return None;
     };
-    let [(ShareObject::Preferences(preferences), Ok(_))] = answers.as_slice() else { panic!("{answers:?}") };
+    let [(Signable::Preferences(preferences), Ok(_))] = answers.as_slice() else { panic!("{answers:?}") };
     Some(preferences.dependent_root)
 }
 

@@ -1,7 +1,7 @@
 //! What a beacon node may miss or forget is told again.
 
 use duty::collector::SignatureId;
-use duty::runner::{ShareObject, SignedShareObject, Submission};
+use duty::runner::{Signable, SignedDutyMessage, Submission};
 use test_support::beacon_node::Answer;
 use types::beacon::gloas::preferences::ProposerPreferences;
 use types::{Address, SignatureBytes};
@@ -22,7 +22,7 @@ async fn preferences_are_offered_until_they_are_taken_and_again_to_a_node_that_m
     let world = World::on(chain_of(&TO_GLOAS), &node.url, DoppelgangerWatch::default()).await;
     world.context.beacon.chain().await.unwrap();
     let slot = world.slot.saturating_add(1_000);
-    let object = ShareObject::Preferences(ProposerPreferences {
+    let object = Signable::Preferences(ProposerPreferences {
         dependent_root: Root::repeat_byte(1),
         proposal_slot: slot,
         validator_index: VALIDATOR,
@@ -31,7 +31,7 @@ async fn preferences_are_offered_until_they_are_taken_and_again_to_a_node_that_m
     });
     let scope =
         Scope { slot, committee: id(), role: RunnerRole::ProposerPreferences, validator: Some(VALIDATOR) };
-    let signed = SignedShareObject {
+    let signed = SignedDutyMessage {
         id: SignatureId { validator: VALIDATOR, root: Root::ZERO },
         object,
         signature: SignatureBytes([1; 96]),

@@ -2,7 +2,7 @@
 
 use duty::SubmitError;
 use duty::collector::SignatureId;
-use duty::runner::{AggregateObject, ShareObject, SignedShareObject, Submission};
+use duty::runner::{AggregateObject, Signable, SignedDutyMessage, Submission};
 use types::beacon::{
     AggregateAndProof, AggregateAndProofElectra, AnyAggregateAndProof, Attestation, AttestationData,
     AttestationElectra,
@@ -42,8 +42,7 @@ async fn submitted(world: &World, aggregate: AggregateObject) -> Result<(), Subm
     let scope =
         Scope { slot: world.slot, committee: id(), role: RunnerRole::Aggregator, validator: Some(VALIDATOR) };
     let slot = SignatureId { validator: VALIDATOR, root: Root::repeat_byte(1) };
-    let object =
-        SignedShareObject { id: slot, object: ShareObject::Aggregate(aggregate), signature: SIGNATURE };
+    let object = SignedDutyMessage { id: slot, object: Signable::Aggregate(aggregate), signature: SIGNATURE };
     let answers = submit(&world.context, scope, Submission::Objects(vec![object])).await;
     assert_eq!(answers.len(), 1);
     answers[0].1
@@ -80,7 +79,7 @@ async fn a_registration_fails_at_a_relay_and_not_for_want_of_one() {
         };
         let slot = SignatureId { validator: VALIDATOR, root: Root::ZERO };
         let object =
-            SignedShareObject { id: slot, object: ShareObject::Registration(message), signature: SIGNATURE };
+            SignedDutyMessage { id: slot, object: Signable::Registration(message), signature: SIGNATURE };
         let answers = submit(&world.context, scope, Submission::Objects(vec![object])).await;
         assert_eq!((answers[0].1, node.seen(path).len()), (expected, 1), "{words}");
     }

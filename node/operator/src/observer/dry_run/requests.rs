@@ -10,7 +10,7 @@
 use std::time::Duration;
 
 use beacon::{BeaconError, BlockRequest};
-use duty::runner::{AggregateObject, ShareObject, ShareTask};
+use duty::runner::{AggregateObject, ShareTask, Signable};
 use duty::{FailureReason, LocalAttestationData};
 use journal::DutyRole;
 use tokio::time::{Instant, timeout};
@@ -195,14 +195,14 @@ impl DryRunTask {
 /// Returns the beacon node request for the aggregate or sync contribution that `task` signs, or `None` if it
 /// signs anything else.
 fn aggregate_request(task: &ShareTask, plan: &DutyPlan) -> Option<AggregateRequest> {
-    if let ShareObject::Contribution(signed) = &task.object {
+    if let Signable::Contribution(signed) = &task.object {
         let subcommittee = match &**signed {
             Mainnet(one) => one.contribution.subcommittee_index,
             Minimal(one) => one.contribution.subcommittee_index,
         };
         return Some(AggregateRequest::Contribution(task.object.head()?, subcommittee));
     }
-    let ShareObject::Aggregate(aggregate) = &task.object else { return None };
+    let Signable::Aggregate(aggregate) = &task.object else { return None };
     let mut candidates = plan.candidates.iter();
     let duty = candidates
         .find(|duty| duty.role == BeaconRole::Aggregator && duty.validator_index == task.validator)?;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use duty::collector::SignatureId;
-use duty::runner::{ShareObject, Submission};
+use duty::runner::{Signable, Submission};
 use duty::{CommitteeSubmission, FailureReason, SignedObject, SigningObject};
 use types::beacon::AnyProposedBlock;
 use types::{
@@ -75,7 +75,7 @@ fn a_whole_attestation_clears_a_validator_and_a_sync_message_does_not() {
 #[test]
 fn a_block_is_withheld_under_observation_and_a_whole_one_clears_its_validator() {
     let block = AnyProposedBlock::decode(PresetName::Mainnet, DataVersion::Capella, BLOCK).unwrap();
-    assert_eq!(withheld_role(&ShareObject::Block(block.header())), Some(BeaconRole::Proposer));
+    assert_eq!(withheld_role(&Signable::Block(block.header())), Some(BeaconRole::Proposer));
     let (watch, proposal) = (watching(), Box::new(block.clone().sign(SignatureBytes([1; 96]))));
     let slot = SignatureId { validator: OWN, root: Root::ZERO };
     watch.mark_proposer_safe(&Submission::Block { id: slot, proposal, decided: Box::new(block) });

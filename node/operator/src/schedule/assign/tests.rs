@@ -8,7 +8,7 @@ use crypto::bls::{PublicKey, SecretKey, Signature, verify};
 use crypto::rsa::OperatorPrivateKey;
 use crypto::shamir::split;
 use crypto::threshold::CoefficientCache;
-use duty::runner::{Aggregate, AggregateObject, Fetch, Fetched, ShareObject, Submission};
+use duty::runner::{Aggregate, AggregateObject, Fetch, Fetched, Signable, Submission};
 use duty::{Effect, End, Input, Outcome, ValidatorKeys, recombine};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
@@ -248,7 +248,7 @@ impl World {
     }
 
     /// What an operator submitted beside blocks; each is signed by its validator in the domain of the chain.
-    fn objects(&self, place: usize) -> Vec<(ValidatorIndex, ShareObject)> {
+    fn objects(&self, place: usize) -> Vec<(ValidatorIndex, Signable)> {
         let mut all = Vec::new();
         for submission in &self.operators[place].submitted {
             let Submission::Objects(objects) = submission else { continue };
@@ -354,28 +354,28 @@ fn assert_aggregated(world: &World) {
         let objects = world.objects(place);
         let aggregators: Vec<_> = objects
             .iter()
-            .filter(|(_, object)| matches!(object, ShareObject::Aggregate(AggregateObject::Electra(_))))
+            .filter(|(_, object)| matches!(object, Signable::Aggregate(AggregateObject::Electra(_))))
             .map(|(validator, _)| validator.get())
             .collect();
         let mut subcommittees: Vec<_> = objects
             .iter()
             .filter_map(|(validator, object)| match object {
-                ShareObject::Contribution(signed) => {
+                Signable::Contribution(signed) => {
                     assert_eq!(validator.get(), 18);
                     let ByPreset::Minimal(signed) = signed.as_ref() else { panic!("minimal") };
                     Some(signed.contribution.subcommittee_index)
                 }
-                ShareObject::Randao(_)
-                | ShareObject::Block(_)
-                | ShareObject::SlotSelection(_)
-                | ShareObject::SyncSelection(_)
-                | ShareObject::Aggregate(_)
-                | ShareObject::Registration(_)
-                | ShareObject::Exit(_)
-                | ShareObject::Envelope(_)
-                | ShareObject::PayloadAttestation(_)
-                | ShareObject::Preferences(_)
-                | ShareObject::RequestAuth(_) => None,
+                Signable::Randao(_)
+                | Signable::Block(_)
+                | Signable::SlotSelection(_)
+                | Signable::SyncSelection(_)
+                | Signable::Aggregate(_)
+                | Signable::Registration(_)
+                | Signable::Exit(_)
+                | Signable::Envelope(_)
+                | Signable::PayloadAttestation(_)
+                | Signable::Preferences(_)
+                | Signable::RequestAuth(_) => None,
             })
             .collect();
         subcommittees.sort_unstable();
@@ -415,7 +415,7 @@ async fn a_registration_needs_no_consensus() {
     };
     world.run(|| DutyPlan { registrations: vec![(duty.clone(), registration)], ..DutyPlan::default() }).await;
     world.assert_all_submitted(1);
-    assert_eq!(world.objects(3), [(ValidatorIndex(17), ShareObject::Registration(registration))]);
+    assert_eq!(world.objects(3), [(ValidatorIndex(17), Signable::Registration(registration))]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -430,7 +430,7 @@ async fn an_exit_is_signed_by_those_who_wrote_the_request_down() {
     world.run(|| DutyPlan { exits: vec![(duty.clone(), exit)], ..DutyPlan::default() }).await;
     // The fourth does not sign it, and hands in what the others signed.
     world.assert_all_submitted(1);
-    assert_eq!(world.objects(3), [(ValidatorIndex(17), ShareObject::Exit(exit))]);
+    assert_eq!(world.objects(3), [(ValidatorIndex(17), Signable::Exit(exit))]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -440,7 +440,7 @@ async fn a_payload_attestation_is_signed_as_it_was_seen() {
     world.run(|| DutyPlan { payload_attestations: vec![duty.clone()], ..DutyPlan::default() }).await;
     world.assert_all_submitted(1);
     let seen = world.seen.unwrap();
-    assert_eq!(world.objects(3), [(ValidatorIndex(17), ShareObject::PayloadAttestation(seen))]);
+    assert_eq!(world.objects(3), [(ValidatorIndex(17), Signable::PayloadAttestation(seen))]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -467,5 +467,5 @@ async fn wishes_to_builders_are_signed_for_the_slot_of_the_proposal() {
     };
     world.run(|| DutyPlan { preferences: vec![(duty.clone(), preferences)], ..DutyPlan::default() }).await;
     world.assert_all_submitted(1);
-    assert_eq!(world.objects(3), [(ValidatorIndex(17), ShareObject::Preferences(preferences))]);
+    assert_eq!(world.objects(3), [(ValidatorIndex(17), Signable::Preferences(preferences))]);
 }

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use duty::Withheld;
-use duty::runner::{AggregateObject, ShareObject, ShareTask};
+use duty::runner::{AggregateObject, ShareTask, Signable};
 use types::Slot;
 use vault::{BlockRequest, Object, ObjectRequest, Vault};
 
@@ -41,13 +41,13 @@ impl Signer {
         let mut moved = Vec::new();
         for (signers, request) in &requests {
             let is_held = |task: &&ShareTask| {
-                matches!(&task.object, ShareObject::Block(header)
+                matches!(&task.object, Signable::Block(header)
                     if !self.may_sign_after_move(signers.get(&task.validator), header.slot, None))
             };
             moved.extend(request.tasks.iter().filter(is_held).map(|task| task.validator));
         }
         let withheld = move |task: &ShareTask, duty: Slot| {
-            if matches!(task.object, ShareObject::Block(_)) && signer.is_owner_paused(&task.public_key) {
+            if matches!(task.object, Signable::Block(_)) && signer.is_owner_paused(&task.public_key) {
                 return Some(Withheld::SlashingBrake);
             }
             if task.object.head().is_some_and(|head| unverified.contains(&head)) {
@@ -56,12 +56,12 @@ impl Signer {
             // Sign a block only if our copy of the SSV registry is fresh enough to show that the validator is
             // still ours. The decided block may have a later slot than its duty, so check for the later of
             // the two slots.
-            if let ShareObject::Block(header) = &task.object
+            if let Signable::Block(header) = &task.object
                 && !signer.freshness.covers_validator(duty.max(header.slot), &task.public_key)
             {
                 return Some(Withheld::RegistryTooOld);
             }
-            if matches!(task.object, ShareObject::Block(_)) && moved.contains(&task.validator) {
+            if matches!(task.object, Signable::Block(_)) && moved.contains(&task.validator) {
                 return Some(Withheld::HeldAfterMove);
             }
             let is_held_back = withheld_role(&task.object).is_some() && !signer.watch.is_safe(task.validator);
@@ -97,7 +97,7 @@ fn sign_with_vault(
         let Some(signer) = signers.get(&task.validator).copied() else { continue };
         if let Some(why) = withheld(task, slot) {
             answer(position, Err(why));
-        } else if let ShareObject::Block(header) = &task.object {
+        } else if let Signable::Block(header) = &task.object {
             block_positions.push(position);
             blocks.push(BlockRequest { signer, header: *header });
         } else if let Some(object) = to_vault_object(&task.object) {
@@ -123,23 +123,23 @@ fn sign_blocks(vault: &Vault, now: Slot, blocks: &[BlockRequest]) -> Vec<VaultRe
 
 /// Converts an object to be signed, such as a RANDAO reveal or an exit, to the key vault's type. Returns
 /// `None` for a block, which must go through [`sign_blocks`].
-fn to_vault_object(object: &ShareObject) -> Option<Object> {
+fn to_vault_object(object: &Signable) -> Option<Object> {
     Some(match object {
-        ShareObject::Block(_) => return None,
-        ShareObject::Randao(epoch) => Object::Randao(*epoch),
-        ShareObject::SlotSelection(slot) => Object::SlotSelection(*slot),
-        ShareObject::SyncSelection(data) => Object::SyncSelection(*data),
-        ShareObject::Aggregate(aggregate) => match aggregate.clone() {
+        Signable::Block(_) => return None,
+        Signable::Randao(epoch) => Object::Randao(*epoch),
+        Signable::SlotSelection(slot) => Object::SlotSelection(*slot),
+        Signable::SyncSelection(data) => Object::SyncSelection(*data),
+        Signable::Aggregate(aggregate) => match aggregate.clone() {
             AggregateObject::Phase0(aggregate) => Object::Aggregate(aggregate),
             AggregateObject::Electra(aggregate) => Object::AggregateElectra(aggregate),
             AggregateObject::Gloas(aggregate) => Object::AggregateGloas(aggregate),
         },
-        ShareObject::Envelope(envelope) => Object::Envelope(*envelope),
-        ShareObject::PayloadAttestation(data) => Object::PayloadAttestation(*data),
-        ShareObject::Preferences(preferences) => Object::Preferences(*preferences),
-        ShareObject::RequestAuth(auth) => Object::RequestAuth(auth.clone()),
-        ShareObject::Contribution(contribution) => Object::Contribution(contribution.clone()),
-        ShareObject::Registration(registration) => Object::Registration(*registration),
-        ShareObject::Exit(exit) => Object::Exit(*exit),
+        Signable::Envelope(envelope) => Object::Envelope(*envelope),
+        Signable::PayloadAttestation(data) => Object::PayloadAttestation(*data),
+        Signable::Preferences(preferences) => Object::Preferences(*preferences),
+        Signable::RequestAuth(auth) => Object::RequestAuth(auth.clone()),
+        Signable::Contribution(contribution) => Object::Contribution(contribution.clone()),
+        Signable::Registration(registration) => Object::Registration(*registration),
+        Signable::Exit(exit) => Object::Exit(*exit),
     })
 }
