@@ -21,7 +21,7 @@ use common::sync::Mutex;
 use common::time::unix_seconds;
 use contracts_abi::ClusterRef;
 use contracts_abi::view::accounting::DeclaredFee;
-use operator::{Selected, Selection};
+use operator::{SelectedValidators, Selection};
 use registry::{Action, Activity, ValidatorRow, ValidatorSet};
 use staking::chain::{self, ChainError, Funds, OperatorTerms};
 use types::{Address, NetworkRules, OperatorId};
@@ -87,7 +87,7 @@ struct Accounts {
 #[derive(Clone, Default)]
 pub struct Accounting {
     accounts: Arc<Mutex<Accounts>>,
-    selected: Arc<Mutex<Selected>>,
+    selected: Arc<Mutex<SelectedValidators>>,
 }
 
 impl Accounting {

@@ -15,7 +15,7 @@ use types::{CommitteeId, OperatorId, PublicKeyBytes};
 use crate::clock::unix_millis;
 use crate::state::condition::Unusable;
 use crate::state::directory::{Committee, Directory, OwnValidator, RegistryEntry};
-use crate::state::selection::{Selected, Selection};
+use crate::state::selection::{SelectedValidators, Selection};
 
 /// Builds successive registry snapshots ([`Directory`]), reusing the parsed keys that have not changed.
 #[derive(Default)]
@@ -30,7 +30,7 @@ pub struct DirectoryBuilder {
     /// The operators of each committee, and how many validators it has.
     sizes: HashMap<CommitteeId, (Vec<OperatorId>, u32)>,
     selection: Selection,
-    selected: Selected,
+    selected: SelectedValidators,
 }
 
 impl DirectoryBuilder {

@@ -55,13 +55,13 @@ impl Selection {
 /// A cache of the validators that match a [`Selection`], updated incrementally from one validator set to the
 /// next.
 #[derive(Default)]
-pub struct Selected {
+pub struct SelectedValidators {
     operator: Option<OperatorId>,
     all: SharedMap<PublicKeyBytes, Arc<ValidatorRow>>,
     rows: BTreeMap<PublicKeyBytes, Arc<ValidatorRow>>,
 }
 
-impl Selected {
+impl SelectedValidators {
     /// Updates the cache to the validator set `set`, and returns the validators that match `selection`,
     /// ordered by key. `selection` must be the same in every call.
     pub fn of(

@@ -21,7 +21,7 @@ use super::epoch_position::EpochPosition;
 use super::foreign_refresh::ForeignStatusRefresh;
 use super::own_refresh::OwnStatusRefresh;
 use super::registry_view::DirectoryView;
-use super::selection::{Selected, Selection};
+use super::selection::{SelectedValidators, Selection};
 use super::sync_membership::SyncMembership;
 use super::validator_statuses::ValidatorStatuses;
 
@@ -244,7 +244,7 @@ fn what_follows_its_changes_is_what_would_be_built_anew() {
     };
     let (mut random, selection) = (StdRng::seed_from_u64(1), Selection::OwnShares);
     let (mut rows, mut builder, mut selected) =
-        (SharedMap::default(), DirectoryBuilder::default(), Selected::default());
+        (SharedMap::default(), DirectoryBuilder::default(), SelectedValidators::default());
     let (view, statuses) = (ArcSwap::<DirectoryView>::default(), ValidatorStatuses::default());
     for round in 0..150_u64 {
         for _ in 0..random.random_range(0..40) {
