@@ -14,7 +14,7 @@ use std::sync::Arc;
 use crypto::bls::{SecretKey, Signature, sign, verify};
 use crypto::threshold::CoefficientCache;
 use duty::runner::{Domains, Signable, SignedDutyMessage, Submission};
-use duty::sign_only::{Setup, SignOnly};
+use duty::sign_only::{Setup, SignOnlyRunner};
 use duty::{CommitteeKeys, Effect, End, FailureReason, Input, SubmitError, recombine};
 use qbft::Committee;
 use rand_chacha::ChaCha20Rng;
@@ -34,7 +34,7 @@ const VALIDATOR: ValidatorIndex = ValidatorIndex(100);
 
 struct Node {
     id: OperatorId,
-    machine: SignOnly,
+    machine: SignOnlyRunner,
     share: SecretKey,
     submitted: Vec<SignedDutyMessage>,
     ends: Vec<End>,
@@ -73,7 +73,7 @@ impl World {
         let setup = |own| setup(own, &operators, &keys);
         let node = |(id, mut shares): (&OperatorId, BTreeMap<ValidatorIndex, SecretKey>)| Node {
             id: *id,
-            machine: SignOnly::new(setup(*id), duty_of(role, public_keys[0]), Vec::new()).unwrap(),
+            machine: SignOnlyRunner::new(setup(*id), duty_of(role, public_keys[0]), Vec::new()).unwrap(),
             share: shares.remove(&VALIDATOR).unwrap(),
             submitted: Vec::new(),
             ends: Vec::new(),
@@ -106,7 +106,7 @@ impl World {
         let operators: Vec<_> = self.nodes.iter().map(|node| node.id).collect();
         let node = &mut self.nodes[place];
         let setup = setup(node.id, &operators, &self.keys);
-        let newer = SignOnly::new(setup, node.machine.duty().clone(), objects).unwrap();
+        let newer = SignOnlyRunner::new(setup, node.machine.duty().clone(), objects).unwrap();
         node.machine.renew(&newer);
         self.feed(place, Input::Begin)
     }
@@ -321,7 +321,7 @@ fn an_object_of_another_duty_is_refused() {
         keys: Arc::clone(&world.keys),
         domains: Domains::default(),
     };
-    assert!(SignOnly::new(setup, setup_of_another_role, Vec::new()).is_err());
+    assert!(SignOnlyRunner::new(setup, setup_of_another_role, Vec::new()).is_err());
 }
 
 #[test]

@@ -80,7 +80,7 @@ struct MessageToSign {
 /// The runner of a duty that only signs, without QBFT consensus: one validator's payload attestation or
 /// proposer preferences.
 #[derive(Debug)]
-pub struct SignOnly {
+pub struct SignOnlyRunner {
     setup: Setup,
     duty: ValidatorDuty,
     id: MessageId,
@@ -106,7 +106,7 @@ pub struct SignOnly {
     is_over: bool,
 }
 
-impl SignOnly {
+impl SignOnlyRunner {
     /// Creates the runner of a payload attestation (`objects` is empty) or of proposer preferences.
     ///
     /// # Errors

@@ -2,7 +2,7 @@
 
 use types::{BeaconRole, MsgType, PartialSignatureType, RefusalCode, SignatureBytes, SignedSsvMessage};
 
-use super::{MAX_PREFERENCES, MessageToSign, SignOnly};
+use super::{MAX_PREFERENCES, MessageToSign, SignOnlyRunner};
 use crate::acceptance::validate_message;
 use crate::answer::{SubmitError, Withheld};
 use crate::bundle;
@@ -22,7 +22,7 @@ const SIGNATURE_TYPES: [PartialSignatureType; 3] = [
     PartialSignatureType::BuilderRequestAuth,
 ];
 
-impl SignOnly {
+impl SignOnlyRunner {
     /// Advances the runner's state machine by one input, and returns the effects that the caller must
     /// perform.
     pub fn step(&mut self, input: Input) -> Step {

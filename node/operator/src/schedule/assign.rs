@@ -6,7 +6,7 @@ use std::sync::Arc;
 use duty::runner::{
     Domains, DutySpec, PreviousDuty, ProposalForm, RunnerSetup, Signable, SpecSelection, ValueCheckContext,
 };
-use duty::sign_only::{self, SignOnly};
+use duty::sign_only::{self, SignOnlyRunner};
 use duty::{AttestationIndex, CommitteeKeys, CommitteeRunner, CommonSetup, Refusal, Runner, Setup};
 use qbft::RoundRobin;
 use types::beacon::gloas::preferences::{BuilderRequestAuth, ProposerPreferences};
@@ -158,7 +158,7 @@ impl RunnerFactory<'_> {
         let auth = |data| Signable::RequestAuth(BuilderRequestAuth { data, slot: duty.slot });
         let auths = plan.auth_data.iter().filter(|_| preferences.is_some()).cloned().map(auth);
         let objects = preferences.map(Signable::Preferences).into_iter().chain(auths).collect();
-        match SignOnly::new(setup, duty.clone(), objects) {
+        match SignOnlyRunner::new(setup, duty.clone(), objects) {
             Ok(runner) => {
                 let runner = DutyRunner::SignOnly(Box::new(runner));
                 assigned.at_once.push(Assignment::new(runner, keys, signers));

@@ -1,7 +1,7 @@
-//! One interface to the three kinds of duty runner: [`CommitteeRunner`], [`SignOnly`] and [`Runner`].
+//! One interface to the three kinds of duty runner: [`CommitteeRunner`], [`SignOnlyRunner`] and [`Runner`].
 
 use duty::runner::DutySpec;
-use duty::sign_only::SignOnly;
+use duty::sign_only::SignOnlyRunner;
 use duty::{CommitteeRunner, Input, Runner, Step};
 use types::beacon::ValidatorRegistration;
 use types::beacon::gloas::preferences::ProposerPreferences;
@@ -12,7 +12,7 @@ pub(crate) enum DutyRunner {
     /// Attestations and sync committee messages of a committee.
     Committee(Box<CommitteeRunner>),
     /// Gloas duties without consensus: payload attestations and proposer preferences.
-    SignOnly(Box<SignOnly>),
+    SignOnly(Box<SignOnlyRunner>),
     /// Block proposals, aggregations, sync committee contributions, validator registrations and exits.
     Other(Box<Runner>),
 }
