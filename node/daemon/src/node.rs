@@ -75,7 +75,7 @@ pub struct Known {
     /// This node's libp2p peer id.
     pub peer_id: String,
     /// The validators that it looks after.
-    pub selection: operator::Selection,
+    pub selection: operator::ValidatorSelection,
     /// The remote signer, if there is one.
     pub signer: Option<Arc<dyn signer::RemoteSigner>>,
     /// Funds and fees.

@@ -63,7 +63,7 @@ pub use state::costs::DutyCost;
 pub use state::directory::{Committee, Directory, OwnValidator};
 pub use state::directory_builder::DirectoryBuilder;
 pub use state::ranks::Rank;
-pub use state::selection::{SelectedValidators, Selection};
+pub use state::selection::{SelectedValidators, ValidatorSelection};
 pub use state::validator_statuses::Statuses;
 
 /// The rules, free of I/O, for the QBFT rounds of a block proposal. They are exported for the model checks in

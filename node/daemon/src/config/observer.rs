@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use operator::Selection;
+use operator::ValidatorSelection;
 use serde::Deserialize;
 use store::DatabaseFile;
 use types::{Address, COMMITTEE_SIZES, CommitteeId, OperatorId};
@@ -48,11 +48,11 @@ impl Observed {
 impl ObserverSection {
     /// The validators that the node looks after. The entries were checked when the configuration was loaded.
     #[must_use]
-    pub fn selection(&self) -> Selection {
+    pub fn selection(&self) -> ValidatorSelection {
         if *self == Self::default() {
-            return Selection::OwnShares;
+            return ValidatorSelection::OwnShares;
         }
-        Selection::Observed {
+        ValidatorSelection::Observed {
             owners: self.owners.iter().flat_map(|text| owner(text)).collect(),
             operators: self.operators.iter().flat_map(|text| operator(text)).collect(),
             clusters: self.clusters.iter().flat_map(|text| cluster(text)).collect(),

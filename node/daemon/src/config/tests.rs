@@ -406,8 +406,11 @@ fn an_observer_needs_no_operator_key_and_takes_none() {
     let loaded =
         with(&[("OBSERVER__OPERATORS", "7, 9"), ("OBSERVER__CLUSTERS", &format!("{owner}:4-1-2-3"))]);
     let clusters = vec![(owner, [1, 2, 3, 4].map(id).into())];
-    let expected =
-        operator::Selection::Observed { owners: [].into(), operators: [id(7), id(9)].into(), clusters };
+    let expected = operator::ValidatorSelection::Observed {
+        owners: [].into(),
+        operators: [id(7), id(9)].into(),
+        clusters,
+    };
     assert_eq!(loaded.unwrap().config.observer.selection(), expected);
     assert!(with(&[("OBSERVER__OWNERS", "")]).unwrap_err().contains("operator.key_file is required"));
     assert!(

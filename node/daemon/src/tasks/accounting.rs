@@ -21,7 +21,7 @@ use common::sync::Mutex;
 use common::time::unix_seconds;
 use contracts_abi::ClusterRef;
 use contracts_abi::view::accounting::DeclaredFee;
-use operator::{SelectedValidators, Selection};
+use operator::{SelectedValidators, ValidatorSelection};
 use registry::{Action, Activity, ValidatorRow, ValidatorSet};
 use staking::chain::{self, ChainError, Funds, OperatorTerms};
 use types::{Address, NetworkRules, OperatorId};
@@ -92,7 +92,7 @@ pub struct Accounting {
 
 impl Accounting {
     /// A node's validators, found without a look at all the others.
-    pub(crate) fn rows(&self, set: &ValidatorSet, selection: &Selection) -> Vec<Arc<ValidatorRow>> {
+    pub(crate) fn rows(&self, set: &ValidatorSet, selection: &ValidatorSelection) -> Vec<Arc<ValidatorRow>> {
         self.selected.lock().of(selection, set).cloned().collect()
     }
 
@@ -100,7 +100,7 @@ impl Accounting {
     pub(crate) fn clusters_of(
         &self,
         set: &ValidatorSet,
-        selection: &Selection,
+        selection: &ValidatorSelection,
     ) -> BTreeMap<ClusterKey, Membership> {
         let mut clusters = BTreeMap::<_, Membership>::new();
         for row in self.rows(set, selection) {
@@ -127,7 +127,7 @@ impl Accounting {
         mut configured: tokio::sync::watch::Receiver<Vec<url::Url>>,
         rules: Arc<NetworkRules>,
         registry: registry::Registry,
-        selection: Selection,
+        selection: ValidatorSelection,
     ) {
         let mut urls = configured.borrow_and_update().clone().into_iter().cycle();
         let (mut client, mut sets) = (None, registry.sets());

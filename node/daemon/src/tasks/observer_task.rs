@@ -7,7 +7,7 @@ use beacon::BeaconNodes;
 use journal::DutyLog;
 use network::{NetworkEvent, NetworkHandle};
 use operator::dry_run::DryRun;
-use operator::{CryptoPool, DirectoryBuilder, Observer, ObserverParts, Overview, Selection};
+use operator::{CryptoPool, DirectoryBuilder, Observer, ObserverParts, Overview, ValidatorSelection};
 use registry::Registry;
 use tokio::sync::{mpsc, watch};
 use tokio::task::spawn_blocking;
@@ -20,7 +20,7 @@ use crate::tasks::schedule_change;
 /// What an observer needs of the rest of the node.
 pub(crate) struct Observing {
     pub chain: Arc<ChainRules>,
-    pub selection: Selection,
+    pub selection: ValidatorSelection,
     pub beacon: BeaconNodes,
     pub network: NetworkHandle,
     pub events: mpsc::Receiver<NetworkEvent>,

@@ -15,7 +15,7 @@ use types::{CommitteeId, OperatorId, PublicKeyBytes};
 use crate::clock::unix_millis;
 use crate::state::condition::Unusable;
 use crate::state::directory::{Committee, Directory, OwnValidator, RegistryEntry};
-use crate::state::selection::{SelectedValidators, Selection};
+use crate::state::selection::{SelectedValidators, ValidatorSelection};
 
 /// Builds successive registry snapshots ([`Directory`]), reusing the parsed keys that have not changed.
 #[derive(Default)]
@@ -29,14 +29,14 @@ pub struct DirectoryBuilder {
     rows: SharedMap<PublicKeyBytes, Arc<ValidatorRow>>,
     /// The operators of each committee, and how many validators it has.
     sizes: HashMap<CommitteeId, (Vec<OperatorId>, u32)>,
-    selection: Selection,
+    selection: ValidatorSelection,
     selected: SelectedValidators,
 }
 
 impl DirectoryBuilder {
     /// Creates a builder whose registry snapshots treat the validators in `selection` as our own.
     #[must_use]
-    pub fn of(selection: Selection) -> Self {
+    pub fn of(selection: ValidatorSelection) -> Self {
         Self { selection, ..Self::default() }
     }
 

@@ -8,7 +8,7 @@ use types::{Address, OperatorId, PublicKeyBytes};
 
 /// The rule that selects the validators which a node operates or observes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub enum Selection {
+pub enum ValidatorSelection {
     /// For an operator's node: selects the validators of which it holds a key share.
     #[default]
     OwnShares,
@@ -23,7 +23,7 @@ pub enum Selection {
     },
 }
 
-impl Selection {
+impl ValidatorSelection {
     /// Returns `true` if the node only observes the selected validators, without performing their duties.
     #[must_use]
     pub const fn is_observer(&self) -> bool {
@@ -52,7 +52,7 @@ impl Selection {
     }
 }
 
-/// A cache of the validators that match a [`Selection`], updated incrementally from one validator set to the
+/// A cache of the validators that match a [`ValidatorSelection`], updated incrementally from one validator set to the
 /// next.
 #[derive(Default)]
 pub struct SelectedValidators {
@@ -66,7 +66,7 @@ impl SelectedValidators {
     /// ordered by key. `selection` must be the same in every call.
     pub fn of(
         &mut self,
-        selection: &Selection,
+        selection: &ValidatorSelection,
         set: &ValidatorSet,
     ) -> impl Iterator<Item = &Arc<ValidatorRow>> {
         if self.operator != set.own_operator {

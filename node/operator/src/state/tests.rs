@@ -21,7 +21,7 @@ use super::epoch_position::EpochPosition;
 use super::foreign_refresh::ForeignStatusRefresh;
 use super::own_refresh::OwnStatusRefresh;
 use super::registry_view::DirectoryView;
-use super::selection::{SelectedValidators, Selection};
+use super::selection::{SelectedValidators, ValidatorSelection};
 use super::sync_membership::SyncMembership;
 use super::validator_statuses::ValidatorStatuses;
 
@@ -242,7 +242,7 @@ fn what_follows_its_changes_is_what_would_be_built_anew() {
         (key.0[8], key.0[16]) = (u8::from(number >= 200), u8::from(number >= 200));
         key
     };
-    let (mut random, selection) = (StdRng::seed_from_u64(1), Selection::OwnShares);
+    let (mut random, selection) = (StdRng::seed_from_u64(1), ValidatorSelection::OwnShares);
     let (mut rows, mut builder, mut selected) =
         (SharedMap::default(), DirectoryBuilder::default(), SelectedValidators::default());
     let (view, statuses) = (ArcSwap::<DirectoryView>::default(), ValidatorStatuses::default());

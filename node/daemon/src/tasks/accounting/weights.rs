@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api_client::{COMPOUNDING, MIN_ETHER, Stake, cluster_ether};
-use operator::Selection;
+use operator::ValidatorSelection;
 use registry::ValidatorRow;
 use staking::chain::beacon::{Beacon, BeaconFailure};
 use types::{NetworkRules, PublicKeyBytes};
@@ -118,7 +118,7 @@ impl Accounting {
         with_queues: bool,
         rules: Arc<NetworkRules>,
         registry: registry::Registry,
-        selection: Selection,
+        selection: ValidatorSelection,
     ) {
         let (mut sets, mut own, mut timetable) = (registry.sets(), Members::new(), Timetable::default());
         let slot = Duration::from_millis(rules.slot_millis());
