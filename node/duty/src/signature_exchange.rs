@@ -84,7 +84,7 @@ impl SignatureExchange {
     /// Stores a bundle (one operator's message of partial signatures), and returns the ids of the signatures
     /// that are now ready to recombine, in message order. If the bundle replaces an invalid partial signature
     /// that the operator sent earlier, reports the invalid one with [`Effect::BadPartialSignature`].
-    pub(crate) fn insert_bundle(
+    pub(crate) fn insert_partials(
         &mut self,
         signer: OperatorId,
         bundle: &PartialSignatureMessages,

@@ -56,7 +56,7 @@ impl ConsensusRunner for CommitteeRunner {
             return Err(RefusalCode::ConsensusInstanceNotDecided.into());
         }
         bundle::validate(bundle, signer, &self.setup.common.committee, self.duty.slot, None)?;
-        let mut quorate = self.post.insert_bundle(signer, bundle, out);
+        let mut quorate = self.post.insert_partials(signer, bundle, out);
         quorate.retain(|id| decision.expected.contains_key(id));
         self.post.request_recombination(quorate, out);
         Ok(())

@@ -58,7 +58,7 @@ impl ConsensusRunner for Runner {
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
         if bundle.msg_type == PartialSignatureType::PostConsensus {
-            return self.on_post_consensus_bundle(signer, bundle, out);
+            return self.on_post_consensus_partials(signer, bundle, out);
         }
         // Only an aggregator committee duty checks the partial signature type here. In a single-validator
         // duty, a message of the wrong type has unexpected signing roots, so the later check of the roots
@@ -66,7 +66,7 @@ impl ConsensusRunner for Runner {
         if self.is_aggregator_committee() && bundle.msg_type != self.plan.pre_consensus_type() {
             return Err(Refusal::WrongPhase);
         }
-        self.on_pre_consensus_bundle(signer, bundle, out)
+        self.on_pre_consensus_partials(signer, bundle, out)
     }
 
     /// Handles the decided value: runs our QBFT value check on it and, if it passes, requests our partial
@@ -148,7 +148,7 @@ impl Runner {
     /// Starts QBFT if it is ready: we have an input value, and our participation in the instance is recorded
     /// on disk. An aggregator committee duty also waits for its pending beacon node requests and selection
     /// proof recombinations, because they may add aggregates to the input value.
-    pub(super) fn start_if_ready(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    pub(super) fn start_consensus_if_ready(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         if self.is_aggregator_committee() && (self.pending_fetches > 0 || self.pre.recombining > 0) {
             return Ok(());
         }

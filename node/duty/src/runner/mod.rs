@@ -278,7 +278,7 @@ impl Runner {
             Input::Begin => self.begin(out)?,
             Input::ConsensusPermitted(may_send) => {
                 self.consensus.on_start_recorded(may_send);
-                self.start_if_ready(out)?;
+                self.start_consensus_if_ready(out)?;
             }
             Input::Signed { stage, signatures } => self.on_signed(stage, &signatures, out)?,
             Input::Fetched(fetched) => self.on_fetched(fetched, out)?,

@@ -81,7 +81,7 @@ impl Runner {
 
     /// Validates and stores a bundle: one operator's message of post-consensus partial signatures. The checks
     /// run in the same order as in ssv-spec, so that an invalid bundle gets the same error code.
-    pub(super) fn on_post_consensus_bundle(
+    pub(super) fn on_post_consensus_partials(
         &mut self,
         signer: OperatorId,
         bundle: &PartialSignatureMessages,
@@ -116,7 +116,7 @@ impl Runner {
         } else if validator.is_some() {
             self.post_expected.check_roots_match(&bundle.messages)?;
         }
-        let mut quorate = self.post.insert_bundle(signer, bundle, out);
+        let mut quorate = self.post.insert_partials(signer, bundle, out);
         quorate.retain(|id| self.post_expected.contains(*id));
         self.post.request_recombination(quorate, out);
         Ok(())

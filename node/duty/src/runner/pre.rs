@@ -22,7 +22,7 @@ use crate::step::{Effect, Milestone, Stage};
 impl Runner {
     /// Validates and stores a bundle: one operator's message of pre-consensus partial signatures. The checks
     /// run in the same order as in ssv-spec, so that an invalid bundle gets the same error code.
-    pub(super) fn on_pre_consensus_bundle(
+    pub(super) fn on_pre_consensus_partials(
         &mut self,
         signer: OperatorId,
         bundle: &PartialSignatureMessages,
@@ -53,7 +53,7 @@ impl Runner {
             }
             return Err(code.into());
         }
-        let mut quorate = self.pre.insert_bundle(signer, bundle, out);
+        let mut quorate = self.pre.insert_partials(signer, bundle, out);
         if quorate.is_empty() {
             self.end_if_no_more_proofs_expected(out);
             return Ok(());
@@ -80,7 +80,7 @@ impl Runner {
         if !fresh.is_empty() {
             self.on_pre_consensus_signatures(&fresh, out);
         }
-        self.start_if_ready(out)?;
+        self.start_consensus_if_ready(out)?;
         if all_verified { Ok(()) } else { Err(RefusalCode::ReconstructSignature.into()) }
     }
 
@@ -278,7 +278,7 @@ impl Runner {
         };
         let Some(value) = value else {
             if self.own_value.is_some() {
-                return self.start_if_ready(out);
+                return self.start_consensus_if_ready(out);
             }
             if !self.consensus.is_started() {
                 // An aggregator committee duty will ask the beacon node again when more selection proofs
@@ -296,6 +296,6 @@ impl Runner {
             return self.replace_own_value(value, out);
         }
         self.own_value = Some(value);
-        self.start_if_ready(out)
+        self.start_consensus_if_ready(out)
     }
 }

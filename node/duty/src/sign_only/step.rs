@@ -166,7 +166,7 @@ impl SignOnlyRunner {
             self.last_signed
                 .extend(bundle.messages.last().map(|entry| (signer, bundle::signature_id(entry))));
         }
-        let quorate = self.parts.insert_bundle(signer, &bundle, out);
+        let quorate = self.parts.insert_partials(signer, &bundle, out);
         self.request_recombination(quorate, out);
         Ok(())
     }
