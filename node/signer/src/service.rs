@@ -14,7 +14,7 @@ use types::{
     SsvMessage,
 };
 use vault::{
-    ArmShare, HistoryError, Message, Object, Refused, Request, ServedVault, Session, Signer, Watermarks,
+    ArmShare, HistoryError, Message, NonSlashable, Refused, Request, ServedVault, Session, Signer, Watermarks,
 };
 
 use crate::wire::{
@@ -183,7 +183,7 @@ impl Service {
         let mut allowed = Vec::new();
         let allow = |request: SignRequest| {
             let request: Request = request.typed(self.network.preset).map_err(|_| NOT_UNDERSTOOD)?;
-            if let Message::Object(_, Object::Exit(exit)) = &request.message {
+            if let Message::Object(_, NonSlashable::Exit(exit)) = &request.message {
                 tracing::warn!(validator = %exit.validator_index, allowed = self.signs_exits, "a node requested a voluntary exit");
                 if !self.signs_exits {
                     return Err("it runs with --refuse-exits");

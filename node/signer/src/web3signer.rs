@@ -20,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 use types::{ChainRules, PublicKeyBytes, SignatureBytes};
 use vault::interchange::Interchange;
 use vault::{
-    EncryptedShare, Message, Object, PendingSignatures, Refused, Remote, Request, Signer, Watermarks,
+    EncryptedShare, Message, NonSlashable, PendingSignatures, Refused, Remote, Request, Signer, Watermarks,
 };
 use zeroize::Zeroizing;
 
@@ -116,10 +116,10 @@ impl Web3Signer {
             message,
             Message::Object(
                 _,
-                Object::AggregateGloas(_)
-                    | Object::PayloadAttestation(_)
-                    | Object::Preferences(_)
-                    | Object::RequestAuth(_)
+                NonSlashable::AggregateGloas(_)
+                    | NonSlashable::PayloadAttestation(_)
+                    | NonSlashable::Preferences(_)
+                    | NonSlashable::RequestAuth(_)
             )
         )
     }
@@ -240,7 +240,7 @@ impl Remote for Web3Signer {
             self.shares.note_signed(requests, &answers);
             // An envelope was never asked for: it must not wake anybody as a signer that fails.
             let is_asked =
-                |request: &Request| !matches!(request.message, Message::Object(_, Object::Envelope(_)));
+                |request: &Request| !matches!(request.message, Message::Object(_, NonSlashable::Envelope(_)));
             let asked = requests.iter().zip(&answers).filter(|(request, _)| is_asked(request));
             if asked.clone().next().is_some() {
                 self.does_sign.store(answers.iter().any(Result::is_ok), Ordering::Relaxed);

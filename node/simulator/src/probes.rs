@@ -15,7 +15,7 @@ use crate::invariants::possible::{GO_ROUND_MS, OLD_GO_MARGIN_MS};
 use crate::invariants::slashing::Slashable;
 use crate::invariants::{Invariant, require};
 use crate::keys::Key;
-use crate::product::vault::{Message, Object};
+use crate::product::vault::{Message, NonSlashable};
 use crate::scenario::Client;
 use crate::world::gossip::consensus_step;
 use crate::world::{self, World};
@@ -96,18 +96,18 @@ pub fn sync_requested(root: Root, head: Root) {
 }
 
 /// The signing root of anything else that nobody can be slashed for.
-pub fn object_requested(root: Root, object: &Object) {
-    let head = if let Object::PayloadAttestation(data) = object {
+pub fn object_requested(root: Root, object: &NonSlashable) {
+    let head = if let NonSlashable::PayloadAttestation(data) = object {
         data.beacon_block_root
-    } else if let Object::AggregateElectra(any) = object
+    } else if let NonSlashable::AggregateElectra(any) = object
         && let Minimal(one) = &**any
     {
         one.aggregate.data.beacon_block_root
-    } else if let Object::AggregateGloas(any) = object
+    } else if let NonSlashable::AggregateGloas(any) = object
         && let Minimal(one) = &**any
     {
         one.aggregate.data.beacon_block_root
-    } else if let Object::Contribution(any) = object
+    } else if let NonSlashable::Contribution(any) = object
         && let Minimal(one) = &**any
     {
         one.contribution.beacon_block_root

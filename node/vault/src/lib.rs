@@ -20,7 +20,7 @@
 //! 1. **No slashable signature without a permit.** [`Vault::permit_attestations`] and
 //!    [`Vault::permit_blocks`] check and record a batch of requests in one database transaction, and return
 //!    only when it is on disk. [`Vault::sign_many`] consumes the permits. A [`Permit`] cannot be constructed,
-//!    copied or deserialised outside this crate. Messages that are not slashable ([`Object`], sync committee
+//!    copied or deserialised outside this crate. Messages that are not slashable ([`NonSlashable`], sync committee
 //!    messages) need none.
 //! 2. **The vault computes what it signs.** Requests are typed objects. Their domain and signing root are
 //!    computed here, for the chain to which the database is bound. No function signs bytes or a root that a
@@ -90,7 +90,7 @@ pub use exits::{ExitError, MAX_PENDING, PendingExit};
 pub use floor::{Certainty, Floor};
 pub use history::Watermarks;
 pub use keys::ArmShare;
-pub use object::{Object, ObjectRequest};
+pub use object::{NonSlashable, ObjectRequest};
 pub use permit::{AttestationRequest, BlockRequest, Permit, Signer};
 pub use remote::{EncryptedShare, PendingSignatures, Remote};
 pub use request::{Message, Request, SigningRoots};

@@ -9,14 +9,14 @@
 //! There is no variant for blocks, attestations or raw bytes:
 //!
 //! ```compile_fail
-//! # fn forge(header: types::beacon::BeaconBlockHeader) -> vault::Object {
-//! vault::Object::Block(header)
+//! # fn forge(header: types::beacon::BeaconBlockHeader) -> vault::NonSlashable {
+//! vault::NonSlashable::Block(header)
 //! # }
 //! ```
 //!
 //! ```compile_fail
-//! # fn forge(data: types::beacon::AttestationData) -> vault::Object {
-//! vault::Object::Attestation(data)
+//! # fn forge(data: types::beacon::AttestationData) -> vault::NonSlashable {
+//! vault::NonSlashable::Attestation(data)
 //! # }
 //! ```
 //!
@@ -32,7 +32,7 @@
 //!
 //! ```
 //! # fn sign(vault: &vault::Vault, signer: vault::Signer) {
-//! let object = vault::Object::Randao(types::Epoch(0));
+//! let object = vault::NonSlashable::Randao(types::Epoch(0));
 //! vault.sign_objects(&[vault::ObjectRequest { signer, slot: types::Slot(1), object }]);
 //! # }
 //! ```
@@ -53,7 +53,7 @@ use crate::permit::Signer;
 /// An *object* is a message that is signed without a slashing check, such as a RANDAO reveal, a selection
 /// proof or an aggregate. Sync committee messages are handled separately.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Object {
+pub enum NonSlashable {
     /// The epoch, signed as a block's RANDAO reveal.
     Randao(Epoch),
     /// The slot, signed as an attestation aggregator's selection proof.
@@ -82,7 +82,7 @@ pub enum Object {
     Exit(VoluntaryExit),
 }
 
-impl Object {
+impl NonSlashable {
     /// Computes the signing root of this non-slashable message, for a duty at `duty_slot`.
     pub(crate) fn signing_root(&self, duty_slot: Slot, chain: &ChainRules) -> Root {
         let epoch = chain.network.epoch_of(self.slot_for_fork().unwrap_or(duty_slot));
@@ -157,5 +157,5 @@ pub struct ObjectRequest {
     /// The slot of the duty. Its epoch selects the fork version of the signature domain.
     pub slot: Slot,
     /// The object to sign.
-    pub object: Object,
+    pub object: NonSlashable,
 }

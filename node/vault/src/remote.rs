@@ -9,7 +9,7 @@ use crate::arming::Arming;
 use crate::error::{ArmError, Refused};
 use crate::floor::Floor;
 use crate::history::Watermarks;
-use crate::object::Object;
+use crate::object::NonSlashable;
 use crate::permit::{Permit, Signer};
 use crate::request::{Message, Request};
 use crate::sign::Signed;
@@ -121,14 +121,15 @@ impl Vault {
     ) -> Vec<Result<Signed, Refused>> {
         let allowed = |request: &Request| {
             self.keys.check_can_sign(&request.signer)?;
-            if let Message::Object(_, Object::Exit(exit)) = &request.message {
+            if let Message::Object(_, NonSlashable::Exit(exit)) = &request.message {
                 self.check_exit_requested(&request.signer, exit)?;
             }
             Ok(request.clone())
         };
         // Do not time builder registrations. They come in batches of thousands, which would distort the
         // measured latency of the remote signer.
-        let is_bulk = |one: &Request| matches!(one.message, Message::Object(_, Object::Registration(_)));
+        let is_bulk =
+            |one: &Request| matches!(one.message, Message::Object(_, NonSlashable::Registration(_)));
         let timing = (!requests.iter().any(is_bulk)).then(|| self.start_timing(Awaited::Remote));
         let signatures = request_signatures(remote, requests.iter().map(allowed));
         drop(timing);

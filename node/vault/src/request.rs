@@ -4,7 +4,7 @@ use types::beacon::{AttestationData, BeaconBlockHeader};
 use types::{BeaconDomainType, ChainRules, Root, Slot, TreeHash, signing};
 
 use crate::history::Watermarks;
-use crate::object::Object;
+use crate::object::NonSlashable;
 use crate::permit::Signer;
 use crate::rules;
 
@@ -18,7 +18,7 @@ pub enum Message {
     /// A sync committee message: the slot and its head block.
     Sync(Slot, Root),
     /// A non-slashable message other than a sync committee message, with the slot of its duty.
-    Object(Slot, Object),
+    Object(Slot, NonSlashable),
 }
 
 /// A signing request: a beacon chain message and the key share that is to sign it.

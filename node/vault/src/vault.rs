@@ -19,7 +19,7 @@ use crate::history::{
     read_rows, stored_slot,
 };
 use crate::keys::KeyRing;
-use crate::object::{Object, ObjectRequest};
+use crate::object::{NonSlashable, ObjectRequest};
 use crate::permit::{AttestationRequest, BlockRequest, Permit, Signer};
 use crate::remote::Remote;
 use crate::request::{Message, Request, SigningRoots};
@@ -227,7 +227,7 @@ impl Vault {
         }
         let job = |request: &ObjectRequest| {
             let mut job = self.job(request.signer, request.object.signing_root(request.slot, &self.chain));
-            if let Object::Exit(exit) = &request.object
+            if let NonSlashable::Exit(exit) = &request.object
                 && job.secret.is_ok()
                 && let Err(refused) = self.check_exit_requested(&request.signer, exit)
             {

@@ -10,14 +10,14 @@ use types::beacon::gloas::preferences::{BuilderRequestAuth, ProposerPreferences}
 use types::preset::ByPreset;
 use types::{ByteList, SignatureBytes};
 use vault::group::{Fence, Position, SharedRow};
-use vault::{Object, PendingExit};
+use vault::{NonSlashable, PendingExit};
 
 use super::*;
 
 pub(super) const SLOT: Slot = Slot(640);
 pub(super) const EXIT: Message = Message::Object(
     SLOT,
-    Object::Exit(VoluntaryExit { epoch: Epoch(20), validator_index: ValidatorIndex(1) }),
+    NonSlashable::Exit(VoluntaryExit { epoch: Epoch(20), validator_index: ValidatorIndex(1) }),
 );
 
 pub(super) fn request_exit(vault: &Vault) {
@@ -43,25 +43,25 @@ fn aggregate<T: serde::de::DeserializeOwned>(has_committees: bool) -> T {
 
 pub(super) fn messages_before_gloas() -> impl Iterator<Item = Message> {
     let objects = [
-        Object::Randao(Epoch(20)),
-        Object::SlotSelection(SLOT),
-        Object::SyncSelection(ones()),
-        Object::AggregateElectra(Box::new(ByPreset::Mainnet(aggregate(true)))),
-        Object::Contribution(Box::new(ByPreset::Mainnet(ones()))),
-        Object::Registration(ones()),
+        NonSlashable::Randao(Epoch(20)),
+        NonSlashable::SlotSelection(SLOT),
+        NonSlashable::SyncSelection(ones()),
+        NonSlashable::AggregateElectra(Box::new(ByPreset::Mainnet(aggregate(true)))),
+        NonSlashable::Contribution(Box::new(ByPreset::Mainnet(ones()))),
+        NonSlashable::Registration(ones()),
     ];
-    let in_deneb = Message::Object(Slot(128), Object::Aggregate(aggregate(false)));
+    let in_deneb = Message::Object(Slot(128), NonSlashable::Aggregate(aggregate(false)));
     let others = [vote(19, 20, 1), block(640, 1), Message::Sync(SLOT, Root::repeat_byte(5)), EXIT, in_deneb];
     objects.into_iter().map(|object| Message::Object(SLOT, object)).chain(others)
 }
 
 pub(super) fn messages_of_gloas() -> impl Iterator<Item = Message> {
     [
-        Object::AggregateGloas(Box::new(ByPreset::Mainnet(aggregate(true)))),
-        Object::Envelope(ones()),
-        Object::PayloadAttestation(ones()),
-        Object::Preferences(ones()),
-        Object::RequestAuth(BuilderRequestAuth {
+        NonSlashable::AggregateGloas(Box::new(ByPreset::Mainnet(aggregate(true)))),
+        NonSlashable::Envelope(ones()),
+        NonSlashable::PayloadAttestation(ones()),
+        NonSlashable::Preferences(ones()),
+        NonSlashable::RequestAuth(BuilderRequestAuth {
             data: ByteList::new(b"builder".to_vec()).unwrap(),
             slot: SLOT,
         }),
@@ -75,8 +75,8 @@ pub(super) fn messages_through_gloas() -> impl Iterator<Item = Message> {
     let slot = Slot(672);
     let objects = |duty| {
         [
-            Object::Preferences(ProposerPreferences { proposal_slot: slot, ..ones() }),
-            Object::RequestAuth(BuilderRequestAuth {
+            NonSlashable::Preferences(ProposerPreferences { proposal_slot: slot, ..ones() }),
+            NonSlashable::RequestAuth(BuilderRequestAuth {
                 data: ByteList::new(b"builder".to_vec()).unwrap(),
                 slot,
             }),
@@ -84,10 +84,10 @@ pub(super) fn messages_through_gloas() -> impl Iterator<Item = Message> {
         .map(|object| Message::Object(duty, object))
     };
     let after = [
-        Object::Randao(Epoch(21)),
-        Object::SlotSelection(slot),
-        Object::AggregateGloas(Box::new(ByPreset::Mainnet(aggregate(true)))),
-        Object::PayloadAttestation(PayloadAttestationData { slot, ..ones() }),
+        NonSlashable::Randao(Epoch(21)),
+        NonSlashable::SlotSelection(slot),
+        NonSlashable::AggregateGloas(Box::new(ByPreset::Mainnet(aggregate(true)))),
+        NonSlashable::PayloadAttestation(PayloadAttestationData { slot, ..ones() }),
     ];
     messages_before_gloas()
         .chain(objects(SLOT))

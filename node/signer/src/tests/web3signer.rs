@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use types::beacon::gloas::{attestation, payload_attestation, preferences};
 use types::signing::{compute_domain, signing_root};
 use types::{BeaconDomainType as Domain, Mainnet, TreeHash, beacon};
-use vault::{Object, Remote, Request};
+use vault::{NonSlashable, Remote, Request};
 
 use super::signing::{SLOT, chain_with_gloas, messages_through_gloas, ones, request_exit};
 use super::*;
@@ -191,7 +191,8 @@ fn everything_but_an_envelope_gets_the_signature_of_a_local_share() {
     for message in messages_through_gloas() {
         assert_eq!(sign(&remote, message.clone()), Ok(sign(&local, message.clone()).unwrap()), "{message:?}");
     }
-    let answers = signer.sign(&requests([Message::Object(SLOT, Object::Envelope(ones())), block(673, 1)]))();
+    let answers =
+        signer.sign(&requests([Message::Object(SLOT, NonSlashable::Envelope(ones())), block(673, 1)]))();
     assert!(matches!(answers[..], [Err(Refused::SignerRefused), Ok(_)]));
     let status = signer.status();
     assert_eq!((status.warning, status.refused), (None, 0), "no alert may fire for an envelope");
@@ -213,7 +214,7 @@ fn one_that_lacks_gloas_is_named_before_the_fork_and_signs_the_rest() {
         node(&signer, 1);
         let warning = signer.status().warning.unwrap();
         assert!(warning.contains("from epoch 21 on") && warning.contains(cause), "{warning}");
-        let payload = Message::Object(SLOT, Object::PayloadAttestation(ones()));
+        let payload = Message::Object(SLOT, NonSlashable::PayloadAttestation(ones()));
         let answers = signer.sign(&requests([payload, vote(20, 21, 1)]))();
         assert!(matches!(answers[..], [Err(Refused::SignerRefused), Ok(_)]));
         // It is upgraded.
@@ -257,7 +258,9 @@ fn the_votes_of_3000_validators_pass_while_all_other_requests_hang() {
     held.lock().unwrap().stalled = Some(0);
     let stalled = || held.lock().unwrap().stalled.unwrap();
     std::thread::scope(|scope| {
-        for (object, count) in [(Object::Registration(ones()), 750), (Object::SlotSelection(SLOT), 24)] {
+        for (object, count) in
+            [(NonSlashable::Registration(ones()), 750), (NonSlashable::SlotSelection(SLOT), 24)]
+        {
             for _ in 0..4 {
                 let (signer, all) = (&signer, requests(vec![Message::Object(SLOT, object.clone()); count]));
                 scope.spawn(move || signer.sign(&all)());
@@ -285,7 +288,8 @@ fn requests_do_not_pile_up_before_one_that_is_up_and_signs_nothing() {
     // A slot has room for ten turns of these requests.
     let api = Web3Api::new(&url.parse().unwrap(), None, Duration::from_millis(100)).unwrap();
     let signer = Web3Signer::new(api, Arc::clone(&KEY), chain, runtime.handle().clone());
-    let proofs = requests(vec![Message::Object(SLOT, Object::SlotSelection(SLOT)); 40 * lanes::IN_SLOT]);
+    let proofs =
+        requests(vec![Message::Object(SLOT, NonSlashable::SlotSelection(SLOT)); 40 * lanes::IN_SLOT]);
     assert!(signer.sign(&proofs)().iter().all(|answer| *answer == Err(Refused::SignerDown)));
     let asked = held.lock().unwrap().stalled.unwrap();
     assert!(asked <= 11 * lanes::IN_SLOT, "{asked} requests: most were sent when their slot was over");

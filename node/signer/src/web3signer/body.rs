@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use types::{BeaconFork, ChainRules, Slot};
-use vault::{Message, Object};
+use vault::{Message, NonSlashable};
 
 /// What a node with web3signer never signs, and what follows from that.
 pub(super) const NO_ENVELOPE: &str = "web3signer cannot sign payload envelopes, since it requires the whole payload. This operator still signs blocks, \
@@ -28,43 +28,45 @@ pub(crate) fn body(message: &Message, chain: &ChainRules) -> Result<Value, &'sta
             ("SYNC_COMMITTEE_MESSAGE", "sync_committee_message", content)
         }
         Message::Object(_, object) => match object {
-            Object::Randao(epoch) => {
+            NonSlashable::Randao(epoch) => {
                 ("RANDAO_REVEAL", "randao_reveal", json!({ "epoch": epoch.to_string() }))
             }
-            Object::SlotSelection(slot) => {
+            NonSlashable::SlotSelection(slot) => {
                 ("AGGREGATION_SLOT", "aggregation_slot", json!({ "slot": slot.to_string() }))
             }
-            Object::SyncSelection(data) => {
+            NonSlashable::SyncSelection(data) => {
                 ("SYNC_COMMITTEE_SELECTION_PROOF", "sync_aggregator_selection_data", json!(data))
             }
-            Object::Aggregate(data) => aggregate(json!(data)),
-            Object::AggregateElectra(data) => aggregate(json!(data)),
-            Object::AggregateGloas(data) => aggregate(json!(data)),
-            Object::Contribution(data) => {
+            NonSlashable::Aggregate(data) => aggregate(json!(data)),
+            NonSlashable::AggregateElectra(data) => aggregate(json!(data)),
+            NonSlashable::AggregateGloas(data) => aggregate(json!(data)),
+            NonSlashable::Contribution(data) => {
                 ("SYNC_COMMITTEE_CONTRIBUTION_AND_PROOF", "contribution_and_proof", json!(data))
             }
-            Object::Registration(data) => ("VALIDATOR_REGISTRATION", "validator_registration", json!(data)),
-            Object::Exit(exit) => {
+            NonSlashable::Registration(data) => {
+                ("VALIDATOR_REGISTRATION", "validator_registration", json!(data))
+            }
+            NonSlashable::Exit(exit) => {
                 // EIP-7044.
                 fork = forks.row(BeaconFork::Capella).unwrap_or(fork);
                 ("VOLUNTARY_EXIT", "voluntary_exit", json!(exit))
             }
-            Object::PayloadAttestation(data) => {
+            NonSlashable::PayloadAttestation(data) => {
                 ("PAYLOAD_ATTESTATION_MESSAGE", "payload_attestation_message", versioned(json!(data)))
             }
-            Object::Preferences(data) => {
+            NonSlashable::Preferences(data) => {
                 ("PROPOSER_PREFERENCES", "proposer_preferences", versioned(json!(data)))
             }
-            Object::RequestAuth(data) => {
+            NonSlashable::RequestAuth(data) => {
                 ("BUILDER_REQUEST_AUTH", "builder_request_auth", versioned(json!(data)))
             }
-            Object::Envelope(_) => return Err(NO_ENVELOPE),
+            NonSlashable::Envelope(_) => return Err(NO_ENVELOPE),
         },
     };
     // web3signer refuses if it computes another root.
     let mut body = json!({ "type": kind, field: content, "signingRoot": message.signing_root(chain) });
     // Builders' domains do not depend on the fork.
-    if !matches!(message, Message::Object(_, Object::Registration(_) | Object::RequestAuth(_))) {
+    if !matches!(message, Message::Object(_, NonSlashable::Registration(_) | NonSlashable::RequestAuth(_))) {
         // One version on both sides of the fork: the slot has chosen it already.
         let fork = json!({ "previous_version": fork.version, "current_version": fork.version, "epoch": fork.epoch.to_string() });
         body["fork_info"] =
@@ -76,9 +78,9 @@ pub(crate) fn body(message: &Message, chain: &ChainRules) -> Result<Value, &'sta
 /// The slot whose fork counts. What prepares a proposal is signed up to two epochs ahead, so also before Gloas.
 const fn slot(message: &Message) -> Slot {
     match message {
-        Message::Object(_, Object::PayloadAttestation(data)) => data.slot,
-        Message::Object(_, Object::Preferences(data)) => data.proposal_slot,
-        Message::Object(_, Object::RequestAuth(data)) => data.slot,
+        Message::Object(_, NonSlashable::PayloadAttestation(data)) => data.slot,
+        Message::Object(_, NonSlashable::Preferences(data)) => data.proposal_slot,
+        Message::Object(_, NonSlashable::RequestAuth(data)) => data.slot,
         Message::Attestation(_) | Message::Block(_) | Message::Sync(..) | Message::Object(..) => {
             message.slot()
         }

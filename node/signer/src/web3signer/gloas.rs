@@ -7,7 +7,7 @@ use common::sync::Mutex;
 use reqwest::StatusCode;
 use types::beacon::gloas::payload_attestation::PayloadAttestationData;
 use types::{BeaconFork, ChainRules, PublicKeyBytes, Root};
-use vault::{Message, Object};
+use vault::{Message, NonSlashable};
 
 use super::api::{Reply, Web3Api};
 use super::body::{NO_ENVELOPE, body};
@@ -42,7 +42,9 @@ impl Gloas {
             payload_present: false,
             blob_data_available: false,
         };
-        let Ok(body) = body(&Message::Object(slot, Object::PayloadAttestation(data)), chain) else { return };
+        let Ok(body) = body(&Message::Object(slot, NonSlashable::PayloadAttestation(data)), chain) else {
+            return;
+        };
         let cause = match api.sign(PublicKeyBytes([0; 48]), &body).await {
             Ok(Reply::Signed(_) | Reply::NoKey) => {
                 tracing::info!("web3signer supports Gloas, with one exception: {NO_ENVELOPE}");

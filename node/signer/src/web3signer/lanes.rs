@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use tokio::sync::{Semaphore, SemaphorePermit};
-use vault::{Message, Object};
+use vault::{Message, NonSlashable};
 
 use crate::error::SignerError;
 
@@ -45,17 +45,18 @@ impl Lanes {
     const fn of(&self, message: &Message) -> &Semaphore {
         let Message::Object(_, object) = message else { return &self.urgent };
         match object {
-            Object::Randao(_) | Object::Envelope(_) => &self.urgent,
-            Object::SlotSelection(_)
-            | Object::SyncSelection(_)
-            | Object::Aggregate(_)
-            | Object::AggregateElectra(_)
-            | Object::AggregateGloas(_)
-            | Object::Contribution(_)
-            | Object::PayloadAttestation(_) => &self.in_slot,
-            Object::Registration(_) | Object::Preferences(_) | Object::RequestAuth(_) | Object::Exit(_) => {
-                &self.ahead
-            }
+            NonSlashable::Randao(_) | NonSlashable::Envelope(_) => &self.urgent,
+            NonSlashable::SlotSelection(_)
+            | NonSlashable::SyncSelection(_)
+            | NonSlashable::Aggregate(_)
+            | NonSlashable::AggregateElectra(_)
+            | NonSlashable::AggregateGloas(_)
+            | NonSlashable::Contribution(_)
+            | NonSlashable::PayloadAttestation(_) => &self.in_slot,
+            NonSlashable::Registration(_)
+            | NonSlashable::Preferences(_)
+            | NonSlashable::RequestAuth(_)
+            | NonSlashable::Exit(_) => &self.ahead,
         }
     }
 }

@@ -4,7 +4,7 @@ use ssz::{DecodeError, Encode as _};
 use ssz_derive::{Decode, Encode};
 use types::preset::ByPreset;
 use types::{PresetName, Slot};
-use vault::{Message, Object, Request};
+use vault::{Message, NonSlashable, Request};
 
 use super::ShareId;
 
@@ -45,19 +45,19 @@ impl SignRequest {
             Message::Block(header) => (Kind::Block, header.as_ssz_bytes()),
             Message::Sync(_, block) => (Kind::Sync, block.as_ssz_bytes()),
             Message::Object(_, object) => match object {
-                Object::Randao(one) => (Kind::Randao, one.as_ssz_bytes()),
-                Object::SlotSelection(one) => (Kind::SlotSelection, one.as_ssz_bytes()),
-                Object::SyncSelection(one) => (Kind::SyncSelection, one.as_ssz_bytes()),
-                Object::Aggregate(one) => (Kind::Aggregate, one.as_ssz_bytes()),
-                Object::AggregateElectra(one) => (Kind::AggregateElectra, one.as_ssz_bytes()),
-                Object::AggregateGloas(one) => (Kind::AggregateGloas, one.as_ssz_bytes()),
-                Object::Contribution(one) => (Kind::Contribution, one.as_ssz_bytes()),
-                Object::Registration(one) => (Kind::Registration, one.as_ssz_bytes()),
-                Object::Envelope(one) => (Kind::Envelope, one.as_ssz_bytes()),
-                Object::PayloadAttestation(one) => (Kind::PayloadAttestation, one.as_ssz_bytes()),
-                Object::Preferences(one) => (Kind::Preferences, one.as_ssz_bytes()),
-                Object::RequestAuth(one) => (Kind::RequestAuth, one.as_ssz_bytes()),
-                Object::Exit(one) => (Kind::Exit, one.as_ssz_bytes()),
+                NonSlashable::Randao(one) => (Kind::Randao, one.as_ssz_bytes()),
+                NonSlashable::SlotSelection(one) => (Kind::SlotSelection, one.as_ssz_bytes()),
+                NonSlashable::SyncSelection(one) => (Kind::SyncSelection, one.as_ssz_bytes()),
+                NonSlashable::Aggregate(one) => (Kind::Aggregate, one.as_ssz_bytes()),
+                NonSlashable::AggregateElectra(one) => (Kind::AggregateElectra, one.as_ssz_bytes()),
+                NonSlashable::AggregateGloas(one) => (Kind::AggregateGloas, one.as_ssz_bytes()),
+                NonSlashable::Contribution(one) => (Kind::Contribution, one.as_ssz_bytes()),
+                NonSlashable::Registration(one) => (Kind::Registration, one.as_ssz_bytes()),
+                NonSlashable::Envelope(one) => (Kind::Envelope, one.as_ssz_bytes()),
+                NonSlashable::PayloadAttestation(one) => (Kind::PayloadAttestation, one.as_ssz_bytes()),
+                NonSlashable::Preferences(one) => (Kind::Preferences, one.as_ssz_bytes()),
+                NonSlashable::RequestAuth(one) => (Kind::RequestAuth, one.as_ssz_bytes()),
+                NonSlashable::Exit(one) => (Kind::Exit, one.as_ssz_bytes()),
             },
         };
         Self { signer: request.signer.into(), slot: request.message.slot(), kind, object }
@@ -70,25 +70,25 @@ impl SignRequest {
             Kind::Vote => Message::Attestation(decode(bytes)?),
             Kind::Block => Message::Block(decode(bytes)?),
             Kind::Sync => Message::Sync(self.slot, decode(bytes)?),
-            Kind::Randao => object(Object::Randao(decode(bytes)?)),
-            Kind::SlotSelection => object(Object::SlotSelection(decode(bytes)?)),
-            Kind::SyncSelection => object(Object::SyncSelection(decode(bytes)?)),
-            Kind::Aggregate => object(Object::Aggregate(Box::new(decode(bytes)?))),
+            Kind::Randao => object(NonSlashable::Randao(decode(bytes)?)),
+            Kind::SlotSelection => object(NonSlashable::SlotSelection(decode(bytes)?)),
+            Kind::SyncSelection => object(NonSlashable::SyncSelection(decode(bytes)?)),
+            Kind::Aggregate => object(NonSlashable::Aggregate(Box::new(decode(bytes)?))),
             Kind::AggregateElectra => {
-                object(Object::AggregateElectra(Box::new(ByPreset::from_ssz_bytes(preset, bytes)?)))
+                object(NonSlashable::AggregateElectra(Box::new(ByPreset::from_ssz_bytes(preset, bytes)?)))
             }
             Kind::AggregateGloas => {
-                object(Object::AggregateGloas(Box::new(ByPreset::from_ssz_bytes(preset, bytes)?)))
+                object(NonSlashable::AggregateGloas(Box::new(ByPreset::from_ssz_bytes(preset, bytes)?)))
             }
             Kind::Contribution => {
-                object(Object::Contribution(Box::new(ByPreset::from_ssz_bytes(preset, bytes)?)))
+                object(NonSlashable::Contribution(Box::new(ByPreset::from_ssz_bytes(preset, bytes)?)))
             }
-            Kind::Registration => object(Object::Registration(decode(bytes)?)),
-            Kind::Envelope => object(Object::Envelope(decode(bytes)?)),
-            Kind::PayloadAttestation => object(Object::PayloadAttestation(decode(bytes)?)),
-            Kind::Preferences => object(Object::Preferences(decode(bytes)?)),
-            Kind::RequestAuth => object(Object::RequestAuth(decode(bytes)?)),
-            Kind::Exit => object(Object::Exit(decode(bytes)?)),
+            Kind::Registration => object(NonSlashable::Registration(decode(bytes)?)),
+            Kind::Envelope => object(NonSlashable::Envelope(decode(bytes)?)),
+            Kind::PayloadAttestation => object(NonSlashable::PayloadAttestation(decode(bytes)?)),
+            Kind::Preferences => object(NonSlashable::Preferences(decode(bytes)?)),
+            Kind::RequestAuth => object(NonSlashable::RequestAuth(decode(bytes)?)),
+            Kind::Exit => object(NonSlashable::Exit(decode(bytes)?)),
         };
         Ok(Request { signer: self.signer.into(), message })
     }

@@ -24,7 +24,7 @@ use types::{
 
 use super::{LATE, armed, attestation, chain_with, floor, secret, share, signer};
 use crate::rules::RuleViolation;
-use crate::{Arming, AttestationRequest, Object, ObjectRequest, Refused, Signed, Vault};
+use crate::{Arming, AttestationRequest, NonSlashable, ObjectRequest, Refused, Signed, Vault};
 
 /// The first slot of Gloas.
 const SLOT: Slot = Slot(16_000_000);
@@ -42,8 +42,8 @@ fn gloas_vault(folder: &Path) -> Vault {
     vault
 }
 
-fn preferences() -> Object {
-    Object::Preferences(ProposerPreferences {
+fn preferences() -> NonSlashable {
+    NonSlashable::Preferences(ProposerPreferences {
         dependent_root: Root::repeat_byte(0x44),
         proposal_slot: SLOT,
         validator_index: ValidatorIndex(123_456),
@@ -52,8 +52,8 @@ fn preferences() -> Object {
     })
 }
 
-fn payload_attestation(payload_present: bool) -> Object {
-    Object::PayloadAttestation(PayloadAttestationData {
+fn payload_attestation(payload_present: bool) -> NonSlashable {
+    NonSlashable::PayloadAttestation(PayloadAttestationData {
         beacon_block_root: Root::repeat_byte(0x11),
         slot: SLOT,
         payload_present,
@@ -61,16 +61,16 @@ fn payload_attestation(payload_present: bool) -> Object {
     })
 }
 
-fn request_auth() -> Object {
-    Object::RequestAuth(BuilderRequestAuth {
+fn request_auth() -> NonSlashable {
+    NonSlashable::RequestAuth(BuilderRequestAuth {
         data: ByteList::new(b"builder.example.com".to_vec()).unwrap(),
         slot: SLOT,
     })
 }
 
-fn envelope() -> Object {
+fn envelope() -> NonSlashable {
     let root = |hex: &str| hex.parse::<Root>().unwrap();
-    Object::Envelope(BlindedEnvelope {
+    NonSlashable::Envelope(BlindedEnvelope {
         payload_root: root("13141b25b67b91508c3e1942911cd6206301afe152acba432654007e3d5b23a3"),
         execution_requests_root: root("87b69a306c8e430d0857f7c4ac5e27cecffa1108d43c2e5df7388056fea7a423"),
         builder_index: SELF_BUILT,
@@ -79,7 +79,7 @@ fn envelope() -> Object {
     })
 }
 
-fn aggregate() -> Object {
+fn aggregate() -> NonSlashable {
     let checkpoint = |epoch, byte| Checkpoint { epoch: Epoch(epoch), root: Root::repeat_byte(byte) };
     let aggregate = AttestationGloas {
         aggregation_bits: ProgressiveBits(BitList::with_capacity(0).unwrap()),
@@ -93,7 +93,7 @@ fn aggregate() -> Object {
         signature: SignatureBytes([0x11; 96]),
         committee_bits: BitVector::new(),
     };
-    Object::AggregateGloas(Box::new(AnyAggregateAndProofGloas::Mainnet(AggregateAndProofGloas {
+    NonSlashable::AggregateGloas(Box::new(AnyAggregateAndProofGloas::Mainnet(AggregateAndProofGloas {
         aggregator_index: ValidatorIndex(9),
         aggregate,
         selection_proof: SignatureBytes([0x22; 96]),

@@ -14,7 +14,7 @@ use types::beacon::{
 use types::{Checkpoint, CommitteeIndex, Epoch, Root, SignatureBytes, Slot, ValidatorIndex};
 
 use super::{armed, secret, signer};
-use crate::{Object, ObjectRequest, PendingExit, Refused, Signed};
+use crate::{NonSlashable, ObjectRequest, PendingExit, Refused, Signed};
 
 /// In Deneb.
 const SLOT: Slot = Slot(4500 * 32 + 3);
@@ -25,7 +25,7 @@ const AGGREGATOR: ValidatorIndex = ValidatorIndex(9);
 const SIGNATURE: SignatureBytes = SignatureBytes([0x11; 96]);
 const PROOF: SignatureBytes = SignatureBytes([0x22; 96]);
 
-fn request(number: u8, slot: Slot, object: Object) -> ObjectRequest {
+fn request(number: u8, slot: Slot, object: NonSlashable) -> ObjectRequest {
     ObjectRequest { signer: signer(number), slot, object }
 }
 
@@ -40,34 +40,34 @@ fn attestation(slot: Slot) -> AttestationData {
     }
 }
 
-fn aggregate() -> Object {
+fn aggregate() -> NonSlashable {
     let aggregate = Attestation {
         aggregation_bits: BitList::with_capacity(0).unwrap(),
         data: attestation(SLOT),
         signature: SIGNATURE,
     };
-    Object::Aggregate(Box::new(AggregateAndProof {
+    NonSlashable::Aggregate(Box::new(AggregateAndProof {
         aggregator_index: AGGREGATOR,
         aggregate,
         selection_proof: PROOF,
     }))
 }
 
-fn aggregate_electra() -> Object {
+fn aggregate_electra() -> NonSlashable {
     let aggregate = AttestationElectra {
         aggregation_bits: BitList::with_capacity(0).unwrap(),
         data: attestation(LATER),
         signature: SIGNATURE,
         committee_bits: BitVector::new(),
     };
-    Object::AggregateElectra(Box::new(AnyAggregateAndProof::Mainnet(AggregateAndProofElectra {
+    NonSlashable::AggregateElectra(Box::new(AnyAggregateAndProof::Mainnet(AggregateAndProofElectra {
         aggregator_index: AGGREGATOR,
         aggregate,
         selection_proof: PROOF,
     })))
 }
 
-fn contribution() -> Object {
+fn contribution() -> NonSlashable {
     let contribution = SyncCommitteeContribution {
         slot: SLOT,
         beacon_block_root: Root::repeat_byte(5),
@@ -75,7 +75,7 @@ fn contribution() -> Object {
         aggregation_bits: BitVector::new(),
         signature: SIGNATURE,
     };
-    Object::Contribution(Box::new(AnyContributionAndProof::Mainnet(ContributionAndProof {
+    NonSlashable::Contribution(Box::new(AnyContributionAndProof::Mainnet(ContributionAndProof {
         aggregator_index: AGGREGATOR,
         contribution,
         selection_proof: PROOF,
@@ -83,8 +83,8 @@ fn contribution() -> Object {
 }
 
 /// The example of builder-specs, on a chain whose genesis version is 00000000.
-fn registration() -> Object {
-    Object::Registration(ValidatorRegistration {
+fn registration() -> NonSlashable {
+    NonSlashable::Registration(ValidatorRegistration {
         fee_recipient: "535953b5a6040074948cf185eaa7d2abbd66808f".parse().unwrap(),
         gas_limit: 30_000_000,
         timestamp: 1_616_508_000,
@@ -103,17 +103,17 @@ fn each_kind_is_signed_over_the_root_of_its_domain() {
     let examples = [
         (
             SLOT,
-            Object::Randao(Epoch(4500)),
+            NonSlashable::Randao(Epoch(4500)),
             "f1278b574c7082aeb63edca13f80c320e5f04f943a3fd29bc99be0adc96c0a6a",
         ),
         (
             SLOT,
-            Object::SlotSelection(SLOT),
+            NonSlashable::SlotSelection(SLOT),
             "87268e306c3f54a6557669b6895540e6828e07df8219cd98559382580d13d695",
         ),
         (
             SLOT,
-            Object::SyncSelection(selection),
+            NonSlashable::SyncSelection(selection),
             "271716f90e36263e5ffb5cac30ae1bc1c3de2576611a57556a2227fd67497ed5",
         ),
         (SLOT, aggregate(), "f087d9269eccac4524028758a33cc0a1764462f17f0a7e811cca94310f8b2927"),
@@ -138,10 +138,10 @@ fn an_exit_is_signed_under_capella_and_a_registration_under_genesis_whatever_the
     let root_at = |slot, object| vault.sign_objects(&[request(1, slot, object)]).remove(0).unwrap().root;
     let expected: Root = "1f0ab415823a83d6f405225862c098ffeefab146ed06545c8489e39b0174e40e".parse().unwrap();
     for slot in [Slot(0), SLOT, LATER] {
-        assert_eq!(root_at(slot, Object::Exit(exit)), expected);
+        assert_eq!(root_at(slot, NonSlashable::Exit(exit)), expected);
         assert_eq!(root_at(slot, registration()), root_at(Slot(0), registration()));
     }
-    assert_ne!(root_at(SLOT, Object::Randao(Epoch(1))), root_at(LATER, Object::Randao(Epoch(1))));
+    assert_ne!(root_at(SLOT, NonSlashable::Randao(Epoch(1))), root_at(LATER, NonSlashable::Randao(Epoch(1))));
 }
 
 #[test]
@@ -152,9 +152,9 @@ fn a_batch_is_answered_in_order_and_needs_no_record() {
     // Enough of one root to share its hash, others in between, and shares that are not there.
     let object = |number: u8| {
         if number.is_multiple_of(4) {
-            Object::Randao(Epoch(u64::from(number)))
+            NonSlashable::Randao(Epoch(u64::from(number)))
         } else {
-            Object::SlotSelection(SLOT)
+            NonSlashable::SlotSelection(SLOT)
         }
     };
     let requests: Vec<_> = (1..=12).map(|number| request(number, SLOT, object(number))).collect();

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use duty::Withheld;
 use duty::runner::{AggregateObject, ShareTask, Signable};
 use types::Slot;
-use vault::{BlockRequest, Object, ObjectRequest, Vault};
+use vault::{BlockRequest, NonSlashable, ObjectRequest, Vault};
 
 use super::{SignJob, SignResult, Signer, VaultResult, log_refusals, to_withheld};
 use crate::pool::Priority;
@@ -123,23 +123,23 @@ fn sign_blocks(vault: &Vault, now: Slot, blocks: &[BlockRequest]) -> Vec<VaultRe
 
 /// Converts an object to be signed, such as a RANDAO reveal or an exit, to the key vault's type. Returns
 /// `None` for a block, which must go through [`sign_blocks`].
-fn to_vault_object(object: &Signable) -> Option<Object> {
+fn to_vault_object(object: &Signable) -> Option<NonSlashable> {
     Some(match object {
         Signable::Block(_) => return None,
-        Signable::Randao(epoch) => Object::Randao(*epoch),
-        Signable::SlotSelection(slot) => Object::SlotSelection(*slot),
-        Signable::SyncSelection(data) => Object::SyncSelection(*data),
+        Signable::Randao(epoch) => NonSlashable::Randao(*epoch),
+        Signable::SlotSelection(slot) => NonSlashable::SlotSelection(*slot),
+        Signable::SyncSelection(data) => NonSlashable::SyncSelection(*data),
         Signable::Aggregate(aggregate) => match aggregate.clone() {
-            AggregateObject::Phase0(aggregate) => Object::Aggregate(aggregate),
-            AggregateObject::Electra(aggregate) => Object::AggregateElectra(aggregate),
-            AggregateObject::Gloas(aggregate) => Object::AggregateGloas(aggregate),
+            AggregateObject::Phase0(aggregate) => NonSlashable::Aggregate(aggregate),
+            AggregateObject::Electra(aggregate) => NonSlashable::AggregateElectra(aggregate),
+            AggregateObject::Gloas(aggregate) => NonSlashable::AggregateGloas(aggregate),
         },
-        Signable::Envelope(envelope) => Object::Envelope(*envelope),
-        Signable::PayloadAttestation(data) => Object::PayloadAttestation(*data),
-        Signable::Preferences(preferences) => Object::Preferences(*preferences),
-        Signable::RequestAuth(auth) => Object::RequestAuth(auth.clone()),
-        Signable::Contribution(contribution) => Object::Contribution(contribution.clone()),
-        Signable::Registration(registration) => Object::Registration(*registration),
-        Signable::Exit(exit) => Object::Exit(*exit),
+        Signable::Envelope(envelope) => NonSlashable::Envelope(*envelope),
+        Signable::PayloadAttestation(data) => NonSlashable::PayloadAttestation(*data),
+        Signable::Preferences(preferences) => NonSlashable::Preferences(*preferences),
+        Signable::RequestAuth(auth) => NonSlashable::RequestAuth(auth.clone()),
+        Signable::Contribution(contribution) => NonSlashable::Contribution(contribution.clone()),
+        Signable::Registration(registration) => NonSlashable::Registration(*registration),
+        Signable::Exit(exit) => NonSlashable::Exit(*exit),
     })
 }
