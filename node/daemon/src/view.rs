@@ -116,7 +116,7 @@ impl View {
         };
         let all = self.node.slashings.validators(&overview);
         let stopped =
-            all.iter().filter(|one| one.cause == operator::Cause::Unusable(operator::Unusable::Stopped));
+            all.iter().filter(|one| one.cause == operator::Cause::Unusable(operator::UnusableShare::Stopped));
         let stopped = stopped.map(|one| one.public_key.to_string()).collect();
         (all.into_iter().map(describe).collect(), stopped)
     }

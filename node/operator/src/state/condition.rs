@@ -43,7 +43,7 @@ types::named_enum! {
 
 /// The reason why one of our key shares is unusable for signing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Unusable {
+pub enum UnusableShare {
     /// Our key share, as the owner registered it on the SSV contract, cannot be used. For example, it does
     /// not decrypt with our operator key, or does not match its public key.
     Share(ShareFault),
@@ -53,7 +53,7 @@ pub enum Unusable {
     Stopped,
 }
 
-impl fmt::Display for Unusable {
+impl fmt::Display for UnusableShare {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             // The error text of these key share faults already tells the user what to do, so append no
@@ -79,7 +79,7 @@ pub enum Cause {
     /// The validator is active.
     Active,
     /// Our share cannot sign, for this reason.
-    Unusable(Unusable),
+    Unusable(UnusableShare),
     /// The validator's cluster ran out of funds.
     Liquidated,
     /// No beacon node has reported the validator's status yet, so it may be active.
@@ -227,7 +227,7 @@ pub(crate) fn own_conditions(
     };
     let usable = directory.own_validators().map(|own| {
         let cause = if stopped.contains(&own.share) {
-            Cause::Unusable(Unusable::Stopped)
+            Cause::Unusable(UnusableShare::Stopped)
         } else if own.liquidated {
             Cause::Liquidated
         } else {

@@ -10,7 +10,7 @@ use duty::ValidatorKeys;
 use registry::SharedMap;
 use types::{Address, CommitteeId, MessageId, OperatorId, PublicKeyBytes, SsvFork, SubnetId};
 
-use crate::state::condition::Unusable;
+use crate::state::condition::UnusableShare;
 
 /// An SSV committee (a set of operators), whether or not this operator is a member.
 #[derive(Debug, Clone)]
@@ -74,7 +74,7 @@ pub struct Directory {
     pub(crate) committees: HashMap<CommitteeId, Arc<Committee>>,
     pub(crate) own: HashMap<PublicKeyBytes, Arc<OwnValidator>>,
     /// Validators assigned to this operator whose share cannot sign.
-    pub(crate) unusable: HashMap<PublicKeyBytes, (CommitteeId, Unusable)>,
+    pub(crate) unusable: HashMap<PublicKeyBytes, (CommitteeId, UnusableShare)>,
     /// Every validator on the network.
     pub(crate) validators: SharedMap<PublicKeyBytes, RegistryEntry>,
     /// Every operator on the network.

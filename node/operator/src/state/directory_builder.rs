@@ -13,7 +13,7 @@ use registry::{SharedMap, ValidatorRow, ValidatorSet};
 use types::{CommitteeId, OperatorId, PublicKeyBytes};
 
 use crate::clock::unix_millis;
-use crate::state::condition::Unusable;
+use crate::state::condition::UnusableShare;
 use crate::state::directory::{Committee, Directory, OwnValidator, RegistryEntry};
 use crate::state::selection::{SelectedValidators, ValidatorSelection};
 
@@ -168,11 +168,11 @@ impl DirectoryBuilder {
         set: &ValidatorSet,
         row: &ValidatorRow,
         committee: CommitteeId,
-    ) -> Option<Result<Arc<OwnValidator>, Unusable>> {
+    ) -> Option<Result<Arc<OwnValidator>, UnusableShare>> {
         let is_observer = self.selection.is_observer();
         let share = if is_observer { row.key } else { set.own_share(&row.key)?.key };
         if let Some(fault) = set.share_fault(&row.key).filter(|_| !is_observer) {
-            return Some(Err(Unusable::Share(fault)));
+            return Some(Err(UnusableShare::Share(fault)));
         }
         let fee_recipient = set.fee_recipient(row);
         let same = |own: &&Arc<OwnValidator>| {
@@ -203,7 +203,7 @@ impl DirectoryBuilder {
             })),
             Err(error) => {
                 tracing::warn!(validator = %row.key, %error, "validator skipped: its registered keys are invalid");
-                Err(Unusable::Keys)
+                Err(UnusableShare::Keys)
             }
         })
     }

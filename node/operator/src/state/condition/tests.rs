@@ -38,7 +38,7 @@ fn directory() -> Directory {
         };
         directory.own.insert(key(number), Arc::new(own));
     }
-    directory.unusable.insert(key(7), (sample.committee, Unusable::Share(ShareFault::Decrypt)));
+    directory.unusable.insert(key(7), (sample.committee, UnusableShare::Share(ShareFault::Decrypt)));
     directory
 }
 
@@ -62,8 +62,8 @@ fn every_validator_has_its_condition_and_its_cause() {
         Cause::Pending(Some(Epoch(12))),
         Cause::UnknownToTheChain,
         Cause::LeavesIn(Epoch(99)),
-        Cause::Unusable(Unusable::Stopped),
-        Cause::Unusable(Unusable::Share(ShareFault::Decrypt)),
+        Cause::Unusable(UnusableShare::Stopped),
+        Cause::Unusable(UnusableShare::Share(ShareFault::Decrypt)),
     ];
     assert_eq!(causes, expected);
     assert_eq!((all[0].index, all[3].index), (Some(ValidatorIndex(1)), None));
