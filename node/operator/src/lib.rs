@@ -70,7 +70,9 @@ pub use state::validator_statuses::Statuses;
 /// `node/models`.
 pub mod block_rounds {
     pub use crate::committee::blocks::check::Objection;
-    pub use crate::committee::blocks::first_round::{FirstRound, Heard, Held, OwnBlock, Verdict};
+    pub use crate::committee::blocks::first_round::{
+        FirstRound, OwnBlock, SeenOperators, Verdict, WithheldBlock,
+    };
     pub use crate::committee::blocks::round_times::RoundTimes;
     pub use crate::committee::duties::deadlines::cut_off;
 }

@@ -5,7 +5,9 @@
 
 use std::sync::LazyLock;
 
-use operator::block_rounds::{FirstRound, Heard, Held, Objection, OwnBlock, RoundTimes, Verdict, cut_off};
+use operator::block_rounds::{
+    FirstRound, Objection, OwnBlock, RoundTimes, SeenOperators, Verdict, WithheldBlock, cut_off,
+};
 use test_support::rules::{chain_rules, mainnet};
 use types::{ChainRules, OperatorId, Root, Round, RunnerRole, Slot};
 
@@ -242,7 +244,7 @@ impl Turn<'_> {
         let who = |said| {
             MEMBERS.into_iter().zip(machine.heard).filter(move |(_, words)| words.has(said)).map(|(id, _)| id)
         };
-        let heard = Heard {
+        let heard = SeenOperators {
             alive: MEMBERS
                 .into_iter()
                 .zip(machine.heard)
@@ -272,7 +274,7 @@ impl Turn<'_> {
             held: self
                 .flaw()
                 .zip(watch.held)
-                .map(|(objection, since)| Held { objection, since: millis(since) }),
+                .map(|(objection, since)| WithheldBlock { objection, since: millis(since) }),
             is_overdue: watch.is_overdue,
             now: millis(self.clock()),
             times: RoundTimes::of(&CHAIN.network, self.model.fork, watch.quorum_heard.map_or(0, millis)),

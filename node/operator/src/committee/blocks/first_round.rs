@@ -15,7 +15,7 @@ use crate::committee::blocks::round_times::RoundTimes;
 /// The operators that we have *heard* (received a message) from during one block proposal, listed by type of
 /// message.
 #[derive(Debug, Default)]
-pub struct Heard {
+pub struct SeenOperators {
     /// Operators that have sent any message. Every live operator sends its RANDAO partial signature as the
     /// slot begins.
     pub alive: BTreeSet<OperatorId>,
@@ -32,7 +32,7 @@ pub struct Heard {
 /// A block that this operator has *held* back from its QBFT instance, because the parent or fee recipient
 /// looks wrong. It is the leader's proposal, or our own block if this operator leads.
 #[derive(Debug, Clone, Copy)]
-pub struct Held {
+pub struct WithheldBlock {
     /// Why this operator considers the block wrong: its parent or its fee recipient.
     pub objection: Objection,
     /// When the proposal or our beacon node's first block arrived, in milliseconds after the start of the
@@ -81,13 +81,13 @@ pub struct FirstRound<'a> {
     /// The operators that count as offline, because they sent no message in the committee's latest duties.
     pub silent: &'a [OperatorId],
     /// The messages received so far for this proposal.
-    pub heard: &'a Heard,
+    pub heard: &'a SeenOperators,
     /// Whether our beacon node has returned a block for this operator to propose, and whether that block's
     /// parent and fee recipient are acceptable.
     pub own_block: OwnBlock,
     /// The first-round leader's block, if we withhold it from our QBFT instance because its parent or fee
     /// recipient looks wrong.
-    pub held: Option<Held>,
+    pub held: Option<WithheldBlock>,
     /// Whether the first round's timer has expired.
     pub is_overdue: bool,
     /// The current time, in milliseconds after the start of the slot.
@@ -115,7 +115,7 @@ impl FirstRound<'_> {
 
     /// Decides what to do about a block that we hold back for a wrong parent or fee recipient: keep holding
     /// it, accept it anyway, or move to the second QBFT round for a better block.
-    fn verdict_on_held_block(&self, Held { objection, since }: Held) -> Verdict {
+    fn verdict_on_held_block(&self, WithheldBlock { objection, since }: WithheldBlock) -> Verdict {
         // A block on an outdated parent will be orphaned, so refusing it loses nothing. A block with a wrong
         // fee recipient or an unknown parent can still earn the proposer's consensus-layer reward. Refusing
         // such a block risks that reward, because the second QBFT round may finish too late.

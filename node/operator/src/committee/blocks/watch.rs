@@ -16,7 +16,7 @@ use types::{Decode, MsgType, OperatorId, QbftMessage, QbftMessageType, Root, Rou
 use crate::committee::Context;
 use crate::committee::attestations::decided::DecidedAttestations;
 use crate::committee::blocks::check::{BlockSummary, Objection};
-use crate::committee::blocks::first_round::{FirstRound, Heard, Held, OwnBlock, Verdict};
+use crate::committee::blocks::first_round::{FirstRound, OwnBlock, SeenOperators, Verdict, WithheldBlock};
 use crate::committee::blocks::round_times::RoundTimes;
 use crate::committee::consensus::silent_leaders::SlotLeaders;
 use crate::ledger::scope::Scope;
@@ -53,7 +53,7 @@ pub(crate) struct BlockWatch {
     scope: Scope,
     validator: Arc<OwnValidator>,
     committee: Arc<Committee>,
-    heard: Heard,
+    heard: SeenOperators,
     /// When messages from a quorum of operators had arrived, in milliseconds after the start of the slot.
     quorum_millis: Option<u64>,
     /// Set while this operator leads the first QBFT round and the second round's leader seems offline (has
@@ -66,7 +66,7 @@ pub(crate) struct BlockWatch {
     /// The parent root of the block that our beacon node built. `None` if there is no block yet, or if the
     /// beacon node has stalled behind the head that the committee attests to.
     own_parent: Option<Root>,
-    held: Option<(Held, Input)>,
+    held: Option<(WithheldBlock, Input)>,
     proposed: Vec<ProposedBlock>,
     is_overdue: bool,
     /// Whether the first round has been left or decided.
@@ -84,7 +84,7 @@ impl BlockWatch {
             scope,
             validator: Arc::clone(directory.own(&key)?),
             committee: Arc::clone(directory.committee(scope.committee)?),
-            heard: Heard::default(),
+            heard: SeenOperators::default(),
             quorum_millis: None,
             is_only_leader: Arc::default(),
             own_block: OwnBlock::Missing,
@@ -121,7 +121,7 @@ impl BlockWatch {
         };
         let since =
             self.first_built.filter(|_| matches!(input, Input::Fetched(_))).unwrap_or_else(|| self.now());
-        self.held = Some((Held { objection, since }, input));
+        self.held = Some((WithheldBlock { objection, since }, input));
         None
     }
 
@@ -176,7 +176,7 @@ impl BlockWatch {
             Verdict::Stay => WatchAction::Nothing,
             Verdict::Release => self.release_held_input(),
             Verdict::Leave => {
-                if let Some(Held { objection, .. }) = first.held {
+                if let Some(WithheldBlock { objection, .. }) = first.held {
                     tracing::warn!(%slot, leader = %first.leader, ?objection, "wrong block refused: asking for the second round");
                 }
                 self.is_over = true;

@@ -42,7 +42,7 @@ const HELD: u64 = 500;
 
 fn at(now: u64, scene: Scene) -> Verdict {
     let set = |numbers: &[u64]| numbers.iter().copied().map(OperatorId).collect();
-    let heard = Heard {
+    let heard = SeenOperators {
         alive: set(scene.alive),
         proposed: scene.has_proposal.then_some(scene.since),
         prepared: set(scene.prepared),
@@ -58,7 +58,7 @@ fn at(now: u64, scene: Scene) -> Verdict {
         silent: &[],
         heard: &heard,
         own_block: scene.own_block,
-        held: scene.held.map(|objection| Held { objection, since: scene.since }),
+        held: scene.held.map(|objection| WithheldBlock { objection, since: scene.since }),
         is_overdue: scene.is_overdue,
         now,
         times: RoundTimes::of(&network, BeaconFork::Fulu, scene.hop),
