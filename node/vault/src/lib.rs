@@ -90,7 +90,7 @@ pub use exits::{ExitError, MAX_PENDING, PendingExit};
 pub use floor::{Certainty, Floor};
 pub use history::Watermarks;
 pub use keys::ArmShare;
-pub use object::{NonSlashable, ObjectRequest};
+pub use object::{NonSlashable, NonSlashableRequest};
 pub use permit::{AttestationRequest, BlockRequest, Permit, Signer};
 pub use remote::{EncryptedShare, PendingSignatures, Remote};
 pub use request::{Message, Request, SigningRoots};

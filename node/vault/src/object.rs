@@ -24,7 +24,7 @@
 //!
 //! ```compile_fail
 //! # fn forge(vault: &vault::Vault, signer: vault::Signer, root: types::Root) {
-//! vault.sign_objects(&[vault::ObjectRequest { signer, slot: types::Slot(1), object: root }]);
+//! vault.sign_objects(&[vault::NonSlashableRequest { signer, slot: types::Slot(1), object: root }]);
 //! # }
 //! ```
 //!
@@ -33,7 +33,7 @@
 //! ```
 //! # fn sign(vault: &vault::Vault, signer: vault::Signer) {
 //! let object = vault::NonSlashable::Randao(types::Epoch(0));
-//! vault.sign_objects(&[vault::ObjectRequest { signer, slot: types::Slot(1), object }]);
+//! vault.sign_objects(&[vault::NonSlashableRequest { signer, slot: types::Slot(1), object }]);
 //! # }
 //! ```
 
@@ -151,7 +151,7 @@ impl NonSlashable {
 
 /// A request to sign an *object*: a message that is not slashable, such as a RANDAO reveal or an aggregate.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ObjectRequest {
+pub struct NonSlashableRequest {
     /// The validator and its share.
     pub signer: Signer,
     /// The slot of the duty. Its epoch selects the fork version of the signature domain.

@@ -19,7 +19,7 @@ use crate::history::{
     read_rows, stored_slot,
 };
 use crate::keys::KeyRing;
-use crate::object::{NonSlashable, ObjectRequest};
+use crate::object::{NonSlashable, NonSlashableRequest};
 use crate::permit::{AttestationRequest, BlockRequest, Permit, Signer};
 use crate::remote::Remote;
 use crate::request::{Message, Request, SigningRoots};
@@ -217,15 +217,15 @@ impl Vault {
     /// Signs *objects*, which are non-slashable messages such as RANDAO reveals and aggregates, in the order
     /// of the requests. Refuses a key share that a failed database write has disabled, and a voluntary exit
     /// that the validator's owner did not request ([`Vault::put_exit`]).
-    pub fn sign_objects(&self, requests: &[ObjectRequest]) -> Vec<Result<Signed, Refused>> {
+    pub fn sign_objects(&self, requests: &[NonSlashableRequest]) -> Vec<Result<Signed, Refused>> {
         if let Some(remote) = self.remote.as_deref() {
-            let typed = |one: &ObjectRequest| Request {
+            let typed = |one: &NonSlashableRequest| Request {
                 signer: one.signer,
                 message: Message::Object(one.slot, one.object.clone()),
             };
             return self.sign_remotely(remote, &requests.iter().map(typed).collect::<Vec<_>>());
         }
-        let job = |request: &ObjectRequest| {
+        let job = |request: &NonSlashableRequest| {
             let mut job = self.job(request.signer, request.object.signing_root(request.slot, &self.chain));
             if let NonSlashable::Exit(exit) = &request.object
                 && job.secret.is_ok()

@@ -26,7 +26,7 @@ use types::{
 };
 use vault::{
     ArmShare, Arming, AttestationRequest, BlockRequest, EncryptedShare, Floor, MAX_SERVED_SHARES, Message,
-    ObjectRequest, Refused, ServedVault, Signed, Vault,
+    NonSlashableRequest, Refused, ServedVault, Signed, Vault,
 };
 
 use crate::{Client, Endpoint, Listener, RemoteSigner, Service, Target, Tls};
@@ -115,7 +115,7 @@ fn sign(vault: &Vault, message: Message) -> Result<Signed, Refused> {
             vault.sign_many(vec![vault.permit_blocks(now, &[BlockRequest { signer, header }]).remove(0)?])
         }
         Message::Sync(slot, root) => vault.sign_sync_messages(slot, root, &[signer]),
-        Message::Object(slot, object) => vault.sign_objects(&[ObjectRequest { signer, slot, object }]),
+        Message::Object(slot, object) => vault.sign_objects(&[NonSlashableRequest { signer, slot, object }]),
     };
     signed.remove(0)
 }

@@ -8,7 +8,7 @@ use types::beacon::VoluntaryExit;
 use types::{Epoch, PublicKeyBytes, Slot, ValidatorIndex};
 
 use super::{armed, chain, open, signer};
-use crate::{ExitError, NonSlashable, ObjectRequest, PendingExit, Refused, Signed, Vault};
+use crate::{ExitError, NonSlashable, NonSlashableRequest, PendingExit, Refused, Signed, Vault};
 
 fn exit(number: u8, slot: u64) -> PendingExit {
     PendingExit { slot: Slot(slot), validator: signer(number).validator }
@@ -16,8 +16,11 @@ fn exit(number: u8, slot: u64) -> PendingExit {
 
 fn sign(vault: &Vault, number: u8, epoch: u64) -> Result<Signed, Refused> {
     let exit = VoluntaryExit { epoch: Epoch(epoch), validator_index: ValidatorIndex(77) };
-    let request =
-        ObjectRequest { signer: signer(number), slot: Slot(epoch * 32), object: NonSlashable::Exit(exit) };
+    let request = NonSlashableRequest {
+        signer: signer(number),
+        slot: Slot(epoch * 32),
+        object: NonSlashable::Exit(exit),
+    };
     vault.sign_objects(&[request]).remove(0)
 }
 

@@ -24,7 +24,7 @@ use types::{
 
 use super::{LATE, armed, attestation, chain_with, floor, secret, share, signer};
 use crate::rules::RuleViolation;
-use crate::{Arming, AttestationRequest, NonSlashable, ObjectRequest, Refused, Signed, Vault};
+use crate::{Arming, AttestationRequest, NonSlashable, NonSlashableRequest, Refused, Signed, Vault};
 
 /// The first slot of Gloas.
 const SLOT: Slot = Slot(16_000_000);
@@ -114,7 +114,7 @@ fn each_kind_is_signed_over_the_root_of_its_domain() {
     for (object, root) in examples {
         let root: Root = root.parse().unwrap();
         let expected = Signed { signer: signer(1), root, signature: bls::sign(&secret(1), root) };
-        let request = ObjectRequest { signer: signer(1), slot: SLOT, object };
+        let request = NonSlashableRequest { signer: signer(1), slot: SLOT, object };
         assert_eq!(vault.sign_objects(std::slice::from_ref(&request)), [Ok(expected)], "{request:?}");
     }
 }
@@ -125,7 +125,7 @@ fn what_names_its_slot_is_signed_under_the_fork_of_that_slot() {
     let folder = tempfile::tempdir().unwrap();
     let vault = gloas_vault(folder.path());
     let root_at = |slot, object| {
-        vault.sign_objects(&[ObjectRequest { signer: signer(1), slot, object }]).remove(0).unwrap().root
+        vault.sign_objects(&[NonSlashableRequest { signer: signer(1), slot, object }]).remove(0).unwrap().root
     };
     let before = Slot(SLOT.get() - 20);
     for object in [preferences(), payload_attestation(true), request_auth()] {
@@ -140,7 +140,8 @@ fn two_different_attestations_on_one_payload_are_no_offence() {
     let folder = tempfile::tempdir().unwrap();
     let vault = gloas_vault(folder.path());
     let generation = vault.history_version().generation;
-    let request = |seen| ObjectRequest { signer: signer(1), slot: SLOT, object: payload_attestation(seen) };
+    let request =
+        |seen| NonSlashableRequest { signer: signer(1), slot: SLOT, object: payload_attestation(seen) };
     let signed = vault.sign_objects(&[request(true), request(false)]);
     assert!(signed.iter().all(Result::is_ok));
     assert_eq!(vault.history_version().generation, generation);

@@ -5,7 +5,7 @@ use types::{Epoch, Slot};
 
 use super::{LATE, armed, attestation, open, share, signer};
 use crate::rules::is_slashable_pair;
-use crate::{ArmShare, Arming, Floor, NonSlashable, ObjectRequest, PendingExit, Refused, Vault};
+use crate::{ArmShare, Arming, Floor, NonSlashable, NonSlashableRequest, PendingExit, Refused, Vault};
 
 fn attests(vault: &Vault, number: u8, source: u64, target: u64) -> bool {
     vault.permit_attestations(LATE, &[attestation(number, source, target, number)]).remove(0).is_ok()
@@ -69,7 +69,7 @@ fn an_exit_is_not_signed_under_the_next_registration() {
     let exit = |signer| {
         let exit =
             types::beacon::VoluntaryExit { epoch: Epoch(11), validator_index: types::ValidatorIndex(77) };
-        ObjectRequest { signer, slot, object: NonSlashable::Exit(exit) }
+        NonSlashableRequest { signer, slot, object: NonSlashable::Exit(exit) }
     };
     let signed = vault.sign_objects(&signers.map(exit));
     assert_eq!(signed[0], Err(Refused::NotRequested));

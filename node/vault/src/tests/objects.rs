@@ -14,7 +14,7 @@ use types::beacon::{
 use types::{Checkpoint, CommitteeIndex, Epoch, Root, SignatureBytes, Slot, ValidatorIndex};
 
 use super::{armed, secret, signer};
-use crate::{NonSlashable, ObjectRequest, PendingExit, Refused, Signed};
+use crate::{NonSlashable, NonSlashableRequest, PendingExit, Refused, Signed};
 
 /// In Deneb.
 const SLOT: Slot = Slot(4500 * 32 + 3);
@@ -25,8 +25,8 @@ const AGGREGATOR: ValidatorIndex = ValidatorIndex(9);
 const SIGNATURE: SignatureBytes = SignatureBytes([0x11; 96]);
 const PROOF: SignatureBytes = SignatureBytes([0x22; 96]);
 
-fn request(number: u8, slot: Slot, object: NonSlashable) -> ObjectRequest {
-    ObjectRequest { signer: signer(number), slot, object }
+fn request(number: u8, slot: Slot, object: NonSlashable) -> NonSlashableRequest {
+    NonSlashableRequest { signer: signer(number), slot, object }
 }
 
 fn attestation(slot: Slot) -> AttestationData {

@@ -7,7 +7,7 @@ use store::{HistoryDb, HistoryTable};
 use types::{CommitteeId, Epoch, Root, RunnerRole, Slot};
 
 use super::{LATE, attestation, chain, floor, grants, share, signer};
-use crate::{ArmError, Arming, HistoryError, NonSlashable, ObjectRequest, Refused, Vault};
+use crate::{ArmError, Arming, HistoryError, NonSlashable, NonSlashableRequest, Refused, Vault};
 
 #[test]
 fn shares_whose_record_failed_sign_nothing_more() {
@@ -26,7 +26,7 @@ fn shares_whose_record_failed_sign_nothing_more() {
     assert_eq!(vault.sign_many(vec![earlier]), [Err(Refused::Stopped)], "not even what was permitted before");
     assert_eq!(vault.sign_sync_messages(LATE, Root::ZERO, &[signer(1)]), [Err(Refused::Stopped)]);
     let object = NonSlashable::Randao(Epoch(1));
-    let randao = |number| ObjectRequest { signer: signer(number), slot: LATE, object: object.clone() };
+    let randao = |number| NonSlashableRequest { signer: signer(number), slot: LATE, object: object.clone() };
     let signed = vault.sign_objects(&[randao(1), randao(2)]);
     assert_eq!(signed[0], Err(Refused::Stopped), "nor what cannot be slashed for");
     assert!(signed[1].is_ok());

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use duty::Withheld;
 use duty::runner::{AggregateObject, ShareTask, Signable};
 use types::Slot;
-use vault::{BlockRequest, NonSlashable, ObjectRequest, Vault};
+use vault::{BlockRequest, NonSlashable, NonSlashableRequest, Vault};
 
 use super::{SignJob, SignResult, Signer, VaultResult, log_refusals, to_withheld};
 use crate::pool::Priority;
@@ -102,7 +102,7 @@ fn sign_with_vault(
             blocks.push(BlockRequest { signer, header: *header });
         } else if let Some(object) = to_vault_object(&task.object) {
             positions.push(position);
-            objects.push(ObjectRequest { signer, slot, object });
+            objects.push(NonSlashableRequest { signer, slot, object });
         }
     }
     let (objects, blocks) = (vault.sign_objects(&objects), sign_blocks(vault, now, &blocks));
