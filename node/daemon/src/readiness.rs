@@ -300,6 +300,9 @@ mod tests {
 
     #[test]
     fn the_interface_has_the_names_of_all_states() {
-        assert_eq!(operator::Condition::ALL.map(operator::Condition::name), api::VALIDATOR_STATES);
+        assert_eq!(
+            operator::ValidatorCondition::ALL.map(operator::ValidatorCondition::name),
+            api::VALIDATOR_STATES
+        );
     }
 }

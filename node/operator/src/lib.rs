@@ -58,7 +58,7 @@ pub use safety::lease::{Lease, SlotClaim};
 pub use safety::registration_mismatch::{FieldDiff, RegistrationMismatch};
 pub use safety::results::DutyOutcomes;
 pub use safety::slowness::SlowDependency;
-pub use state::condition::{Assigned as AssignedValidator, Cause, Condition, UnusableShare};
+pub use state::condition::{Assigned as AssignedValidator, Cause, UnusableShare, ValidatorCondition};
 pub use state::costs::DutyCost;
 pub use state::directory::{Committee, Directory, OwnValidator};
 pub use state::directory_builder::DirectoryBuilder;
@@ -102,7 +102,7 @@ types::renamed_methods! { DirectoryBuilder:
 }
 
 types::renamed_methods! { Overview:
-    entered => times_entered(self: &Self, condition: Condition) -> u64;
+    entered => times_entered(self: &Self, condition: ValidatorCondition) -> u64;
     figures => duty_metrics(self: &Self) -> journal::Figures;
     hearing => subnet_activity(self: &Self, fork: types::SsvFork) -> std::collections::BTreeMap<types::SubnetId, SubnetActivity>;
 }

@@ -29,7 +29,7 @@ use crate::safety::guards::Guards;
 use crate::safety::lag::CpuLag;
 use crate::safety::registration_mismatch::RegistrationMismatch;
 use crate::safety::results::DutyOutcomes;
-use crate::state::condition::{self, AssignedValidator, Condition};
+use crate::state::condition::{self, AssignedValidator, ValidatorCondition};
 use crate::state::costs::DutyCost;
 use crate::state::directory::Directory;
 use crate::state::duty_cache::{DutyCache, ReuseRule};
@@ -322,7 +322,7 @@ impl Overview {
 
     /// Returns how many times our validators have entered the status `condition` since the node started.
     #[must_use]
-    pub fn times_entered(&self, condition: Condition) -> u64 {
+    pub fn times_entered(&self, condition: ValidatorCondition) -> u64 {
         self.guards.conditions.times_entered(condition)
     }
 

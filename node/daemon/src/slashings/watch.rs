@@ -11,7 +11,7 @@ use beacon::{BeaconNodes, HeardSlashing, SaidSlashed, Slashing};
 use common::sync::Mutex;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
-use operator::{AssignedValidator, Cause, Condition, SlotClock, UnusableShare};
+use operator::{AssignedValidator, Cause, SlotClock, UnusableShare, ValidatorCondition};
 use registry::{ShareFault, ValidatorSet};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout};
@@ -126,7 +126,7 @@ fn own(one: &AssignedValidator, set: &ValidatorSet) -> Option<Own> {
     );
     let row = set
         .validator(&one.public_key)
-        .filter(|_| !is_in_doubt && one.cause.condition() != Condition::Removed)?;
+        .filter(|_| !is_in_doubt && one.cause.condition() != ValidatorCondition::Removed)?;
     Some(Own { key: one.public_key, index: one.index, owner: row.owner, is_said_slashed: one.slashed })
 }
 

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use api::{BeaconRequests, Counters, Counts, Exchanged};
 use beacon::RequestKind;
 use network::{ByDirection, DisconnectReason, Traffic};
-use operator::Condition;
+use operator::ValidatorCondition;
 
 use crate::node::RunningNode;
 
@@ -45,8 +45,8 @@ pub(super) async fn collect(running: &RunningNode) -> Counters {
         execution_requests: contract.requests,
         events_applied: contract.applied,
         events_skipped: contract.skipped,
-        validators_removed: entered(Condition::Removed),
-        shares_unusable: entered(Condition::ShareUnusable),
+        validators_removed: entered(ValidatorCondition::Removed),
+        shares_unusable: entered(ValidatorCondition::ShareUnusable),
         lost_at_finality: running.lost_at_finality.load(Ordering::Relaxed),
     }
 }

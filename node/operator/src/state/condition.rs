@@ -25,7 +25,7 @@ types::named_enum! {
     /// A validator's condition on this node: ready for duties, or the broad reason why not (such as
     /// liquidated or exiting).
     #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-    pub enum Condition {
+    pub enum ValidatorCondition {
         /// The validator is active, and this node performs its duties.
         Ready => "ready",
         /// This operator's share of the validator cannot sign.
@@ -73,7 +73,7 @@ impl fmt::Display for UnusableShare {
     }
 }
 
-/// The detailed cause of a validator's [`Condition`]: why this node does or does not perform its duties.
+/// The detailed cause of a validator's [`ValidatorCondition`]: why this node does or does not perform its duties.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cause {
     /// The validator is active.
@@ -104,19 +104,19 @@ pub enum Cause {
 }
 
 impl Cause {
-    /// Returns the broad validator [`Condition`] (ready, liquidated, exiting and so on) for this detailed
+    /// Returns the broad validator [`ValidatorCondition`] (ready, liquidated, exiting and so on) for this detailed
     /// reason.
     #[must_use]
-    pub const fn condition(self) -> Condition {
+    pub const fn condition(self) -> ValidatorCondition {
         match self {
-            Self::Active => Condition::Ready,
-            Self::Unusable(_) => Condition::ShareUnusable,
-            Self::Liquidated => Condition::Liquidated,
+            Self::Active => ValidatorCondition::Ready,
+            Self::Unusable(_) => ValidatorCondition::ShareUnusable,
+            Self::Liquidated => ValidatorCondition::Liquidated,
             Self::NotAsked | Self::UnknownToTheChain | Self::Pending(_) | Self::UnknownStatus => {
-                Condition::NotYetActive
+                ValidatorCondition::NotYetActive
             }
-            Self::LeavesIn(_) | Self::Left { .. } => Condition::Exiting,
-            Self::Removed | Self::OperatorRemoved => Condition::Removed,
+            Self::LeavesIn(_) | Self::Left { .. } => ValidatorCondition::Exiting,
+            Self::Removed | Self::OperatorRemoved => ValidatorCondition::Removed,
         }
     }
 
@@ -248,13 +248,13 @@ pub(crate) fn own_conditions(
     all
 }
 
-/// The history of our validators' [`Condition`]s: each validator's last one, the removed validators, and a
+/// The history of our validators' [`ValidatorCondition`]s: each validator's last one, the removed validators, and a
 /// count of changes to each condition.
 #[derive(Debug, Default)]
 struct ConditionHistory {
     last: BTreeMap<PublicKeyBytes, AssignedValidator>,
     removed: VecDeque<AssignedValidator>,
-    entered: BTreeMap<Condition, u64>,
+    entered: BTreeMap<ValidatorCondition, u64>,
 }
 
 impl ConditionHistory {
@@ -267,7 +267,7 @@ impl ConditionHistory {
     }
 }
 
-/// Tracks the [`Condition`] (ready, liquidated, exiting and so on) of each of our validators, including those
+/// Tracks the [`ValidatorCondition`] (ready, liquidated, exiting and so on) of each of our validators, including those
 /// removed since the node started.
 ///
 /// **Bound**: one entry for each of our validators, plus [`REMOVED_KEPT`] removed ones.
@@ -314,7 +314,7 @@ impl ConditionTracker {
 
     /// Returns how many times any of our validators changed to `condition` (such as liquidated) since the
     /// node started.
-    pub(crate) fn times_entered(&self, condition: Condition) -> u64 {
+    pub(crate) fn times_entered(&self, condition: ValidatorCondition) -> u64 {
         self.0.lock().entered.get(&condition).copied().unwrap_or(0)
     }
 
@@ -345,14 +345,17 @@ fn log_slashings(slashed: &[&AssignedValidator]) {
 /// for all that became ready.
 fn log_changes(changed: &[AssignedValidator]) {
     let (ready, others): (Vec<&AssignedValidator>, Vec<&AssignedValidator>) =
-        changed.iter().partition(|one| one.cause.condition() == Condition::Ready);
+        changed.iter().partition(|one| one.cause.condition() == ValidatorCondition::Ready);
     for one in others.iter().take(MAX_LOGGED_VALIDATORS) {
         let (validator, state) = (one.public_key, one.cause.condition().name());
         match one.cause.condition() {
-            Condition::ShareUnusable | Condition::Liquidated => {
+            ValidatorCondition::ShareUnusable | ValidatorCondition::Liquidated => {
                 tracing::warn!(%validator, state, because = %one.cause, "a validator has no duties on this node");
             }
-            Condition::Ready | Condition::NotYetActive | Condition::Exiting | Condition::Removed => {
+            ValidatorCondition::Ready
+            | ValidatorCondition::NotYetActive
+            | ValidatorCondition::Exiting
+            | ValidatorCondition::Removed => {
                 tracing::info!(%validator, state, because = %one.cause, "a validator's state changed");
             }
         }
