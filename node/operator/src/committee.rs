@@ -60,8 +60,8 @@ use crate::committee::messages::broadcast::SignedMessages;
 use crate::committee::messages::early::EarlyMessages;
 
 pub(crate) use context::Context;
-pub(crate) use duties::run::{Assignment, Run, RunId};
-pub(crate) use effects::{Interpreter, Origin};
+pub(crate) use duties::run::{Run, RunId, ScheduledDuty};
+pub(crate) use effects::{EffectInterpreter, Origin};
 pub(crate) use mailbox::{CommitteeEvent, Mailbox, Start, WeakMailbox};
 
 /// Maximum number of events that a committee's task takes from its mailbox at once. It handles all of them
@@ -72,7 +72,7 @@ const EVENT_BATCH_SIZE: usize = 64;
 struct Committee {
     id: CommitteeId,
     context: Arc<Context>,
-    interpreter: Interpreter,
+    interpreter: EffectInterpreter,
     runs: BTreeMap<RunId, Run>,
     early: EarlyMessages,
     /// Counts how many messages from each operator are queued for this task. The [`Mailbox`] uses the counts
@@ -102,7 +102,7 @@ impl Committee {
     fn new(id: CommitteeId, context: Arc<Context>, mailbox: &Mailbox) -> Self {
         Self {
             id,
-            interpreter: Interpreter::new(id, Arc::clone(&context), mailbox.downgrade()),
+            interpreter: EffectInterpreter::new(id, Arc::clone(&context), mailbox.downgrade()),
             context,
             runs: BTreeMap::new(),
             early: EarlyMessages::default(),
@@ -186,7 +186,7 @@ impl Committee {
             CommitteeEvent::Tick { slot } => self.handle_slot_tick(slot).await,
             CommitteeEvent::Done(id) => {
                 self.interpreter.outbox.drop_duty(id);
-                self.remove_run(id);
+                self.remove_ended_duty(id);
             }
             CommitteeEvent::Leave => self.fail_all_duties(FailureReason::CommitteeLeft),
         }

@@ -22,7 +22,7 @@ use crate::committee::attestations::batches::{AttestationBatches, BatchWaits};
 use crate::committee::attestations::data::AttestationDataCache;
 use crate::committee::blocks::direct_builders::BuilderAuthorisations;
 use crate::committee::blocks::settings::Proposals;
-use crate::committee::consensus::starts::ConsensusStarts;
+use crate::committee::consensus::starts::ConsensusStartRecorder;
 use crate::committee::context::{Context, start_signing_batcher, start_submission_batchers};
 use crate::committee::duties::deferrable::batching_delay;
 use crate::committee::duties::precedence::SigningPrecedence;
@@ -311,7 +311,7 @@ fn start_context(
         pool: pool.clone(),
         network: parts.network.clone(),
         beacon: beacon.clone(),
-        starts: ConsensusStarts::start(signer.clone()),
+        starts: ConsensusStartRecorder::start(signer.clone()),
         signing: start_signing_batcher(&signer, batch_delay),
         signer,
         attestation_data: AttestationDataCache::new(beacon.clone(), Arc::clone(clock)),

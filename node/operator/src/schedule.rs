@@ -27,7 +27,7 @@ use crate::committee::blocks::settings::REGISTRATION_EPOCHS;
 use crate::committee::consensus::starts::record_consensus_starts;
 use crate::committee::context::Context;
 use crate::committee::duties::deadlines;
-use crate::committee::duties::run::{Assignment, RunId};
+use crate::committee::duties::run::{RunId, ScheduledDuty};
 use crate::committee::duties::staggered_start;
 use crate::committee::routes::Routes;
 use crate::committee::signing::signer::ShareWatermarks;
@@ -361,7 +361,7 @@ impl DutyScheduler {
             for (duty, refusal) in refused {
                 tracing::error!(%slot, committee = %id, validator = %duty.validator_index, role = ?duty.role, %refusal, "duty refused");
             }
-            let begin: Vec<_> = at_once.iter().map(Assignment::id).collect();
+            let begin: Vec<_> = at_once.iter().map(ScheduledDuty::id).collect();
             let waits = committee_duty.as_ref().map(|duty| (duty.id(), duty.rank));
             let duties: Vec<_> = at_once.into_iter().chain(committee_duty).collect();
             let entries: Vec<_> = duties.iter().flat_map(|duty| duty.runner.duties()).cloned().collect();

@@ -718,7 +718,7 @@ pub const DEFECTS: &[Defect] = &[
         name: "second-request-outwaits-go-nodes",
         rule: "blocks",
         file: "operator/src/committee/blocks/fetch.rs",
-        sound: "times.last_proposal_for_go_nodes()",
+        sound: "times.go_node_proposal_deadline()",
         broken: "u64::MAX",
         is_masked: false,
     },

@@ -208,7 +208,7 @@ impl Turn<'_> {
         self.node.suspects.map(usize::from) == Some(operator)
     }
 
-    /// `Interpreter::next_input`, until nothing follows.
+    /// `EffectInterpreter::next_input`, until nothing follows.
     fn steer(&mut self) {
         while let Some(input) = self.skip().or_else(|| self.watch()) {
             self.feed(input);

@@ -19,7 +19,7 @@ use crate::clock::unix_millis;
 use crate::committee::attestations::data::ErrorRecorder;
 use crate::committee::attestations::decided::DecidedAttestation;
 use crate::committee::duties::deadlines;
-use crate::committee::{Context, Interpreter, Run};
+use crate::committee::{Context, EffectInterpreter, Run};
 
 /// Before it fetches aggregates, a duty waits at most 1/4 of a slot (3 s of 12 s) for the SSV committee's own
 /// attestations to be submitted.
@@ -35,7 +35,7 @@ pub(crate) struct WantedAggregates {
     pub subcommittees: Vec<u64>,
 }
 
-impl Interpreter {
+impl EffectInterpreter {
     /// Fetches aggregates and contributions in the background when they are due, and sends them to the
     /// runner.
     pub(crate) fn fetch_aggregates(&self, run: &Run, wanted: WantedAggregates) {

@@ -19,7 +19,7 @@ use crate::committee::attestations::batches::AttestationBatches;
 use crate::committee::attestations::data::AttestationDataCache;
 use crate::committee::blocks::direct_builders::BuilderAuthorisations;
 use crate::committee::blocks::settings::Proposals;
-use crate::committee::consensus::starts::ConsensusStarts;
+use crate::committee::consensus::starts::ConsensusStartRecorder;
 use crate::committee::duties::precedence::SigningPrecedence;
 use crate::committee::signing::recombiner::Recombiner;
 use crate::committee::signing::signer::{SignJob, SignResult, Signer};
@@ -62,7 +62,7 @@ pub(crate) struct Context {
     pub costs: ClusterCosts,
     pub recombiner: Recombiner,
     pub drops: DropCounters,
-    pub starts: ConsensusStarts,
+    pub starts: ConsensusStartRecorder,
     pub registrations: RegistrationCache,
     pub preferences: PreferencesCache,
     pub authorisations: BuilderAuthorisations,

@@ -1,6 +1,6 @@
 //! Carries out the effects of the duty runners, in the order in which a runner emitted them.
 //!
-//! [`Interpreter::run_effect`] is the only place that matches on an [`Effect`]. The methods that it calls are
+//! [`EffectInterpreter::run_effect`] is the only place that matches on an [`Effect`]. The methods that it calls are
 //! in the modules for blocks, attestations, signing and so on.
 //!
 //! Messages of attestations, payload attestations and blocks are signed with the operator key and published
@@ -29,7 +29,7 @@ use crate::pool::Priority;
 
 /// The interpreter of one committee's effects: it performs the I/O (sign, publish, set a timer, submit) that
 /// the duty runners request.
-pub(crate) struct Interpreter {
+pub(crate) struct EffectInterpreter {
     pub committee: CommitteeId,
     pub context: Arc<Context>,
     pub mailbox: WeakMailbox,
@@ -58,7 +58,7 @@ pub(crate) struct Origin<'a> {
     pub data: DataStatus,
 }
 
-/// What the caller of [`Interpreter::run_effect`] has to handle after an effect.
+/// What the caller of [`EffectInterpreter::run_effect`] has to handle after an effect.
 pub(crate) enum Followup {
     Nothing,
     /// The effect has an immediate result, to be fed to the runner.
@@ -67,7 +67,7 @@ pub(crate) enum Followup {
     Outcome,
 }
 
-impl Interpreter {
+impl EffectInterpreter {
     pub(crate) fn new(committee: CommitteeId, context: Arc<Context>, mailbox: WeakMailbox) -> Self {
         let decided = Arc::default();
         let broadcaster = Broadcaster::new(committee, Arc::clone(&context));

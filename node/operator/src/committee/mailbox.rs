@@ -16,7 +16,7 @@ use types::{Round, SignedSsvMessage, Slot};
 use crate::batching::slot_batcher::Reservation;
 use crate::committee::gas_limit::follow::GasLimitEvent;
 use crate::committee::messages::early::MAX_VALIDATORS;
-use crate::committee::{Assignment, RunId};
+use crate::committee::{RunId, ScheduledDuty};
 
 /// Maximum number of events in a committee's mailbox. It is enough for four operators to send one message per
 /// validator of the largest allowed committee.
@@ -34,7 +34,7 @@ pub(super) const QUOTA: Quota =
 /// An event for a committee's task.
 pub(crate) enum CommitteeEvent {
     /// Creates the state of a slot's duties, without starting them.
-    Prepare { slot: Slot, duties: Vec<Assignment> },
+    Prepare { slot: Slot, duties: Vec<ScheduledDuty> },
     /// Starts these prepared duties.
     Begin(Vec<RunId>, Start),
     /// An SSV message that has passed gossip validation.

@@ -13,7 +13,7 @@ use types::{BeaconRole, Slot};
 use crate::batching::submissions::Refused;
 use crate::committee::blocks::publish::{publish_block, publish_payload};
 use crate::committee::blocks::record::note_signed_block;
-use crate::committee::{Context, Interpreter, Run};
+use crate::committee::{Context, EffectInterpreter, Run};
 use crate::ledger::scope::Scope;
 
 /// The note in a registration's record when no beacon node can forward the registration.
@@ -22,7 +22,7 @@ const NO_RELAY: &str = "none of this operator's beacon nodes has an MEV relay";
 /// The IDs of the items in a beacon node submission that all had the same result, and that result.
 pub(crate) type SubmitResult<K> = (Vec<K>, Result<(), SubmitError>);
 
-impl Interpreter {
+impl EffectInterpreter {
     /// Submits a duty's signed block, execution payload or other result (such as aggregates or an exit) to
     /// the beacon nodes in the background, and sends their response to the runner.
     pub(crate) fn submit(&self, run: &Run, submission: Submission) {

@@ -17,7 +17,7 @@ use types::{
 };
 
 use crate::committee::duties::deadlines;
-use crate::committee::duties::run::Assignment;
+use crate::committee::duties::run::ScheduledDuty;
 use crate::committee::duties::runner::DutyRunner;
 use crate::committee::gas_limit::poll::{Draft, GasLimitVotes};
 use crate::schedule::plan::DutyPlan;
@@ -38,9 +38,9 @@ pub(crate) struct RunnerFactory<'a> {
 #[derive(Default)]
 pub(crate) struct SlotAssignments {
     /// The duties that start at the beginning of the slot.
-    pub at_once: Vec<Assignment>,
+    pub at_once: Vec<ScheduledDuty>,
     /// The committee duty, which waits for the slot's head event.
-    pub committee_duty: Option<Assignment>,
+    pub committee_duty: Option<ScheduledDuty>,
     /// The duties for which no runner could be built, with the reason.
     pub refused: Vec<(ValidatorDuty, Refusal)>,
 }
@@ -91,7 +91,7 @@ impl RunnerFactory<'_> {
         }
         for duty in &mut assigned.at_once {
             let poll = self.gas_limit_votes(&duty.runner);
-            duty.gas_votes =
+            duty.gas_limit_votes =
                 if plan.follows_gas_limit { poll } else { poll.and_then(GasLimitVotes::for_fixed_limit) }
                     .map(Box::new);
         }
@@ -111,11 +111,11 @@ impl RunnerFactory<'_> {
     }
 
     /// Builds the runner for the plan's attestations and sync committee messages.
-    fn committee_duty_runner(&self, plan: &DutyPlan) -> Result<Assignment, Refusal> {
+    fn committee_duty_runner(&self, plan: &DutyPlan) -> Result<ScheduledDuty, Refusal> {
         let (keys, signers) = keys_and_signers(plan.committee_duties.iter(), plan);
         let duty = CommitteeDuty { slot: self.slot, validator_duties: plan.committee_duties.clone() };
         let runner = CommitteeRunner::new(self.committee_duty_setup(Arc::clone(&keys)), duty)?;
-        Ok(Assignment::new(DutyRunner::Committee(Box::new(runner)), keys, signers))
+        Ok(ScheduledDuty::new(DutyRunner::Committee(Box::new(runner)), keys, signers))
     }
 
     /// Builds the runner for `runner_plan` and adds it to `assigned`. If it cannot be built, records its
@@ -131,7 +131,7 @@ impl RunnerFactory<'_> {
             self.runner_setup(runner_plan.role(), runner_plan.slot(), Arc::clone(&keys), highest_block);
         match Runner::new(setup, runner_plan, PreviousDuty::default()) {
             Ok(runner) => {
-                assigned.at_once.push(Assignment::new(DutyRunner::Other(Box::new(runner)), keys, signers));
+                assigned.at_once.push(ScheduledDuty::new(DutyRunner::Other(Box::new(runner)), keys, signers));
             }
             Err(refusal) => assigned.record_refusal(&entries, &refusal),
         }
@@ -161,7 +161,7 @@ impl RunnerFactory<'_> {
         match SignOnlyRunner::new(setup, duty.clone(), objects) {
             Ok(runner) => {
                 let runner = DutyRunner::SignOnly(Box::new(runner));
-                assigned.at_once.push(Assignment::new(runner, keys, signers));
+                assigned.at_once.push(ScheduledDuty::new(runner, keys, signers));
             }
             Err(refusal) => assigned.record_refusal(&[duty], &refusal),
         }

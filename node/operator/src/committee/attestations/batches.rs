@@ -18,7 +18,7 @@ use crate::committee::attestations::submit::{SubmissionBatcher, submit_batch};
 use crate::committee::duties::deadlines;
 use crate::committee::signing::recombiner::{MAX_SEPARATE_ROOTS, RecombineJob, RecombineWorker};
 use crate::committee::signing::signer::{AttestationJob, Signer};
-use crate::committee::{Interpreter, Run};
+use crate::committee::{EffectInterpreter, Run};
 use crate::pool::Priority;
 use crate::state::ranks::Rank;
 
@@ -137,7 +137,7 @@ fn split_by_root(batch: Vec<RecombineRequest>) -> Vec<Vec<RecombineRequest>> {
     if groups.len() > MAX_SEPARATE_ROOTS { vec![groups.into_iter().flatten().collect()] } else { groups }
 }
 
-impl Interpreter {
+impl EffectInterpreter {
     /// Marks a committee's attestations as in progress, so that its aggregation duties and queued outgoing
     /// messages wait for them. If the duty has the highest scheduling priority, also makes the signing and
     /// recombination batches, which all committees share, wait for it.

@@ -12,7 +12,7 @@ use types::{PublicKeyBytes, Slot};
 
 use crate::clock::unix_millis;
 use crate::committee::consensus::silent_leaders::SlotLeaders;
-use crate::committee::{Context, Interpreter, Run};
+use crate::committee::{Context, EffectInterpreter, Run};
 
 /// A committee duty waits 1/48 of a slot (250 ms of 12 s) for attestation data from our beacon node. If none
 /// arrive, it starts consensus with an earlier slot's source and target checkpoints. A healthy beacon node
@@ -22,7 +22,7 @@ const DATA_TIMEOUT_SLOT_DIVISOR: u64 = 48;
 /// Delay before a failed request for payload attestation data is repeated.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
-impl Interpreter {
+impl EffectInterpreter {
     /// Fetches attestation data in the background, until a beacon node answers or the duty expires. If the
     /// answer is slow, the duty's runner first receives the data of an earlier slot of the same epoch, so
     /// that it can start consensus in the meantime.

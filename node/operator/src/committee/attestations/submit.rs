@@ -15,7 +15,7 @@ use crate::batching::slot_batcher::{PendingRequest, Reservation, SlotBatcher};
 use crate::batching::submissions::{self, Refused};
 use crate::committee::duties::deadlines;
 use crate::committee::submit::{group_results, is_unanswered};
-use crate::committee::{Context, Interpreter, RunId};
+use crate::committee::{Context, EffectInterpreter, RunId};
 
 /// Batches the submissions of all committees. Each submission contains only attestations, or only sync
 /// committee messages.
@@ -24,7 +24,7 @@ pub(crate) type SubmissionBatcher = SlotBatcher<Arc<[SignedObject]>, Result<Refu
 /// beacon node's response.
 type SubmitRequest = PendingRequest<Arc<[SignedObject]>, Result<Refused, BeaconError>>;
 
-impl Interpreter {
+impl EffectInterpreter {
     /// Submits a committee duty's attestations or sync committee messages in the background, and sends the
     /// result for each validator to the runner.
     pub(crate) fn submit_committee_duty(

@@ -19,23 +19,23 @@ use types::{Address, SignatureBytes, Slot};
 use crate::clock::unix_millis;
 use crate::committee::attestations::data::ErrorRecorder;
 use crate::committee::blocks::check::BlockSummary;
-use crate::committee::blocks::record::note_offers;
+use crate::committee::blocks::record::note_offered_blocks;
 use crate::committee::blocks::request_times::BlockRequestTimes;
 use crate::committee::blocks::round_times::RoundTimes;
-use crate::committee::{CommitteeEvent, Context, Interpreter, Run};
+use crate::committee::{CommitteeEvent, Context, EffectInterpreter, Run};
 use crate::ledger::scope::Scope;
 use crate::state::directory::OwnValidator;
 
 /// Delay before a failed block request is repeated.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
-impl Interpreter {
+impl EffectInterpreter {
     /// Requests a block in the background, and sends the result to the runner.
     pub(crate) fn fetch_block(&self, run: &Run, slot: Slot, randao: SignatureBytes) {
         let Run { id, scope, .. } = *run;
         let is_decided = Arc::clone(&run.is_decided);
         let is_only_leader =
-            run.block_watch.as_ref().map(|watch| watch.only_leader_flag()).unwrap_or_default();
+            run.block_watch.as_ref().map(|watch| watch.sole_online_leader_flag()).unwrap_or_default();
         let mailbox = self.mailbox.clone();
         let directory = self.context.directory.load();
         let own = run.duty.signers.values().find_map(|signer| directory.own(&signer.validator).cloned());
@@ -91,12 +91,9 @@ impl BlockFetch<'_> {
         // Operators that run the Go SSV node leave the first QBFT round when their timers expire, even if the
         // second round's leader is offline. If that leader seems offline, only the first round can succeed,
         // so we must propose our block before those timers expire.
-        let go_deadline = if is_only_leader.load(Ordering::Relaxed) {
-            times.last_proposal_for_go_nodes()
-        } else {
-            u64::MAX
-        };
-        let left = times.last_proposal().min(go_deadline).saturating_sub(now);
+        let go_deadline =
+            if is_only_leader.load(Ordering::Relaxed) { times.go_node_proposal_deadline() } else { u64::MAX };
+        let left = times.proposal_deadline().min(go_deadline).saturating_sub(now);
         if took >= left {
             return Some(first);
         }
@@ -139,7 +136,7 @@ impl BlockFetch<'_> {
             match context.time_beacon_request(scope, Box::pin(context.beacon.produce_block(&request))).await {
                 Ok(ProducedBlock { proposal, payload, node, offers }) => {
                     tracing::debug!(%slot, %node, blinded = proposal.is_blinded(), "a block to propose");
-                    context.ledger.update_records(scope, |record| note_offers(record, &offers));
+                    context.ledger.update_records(scope, |record| note_offered_blocks(record, &offers));
                     let block = Box::new(proposal);
                     return Some(match payload {
                         Some(payload) => Fetched::SelfBuilt(block, payload),

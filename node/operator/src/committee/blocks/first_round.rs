@@ -126,7 +126,7 @@ impl FirstRound<'_> {
         if !self.is_online(self.next_leader)
             || is_next_no_better
             || thresholds.has_quorum(self.heard.prepared.len())
-            || (!is_worthless && self.now > self.times.last_round_change())
+            || (!is_worthless && self.now > self.times.round_change_deadline())
         {
             return Verdict::Release;
         }
@@ -185,10 +185,10 @@ impl FirstRound<'_> {
         // round's leader. That leader takes part in no round until it has fetched a block. Changing rounds
         // would therefore gain nothing, so we keep waiting for its proposal.
         let is_needed = !self.thresholds().has_quorum(self.count_online(|one| one != self.own));
-        let settled = self.heard.proposed.map_or(0, |proposed| self.times.commits_due(proposed));
+        let settled = self.heard.proposed.map_or(0, |proposed| self.times.commits_due_millis(proposed));
         let waits_for_leader = is_leader_at_work
             && (is_needed || !self.next_has_block())
-            && self.now < self.times.last_round_change().max(settled);
+            && self.now < self.times.round_change_deadline().max(settled);
         self.is_overdue && self.is_online(self.next_leader) && !waits_for_leader
     }
 

@@ -10,7 +10,7 @@ const fn block_origin(is_builders: bool) -> Origin {
 }
 
 /// Records the blocks that our beacon nodes offered for a proposal.
-pub(crate) fn note_offers(record: &mut DutyRecord, offers: &[BlockOffer]) {
+pub(crate) fn note_offered_blocks(record: &mut DutyRecord, offers: &[BlockOffer]) {
     let kept = |offer: &BlockOffer| Offer {
         beacon_node: offer.node.to_string(),
         payload_hash: offer.facts.hash,

@@ -47,19 +47,19 @@ impl RoundTimes {
 
     /// Returns the latest time at which a leader can send its QBFT proposal, if the block is to reach the
     /// attesters before their deadline.
-    pub(crate) const fn last_proposal(self) -> u64 {
+    pub(crate) const fn proposal_deadline(self) -> u64 {
         self.due.saturating_sub(self.slot / PROPAGATION_SLOT_DIVISOR).saturating_sub(self.hops(ROUND_HOPS))
     }
 
     /// Returns the latest time to send a round change, if the second QBFT round's block is to reach the
     /// attesters before their deadline.
-    pub(crate) const fn last_round_change(self) -> u64 {
-        self.last_proposal().saturating_sub(self.hops(CHANGE_HOPS))
+    pub(crate) const fn round_change_deadline(self) -> u64 {
+        self.proposal_deadline().saturating_sub(self.hops(CHANGE_HOPS))
     }
 
     /// Returns when the QBFT commits should have arrived, given that the leader's proposal arrived at time
     /// `proposed`. The result includes the latency of one more message as a margin.
-    pub(crate) const fn commits_due(self, proposed: u64) -> u64 {
+    pub(crate) const fn commits_due_millis(self, proposed: u64) -> u64 {
         proposed.saturating_add(self.hops(ROUND_HOPS - 1))
     }
 
@@ -73,7 +73,7 @@ impl RoundTimes {
 
     /// Returns the latest time at which the first QBFT round's leader can send its proposal, so that the
     /// round decides before the round timer of any operator that runs the Go SSV node expires.
-    pub(crate) const fn last_proposal_for_go_nodes(self) -> u64 {
+    pub(crate) const fn go_node_proposal_deadline(self) -> u64 {
         (self.slot / GO_ROUND_SLOT_DIVISOR).saturating_sub(self.hops(ROUND_HOPS - 1))
     }
 

@@ -102,7 +102,7 @@ impl BlockWatch {
 
     /// Returns a shared flag that is set while we seem to be the only online leader: we lead the first QBFT
     /// round, and the second round's leader has sent no message. The task that requests our block reads it.
-    pub(crate) fn only_leader_flag(&self) -> Arc<AtomicBool> {
+    pub(crate) fn sole_online_leader_flag(&self) -> Arc<AtomicBool> {
         Arc::clone(&self.is_only_leader)
     }
 

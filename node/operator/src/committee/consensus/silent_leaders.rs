@@ -13,7 +13,7 @@ use types::{CommitteeId, OperatorId, Round, RunnerRole, Slot, SsvFork};
 
 use crate::clock::unix_millis;
 use crate::committee::duties::deadlines::cut_off;
-use crate::committee::{CommitteeEvent, Context, Interpreter, Run};
+use crate::committee::{CommitteeEvent, Context, EffectInterpreter, Run};
 use crate::state::directory::Committee;
 
 /// Two operators' clocks are assumed to differ by at most half of a short QBFT round (1 s of 2 s).
@@ -137,7 +137,7 @@ impl SlotLeaders {
     }
 }
 
-impl Interpreter {
+impl EffectInterpreter {
     /// Returns the duty's current round if it has no proposal yet, its leader is silent, and it may be
     /// skipped.
     pub(crate) fn skippable_round(&self, run: &Run) -> Option<Skip> {

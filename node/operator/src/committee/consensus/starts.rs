@@ -1,7 +1,7 @@
 //! Records the start of each consensus instance in the slashing protection database before its first message
 //! is sent, so that a restarted node cannot send conflicting messages. The schedule records all duties of a
 //! slot in one write ([`record_consensus_starts`]). If that write fails, each duty tries again when it begins
-//! ([`ConsensusStarts`]).
+//! ([`ConsensusStartRecorder`]).
 //!
 //! **Bound**: at most [`QUEUE_CAPACITY`] requests are queued; further callers wait for room.
 
@@ -14,7 +14,7 @@ use types::{CommitteeId, MessageId, RunnerRole, Slot};
 use vault::ConsensusStart;
 
 use crate::committee::signing::signer::Signer;
-use crate::committee::{Assignment, Interpreter, Run};
+use crate::committee::{EffectInterpreter, Run, ScheduledDuty};
 
 /// Maximum number of queued requests to record a consensus start.
 const QUEUE_CAPACITY: usize = 1024;
@@ -54,7 +54,7 @@ pub(crate) async fn record_consensus_starts(
     signer: &Signer,
     slot: Slot,
     slots_ahead: Option<u64>,
-    duties: Vec<(CommitteeId, &mut Assignment)>,
+    duties: Vec<(CommitteeId, &mut ScheduledDuty)>,
 ) {
     let speaking =
         duties.into_iter().filter(|(_, duty)| duty.runner.uses_consensus() && duty.id().slot == slot);
@@ -78,9 +78,9 @@ type Request = (ConsensusKey, oneshot::Sender<bool>);
 
 /// A handle to the task that records on disk, in batches, which consensus instances this node joins.
 #[derive(Clone)]
-pub(crate) struct ConsensusStarts(mpsc::Sender<Request>);
+pub(crate) struct ConsensusStartRecorder(mpsc::Sender<Request>);
 
-impl ConsensusStarts {
+impl ConsensusStartRecorder {
     /// Starts the recording task, which ends when the last handle is dropped.
     pub(crate) fn start(signer: Signer) -> Self {
         let (sender, requests) = mpsc::channel(QUEUE_CAPACITY);
@@ -120,7 +120,7 @@ async fn write_batches(signer: Signer, mut requests: mpsc::Receiver<Request>) {
     }
 }
 
-impl Interpreter {
+impl EffectInterpreter {
     /// Records on disk, in the background, that this node joins a duty's consensus. Then tells the runner
     /// whether it may take part.
     pub(crate) fn record_consensus_start(&self, run: &Run) {

@@ -10,7 +10,7 @@ use types::rules::RoundEnd;
 
 use crate::clock::unix_millis;
 use crate::committee::duties::deadlines;
-use crate::committee::{Committee, CommitteeEvent, Interpreter, Origin, Run, RunId};
+use crate::committee::{Committee, CommitteeEvent, EffectInterpreter, Origin, Run, RunId};
 
 /// A running timer, which is cancelled when this handle is dropped.
 pub(crate) struct Timer(pub AbortHandle);
@@ -21,7 +21,7 @@ impl Drop for Timer {
     }
 }
 
-impl Interpreter {
+impl EffectInterpreter {
     /// Sends `event` to the mailbox after `delay`. Jumps of the wall clock do not affect the delay.
     pub(crate) fn send_after(&self, delay: Duration, event: CommitteeEvent) -> AbortHandle {
         let mailbox = self.mailbox.clone();

@@ -8,7 +8,7 @@ use duty::Input;
 use crate::committee::blocks::watch::WatchAction;
 use crate::committee::duties::deferrable::can_wait;
 use crate::committee::effects::Followup;
-use crate::committee::{Committee, CommitteeEvent, Interpreter, Origin, Run, RunId};
+use crate::committee::{Committee, CommitteeEvent, EffectInterpreter, Origin, Run, RunId};
 
 impl Committee {
     /// Feeds one input to the runner of duty `id`. Executes the effects that the runner returns, and feeds
@@ -44,14 +44,14 @@ impl Committee {
         }
         let runner = &run.duty.runner;
         if runner.has_ended() && !run.is_signing {
-            self.remove_run(id);
+            self.remove_ended_duty(id);
         } else if runner.has_ended() || (has_outcome && runner.is_sign_only()) {
             self.context.journal.write(id.slot, self.id);
         }
     }
 }
 
-impl Interpreter {
+impl EffectInterpreter {
     /// Returns the next input for a duty's runner, or `None` if there is none. Queued inputs come first,
     /// except that a leader's block with a wrong parent or fee recipient is held back. With an empty queue,
     /// the input is an early round timeout if the leader is offline, or else the result of

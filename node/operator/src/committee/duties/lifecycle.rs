@@ -9,13 +9,13 @@ use types::{RunnerRole, SignedSsvMessage, Slot};
 
 use crate::committee::blocks::watch::BlockWatch;
 use crate::committee::duties::deadlines;
-use crate::committee::{Assignment, Committee, Origin, Run, RunId, Start};
+use crate::committee::{Committee, Origin, Run, RunId, ScheduledDuty, Start};
 use crate::drops::DropReason;
 
 impl Committee {
     /// Registers these duties with the committee's task without starting them, and delivers the messages that
     /// arrived for them early. A duty that is already registered is updated.
-    pub(crate) async fn prepare_duties(&mut self, slot: Slot, duties: Vec<Assignment>) {
+    pub(crate) async fn prepare_duties(&mut self, slot: Slot, duties: Vec<ScheduledDuty>) {
         for assignment in duties {
             let mut run = Run::new(self.id, assignment);
             if run.id.role() == RunnerRole::Proposer {
@@ -39,8 +39,8 @@ impl Committee {
     pub(crate) async fn begin_duty(&mut self, id: RunId, start: Start) {
         let Some(run) = self.runs.get(&id) else { return };
         self.context.note_start(run.scope, start);
-        if run.duty.gas_votes.is_some() {
-            self.begin_with_gas_votes(id).await;
+        if run.duty.gas_limit_votes.is_some() {
+            self.begin_with_gas_limit_votes(id).await;
         } else {
             let origin = Origin { head_source: start.head_source, ..Origin::default() };
             self.drive_runner(id, Some(Input::Begin), origin).await;
@@ -51,10 +51,10 @@ impl Committee {
     pub(crate) async fn receive_message(&mut self, id: RunId, message: SignedSsvMessage) {
         self.context.ledger.record_message(id.slot, self.id, &message, self.context.micros_since(id.slot));
         self.interpreter.exits.note_received(&id);
-        if let Some(has_gas_votes) = self.runs.get(&id).map(|run| run.duty.gas_votes.is_some()) {
+        if let Some(has_gas_votes) = self.runs.get(&id).map(|run| run.duty.gas_limit_votes.is_some()) {
             self.feed_input(id, Input::Message(message)).await;
             if has_gas_votes {
-                self.act_on_gas_votes(id).await;
+                self.act_on_gas_limit_votes(id).await;
             }
         } else if !self.early.buffer(id, message, self.context.clock.slot()) {
             self.context.drops.add(DropReason::TooManyEarly, 1);
@@ -84,7 +84,7 @@ impl Committee {
     }
 
     /// Removes the state (`Run`) of a duty that has ended, and writes the duty's records to disk.
-    pub(crate) fn remove_run(&mut self, id: RunId) {
+    pub(crate) fn remove_ended_duty(&mut self, id: RunId) {
         if let Some(mut run) = self.runs.remove(&id) {
             run.record_proposed_blocks();
             self.context.drops.add(DropReason::TooManyWaiting, run.duty.runner.dropped_messages());

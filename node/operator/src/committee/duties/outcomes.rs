@@ -8,7 +8,7 @@ use journal::{DutyRecord, Waited};
 use types::{CommitteeId, OperatorId, RunnerRole, Slot, ValidatorIndex};
 
 use crate::committee::duties::run::DataStatus;
-use crate::committee::{Context, Interpreter, Run};
+use crate::committee::{Context, EffectInterpreter, Run};
 use crate::safety::results::Failure;
 use crate::safety::slowness::SlowDependency;
 use crate::state::ranks::Rank;
@@ -174,7 +174,7 @@ impl Context {
     }
 }
 
-impl Interpreter {
+impl EffectInterpreter {
     /// Records the outcome of one validator's duty in the duty ledger and the log. The first success and the
     /// first failure of a committee duty are also reported to the node's health checks.
     pub(crate) fn note_outcome(&mut self, run: &mut Run, outcome: Outcome, data: DataStatus) {

@@ -33,7 +33,7 @@ impl RunId {
 }
 
 /// A scheduled duty, with the runner and the keys that are needed to perform it.
-pub(crate) struct Assignment {
+pub(crate) struct ScheduledDuty {
     pub runner: DutyRunner,
     /// The parsed public keys of the duty's validators and of their shares.
     pub keys: Arc<CommitteeKeys>,
@@ -44,7 +44,7 @@ pub(crate) struct Assignment {
     pub is_start_recorded: bool,
     /// Tracks which gas limit the other operators have signed in their validator registration or proposer
     /// preferences. `None` unless this node may sign their gas limit instead of its own.
-    pub gas_votes: Option<Box<GasLimitVotes>>,
+    pub gas_limit_votes: Option<Box<GasLimitVotes>>,
     /// The duty's scheduling priority, which is the highest priority among its validators.
     pub rank: Rank,
     /// The duty's validators whose scheduling priority is below `rank`. They share the duty's consensus and
@@ -52,10 +52,10 @@ pub(crate) struct Assignment {
     pub lower_ranked: BTreeSet<ValidatorIndex>,
 }
 
-impl Assignment {
+impl ScheduledDuty {
     pub(crate) fn new(runner: DutyRunner, keys: Arc<CommitteeKeys>, signers: Shares) -> Self {
         let (rank, lower_ranked) = (Rank::Established, BTreeSet::new());
-        Self { runner, keys, signers, is_start_recorded: false, gas_votes: None, rank, lower_ranked }
+        Self { runner, keys, signers, is_start_recorded: false, gas_limit_votes: None, rank, lower_ranked }
     }
 
     /// Sets the duty's scheduling priority to the highest current priority of its validators. It stays fixed
@@ -87,7 +87,7 @@ impl Assignment {
         if let DutyRunner::SignOnly(newer) = &newer.runner {
             runner.renew(newer);
         }
-        if let (Some(poll), Some(newer)) = (&mut self.gas_votes, &newer.gas_votes) {
+        if let (Some(poll), Some(newer)) = (&mut self.gas_limit_votes, &newer.gas_limit_votes) {
             poll.restart_after_reorg(newer);
         }
     }
@@ -102,7 +102,7 @@ pub(crate) struct Run {
     pub id: RunId,
     /// The key of this duty's records in the duty ledger.
     pub scope: Scope,
-    pub duty: Assignment,
+    pub duty: ScheduledDuty,
     /// All committees sign and recombine their attestations in shared batches. These reservations make those
     /// batches wait for this duty's request.
     pub reservations: BatchReservations,
@@ -163,7 +163,7 @@ impl DataStatus {
 }
 
 impl Run {
-    pub(crate) fn new(committee: CommitteeId, duty: Assignment) -> Self {
+    pub(crate) fn new(committee: CommitteeId, duty: ScheduledDuty) -> Self {
         let id = duty.id();
         let only_entry = duty.runner.duties().first().filter(|_| !id.role().is_committee_role());
         let validator = only_entry.map(|entry| entry.validator_index);
@@ -248,7 +248,7 @@ impl Run {
         if matches!(&input, Input::CommitteeDutySigned(all) if all.iter().all(|one| one.signature.is_err())) {
             self.reservations = BatchReservations::default();
         }
-        if let (Some(poll), Input::Message(message)) = (&mut self.duty.gas_votes, &input) {
+        if let (Some(poll), Input::Message(message)) = (&mut self.duty.gas_limit_votes, &input) {
             poll.count_vote(message);
         }
         self.duty.runner.step(input)

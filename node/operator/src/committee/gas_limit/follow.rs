@@ -37,21 +37,21 @@ pub(crate) struct GasLimitAdoption {
 
 impl Committee {
     /// Returns the other operators' gas limit votes for a running duty, if that duty counts them.
-    fn gas_votes(&mut self, id: RunId) -> Option<&mut GasLimitVotes> {
-        self.runs.get_mut(&id)?.duty.gas_votes.as_deref_mut()
+    fn gas_limit_votes(&mut self, id: RunId) -> Option<&mut GasLimitVotes> {
+        self.runs.get_mut(&id)?.duty.gas_limit_votes.as_deref_mut()
     }
 
     /// Starts a duty that may adopt the other operators' gas limit. With a configured gas limit it starts at
     /// once. Otherwise it waits until f + 1 other operators agree on one, or until a timeout.
-    pub(crate) async fn begin_with_gas_votes(&mut self, id: RunId) {
-        if self.gas_votes(id).is_some_and(GasLimitVotes::begin) {
+    pub(crate) async fn begin_with_gas_limit_votes(&mut self, id: RunId) {
+        if self.gas_limit_votes(id).is_some_and(GasLimitVotes::begin) {
             let expired = CommitteeEvent::GasLimit { id, event: GasLimitEvent::WaitExpired };
             let timer = Timer(self.interpreter.send_after(self.max_gas_limit_wait(id), expired));
             self.runs.entry(id).and_modify(|run| run.timer = Some(timer));
         } else {
             self.feed_input(id, Input::Begin).await;
         }
-        self.act_on_gas_votes(id).await;
+        self.act_on_gas_limit_votes(id).await;
     }
 
     /// Returns the maximum time that a duty waits to learn which gas limit the other operators sign.
@@ -76,9 +76,9 @@ impl Committee {
     /// Acts on the gas limit votes once f + 1 other operators have signed the same registration or
     /// preferences root. If their signing root equals ours, this node signs with its default gas limit.
     /// Otherwise it starts a search for the gas limit that produces their root.
-    pub(crate) async fn act_on_gas_votes(&mut self, id: RunId) {
+    pub(crate) async fn act_on_gas_limit_votes(&mut self, id: RunId) {
         while let Some((action, draft)) =
-            self.gas_votes(id).and_then(|poll| Some((poll.take_next_action()?, poll.draft())))
+            self.gas_limit_votes(id).and_then(|poll| Some((poll.take_next_action()?, poll.draft())))
         {
             let GasVoteAction::Search(root) = action else {
                 self.sign_default_gas_limit(id).await;
@@ -102,7 +102,7 @@ impl Committee {
     pub(crate) async fn handle_gas_limit_event(&mut self, id: RunId, event: GasLimitEvent) {
         match event {
             GasLimitEvent::WaitExpired => {
-                if self.gas_votes(id).is_some_and(GasLimitVotes::stop_waiting) {
+                if self.gas_limit_votes(id).is_some_and(GasLimitVotes::stop_waiting) {
                     self.sign_default_gas_limit(id).await;
                 }
             }
@@ -110,7 +110,7 @@ impl Committee {
                 if self.gas.last.replace(gas_limit) != Some(gas_limit) {
                     tracing::info!(committee = %self.id, gas_limit, "adopting the gas limit signed by the committee's other operators");
                 }
-                if self.gas_votes(id).is_some_and(|poll| poll.adopt_gas_limit(gas_limit))
+                if self.gas_limit_votes(id).is_some_and(|poll| poll.adopt_gas_limit(gas_limit))
                     && let Some(run) = self.runs.get_mut(&id)
                 {
                     run.duty.runner.set_gas_limit(gas_limit);

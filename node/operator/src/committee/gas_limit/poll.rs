@@ -61,7 +61,7 @@ impl Draft {
 
 /// How far a duty has got in choosing the gas limit that it signs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum VoteStage {
+enum GasLimitStage {
     Prepared,
     Waiting,
     /// This node has signed the message with its own gas limit.
@@ -88,7 +88,7 @@ pub(crate) enum GasVoteAction {
 #[derive(Debug)]
 pub(crate) struct GasLimitVotes {
     draft: Draft,
-    stage: VoteStage,
+    stage: GasLimitStage,
     /// Whether this operator has configured a gas limit. If so, the duty signs it without waiting for the
     /// other operators.
     is_configured: bool,
@@ -105,7 +105,7 @@ impl GasLimitVotes {
         let others = members.iter().filter(|member| **member != own);
         Self {
             draft,
-            stage: VoteStage::Prepared,
+            stage: GasLimitStage::Prepared,
             is_configured: false,
             thresholds: Thresholds::of_size(members.len()),
             roots: others.map(|member| (*member, BTreeSet::new())).collect(),
@@ -132,7 +132,7 @@ impl GasLimitVotes {
     /// Restarts the vote count after a reorg has changed the dependent root of the proposer preferences. The
     /// roots that other operators have signed are kept, because they may have seen the reorg first.
     pub(crate) fn restart_after_reorg(&mut self, newer: &Self) {
-        (self.draft, self.stage) = (newer.draft, VoteStage::Prepared);
+        (self.draft, self.stage) = (newer.draft, GasLimitStage::Prepared);
         self.searched.clear();
     }
 
@@ -161,20 +161,20 @@ impl GasLimitVotes {
     /// operators sign, and `false` if it can sign at once.
     pub(crate) fn begin(&mut self) -> bool {
         self.change_stage(
-            VoteStage::Prepared,
-            if self.is_configured { VoteStage::Signed } else { VoteStage::Waiting },
+            GasLimitStage::Prepared,
+            if self.is_configured { GasLimitStage::Signed } else { GasLimitStage::Waiting },
         ) && !self.is_configured
     }
 
     /// Stops waiting for the other operators' gas limit. Returns `true` if the duty was still waiting, and so
     /// must now sign with the default gas limit.
     pub(crate) fn stop_waiting(&mut self) -> bool {
-        self.change_stage(VoteStage::Waiting, VoteStage::Signed)
+        self.change_stage(GasLimitStage::Waiting, GasLimitStage::Signed)
     }
 
     /// Moves the choice of the gas limit from stage `from` to stage `to`. Returns `false`, and changes
     /// nothing, if it is in another stage.
-    fn change_stage(&mut self, from: VoteStage, to: VoteStage) -> bool {
+    fn change_stage(&mut self, from: GasLimitStage, to: GasLimitStage) -> bool {
         let is_there = self.stage == from;
         if is_there {
             self.stage = to;
@@ -186,7 +186,7 @@ impl GasLimitVotes {
     /// gas limit if the root equals ours, or else search for their gas limit. Each action is returned only
     /// once.
     pub(crate) fn take_next_action(&mut self) -> Option<GasVoteAction> {
-        if !matches!(self.stage, VoteStage::Waiting | VoteStage::Signed) {
+        if !matches!(self.stage, GasLimitStage::Waiting | GasLimitStage::Signed) {
             return None;
         }
         let signers = |root: &Root| self.roots.values().filter(|roots| roots.contains(root)).count();
@@ -210,8 +210,8 @@ impl GasLimitVotes {
         if !self.searched.contains(&self.draft.root_with_gas_limit(gas_limit)) {
             return false;
         }
-        self.change_stage(VoteStage::Waiting, VoteStage::Closed)
-            || (self.change_stage(VoteStage::Signed, VoteStage::Closed)
+        self.change_stage(GasLimitStage::Waiting, GasLimitStage::Closed)
+            || (self.change_stage(GasLimitStage::Signed, GasLimitStage::Closed)
                 && matches!(self.draft, Draft::Preferences(..)))
     }
 }

@@ -9,7 +9,7 @@ use types::{RunnerRole, Slot, ValidatorIndex};
 use crate::batching::group_by;
 use crate::committee::duties::deferrable::can_wait;
 use crate::committee::signing::recombiner::{MAX_SEPARATE_ROOTS, RecombineJob};
-use crate::committee::{CommitteeEvent, Interpreter, Run};
+use crate::committee::{CommitteeEvent, EffectInterpreter, Run};
 use crate::pool::Priority;
 use crate::state::ranks::Rank;
 
@@ -18,7 +18,7 @@ use crate::state::ranks::Rank;
 /// committee isolated.
 const ISOLATION_EPOCHS: u64 = 64;
 
-impl Interpreter {
+impl EffectInterpreter {
     /// Isolates this committee if `input` reports a bad signature: for [`ISOLATION_EPOCHS`], its signatures
     /// are verified apart from other committees'. In a shared batch, the search for the bad partial signature
     /// would delay every committee. Bad signatures of low-priority validators do not count, because they are

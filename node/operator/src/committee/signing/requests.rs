@@ -12,16 +12,16 @@ use types::{BeaconRole, RunnerRole, Slot, ValidatorIndex};
 use crate::committee::duties::deferrable::can_wait;
 use crate::committee::duties::record::add_warning;
 use crate::committee::signing::signer::{SignJob, SignResult};
-use crate::committee::{Assignment, Context, Interpreter, Run, RunId, WeakMailbox};
+use crate::committee::{Context, EffectInterpreter, Run, RunId, ScheduledDuty, WeakMailbox};
 use crate::safety::doppelganger::withheld_role;
 use crate::state::ranks::Rank;
 
-impl Interpreter {
+impl EffectInterpreter {
     /// Requests the partial signatures for a decided beacon vote, in one batch with other committees.
     pub(crate) fn sign_committee_duty(&self, run: &mut Run, request: SignRequest) {
         self.decided.record(&request);
         run.is_signing = true;
-        let Run { id: RunId { slot, .. }, scope, duty: Assignment { rank, .. }, .. } = *run;
+        let Run { id: RunId { slot, .. }, scope, duty: ScheduledDuty { rank, .. }, .. } = *run;
         let signers = Arc::clone(&run.duty.signers);
         let mut reservation = run.reservations.signing.take();
         self.spawn_input_task(run.id, |context| async move {
@@ -54,7 +54,7 @@ impl Interpreter {
     /// Requests the partial signatures of a duty's objects: anything but attestations and sync committee
     /// messages, such as a block, a selection proof or an exit.
     pub(crate) fn sign_objects(&self, run: &Run, request: ShareRequest) {
-        let Run { id, scope, duty: Assignment { rank, .. }, .. } = *run;
+        let Run { id, scope, duty: ScheduledDuty { rank, .. }, .. } = *run;
         let (signers, mailbox) = (Arc::clone(&run.duty.signers), self.mailbox.clone());
         let is_sign_only = run.duty.runner.is_sign_only();
         self.spawn_input_task(id, |context| async move {

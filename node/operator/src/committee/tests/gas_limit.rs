@@ -31,8 +31,13 @@ fn others(world: &World) -> Vec<OperatorId> {
 
 /// These operators sign what we would, but with this gas limit.
 async fn hear(world: &mut World, run: RunId, signers: &[OperatorId], gas_limit: u64) {
-    let signing_root =
-        world.committee.runs[&run].duty.gas_votes.as_ref().unwrap().draft().root_with_gas_limit(gas_limit);
+    let signing_root = world.committee.runs[&run]
+        .duty
+        .gas_limit_votes
+        .as_ref()
+        .unwrap()
+        .draft()
+        .root_with_gas_limit(gas_limit);
     let msg_type = if run.role() == RunnerRole::ValidatorRegistration {
         PartialSignatureType::ValidatorRegistration
     } else {
@@ -85,7 +90,7 @@ async fn what_was_followed_in_one_duty_does_not_help_a_liar_in_the_next() {
 async fn an_unusual_gas_limit_is_found_and_a_search_in_vain_is_not_repeated_at_once() {
     let mut world = World::new().await;
     let run = register(&mut world, 0).await;
-    let draft = world.committee.runs[&run].duty.gas_votes.as_ref().unwrap().draft();
+    let draft = world.committee.runs[&run].duty.gas_limit_votes.as_ref().unwrap().draft();
     let search = crate::committee::gas_limit::search::GasLimitSearch::default();
     let find = |gas_limit| {
         search.find(&world.context, draft, draft.root_with_gas_limit(gas_limit), Default::default())

@@ -298,7 +298,7 @@ async fn a_signature_withheld_from_a_lower_rank_says_nothing_of_a_node_that_work
         let mut joined = Joined::new().await;
         joined.attested(3, [true, false]).await;
         let (world, unarmed) = (&mut joined.world, ValidatorIndex(100));
-        let mut run = Run::new(id(), Assignment { rank, ..Attester::new(world, 0).assignment(world) });
+        let mut run = Run::new(id(), ScheduledDuty { rank, ..Attester::new(world, 0).assignment(world) });
         let data =
             types::beacon::AttestationData::of_vote(&world.beacon_vote(), world.slot, CommitteeIndex(0));
         let object = duty::SigningObject::Attestation(data);

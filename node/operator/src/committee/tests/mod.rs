@@ -66,7 +66,7 @@ use crate::committee::attestations::batches::{AttestationBatches, BatchWaits};
 use crate::committee::attestations::data::AttestationDataCache;
 use crate::committee::blocks::direct_builders::BuilderAuthorisations;
 use crate::committee::blocks::settings::Proposals;
-use crate::committee::consensus::starts::ConsensusStarts;
+use crate::committee::consensus::starts::ConsensusStartRecorder;
 use crate::committee::context::{start_signing_batcher, start_submission_batchers};
 use crate::committee::duties::runner::DutyRunner;
 use crate::committee::signing::recombiner::{RecombineWorker, Recombiner};
@@ -248,7 +248,7 @@ impl World {
             pool,
             network,
             beacon: beacon.clone(),
-            starts: ConsensusStarts::start(signer.clone()),
+            starts: ConsensusStartRecorder::start(signer.clone()),
             signing: start_signing_batcher(&signer, Duration::ZERO),
             signer,
             attestation_data: AttestationDataCache::new(beacon, Arc::clone(&clock)),
@@ -327,7 +327,7 @@ impl World {
     }
 
     /// The committee duty of one validator in this slot, scheduled.
-    fn assignment_of(&self, setup: Setup, validator: ValidatorIndex, signer: vault::Signer) -> Assignment {
+    fn assignment_of(&self, setup: Setup, validator: ValidatorIndex, signer: vault::Signer) -> ScheduledDuty {
         let duty = ValidatorDuty {
             role: BeaconRole::Attester,
             public_key: signer.validator,
@@ -344,7 +344,7 @@ impl World {
         let duty = CommitteeDuty { slot: self.slot, validator_duties: vec![duty] };
         let keys = Arc::clone(&setup.common.keys);
         let machine = DutyRunner::Committee(Box::new(CommitteeRunner::new(setup, duty).unwrap()));
-        Assignment::new(machine, keys, Arc::new(HashMap::from([(validator, signer)])))
+        ScheduledDuty::new(machine, keys, Arc::new(HashMap::from([(validator, signer)])))
     }
 
     /// The name of the committee duty of this slot.

@@ -66,7 +66,7 @@ impl Attester {
         world.vault.arm(vec![ArmShare { validator, share, secret }], floor, vault::Arming::Anew).unwrap();
     }
 
-    pub(super) fn assignment(&self, world: &World) -> Assignment {
+    pub(super) fn assignment(&self, world: &World) -> ScheduledDuty {
         let mut setup = world.setup(Arc::clone(&self.keys));
         setup.common.committee_id = self.committee;
         world.assignment_of(setup, self.index, self.signer)
@@ -121,7 +121,7 @@ impl Slate {
         let before = world.vault.history_version().generation.0;
         let mut duties: Vec<_> = attesters
             .iter()
-            .map(|attester| Assignment { rank: rank(attester), ..attester.assignment(&world) })
+            .map(|attester| ScheduledDuty { rank: rank(attester), ..attester.assignment(&world) })
             .collect();
         let named = attesters.iter().map(|attester| attester.committee).zip(&mut duties);
         record_consensus_starts(&context.signer, slot, Some(0), named.collect()).await;

@@ -56,7 +56,7 @@ struct Operator {
     vault: Arc<Vault>,
     signer: Signer,
     own: HashMap<ValidatorIndex, Arc<OwnValidator>>,
-    duties: BTreeMap<RunId, Assignment>,
+    duties: BTreeMap<RunId, ScheduledDuty>,
     submitted: Vec<Submission>,
     outcomes: Vec<Outcome>,
 }
