@@ -24,7 +24,7 @@
 //!
 //! ```compile_fail
 //! # fn forge(vault: &vault::Vault, signer: vault::Signer, root: types::Root) {
-//! vault.sign_objects(&[vault::NonSlashableRequest { signer, slot: types::Slot(1), object: root }]);
+//! vault.sign_non_slashable(&[vault::NonSlashableRequest { signer, slot: types::Slot(1), object: root }]);
 //! # }
 //! ```
 //!
@@ -33,7 +33,7 @@
 //! ```
 //! # fn sign(vault: &vault::Vault, signer: vault::Signer) {
 //! let object = vault::NonSlashable::Randao(types::Epoch(0));
-//! vault.sign_objects(&[vault::NonSlashableRequest { signer, slot: types::Slot(1), object }]);
+//! vault.sign_non_slashable(&[vault::NonSlashableRequest { signer, slot: types::Slot(1), object }]);
 //! # }
 //! ```
 

@@ -115,7 +115,9 @@ fn sign(vault: &Vault, message: Message) -> Result<Signed, Refused> {
             vault.sign_many(vec![vault.permit_blocks(now, &[BlockRequest { signer, header }]).remove(0)?])
         }
         Message::Sync(slot, root) => vault.sign_sync_messages(slot, root, &[signer]),
-        Message::Object(slot, object) => vault.sign_objects(&[NonSlashableRequest { signer, slot, object }]),
+        Message::Object(slot, object) => {
+            vault.sign_non_slashable(&[NonSlashableRequest { signer, slot, object }])
+        }
     };
     signed.remove(0)
 }

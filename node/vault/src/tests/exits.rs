@@ -21,7 +21,7 @@ fn sign(vault: &Vault, number: u8, epoch: u64) -> Result<Signed, Refused> {
         slot: Slot(epoch * 32),
         object: NonSlashable::Exit(exit),
     };
-    vault.sign_objects(&[request]).remove(0)
+    vault.sign_non_slashable(&[request]).remove(0)
 }
 
 #[test]

@@ -115,7 +115,7 @@ fn each_kind_is_signed_over_the_root_of_its_domain() {
         let root: Root = root.parse().unwrap();
         let expected = Signed { signer: signer(1), root, signature: bls::sign(&secret(1), root) };
         let request = NonSlashableRequest { signer: signer(1), slot: SLOT, object };
-        assert_eq!(vault.sign_objects(std::slice::from_ref(&request)), [Ok(expected)], "{request:?}");
+        assert_eq!(vault.sign_non_slashable(std::slice::from_ref(&request)), [Ok(expected)], "{request:?}");
     }
 }
 
@@ -125,7 +125,11 @@ fn what_names_its_slot_is_signed_under_the_fork_of_that_slot() {
     let folder = tempfile::tempdir().unwrap();
     let vault = gloas_vault(folder.path());
     let root_at = |slot, object| {
-        vault.sign_objects(&[NonSlashableRequest { signer: signer(1), slot, object }]).remove(0).unwrap().root
+        vault
+            .sign_non_slashable(&[NonSlashableRequest { signer: signer(1), slot, object }])
+            .remove(0)
+            .unwrap()
+            .root
     };
     let before = Slot(SLOT.get() - 20);
     for object in [preferences(), payload_attestation(true), request_auth()] {
@@ -142,7 +146,7 @@ fn two_different_attestations_on_one_payload_are_no_offence() {
     let generation = vault.history_version().generation;
     let request =
         |seen| NonSlashableRequest { signer: signer(1), slot: SLOT, object: payload_attestation(seen) };
-    let signed = vault.sign_objects(&[request(true), request(false)]);
+    let signed = vault.sign_non_slashable(&[request(true), request(false)]);
     assert!(signed.iter().all(Result::is_ok));
     assert_eq!(vault.history_version().generation, generation);
 }

@@ -71,7 +71,7 @@ fn an_exit_is_not_signed_under_the_next_registration() {
             types::beacon::VoluntaryExit { epoch: Epoch(11), validator_index: types::ValidatorIndex(77) };
         NonSlashableRequest { signer, slot, object: NonSlashable::Exit(exit) }
     };
-    let signed = vault.sign_objects(&signers.map(exit));
+    let signed = vault.sign_non_slashable(&signers.map(exit));
     assert_eq!(signed[0], Err(Refused::NotRequested));
     assert!(signed[1].is_ok(), "of a validator that stayed");
 }

@@ -124,7 +124,11 @@ fn each_kind_is_signed_over_the_root_of_its_domain() {
     for (slot, object, root) in examples {
         let root: Root = root.parse().unwrap();
         let expected = Signed { signer: signer(1), root, signature: bls::sign(&secret(1), root) };
-        assert_eq!(vault.sign_objects(&[request(1, slot, object.clone())]), [Ok(expected)], "{object:?}");
+        assert_eq!(
+            vault.sign_non_slashable(&[request(1, slot, object.clone())]),
+            [Ok(expected)],
+            "{object:?}"
+        );
     }
 }
 
@@ -135,7 +139,8 @@ fn an_exit_is_signed_under_capella_and_a_registration_under_genesis_whatever_the
     let asked = PendingExit { slot: SLOT, validator: signer(1).validator };
     assert!(vault.put_exit(asked).unwrap());
     let exit = VoluntaryExit { epoch: Epoch(4500), validator_index: ValidatorIndex(77) };
-    let root_at = |slot, object| vault.sign_objects(&[request(1, slot, object)]).remove(0).unwrap().root;
+    let root_at =
+        |slot, object| vault.sign_non_slashable(&[request(1, slot, object)]).remove(0).unwrap().root;
     let expected: Root = "1f0ab415823a83d6f405225862c098ffeefab146ed06545c8489e39b0174e40e".parse().unwrap();
     for slot in [Slot(0), SLOT, LATER] {
         assert_eq!(root_at(slot, NonSlashable::Exit(exit)), expected);
@@ -158,13 +163,13 @@ fn a_batch_is_answered_in_order_and_needs_no_record() {
         }
     };
     let requests: Vec<_> = (1..=12).map(|number| request(number, SLOT, object(number))).collect();
-    let signed = vault.sign_objects(&requests);
+    let signed = vault.sign_non_slashable(&requests);
     for (number, (request, answer)) in (1..).zip(requests.iter().zip(&signed)) {
         if number > 9 {
             assert_eq!(*answer, Err(Refused::NotArmed));
             continue;
         }
-        let alone = vault.sign_objects(std::slice::from_ref(request));
+        let alone = vault.sign_non_slashable(std::slice::from_ref(request));
         assert_eq!(*answer, alone[0]);
         let signed = answer.unwrap();
         assert_eq!(signed.signature, bls::sign(&secret(number), signed.root));

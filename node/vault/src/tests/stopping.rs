@@ -27,7 +27,7 @@ fn shares_whose_record_failed_sign_nothing_more() {
     assert_eq!(vault.sign_sync_messages(LATE, Root::ZERO, &[signer(1)]), [Err(Refused::Stopped)]);
     let object = NonSlashable::Randao(Epoch(1));
     let randao = |number| NonSlashableRequest { signer: signer(number), slot: LATE, object: object.clone() };
-    let signed = vault.sign_objects(&[randao(1), randao(2)]);
+    let signed = vault.sign_non_slashable(&[randao(1), randao(2)]);
     assert_eq!(signed[0], Err(Refused::Stopped), "nor what cannot be slashed for");
     assert!(signed[1].is_ok());
     let again = vault.permit_attestations(LATE, &[attestation(1, 9, 12, 1)]);

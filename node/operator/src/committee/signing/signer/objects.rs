@@ -105,7 +105,7 @@ fn sign_with_vault(
             objects.push(NonSlashableRequest { signer, slot, object });
         }
     }
-    let (objects, blocks) = (vault.sign_objects(&objects), sign_blocks(vault, now, &blocks));
+    let (objects, blocks) = (vault.sign_non_slashable(&objects), sign_blocks(vault, now, &blocks));
     log_refusals("objects", &objects);
     log_refusals("blocks", &blocks);
     let signed = objects.into_iter().chain(blocks);
