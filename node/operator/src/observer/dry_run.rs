@@ -27,7 +27,7 @@ use validation::Candidate;
 use self::checks::Watermarks;
 use self::collector::{Decision, DecisionCollector};
 use self::requests::{AggregateRequest, OwnBeaconVote};
-pub use self::tally::{Answers, Cause, Outcome, Question, Tally};
+pub use self::tally::{Answers, FailureStats, Outcome, Question, Tally};
 use self::tally::{DutyResult, Failure};
 use crate::committee::attestations::data::AttestationDataCache;
 use crate::committee::blocks::settings::Proposals;

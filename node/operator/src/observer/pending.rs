@@ -77,7 +77,7 @@ impl PendingDuties {
             // arrive.
             ready_slots = if beacon.status().is_ready() { ready_slots.saturating_add(1) } else { 0 };
             if ready_slots > CATCH_UP_SLOTS && clock.now() == Some(next) {
-                self.schedule_slot(next);
+                self.track_duties_of_slot(next);
             }
             if ready_slots > CATCH_UP_SLOTS {
                 self.end_resolved_duties(clock.slot());
@@ -106,7 +106,7 @@ impl PendingDuties {
     }
 
     /// Creates records for the observed committee duties and proposals of `slot`, and starts tracking them.
-    fn schedule_slot(&self, slot: Slot) {
+    fn track_duties_of_slot(&self, slot: Slot) {
         let node = &self.node;
         let (rules, directory) = (node.clock.rules(), node.directory.load_full());
         let epoch = rules.network.epoch_of(slot);

@@ -75,7 +75,7 @@ pub struct Answers {
 
 /// One cause of failure in a dry run: how many duties of a role it affected, with the first as an example.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Cause {
+pub struct FailureStats {
     /// The number of simulated duties that failed for this cause.
     pub count: u64,
     /// The slot of the first duty that failed for this cause.
@@ -95,7 +95,7 @@ pub struct Tally {
     /// The number of duties, by role and outcome.
     pub duties: BTreeMap<(DutyRole, Outcome), u64>,
     /// The duties whose outcome is not [`Outcome::Done`], grouped by role, outcome and reason.
-    pub causes: BTreeMap<(DutyRole, Outcome, &'static str), Cause>,
+    pub causes: BTreeMap<(DutyRole, Outcome, &'static str), FailureStats>,
     /// Statistics of the beacon nodes' responses, by kind of request.
     pub questions: BTreeMap<Question, Answers>,
     /// The number of validators with an attestation or sync committee duty, summed over all slots.
@@ -162,8 +162,12 @@ impl Tally {
         let count = self.duties.entry((role, outcome)).or_default();
         *count = count.saturating_add(1);
         if let Err(Failure { reason, detail, .. }) = result {
-            let first =
-                || Cause { count: 0, slot, validator, detail: printable(&detail, " ", MAX_DETAIL_CHARS) };
+            let first = || FailureStats {
+                count: 0,
+                slot,
+                validator,
+                detail: printable(&detail, " ", MAX_DETAIL_CHARS),
+            };
             let cause = self.causes.entry((role, outcome, reason)).or_insert_with(first);
             cause.count = cause.count.saturating_add(1);
         }
