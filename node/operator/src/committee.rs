@@ -62,7 +62,7 @@ use crate::committee::messages::early::EarlyMessages;
 pub(crate) use context::Context;
 pub(crate) use duties::run::{Run, RunId, ScheduledDuty};
 pub(crate) use effects::{EffectInterpreter, Origin};
-pub(crate) use mailbox::{CommitteeEvent, Mailbox, Start, WeakMailbox};
+pub(crate) use mailbox::{CommitteeEvent, Mailbox, StartTrigger, WeakMailbox};
 
 /// Maximum number of events that a committee's task takes from its mailbox at once. It handles all of them
 /// before it sends queued outgoing messages, so that those messages are published together.

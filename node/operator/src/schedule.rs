@@ -31,7 +31,7 @@ use crate::committee::duties::run::{RunId, ScheduledDuty};
 use crate::committee::duties::staggered_start;
 use crate::committee::routes::Routes;
 use crate::committee::signing::signer::ShareWatermarks;
-use crate::committee::{CommitteeEvent, Mailbox, Start};
+use crate::committee::{CommitteeEvent, Mailbox, StartTrigger};
 use crate::intake::duplicate_search::{DuplicateSearcher, MAX_MESH_WAIT_SLOTS, SearchOutcome};
 use crate::safety::used_slots::UsedSlots;
 use crate::schedule::assign::{RunnerFactory, SlotAssignments};
@@ -538,7 +538,7 @@ impl DutyScheduler {
         // A head event for a later slot means that our clock is behind. Start the duties at once, but treat
         // them as started by the attestation deadline, not by that head event.
         let head = first.filter(|head| head.slot == slot);
-        let start = head.map_or(Start::CLOCK, |head| Start {
+        let start = head.map_or(StartTrigger::CLOCK, |head| StartTrigger {
             cause: StartCause::HeadEvent,
             head_event_unix_micros: Some(head.first_byte_unix_micros),
             head_source: head.head_source,
@@ -557,7 +557,7 @@ impl DutyScheduler {
         &self,
         slot: Slot,
         mut prepared: Vec<PreparedCommitteeDuty>,
-        start: Start,
+        start: StartTrigger,
     ) {
         let (precedence, network) = (&self.context.precedence, &self.context.clock.rules().network);
         prepared.sort_by_key(|duty| duty.rank);

@@ -21,7 +21,7 @@ use crate::committee::aggregates::WantedAggregates;
 use crate::committee::attestations::decided::DecidedAttestations;
 use crate::committee::duties::outcomes::FailedDuties;
 use crate::committee::duties::run::DataStatus;
-use crate::committee::messages::broadcast::{Broadcaster, Outgoing};
+use crate::committee::messages::broadcast::{Broadcaster, OutgoingMsg};
 use crate::committee::messages::outbox::Outbox;
 use crate::committee::messages::unfinished_exits::UnfinishedExits;
 use crate::committee::{Context, Run, RunId, WeakMailbox};
@@ -112,7 +112,7 @@ impl EffectInterpreter {
                 if id.role() == RunnerRole::VoluntaryExit {
                     self.exits.note_sent(id, message.clone());
                 }
-                let message = Outgoing::new(run, message, origin.is_deferrable);
+                let message = OutgoingMsg::new(run, message, origin.is_deferrable);
                 if origin.is_deferrable || Priority::for_role(id.role()) == Priority::Later {
                     self.outbox.push(message);
                 } else {

@@ -36,7 +36,7 @@ pub(crate) enum CommitteeEvent {
     /// Creates the state of a slot's duties, without starting them.
     Prepare { slot: Slot, duties: Vec<ScheduledDuty> },
     /// Starts these prepared duties.
-    Begin(Vec<RunId>, Start),
+    Begin(Vec<RunId>, StartTrigger),
     /// An SSV message that has passed gossip validation.
     Message { id: RunId, message: SignedSsvMessage },
     /// The timer of a QBFT round has expired.
@@ -68,14 +68,14 @@ pub(crate) enum CommitteeEvent {
 
 /// The trigger that started a set of duties: the slot clock or a head event.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Start {
+pub(crate) struct StartTrigger {
     pub cause: StartCause,
     pub head_event_unix_micros: Option<u64>,
     /// The beacon node that sent the head event.
     pub head_source: Option<beacon::NodeId>,
 }
 
-impl Start {
+impl StartTrigger {
     /// A start by the slot clock, without a head event.
     pub(crate) const CLOCK: Self =
         Self { cause: StartCause::Clock, head_event_unix_micros: None, head_source: None };

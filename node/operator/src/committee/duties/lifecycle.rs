@@ -9,7 +9,7 @@ use types::{RunnerRole, SignedSsvMessage, Slot};
 
 use crate::committee::blocks::watch::BlockWatch;
 use crate::committee::duties::deadlines;
-use crate::committee::{Committee, Origin, Run, RunId, ScheduledDuty, Start};
+use crate::committee::{Committee, Origin, Run, RunId, ScheduledDuty, StartTrigger};
 use crate::drops::DropReason;
 
 impl Committee {
@@ -36,7 +36,7 @@ impl Committee {
     }
 
     /// Starts a duty that [`Self::prepare_duties`] has registered, and records what triggered the start.
-    pub(crate) async fn begin_duty(&mut self, id: RunId, start: Start) {
+    pub(crate) async fn begin_duty(&mut self, id: RunId, start: StartTrigger) {
         let Some(run) = self.runs.get(&id) else { return };
         self.context.note_start(run.scope, start);
         if run.duty.gas_limit_votes.is_some() {

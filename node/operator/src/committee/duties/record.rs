@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use types::{OperatorId, RunnerRole, Slot, ValidatorIndex};
 
 use crate::clock::unix_micros;
-use crate::committee::{Context, Run, Start};
+use crate::committee::{Context, Run, StartTrigger};
 use crate::ledger::scope::Scope;
 use crate::safety::slowness::micros;
 
@@ -38,7 +38,7 @@ impl Context {
     }
 
     /// Records when a duty started, and whether the slot clock or a head event triggered it.
-    pub(crate) fn note_start(&self, scope: Scope, start: Start) {
+    pub(crate) fn note_start(&self, scope: Scope, start: StartTrigger) {
         let now = self.micros_since(scope.slot);
         self.ledger.update_records(scope, |record| {
             record.micros.start = Some(now);

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use types::RunnerRole;
 
-use crate::committee::{CommitteeEvent, Mailbox, RunId, Start};
+use crate::committee::{CommitteeEvent, Mailbox, RunId, StartTrigger};
 
 /// Number of registrations and exits that start together.
 const BATCH_SIZE: usize = 64;
@@ -25,7 +25,7 @@ pub(crate) async fn begin_duties(mailbox: &Mailbox, duties: Vec<RunId>, slot_mil
     let (following, mut at_once): (Vec<_>, Vec<_>) = duties.into_iter().partition(is_contract_triggered);
     let (first, rest) = following.split_at(following.len().min(BATCH_SIZE));
     at_once.extend(first);
-    mailbox.send(CommitteeEvent::Begin(at_once, Start::CLOCK)).await;
+    mailbox.send(CommitteeEvent::Begin(at_once, StartTrigger::CLOCK)).await;
     if rest.is_empty() {
         return;
     }
@@ -34,7 +34,7 @@ pub(crate) async fn begin_duties(mailbox: &Mailbox, duties: Vec<RunId>, slot_mil
     tokio::spawn(async move {
         for batch in batches {
             tokio::time::sleep(pause).await;
-            mailbox.send(CommitteeEvent::Begin(batch, Start::CLOCK)).await;
+            mailbox.send(CommitteeEvent::Begin(batch, StartTrigger::CLOCK)).await;
         }
     });
 }

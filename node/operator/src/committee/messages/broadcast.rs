@@ -20,7 +20,7 @@ use crate::state::ranks::Rank;
 pub(crate) const MESSAGES_PER_JOB: usize = 8;
 
 /// An outgoing SSV message that is not signed yet, and the duty that it belongs to.
-pub(crate) struct Outgoing {
+pub(crate) struct OutgoingMsg {
     pub id: RunId,
     scope: Scope,
     message: qbft::Unsigned,
@@ -30,7 +30,7 @@ pub(crate) struct Outgoing {
     pub rank: Rank,
 }
 
-impl Outgoing {
+impl OutgoingMsg {
     /// Creates an outgoing message for the duty `run`. `can_wait` marks it as not urgent.
     pub(crate) const fn new(run: &Run, message: qbft::Unsigned, can_wait: bool) -> Self {
         Self { id: run.id, scope: run.scope, message, can_wait, rank: run.duty.rank }
@@ -66,7 +66,7 @@ impl Broadcaster {
 
     /// Signs messages and publishes them with one request to the network. Returns all messages that were
     /// signed, even if publishing failed. Only the published ones are recorded as sent.
-    pub(crate) async fn broadcast(&self, all: Vec<Outgoing>, priority: Priority) -> SignedMessages {
+    pub(crate) async fn broadcast(&self, all: Vec<OutgoingMsg>, priority: Priority) -> SignedMessages {
         let (can_wait, ledger) = (all.iter().all(|one| one.can_wait), &self.context.ledger);
         let (mut all, mut sent) = (all.into_iter().peekable(), Vec::new());
         while all.peek().is_some() {
@@ -86,7 +86,7 @@ impl Broadcaster {
     /// Signs SSV messages with the operator key. A committee may serve several owners with different
     /// scheduling priorities. The signing job gets the highest of them, because that owner's messages may be
     /// queued behind these.
-    async fn sign(&self, all: Vec<Outgoing>, priority: Priority) -> Vec<(RunId, Scope, SignedSsvMessage)> {
+    async fn sign(&self, all: Vec<OutgoingMsg>, priority: Priority) -> Vec<(RunId, Scope, SignedSsvMessage)> {
         let of_committee = self.context.ranks.table().committee_rank(self.committee);
         let rank = all.iter().map(|one| one.rank).fold(of_committee, Rank::min);
         let precedence = &self.context.precedence;
@@ -98,7 +98,7 @@ impl Broadcaster {
         let priority = rank.priority(priority);
         let identity = self.context.identity.clone();
         let remote = (!identity.is_local()).then(|| self.context.signer.times.remote_signer.clone());
-        let sign = move |one: Outgoing| {
+        let sign = move |one: OutgoingMsg| {
             let (began, _wait) = (Instant::now(), remote.as_ref().map(CallTimer::begin));
             (one.id, one.scope, identity.sign(one.message), began.elapsed())
         };

@@ -15,7 +15,7 @@ use types::Round;
 
 use crate::committee::attestations::decided::DecidedAttestations;
 use crate::committee::duties::deadlines::expired;
-use crate::committee::messages::broadcast::{Broadcaster, MESSAGES_PER_JOB, Outgoing, SignedMessages};
+use crate::committee::messages::broadcast::{Broadcaster, MESSAGES_PER_JOB, OutgoingMsg, SignedMessages};
 use crate::committee::messages::early::MAX_VALIDATORS;
 use crate::committee::{Context, RunId};
 use crate::drops::DropReason;
@@ -41,7 +41,7 @@ pub(crate) struct Outbox {
     /// top-priority validators, followed by the same two for all other validators. Selection proofs and
     /// registrations are non-urgent. So an overloaded node finishes its running aggregations before it sends
     /// the selection proofs that begin new ones.
-    queues: [VecDeque<Outgoing>; 4],
+    queues: [VecDeque<OutgoingMsg>; 4],
     /// The task that signs and publishes the current group of messages (a burst). Only one runs at a time,
     /// which keeps the messages in order.
     sending: Option<JoinHandle<SignedMessages>>,
@@ -58,7 +58,7 @@ impl Outbox {
 
     /// Queues a message by its validator's priority and its urgency. If that queue is full, its oldest
     /// message is dropped.
-    pub(crate) fn push(&mut self, message: Outgoing) {
+    pub(crate) fn push(&mut self, message: OutgoingMsg) {
         let [urgent, deferrable, lower_urgent, lower_deferrable] = &mut self.queues;
         let queue = match (message.rank == Rank::Established, message.can_wait) {
             (true, false) => urgent,
@@ -79,7 +79,7 @@ impl Outbox {
     /// their rounds from the start of the slot. So the other operators have left those rounds too, and no
     /// longer need the messages.
     pub(crate) fn drop_rounds_before(&mut self, id: RunId, round: Round) {
-        let is_stale = |one: &Outgoing| one.id == id && one.round().is_some_and(|own| own < round);
+        let is_stale = |one: &OutgoingMsg| one.id == id && one.round().is_some_and(|own| own < round);
         let [urgent, _, lower_urgent, _] = &mut self.queues;
         drop_stale(urgent, &self.context, is_stale);
         drop_stale(lower_urgent, &self.context, is_stale);
@@ -121,7 +121,7 @@ impl Outbox {
     /// of expired duties. Groups are small, because no message of a group is published until all are signed.
     /// The exception is the queue of top-priority validators' non-urgent messages, which is sent in groups of
     /// up to [`MAX_BURST`].
-    fn take_next_group(&mut self) -> Vec<Outgoing> {
+    fn take_next_group(&mut self) -> Vec<OutgoingMsg> {
         let (rules, now) = (&self.context.clock.rules().network, self.context.clock.slot());
         for queue in &mut self.queues {
             drop_stale(queue, &self.context, |one| expired(rules, one.id.role(), one.id.slot, now));
@@ -137,7 +137,7 @@ impl Outbox {
 
 /// Drops the queued messages that match `is_stale`, and records each drop in the duty's record and in the
 /// metrics.
-fn drop_stale(queue: &mut VecDeque<Outgoing>, context: &Context, is_stale: impl Fn(&Outgoing) -> bool) {
+fn drop_stale(queue: &mut VecDeque<OutgoingMsg>, context: &Context, is_stale: impl Fn(&OutgoingMsg) -> bool) {
     queue.retain(|one| {
         let is_stale = is_stale(one);
         if is_stale {

@@ -15,7 +15,7 @@ use qbft::Unsigned;
 use tokio::time::Instant;
 use types::RunnerRole;
 
-use crate::committee::messages::broadcast::Outgoing;
+use crate::committee::messages::broadcast::OutgoingMsg;
 use crate::committee::{Committee, RunId};
 
 /// Time after which peers have forgotten a voluntary exit's messages, and so no longer penalise a repeat as a
@@ -99,7 +99,7 @@ impl Committee {
         {
             self.interpreter.exits.note_sent(id, message.clone());
             if let Some(run) = self.runs.get(&id) {
-                self.interpreter.outbox.push(Outgoing::new(run, message, true));
+                self.interpreter.outbox.push(OutgoingMsg::new(run, message, true));
             }
         }
     }

@@ -265,7 +265,7 @@ async fn a_lower_ranked_duty_begins_when_the_established_one_is_through() {
     let mut letters = || inboxes.each_mut().map(|inbox| std::iter::from_fn(|| inbox.try_recv().ok()).count());
     letters();
     tokio::time::pause();
-    let mut beginning = Box::pin(schedule.begin_by_priority(slot, votes, Start::CLOCK));
+    let mut beginning = Box::pin(schedule.begin_by_priority(slot, votes, StartTrigger::CLOCK));
     assert!((&mut beginning).now_or_never().is_none());
     assert_eq!(letters(), [1, 0]);
     context.precedence.end_attesting(slot, id());
@@ -286,7 +286,7 @@ async fn a_newcomers_attestation_does_not_queue_behind_other_duties() {
     let CommitteeEvent::Message { message, .. } = said else { panic!("it is a message") };
     let message = qbft::Unsigned { message: message.ssv_message, full_data: qbft::Value::empty() };
     let broadcaster = Broadcaster::new(joined.theirs, Arc::clone(&world.context));
-    let sending = broadcaster.broadcast(vec![Outgoing::new(&run, message, false)], Priority::First);
+    let sending = broadcaster.broadcast(vec![OutgoingMsg::new(&run, message, false)], Priority::First);
     let sent = tokio::time::timeout(Duration::from_secs(20), sending).await;
     assert_eq!(sent.ok().map(|sent| sent.len()), Some(1));
 }

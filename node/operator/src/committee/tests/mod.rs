@@ -56,7 +56,7 @@ use vault::{ArmShare, Floor, Vault};
 
 use super::blocks::watch::BlockWatch;
 use super::duties::deadlines;
-use super::messages::broadcast::Outgoing;
+use super::messages::broadcast::OutgoingMsg;
 use super::*;
 use std::collections::HashMap;
 
@@ -354,7 +354,7 @@ impl World {
     }
 
     fn begin(&self) -> CommitteeEvent {
-        CommitteeEvent::Begin(vec![self.id()], Start::CLOCK)
+        CommitteeEvent::Begin(vec![self.id()], StartTrigger::CLOCK)
     }
 
     fn beacon_vote(&self) -> BeaconVote {

@@ -110,7 +110,7 @@ fn queue_as(world: &mut World, round: Option<u64>, can_wait: bool) {
         None => message.msg_type = MsgType::PartialSignature,
     }
     let message = qbft::Unsigned { message, full_data: ByteList::empty() };
-    world.committee.interpreter.outbox.push(Outgoing::new(&world.committee.runs[&id], message, can_wait));
+    world.committee.interpreter.outbox.push(OutgoingMsg::new(&world.committee.runs[&id], message, can_wait));
 }
 
 fn warnings(world: &World) -> Vec<String> {
@@ -188,7 +188,7 @@ async fn a_full_outbox_drops_its_oldest_and_says_so() {
     let message = SsvMessage { msg_type: MsgType::PartialSignature, ..message.ssv_message };
     let message = qbft::Unsigned { message, full_data: ByteList::empty() };
     let push = |world: &mut World| {
-        let outgoing = Outgoing::new(&world.committee.runs[&id], message.clone(), false);
+        let outgoing = OutgoingMsg::new(&world.committee.runs[&id], message.clone(), false);
         world.committee.interpreter.outbox.push(outgoing);
     };
     (1..QUEUE_CAPACITY).for_each(|_| push(&mut world));

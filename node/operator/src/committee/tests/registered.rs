@@ -57,7 +57,7 @@ pub(super) async fn begin_signing(
     let duties = factory.assign(&plan).at_once;
     let run = duties[0].id();
     world.committee.open(CommitteeEvent::Prepare { slot: world.slot, duties }).await;
-    world.committee.open(CommitteeEvent::Begin(vec![run], Start::CLOCK)).await;
+    world.committee.open(CommitteeEvent::Begin(vec![run], StartTrigger::CLOCK)).await;
     run
 }
 

@@ -143,7 +143,7 @@ impl Slate {
                 world.beacon_vote(),
                 Vec::new(),
             )));
-            let begin = CommitteeEvent::Begin(vec![attester.run], Start::CLOCK);
+            let begin = CommitteeEvent::Begin(vec![attester.run], StartTrigger::CLOCK);
             let view = CommitteeEvent::Answer { id: attester.run, input: view };
             committee
                 .handle_events([CommitteeEvent::Prepare { slot, duties: vec![duty] }, begin, view])
