@@ -217,7 +217,7 @@ impl Vault {
     /// Signs *objects*, which are non-slashable messages such as RANDAO reveals and aggregates, in the order
     /// of the requests. Refuses a key share that a failed database write has disabled, and a voluntary exit
     /// that the validator's owner did not request ([`Vault::put_exit`]).
-    pub fn sign_objects(&self, requests: &[NonSlashableRequest]) -> Vec<Result<Signed, Refused>> {
+    pub fn sign_non_slashable(&self, requests: &[NonSlashableRequest]) -> Vec<Result<Signed, Refused>> {
         if let Some(remote) = self.remote.as_deref() {
             let typed = |one: &NonSlashableRequest| Request {
                 signer: one.signer,
