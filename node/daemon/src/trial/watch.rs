@@ -10,7 +10,7 @@ use api::{Counters, NodeView, Peer, Status};
 use common::Reporter;
 use futures::future::select_all;
 use health::{Code, Report};
-use operator::dry_run::{DryRun, Tally};
+use operator::dry_run::{DryRun, DryRunResults};
 use registry::Problem;
 use serde::Serialize;
 use tokio::net::{TcpStream, lookup_host};
@@ -75,7 +75,7 @@ pub struct Seen {
     /// The first slot that was judged.
     pub first_slot: Option<u64>,
     /// The duties.
-    pub tally: Tally,
+    pub tally: DryRunResults,
     /// The guards.
     pub trips: Vec<Trip>,
     /// The slots in which any of them kept the node from being ready.

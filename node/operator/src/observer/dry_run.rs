@@ -27,7 +27,7 @@ use validation::Candidate;
 use self::checks::Watermarks;
 use self::collector::{Decision, DecisionCollector};
 use self::requests::{AggregateRequest, OwnBeaconVote};
-pub use self::tally::{Answers, FailureStats, Outcome, Question, Tally};
+pub use self::tally::{BeaconQuery, DryRunResults, FailureStats, Outcome, ResponseStats};
 use self::tally::{DutyResult, Failure};
 use crate::committee::attestations::data::AttestationDataCache;
 use crate::committee::blocks::settings::Proposals;
@@ -46,7 +46,7 @@ pub struct DryRun {
     asks_block: bool,
     slots: Mutex<Range<Slot>>,
     collector: Mutex<DecisionCollector>,
-    tally: Mutex<Tally>,
+    tally: Mutex<DryRunResults>,
 }
 
 impl DryRun {
@@ -77,8 +77,8 @@ impl DryRun {
     /// Returns the dry run's tally (results so far): counts of duty outcomes, causes of failure and beacon
     /// node response times.
     #[must_use]
-    pub fn tally(&self) -> Tally {
-        Tally { dropped: self.collector.lock().dropped_count(), ..self.tally.lock().clone() }
+    pub fn tally(&self) -> DryRunResults {
+        DryRunResults { dropped: self.collector.lock().dropped_count(), ..self.tally.lock().clone() }
     }
 
     /// Passes an accepted gossip message to the dry run, which collects decided values from it. The message

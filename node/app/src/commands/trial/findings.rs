@@ -4,7 +4,7 @@ use common::words::plural;
 use daemon::config::NodeConfig;
 use daemon::trial::{Order, Seen, Start, Trip};
 use journal::DutyRole;
-use operator::dry_run::{Answers, Outcome, Question, Tally};
+use operator::dry_run::{BeaconQuery, DryRunResults, Outcome, ResponseStats};
 use types::NetworkRules;
 
 use crate::commands::doctor::peers::{reachable, versions};
@@ -38,7 +38,7 @@ pub(super) fn of(seen: &Seen, order: &Order, config: &NodeConfig, rules: &Networ
     findings.extend([length(tally, order.epochs, rules), running_node(tally)]);
     findings.extend(duties(tally));
     findings.extend(tally.questions.iter().map(|(question, answers)| answers_to(*question, answers, rules)));
-    if order.asks_block && !tally.questions.contains_key(&Question::Block) {
+    if order.asks_block && !tally.questions.contains_key(&BeaconQuery::Block) {
         let detail = "no block was requested: every slot was close to an SSV validator's proposal";
         findings.push(Grade::Skipped.of(
             "block",
@@ -102,7 +102,7 @@ fn validators(seen: &Seen) -> Finding {
 }
 
 /// Each validator votes once in an epoch.
-fn length(tally: &Tally, epochs: u64, rules: &NetworkRules) -> Finding {
+fn length(tally: &DryRunResults, epochs: u64, rules: &NetworkRules) -> Finding {
     let wanted = epochs.saturating_mul(rules.slots_per_epoch());
     let grade = if tally.slots < rules.slots_per_epoch() {
         Grade::Skipped
@@ -116,7 +116,7 @@ fn length(tally: &Tally, epochs: u64, rules: &NetworkRules) -> Finding {
     )
 }
 
-fn running_node(tally: &Tally) -> Finding {
+fn running_node(tally: &DryRunResults) -> Finding {
     let (signed, due) = (tally.voters_signed, tally.voters);
     let grade = if signed == 0 { Grade::Skipped } else { Grade::Warning.when(signed < due - due / 10) };
     grade.of(
@@ -126,7 +126,7 @@ fn running_node(tally: &Tally) -> Finding {
     )
 }
 
-fn duties(tally: &Tally) -> Vec<Finding> {
+fn duties(tally: &DryRunResults) -> Vec<Finding> {
     let mut findings = Vec::new();
     for role in DutyRole::ALL {
         let counts @ [done, late, refused, missed, excused] =
@@ -167,15 +167,15 @@ fn duties(tally: &Tally) -> Vec<Finding> {
 }
 
 /// What a lack of attestation data costs is graded with the duties, and aggregates earn nothing.
-fn answers_to(question: Question, answers: &Answers, rules: &NetworkRules) -> Finding {
-    let Answers { asked, failed, slowest, last_failure } = answers;
+fn answers_to(question: BeaconQuery, answers: &ResponseStats, rules: &NetworkRules) -> Finding {
+    let ResponseStats { asked, failed, slowest, last_failure } = answers;
     let mut detail = format!("{} of {asked} requests answered", asked - failed);
     if failed < asked {
         detail += &format!(", the slowest in {}", millis(*slowest));
     }
     detail.extend(last_failure.iter().map(|failure| format!("; the last failure: {failure}")));
     let is_slow = slowest.as_millis() > u128::from(rules.slot_millis() / 6);
-    if question == Question::Block && failed == asked {
+    if question == BeaconQuery::Block && failed == asked {
         let advice = "some beacon nodes refuse to build a block for another node's validator or without a signature: if so, use --no-block";
         return Grade::Skipped.of(question.name(), detail, advice);
     }
@@ -280,7 +280,7 @@ mod tests {
 
     fn graded(counts: &[(DutyRole, Outcome, u64)]) -> Grade {
         let counts = counts.iter().map(|(role, outcome, count)| ((*role, *outcome), *count)).collect();
-        duties(&Tally { duties: counts, ..Tally::default() })
+        duties(&DryRunResults { duties: counts, ..DryRunResults::default() })
             .iter()
             .map(|finding| finding.grade)
             .max()
@@ -322,7 +322,7 @@ mod tests {
     #[test]
     fn what_was_not_seen_is_skipped() {
         let (seen, rules) = (Seen::default(), NetworkRules::builtin("mainnet").unwrap());
-        let short = length(&Tally { slots: 31, ..Tally::default() }, 1, &rules);
+        let short = length(&DryRunResults { slots: 31, ..DryRunResults::default() }, 1, &rules);
         for finding in
             [validators(&seen), messages(&seen), resources(&seen), running_node(&seen.tally), short]
         {

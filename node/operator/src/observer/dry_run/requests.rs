@@ -18,7 +18,7 @@ use types::beacon::AttestationData;
 use types::preset::ByPreset::{Mainnet, Minimal};
 use types::{BeaconRole, CommitteeIndex, Root, Round, RunnerRole, Slot, TreeHash};
 
-use super::tally::{DutyResult, Failure, Outcome, Question};
+use super::tally::{BeaconQuery, DutyResult, Failure, Outcome};
 use super::{DryRunTask, SlotState};
 use crate::clock::unix_millis;
 use crate::committee::duties::deadlines;
@@ -78,7 +78,7 @@ impl DryRunTask {
         let failure =
             said.lock().take().unwrap_or_else(|| "no beacon node answered within the slot".to_owned());
         let answer = vote.map(|_| began.elapsed()).ok_or(failure.as_str());
-        self.run.tally.lock().record_response(Question::AttestationData, answer);
+        self.run.tally.lock().record_response(BeaconQuery::AttestationData, answer);
 
         let (end, lack) =
             (self.round_end_ms(slot, RunnerRole::Committee, Round::FIRST), FailureReason::NoAttestationData);
@@ -121,11 +121,11 @@ impl DryRunTask {
             match asked {
                 AggregateRequest::Aggregate(root, committee) => {
                     let ask = Box::pin(self.beacon.aggregate(slot, fork, root, committee));
-                    self.timed_request(Question::Aggregate, ask).await.ok();
+                    self.timed_request(BeaconQuery::Aggregate, ask).await.ok();
                 }
                 AggregateRequest::Contribution(head, subcommittee) => {
                     let ask = Box::pin(self.beacon.contribution(slot, subcommittee, head));
-                    self.timed_request(Question::Contribution, ask).await.ok();
+                    self.timed_request(BeaconQuery::Contribution, ask).await.ok();
                 }
             }
         }
@@ -141,7 +141,7 @@ impl DryRunTask {
         let due = clock.rules().network.payload_votes_due_millis();
         clock.sleep_until(clock.start_of(slot).saturating_add(due)).await;
         let ask = Box::pin(self.beacon.payload_attestation_data(slot));
-        let result = match self.timed_request(Question::Payload, ask).await {
+        let result = match self.timed_request(BeaconQuery::Payload, ask).await {
             Ok(Some(_)) if clock.slot() == slot => self.check_fork_and_clock(slot),
             Ok(Some(_)) => {
                 Err(Failure::new(Outcome::Late, "beacon_node_slow", "the answer came after the slot"))
@@ -157,11 +157,11 @@ impl DryRunTask {
     /// Requests an unsigned block to test the beacon nodes, if this test is enabled and has not succeeded
     /// yet.
     pub(super) async fn request_block(&self, state: &SlotState) {
-        let so_far = self.run.tally.lock().questions.get(&Question::Block).cloned().unwrap_or_default();
+        let so_far = self.run.tally.lock().questions.get(&BeaconQuery::Block).cloned().unwrap_or_default();
         let is_wanted = self.run.asks_block && so_far.failed == so_far.asked && so_far.asked < BLOCK_ATTEMPTS;
         if is_wanted && self.is_far_from_proposals(state) {
             let request = BlockRequest::unsigned(state.slot);
-            self.timed_request(Question::Block, Box::pin(self.beacon.produce_block(&request))).await.ok();
+            self.timed_request(BeaconQuery::Block, Box::pin(self.beacon.produce_block(&request))).await.ok();
         }
     }
 
@@ -179,7 +179,7 @@ impl DryRunTask {
     /// Awaits a beacon node request, and records its response time or error in the dry run's results.
     async fn timed_request<T>(
         &self,
-        kind: Question,
+        kind: BeaconQuery,
         request: impl Future<Output = Result<T, BeaconError>>,
     ) -> Result<T, String> {
         let began = Instant::now();

@@ -33,7 +33,7 @@ types::named_enum! {
 
 /// A *question* is a kind of request that a dry run sends to the beacon nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Question {
+pub enum BeaconQuery {
     /// The attestation data of a slot.
     AttestationData,
     /// The aggregate attestation of a beacon committee.
@@ -46,7 +46,7 @@ pub enum Question {
     Block,
 }
 
-impl Question {
+impl BeaconQuery {
     /// Returns the name under which this kind of beacon node request appears in a dry run's report.
     #[must_use]
     pub const fn name(self) -> &'static str {
@@ -62,7 +62,7 @@ impl Question {
 
 /// Statistics of the beacon nodes' answers (responses) to one kind of request.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Answers {
+pub struct ResponseStats {
     /// The number of requests sent.
     pub asked: u64,
     /// The number of requests to which no beacon node responded successfully.
@@ -89,7 +89,7 @@ pub struct FailureStats {
 /// The tally (results) of a dry run: counts of duty outcomes, causes of failure and beacon node response
 /// times.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Tally {
+pub struct DryRunResults {
     /// The number of slots that have been simulated completely.
     pub slots: u64,
     /// The number of duties, by role and outcome.
@@ -97,7 +97,7 @@ pub struct Tally {
     /// The duties whose outcome is not [`Outcome::Done`], grouped by role, outcome and reason.
     pub causes: BTreeMap<(DutyRole, Outcome, &'static str), FailureStats>,
     /// Statistics of the beacon nodes' responses, by kind of request.
-    pub questions: BTreeMap<Question, Answers>,
+    pub questions: BTreeMap<BeaconQuery, ResponseStats>,
     /// The number of validators with an attestation or sync committee duty, summed over all slots.
     pub voters: usize,
     /// The number of validators with an attestation or sync committee duty for which we saw a signature from
@@ -143,7 +143,7 @@ impl Failure {
     }
 }
 
-impl Tally {
+impl DryRunResults {
     /// Returns the number of duties of `role` with this outcome.
     #[must_use]
     pub fn count(&self, role: DutyRole, outcome: Outcome) -> u64 {
@@ -174,7 +174,7 @@ impl Tally {
     }
 
     /// Records the response time or the error of one beacon node request.
-    pub(super) fn record_response(&mut self, kind: Question, response: Result<Duration, &str>) {
+    pub(super) fn record_response(&mut self, kind: BeaconQuery, response: Result<Duration, &str>) {
         let answers = self.questions.entry(kind).or_default();
         answers.asked = answers.asked.saturating_add(1);
         match response {
