@@ -340,7 +340,7 @@ impl DutyScheduler {
         // too old. A wrong guess loses no attestation or block, because an outdated registry already stops us
         // from signing those.
         let is_clock_fast = !signer.is_slot_confirmed(slot) && self.context.freshness.age().is_too_old();
-        is_clock_fast || !signer.horizon().includes(slot)
+        is_clock_fast || !signer.signing_horizon().includes(slot)
     }
 
     /// Builds the duty runners for `plans` and sends them to the committees' tasks. Starts all of them except

@@ -476,7 +476,7 @@ pub const DEFECTS: &[Defect] = &[
         name: "works-beyond-the-horizon",
         rule: "clock",
         file: "operator/src/schedule.rs",
-        sound: "!signer.horizon().includes(slot)",
+        sound: "!signer.signing_horizon().includes(slot)",
         broken: "false",
         // A slot that is more than two epochs after the newest block is left out all the same.
         is_masked: true,

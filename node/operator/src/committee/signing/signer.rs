@@ -114,7 +114,7 @@ impl Signer {
 
     /// Returns the signing horizon: the highest slots for which attestations and blocks may be signed at
     /// present.
-    pub(crate) fn horizon(&self) -> SigningHorizon {
+    pub(crate) fn signing_horizon(&self) -> SigningHorizon {
         SigningHorizon::at(self.clock.rules(), unix_millis(), &self.time_evidence())
     }
 
@@ -130,7 +130,7 @@ impl Signer {
     /// clock that is far ahead.
     pub(crate) fn is_slot_confirmed(&self, slot: Slot) -> bool {
         let near = REACH_EPOCHS.saturating_mul(self.clock.rules().network.slots_per_epoch());
-        self.horizon().includes(slot)
+        self.signing_horizon().includes(slot)
             && self.time_evidence().newest_block.is_none_or(|block| slot <= block.saturating_add(near))
     }
 

@@ -45,7 +45,8 @@ impl Signer {
     /// Makes the partial signatures of decided committee duties, and returns them in the order of `jobs`. All
     /// attestations are checked and recorded in one transaction of the slashing protection database.
     pub(crate) async fn sign_committee_duties(&self, jobs: Vec<AttestationJob>) -> Vec<Vec<Signed>> {
-        let (vault, now, _wait) = (Arc::clone(&self.vault), self.horizon().attestations, self.waits.begin());
+        let (vault, now, _wait) =
+            (Arc::clone(&self.vault), self.signing_horizon().attestations, self.waits.begin());
         let apply_guards = |(signers, request): AttestationJob| {
             let (request, withheld) = self.apply_safety_checks(request, &signers);
             ((signers, request), withheld)

@@ -33,7 +33,7 @@ impl Signer {
     /// Returns the work of signing `requests` as a closure for a blocking thread. It applies the safety
     /// checks, such as doppelganger protection, and signs what passes them.
     fn signing_work(&self, requests: Vec<SignJob>) -> impl FnOnce() -> Vec<Vec<SignResult>> + Send + 'static {
-        let (vault, now) = (Arc::clone(&self.vault), self.horizon().blocks);
+        let (vault, now) = (Arc::clone(&self.vault), self.signing_horizon().blocks);
         let heads =
             requests.iter().flat_map(|(_, request)| &request.tasks).filter_map(|task| task.object.head());
         let unverified: Vec<_> = heads.filter(|head| self.is_optimistic(*head)).collect();
