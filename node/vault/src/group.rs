@@ -174,8 +174,8 @@ impl Tables<'_, '_> {
                 let shared = decode_last_slot(&row.value).map_err(|_| HistoryError::SharedLayout)?;
                 self.store_slot_if_later(HistoryTable::Started, key, shared)?;
             }
-            Some((&brake::SHARED, name)) => {
-                self.merge_brake(&Brake::decode(name, &row.value).ok_or(HistoryError::SharedLayout)?)?;
+            Some((&brake::SHARED, key)) => {
+                self.merge_brake(&Brake::decode(key, &row.value).ok_or(HistoryError::SharedLayout)?)?;
             }
             // Fail on an unknown kind of row. A newer release may have written it to forbid some signatures,
             // so skipping it would be unsafe.
