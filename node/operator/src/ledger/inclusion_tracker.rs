@@ -58,7 +58,7 @@ pub(crate) trait BlockSource: Send + Sync + 'static {
     fn fetch_committees(&self, slot: Slot) -> impl Future<Output = Option<Committees>> + Send;
 
     /// Returns the block's payout: whether its execution payload pays one of the addresses in `owed_to`.
-    fn payout(
+    fn fetch_payout(
         &self,
         root: Root,
         slot: Slot,
@@ -88,7 +88,7 @@ impl BlockSource for BeaconNodes {
 
     /// Fetches the block's payout from the beacon nodes: whether its execution payload pays one of the
     /// addresses in `owed_to`.
-    async fn payout(&self, root: Root, slot: Slot, owed_to: &[Address]) -> Option<Payout> {
+    async fn fetch_payout(&self, root: Root, slot: Slot, owed_to: &[Address]) -> Option<Payout> {
         let payout = BeaconNodes::payout(self, root, slot, owed_to).await;
         payout
             .inspect_err(

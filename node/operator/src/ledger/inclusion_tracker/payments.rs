@@ -141,7 +141,7 @@ impl<B: BlockSource> InclusionTracker<B> {
             // its block.
             (false, _) | (true, Some(Origin::Local)) => {}
         }
-        match self.blocks.payout(root, record.slot, &block.owed_to).await {
+        match self.blocks.fetch_payout(root, record.slot, &block.owed_to).await {
             None => PaymentCheck::NotKnown,
             Some(Payout { paid: Paid::No, fee_recipient }) => PaymentCheck::Unpaid(fee_recipient),
             Some(Payout { paid: Paid::Perhaps, .. }) => {

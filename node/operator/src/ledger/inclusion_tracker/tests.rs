@@ -44,7 +44,7 @@ impl BlockSource for Arc<Shelf> {
         self.committees.clone()
     }
 
-    async fn payout(&self, _: Root, slot: Slot, owed_to: &[Address]) -> Option<Payout> {
+    async fn fetch_payout(&self, _: Root, slot: Slot, owed_to: &[Address]) -> Option<Payout> {
         assert_eq!(owed_to, [OWNER]);
         self.asked.lock().unwrap().push(format!("payout {slot}"));
         self.paid.lock().unwrap().map(|paid| Payout { fee_recipient: STRANGER, paid })
