@@ -140,7 +140,7 @@ impl Vault {
     /// Engages the "brake": pauses attestations and blocks for all validators of `owner`, because `validator`
     /// was slashed. The pause is only in memory until [`Self::save_brakes`] is called. Returns `false` if
     /// this validator's slashing has caused a pause before, even one that was since released.
-    pub fn engage_brake(&self, owner: Address, validator: PublicKeyBytes) -> bool {
+    pub fn pause_owner(&self, owner: Address, validator: PublicKeyBytes) -> bool {
         let mut states = self.brakes.lock();
         let is_new = !states.contains_key(&(owner, validator));
         states.entry((owner, validator)).or_default();

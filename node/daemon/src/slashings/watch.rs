@@ -262,7 +262,7 @@ impl Watch {
     /// Reports a slashing, and engages the brake if that is asked for.
     fn believe(&self, Own { key, owner, .. }: &Own, is_recent: bool, proof: &str) {
         let vault = self.slashings.vault.get().filter(|_| is_recent && self.slashings.is_on);
-        let has_engaged = vault.is_some_and(|vault| vault.engage_brake(*owner, *key));
+        let has_engaged = vault.is_some_and(|vault| vault.pause_owner(*owner, *key));
         let mut found = self.slashings.found.lock();
         found.unconfirmed.remove(key);
         let before = found.proven.get(key).copied();

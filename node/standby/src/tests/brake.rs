@@ -8,7 +8,7 @@ async fn a_successor_has_the_slashing_brake_and_its_release_before_it_signs() {
     let (old, new) = (server.node(founder(&server).await), server.node(folder()));
     let owner = Address::repeat_byte(1);
     assert!(old.take_over(&server).await.unwrap());
-    old.vault.engage_brake(owner, PublicKeyBytes([1; 48]));
+    old.vault.pause_owner(owner, PublicKeyBytes([1; 48]));
     block_in_place(|| old.vault.save_brakes()).unwrap();
     assert!(new.take_over(&server).await.unwrap() && new.vault.is_braked(owner));
 

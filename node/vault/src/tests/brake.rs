@@ -14,7 +14,7 @@ const START: Position = Position { group: 1, term: 1, sequence: 1 };
 
 fn braked(folder: &Path) -> Vault {
     let vault = open(folder);
-    assert!(vault.engage_brake(OWNER, SLASHED));
+    assert!(vault.pause_owner(OWNER, SLASHED));
     vault.save_brakes().unwrap();
     vault
 }
@@ -31,9 +31,9 @@ fn a_brake_holds_one_owner_through_restarts_until_it_is_released_for_good() {
     drop(vault);
 
     let vault = open(folder.path());
-    assert!(!vault.engage_brake(OWNER, SLASHED) && !vault.is_braked(OWNER));
+    assert!(!vault.pause_owner(OWNER, SLASHED) && !vault.is_braked(OWNER));
     assert!(
-        vault.engage_brake(OWNER, PublicKeyBytes([0xff; 48])) && vault.is_braked(OWNER),
+        vault.pause_owner(OWNER, PublicKeyBytes([0xff; 48])) && vault.is_braked(OWNER),
         "the next slashing"
     );
 }
@@ -80,7 +80,7 @@ fn a_standby_group_shares_brakes_and_only_its_active_machine_releases_them() {
         spare.load_brakes().unwrap();
         spare.is_braked(OWNER)
     };
-    active.engage_brake(OWNER, SLASHED);
+    active.pause_owner(OWNER, SLASHED);
     assert!(matches!(active.save_brakes(), Err(HistoryError::Fenced)) && active.is_braked(OWNER));
     *shared.0.lock().unwrap() = Some(Vec::new());
     active.save_brakes().unwrap();
@@ -97,7 +97,7 @@ fn a_standby_group_shares_brakes_and_only_its_active_machine_releases_them() {
 fn a_brake_that_is_saved_needs_no_working_disk() {
     let (disk, broken) = store::faulty_disk::FaultyDisk::new();
     let vault = Vault::open(HistoryDb::open_on(disk).unwrap(), chain(7)).unwrap();
-    vault.engage_brake(OWNER, SLASHED);
+    vault.pause_owner(OWNER, SLASHED);
     vault.save_brakes().unwrap();
     broken.store(true, std::sync::atomic::Ordering::SeqCst);
     assert!(vault.record_slot(LATE, 0).is_err());
@@ -108,7 +108,7 @@ fn a_brake_that_is_saved_needs_no_working_disk() {
 fn a_release_that_the_group_has_already_is_not_written_to_it_again() {
     let folder = tempfile::tempdir().unwrap();
     let (vault, shared) = super::group::member(folder.path());
-    vault.engage_brake(OWNER, SLASHED);
+    vault.pause_owner(OWNER, SLASHED);
     let released = crate::Brake { owner: OWNER, validator: SLASHED, is_released: true };
     group::merge(vault.history(), Root::repeat_byte(7), START, &[released.encode_shared_row()]).unwrap();
     assert_eq!(vault.release_brakes(OWNER).unwrap(), [SLASHED]);
