@@ -334,7 +334,7 @@ impl Ledger {
 
     /// Returns the figures (metrics) on duty outcomes and latencies since the node started.
     #[must_use]
-    pub fn figures(&self) -> Figures {
+    pub fn duty_metrics(&self) -> Figures {
         self.inner.lock().figures.clone()
     }
 

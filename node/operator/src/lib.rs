@@ -58,7 +58,7 @@ pub use safety::lease::{Lease, SlotClaim};
 pub use safety::registration_mismatch::{FieldDiff, RegistrationMismatch};
 pub use safety::results::DutyOutcomes;
 pub use safety::slowness::SlowDependency;
-pub use state::condition::{Assigned as AssignedValidator, Cause, UnusableShare, ValidatorCondition};
+pub use state::condition::{AssignedValidator, Cause, UnusableShare, ValidatorCondition};
 pub use state::costs::DutyCost;
 pub use state::directory::{Committee, Directory, OwnValidator};
 pub use state::directory_builder::DirectoryBuilder;
