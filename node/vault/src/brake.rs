@@ -138,7 +138,7 @@ impl Vault {
     }
 
     /// Engages the "brake": pauses attestations and blocks for all validators of `owner`, because `validator`
-    /// was slashed. The pause is only in memory until [`Self::save_brakes`] is called. Returns `false` if
+    /// was slashed. The pause is only in memory until [`Self::save_pauses`] is called. Returns `false` if
     /// this validator's slashing has caused a pause before, even one that was since released.
     pub fn pause_owner(&self, owner: Address, validator: PublicKeyBytes) -> bool {
         let mut states = self.brakes.lock();
@@ -151,7 +151,7 @@ impl Vault {
     ///
     /// # Errors
     /// A database failure, or [`HistoryError::Fenced`]. The pauses still apply until the process ends.
-    pub fn save_brakes(&self) -> Result<(), HistoryError> {
+    pub fn save_pauses(&self) -> Result<(), HistoryError> {
         let mut unsaved = self.brakes();
         if !unsaved.is_empty() {
             let stored = read_brakes(&self.history)?;

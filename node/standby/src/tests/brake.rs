@@ -9,7 +9,7 @@ async fn a_successor_has_the_slashing_brake_and_its_release_before_it_signs() {
     let owner = Address::repeat_byte(1);
     assert!(old.take_over(&server).await.unwrap());
     old.vault.pause_owner(owner, PublicKeyBytes([1; 48]));
-    block_in_place(|| old.vault.save_brakes()).unwrap();
+    block_in_place(|| old.vault.save_pauses()).unwrap();
     assert!(new.take_over(&server).await.unwrap() && new.vault.is_braked(owner));
 
     assert!(block_in_place(|| old.vault.release_brakes(owner)).is_err() && old.vault.is_braked(owner));

@@ -15,7 +15,7 @@ const START: Position = Position { group: 1, term: 1, sequence: 1 };
 fn braked(folder: &Path) -> Vault {
     let vault = open(folder);
     assert!(vault.pause_owner(OWNER, SLASHED));
-    vault.save_brakes().unwrap();
+    vault.save_pauses().unwrap();
     vault
 }
 
@@ -81,9 +81,9 @@ fn a_standby_group_shares_brakes_and_only_its_active_machine_releases_them() {
         spare.is_braked(OWNER)
     };
     active.pause_owner(OWNER, SLASHED);
-    assert!(matches!(active.save_brakes(), Err(HistoryError::Fenced)) && active.is_braked(OWNER));
+    assert!(matches!(active.save_pauses(), Err(HistoryError::Fenced)) && active.is_braked(OWNER));
     *shared.0.lock().unwrap() = Some(Vec::new());
-    active.save_brakes().unwrap();
+    active.save_pauses().unwrap();
     assert!(follow());
     assert!(matches!(spare.release_brakes(OWNER), Err(HistoryError::Fenced)) && spare.is_braked(OWNER));
     let founded = group::rows(braked(third.path()).history()).unwrap();
@@ -98,10 +98,10 @@ fn a_brake_that_is_saved_needs_no_working_disk() {
     let (disk, broken) = store::faulty_disk::FaultyDisk::new();
     let vault = Vault::open(HistoryDb::open_on(disk).unwrap(), chain(7)).unwrap();
     vault.pause_owner(OWNER, SLASHED);
-    vault.save_brakes().unwrap();
+    vault.save_pauses().unwrap();
     broken.store(true, std::sync::atomic::Ordering::SeqCst);
     assert!(vault.record_slot(LATE, 0).is_err());
-    vault.save_brakes().unwrap();
+    vault.save_pauses().unwrap();
 }
 
 #[test]
