@@ -316,7 +316,7 @@ impl Ledger {
     /// Returns the duties that were skipped in `slot` because their key shares were still waiting to be
     /// allowed to sign.
     #[must_use]
-    pub fn waiting_in(&self, slot: Slot) -> Vec<(ValidatorIndex, DutyRole)> {
+    pub fn skipped_duties(&self, slot: Slot) -> Vec<(ValidatorIndex, DutyRole)> {
         self.inner.lock().waiting.get(&slot).cloned().unwrap_or_default()
     }
 
