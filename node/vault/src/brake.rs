@@ -165,7 +165,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed.
-    pub fn load_brakes(&self) -> Result<(), HistoryError> {
+    pub fn load_pauses(&self) -> Result<(), HistoryError> {
         read_brakes(&self.history).map(|stored| self.brakes.merge(&stored))
     }
 

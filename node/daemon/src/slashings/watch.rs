@@ -290,7 +290,7 @@ impl Watch {
     async fn save(&self) -> anyhow::Result<()> {
         let Some(vault) = self.slashings.vault.get().cloned() else { return Ok(()) };
         let may_write = (self.may_write)();
-        Ok(spawn_blocking(move || if may_write { vault.save_pauses() } else { vault.load_brakes() })
+        Ok(spawn_blocking(move || if may_write { vault.save_pauses() } else { vault.load_pauses() })
             .await??)
     }
 

@@ -77,7 +77,7 @@ fn a_standby_group_shares_brakes_and_only_its_active_machine_releases_them() {
     let (active, spare) = (member(first.path(), &shared), member(second.path(), &Arc::default()));
     let follow = || {
         group::merge(spare.history(), root, START, shared.0.lock().unwrap().as_ref().unwrap()).unwrap();
-        spare.load_brakes().unwrap();
+        spare.load_pauses().unwrap();
         spare.is_braked(OWNER)
     };
     active.pause_owner(OWNER, SLASHED);
