@@ -92,7 +92,7 @@ impl Slashings {
         let vault = self.vault.get().cloned();
         let vault =
             vault.context("nothing was released: the node is an observer, or waits for its beacon node")?;
-        let slashed = match spawn_blocking(move || vault.release_brakes(owner)).await? {
+        let slashed = match spawn_blocking(move || vault.release_pauses(owner)).await? {
             Err(error @ HistoryError::Fenced) => {
                 bail!("nothing was released: {error}; run this on the active machine")
             }

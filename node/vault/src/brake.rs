@@ -174,7 +174,7 @@ impl Vault {
     ///
     /// # Errors
     /// A database failure, or [`HistoryError::Fenced`]. The pauses then still apply.
-    pub fn release_brakes(&self, owner: Address) -> Result<Vec<PublicKeyBytes>, HistoryError> {
+    pub fn release_pauses(&self, owner: Address) -> Result<Vec<PublicKeyBytes>, HistoryError> {
         let engaged = self.brakes().into_iter().filter(|brake| brake.owner == owner && !brake.is_released);
         let released: Vec<_> = engaged.map(|brake| Brake { is_released: true, ..brake }).collect();
         self.write_brakes(&released)?;

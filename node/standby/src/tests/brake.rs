@@ -12,7 +12,7 @@ async fn a_successor_has_the_slashing_brake_and_its_release_before_it_signs() {
     block_in_place(|| old.vault.save_pauses()).unwrap();
     assert!(new.take_over(&server).await.unwrap() && new.vault.is_braked(owner));
 
-    assert!(block_in_place(|| old.vault.release_brakes(owner)).is_err() && old.vault.is_braked(owner));
-    block_in_place(|| new.vault.release_brakes(owner)).unwrap();
+    assert!(block_in_place(|| old.vault.release_pauses(owner)).is_err() && old.vault.is_braked(owner));
+    block_in_place(|| new.vault.release_pauses(owner)).unwrap();
     assert!(old.take_over(&server).await.unwrap() && !old.vault.is_braked(owner));
 }

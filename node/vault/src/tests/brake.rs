@@ -25,8 +25,8 @@ fn a_brake_holds_one_owner_through_restarts_until_it_is_released_for_good() {
     drop(braked(folder.path()));
     let vault = open(folder.path());
     assert_eq!([1, 2, 3].map(|owner| vault.is_braked(Address::repeat_byte(owner))), [false, true, false]);
-    assert_eq!(vault.release_brakes(Address::repeat_byte(3)).unwrap(), []);
-    assert_eq!(vault.release_brakes(OWNER).unwrap(), [SLASHED]);
+    assert_eq!(vault.release_pauses(Address::repeat_byte(3)).unwrap(), []);
+    assert_eq!(vault.release_pauses(OWNER).unwrap(), [SLASHED]);
     assert!(!vault.is_braked(OWNER));
     drop(vault);
 
@@ -47,7 +47,7 @@ fn a_backup_carries_a_brake_and_undoes_no_release() {
     backup.restore(&HistoryDb::open(second.path()).unwrap()).unwrap();
     assert!(open(second.path()).is_braked(OWNER));
 
-    vault.release_brakes(OWNER).unwrap();
+    vault.release_pauses(OWNER).unwrap();
     backup.restore(vault.history()).unwrap();
     drop(vault);
     assert!(!open(first.path()).is_braked(OWNER));
@@ -85,11 +85,11 @@ fn a_standby_group_shares_brakes_and_only_its_active_machine_releases_them() {
     *shared.0.lock().unwrap() = Some(Vec::new());
     active.save_pauses().unwrap();
     assert!(follow());
-    assert!(matches!(spare.release_brakes(OWNER), Err(HistoryError::Fenced)) && spare.is_braked(OWNER));
+    assert!(matches!(spare.release_pauses(OWNER), Err(HistoryError::Fenced)) && spare.is_braked(OWNER));
     let founded = group::rows(braked(third.path()).history()).unwrap();
     assert_eq!(Some(founded), *shared.0.lock().unwrap(), "a new group begins with the brakes of its founder");
 
-    active.release_brakes(OWNER).unwrap();
+    active.release_pauses(OWNER).unwrap();
     assert!(!follow());
 }
 
@@ -111,6 +111,6 @@ fn a_release_that_the_group_has_already_is_not_written_to_it_again() {
     vault.pause_owner(OWNER, SLASHED);
     let released = crate::Brake { owner: OWNER, validator: SLASHED, is_released: true };
     group::merge(vault.history(), Root::repeat_byte(7), START, &[released.encode_shared_row()]).unwrap();
-    assert_eq!(vault.release_brakes(OWNER).unwrap(), [SLASHED]);
+    assert_eq!(vault.release_pauses(OWNER).unwrap(), [SLASHED]);
     assert_eq!(*shared.0.lock().unwrap(), Some(Vec::new()));
 }

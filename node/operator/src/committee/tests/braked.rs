@@ -99,6 +99,6 @@ async fn only_what_is_slashable_of_that_owner_is_withheld_until_the_release() {
     world.vault.arm(vec![armed], floor, vault::Arming::Anew).unwrap();
     assert_eq!(withheld(&world, VALIDATOR).await, [brake, None, brake, None]);
     assert_eq!(withheld(&world, NEIGHBOUR).await, [None; 4]);
-    world.vault.release_brakes(OWNER).unwrap();
+    world.vault.release_pauses(OWNER).unwrap();
     assert_eq!(withheld(&world, VALIDATOR).await, [None; 4]);
 }
