@@ -66,7 +66,7 @@ impl HistoryBackup {
             shares: history::read_shares(db)?.into_iter().map(share).collect(),
             started: read_slot_rows(db, HistoryTable::Started)?,
             exits: read_slot_rows(db, HistoryTable::Exits)?,
-            brakes: brake::read_brakes(db)?,
+            brakes: brake::read_pauses(db)?,
         })
     }
 

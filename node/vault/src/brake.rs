@@ -78,7 +78,7 @@ impl Brakes {
     /// Loads the signing pauses after slashings (brakes) from the database into memory.
     pub(crate) fn load(db: &HistoryDb) -> Result<Self, HistoryError> {
         let brakes = Self::default();
-        brakes.merge(&read_brakes(db)?);
+        brakes.merge(&read_pauses(db)?);
         Ok(brakes)
     }
 
@@ -97,7 +97,7 @@ impl Brakes {
 }
 
 /// Reads all signing pauses after slashings (brakes) from the database, including released ones.
-pub(crate) fn read_brakes(db: &HistoryDb) -> Result<Vec<Brake>, HistoryError> {
+pub(crate) fn read_pauses(db: &HistoryDb) -> Result<Vec<Brake>, HistoryError> {
     read_rows(db, HistoryTable::Binding, PREFIX, |key, value| {
         let brake = key.strip_prefix(PREFIX).and_then(|name| Brake::decode(name, value));
         brake.ok_or(HistoryError::Layout { table: "binding" })
@@ -154,7 +154,7 @@ impl Vault {
     pub fn save_pauses(&self) -> Result<(), HistoryError> {
         let mut unsaved = self.brakes();
         if !unsaved.is_empty() {
-            let stored = read_brakes(&self.history)?;
+            let stored = read_pauses(&self.history)?;
             unsaved.retain(|brake| !stored.contains(brake));
         }
         self.write_brakes(&unsaved)
@@ -166,7 +166,7 @@ impl Vault {
     /// # Errors
     /// The database failed.
     pub fn load_pauses(&self) -> Result<(), HistoryError> {
-        read_brakes(&self.history).map(|stored| self.brakes.merge(&stored))
+        read_pauses(&self.history).map(|stored| self.brakes.merge(&stored))
     }
 
     /// Ends an owner's signing pauses after slashings (brakes), and stores the release. Returns the slashed

@@ -205,7 +205,7 @@ pub fn rows(db: &HistoryDb) -> Result<Vec<SharedRow>, HistoryError> {
     db.visit(HistoryTable::Started, &[], |key, value| {
         decode_last_slot(value).map(|slot| rows.push(SharedRow::from_start(key, slot)))
     })?;
-    rows.extend(brake::read_brakes(db)?.iter().map(Brake::encode_shared_row));
+    rows.extend(brake::read_pauses(db)?.iter().map(Brake::encode_shared_row));
     Ok(rows)
 }
 
