@@ -130,7 +130,7 @@ impl HistoryBackup {
                     tables.store_slot_if_later(table, key, Slot(*slot))?;
                 }
             }
-            self.brakes.iter().try_for_each(|brake| tables.merge_brake(brake).map(drop))?;
+            self.brakes.iter().try_for_each(|brake| tables.merge_pause(brake).map(drop))?;
             Ok(tables.0.put(HistoryTable::Binding, RESTORED, &[])?)
         })
     }

@@ -107,7 +107,7 @@ pub(crate) fn read_pauses(db: &HistoryDb) -> Result<Vec<Brake>, HistoryError> {
 impl Tables<'_, '_> {
     /// Stores a "brake" (the signing pause after a slashing) if the database lacks it, or has not recorded
     /// its release yet. A stored release is never undone. Returns `true` if the row was written.
-    pub(crate) fn merge_brake(&mut self, brake: &Brake) -> Result<bool, HistoryError> {
+    pub(crate) fn merge_pause(&mut self, brake: &Brake) -> Result<bool, HistoryError> {
         let (key, value) = (brake.db_key(PREFIX), vec![u8::from(brake.is_released)]);
         let is_later = self.0.get(HistoryTable::Binding, &key)?.is_none_or(|stored| stored < value);
         if is_later {
@@ -191,7 +191,7 @@ impl Vault {
         Tables::transact(&self.history, |tables| {
             let mut rows = Vec::new();
             for brake in brakes {
-                if tables.merge_brake(brake)? {
+                if tables.merge_pause(brake)? {
                     rows.push(brake.encode_shared_row());
                 }
             }

@@ -175,7 +175,7 @@ impl Tables<'_, '_> {
                 self.store_slot_if_later(HistoryTable::Started, key, shared)?;
             }
             Some((&brake::SHARED, key)) => {
-                self.merge_brake(&Brake::decode(key, &row.value).ok_or(HistoryError::SharedLayout)?)?;
+                self.merge_pause(&Brake::decode(key, &row.value).ok_or(HistoryError::SharedLayout)?)?;
             }
             // Fail on an unknown kind of row. A newer release may have written it to forbid some signatures,
             // so skipping it would be unsafe.
