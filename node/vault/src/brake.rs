@@ -157,7 +157,7 @@ impl Vault {
             let stored = read_pauses(&self.history)?;
             unsaved.retain(|brake| !stored.contains(brake));
         }
-        self.write_brakes(&unsaved)
+        self.write_pauses(&unsaved)
     }
 
     /// Reloads the signing pauses after slashings (brakes) from the database, to pick up those that other
@@ -177,14 +177,14 @@ impl Vault {
     pub fn release_pauses(&self, owner: Address) -> Result<Vec<PublicKeyBytes>, HistoryError> {
         let engaged = self.brakes().into_iter().filter(|brake| brake.owner == owner && !brake.is_released);
         let released: Vec<_> = engaged.map(|brake| Brake { is_released: true, ..brake }).collect();
-        self.write_brakes(&released)?;
+        self.write_pauses(&released)?;
         self.brakes.merge(&released);
         Ok(released.iter().map(|brake| brake.validator).collect())
     }
 
     /// Writes signing pauses after slashings (brakes) to the local database, and to the standby group's
     /// shared database if there is one.
-    fn write_brakes(&self, brakes: &[Brake]) -> Result<(), HistoryError> {
+    fn write_pauses(&self, brakes: &[Brake]) -> Result<(), HistoryError> {
         if brakes.is_empty() {
             return Ok(());
         }
