@@ -18,7 +18,7 @@ use store::{HistoryDb, JournalDb, RegistryDb, StoreError};
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 use types::{ChainRules, NetworkRules, OperatorId, PublicKeyBytes};
-use vault::{Brake, HistoryError, Vault, interchange};
+use vault::{HistoryError, SlashingPause, Vault, interchange};
 
 use crate::config::NodeConfig;
 use crate::control::client::Control;
@@ -138,7 +138,7 @@ async fn check_history(
     config: &NodeConfig,
     rules: &Arc<NetworkRules>,
     patience: Duration,
-) -> anyhow::Result<Vec<Brake>> {
+) -> anyhow::Result<Vec<SlashingPause>> {
     let is_in_group = vault::group::position(&history)?.is_some();
     if is_in_group && !config.standby.is_on() {
         return Err(HistoryError::InGroup.into());
@@ -156,7 +156,7 @@ async fn check_history(
     Ok(vault.brakes())
 }
 
-fn stored(registry: &Registry, brakes: &[Brake]) -> Option<Stored> {
+fn stored(registry: &Registry, brakes: &[SlashingPause]) -> Option<Stored> {
     let (set, known) = (registry.set(), *registry.completeness().borrow());
     let checkpoint = known.checkpoint.filter(|basis| basis.finding == Finding::Unread);
     // Nothing is signed by a snapshot: the history is read as at a first start.

@@ -18,7 +18,7 @@ use operator::{AssignedValidator, Cause, Overview};
 use tokio::sync::Notify;
 use tokio::task::spawn_blocking;
 use types::{Address, PublicKeyBytes};
-use vault::{Brake, HistoryError, Vault};
+use vault::{HistoryError, SlashingPause, Vault};
 
 use crate::control::Released;
 
@@ -52,7 +52,7 @@ impl Slashings {
     }
 
     /// Engaged and released ones.
-    pub(crate) fn brakes(&self) -> Vec<Brake> {
+    pub(crate) fn brakes(&self) -> Vec<SlashingPause> {
         self.vault.get().map(|vault| vault.brakes()).unwrap_or_default()
     }
 

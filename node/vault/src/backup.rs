@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use store::{HistoryDb, HistoryTable};
 use types::{Epoch, PublicKeyBytes, Root, Slot};
 
-use crate::brake::{self, Brake};
+use crate::brake::{self, SlashingPause};
 use crate::error::HistoryError;
 use crate::history::{self, ChainClock, Tables, Watermarks, WatermarksRow, decode_slot, read_rows};
 use crate::interchange::Interchange;
@@ -27,7 +27,7 @@ pub struct HistoryBackup {
     started: Vec<(Vec<u8>, u64)>,
     exits: Vec<(Vec<u8>, u64)>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    brakes: Vec<Brake>,
+    brakes: Vec<SlashingPause>,
 }
 
 /// A key share's validator and watermarks in a backup.

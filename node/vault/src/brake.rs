@@ -30,7 +30,7 @@ pub(crate) const SHARED: u8 = b'b';
 /// A signing pause after a slashing ("brake"). Because `validator` was slashed, no attestation or block is
 /// signed for any validator of `owner` until the node's operator releases the pause.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Brake {
+pub struct SlashingPause {
     /// The owner whose validators may not attest or propose.
     pub owner: Address,
     /// The validator that was slashed.
@@ -40,7 +40,7 @@ pub struct Brake {
     pub is_released: bool,
 }
 
-impl Brake {
+impl SlashingPause {
     /// Returns the database key of this signing pause after a slashing: `prefix`, then the owner, then the
     /// slashed validator.
     fn db_key(&self, prefix: &[u8]) -> Vec<u8> {
@@ -83,7 +83,7 @@ impl Brakes {
     }
 
     /// Adds signing pauses after slashings (brakes) to the in-memory set. A released pause stays released.
-    fn merge(&self, brakes: &[Brake]) {
+    fn merge(&self, brakes: &[SlashingPause]) {
         let mut states = self.lock();
         for brake in brakes {
             *states.entry((brake.owner, brake.validator)).or_default() |= brake.is_released;
@@ -97,9 +97,9 @@ impl Brakes {
 }
 
 /// Reads all signing pauses after slashings (brakes) from the database, including released ones.
-pub(crate) fn read_pauses(db: &HistoryDb) -> Result<Vec<Brake>, HistoryError> {
+pub(crate) fn read_pauses(db: &HistoryDb) -> Result<Vec<SlashingPause>, HistoryError> {
     read_rows(db, HistoryTable::Binding, PREFIX, |key, value| {
-        let brake = key.strip_prefix(PREFIX).and_then(|name| Brake::decode(name, value));
+        let brake = key.strip_prefix(PREFIX).and_then(|name| SlashingPause::decode(name, value));
         brake.ok_or(HistoryError::Layout { table: "binding" })
     })
 }
@@ -107,7 +107,7 @@ pub(crate) fn read_pauses(db: &HistoryDb) -> Result<Vec<Brake>, HistoryError> {
 impl Tables<'_, '_> {
     /// Stores a "brake" (the signing pause after a slashing) if the database lacks it, or has not recorded
     /// its release yet. A stored release is never undone. Returns `true` if the row was written.
-    pub(crate) fn merge_pause(&mut self, brake: &Brake) -> Result<bool, HistoryError> {
+    pub(crate) fn merge_pause(&mut self, brake: &SlashingPause) -> Result<bool, HistoryError> {
         let (key, value) = (brake.db_key(PREFIX), vec![u8::from(brake.is_released)]);
         let is_later = self.0.get(HistoryTable::Binding, &key)?.is_none_or(|stored| stored < value);
         if is_later {
@@ -129,11 +129,11 @@ impl Vault {
     /// Returns all signing pauses after slashings (brakes), including released ones, sorted by owner and
     /// validator. Does no I/O.
     #[must_use]
-    pub fn brakes(&self) -> Vec<Brake> {
+    pub fn brakes(&self) -> Vec<SlashingPause> {
         let states = self.brakes.lock();
         states
             .iter()
-            .map(|(&(owner, validator), &is_released)| Brake { owner, validator, is_released })
+            .map(|(&(owner, validator), &is_released)| SlashingPause { owner, validator, is_released })
             .collect()
     }
 
@@ -176,7 +176,7 @@ impl Vault {
     /// A database failure, or [`HistoryError::Fenced`]. The pauses then still apply.
     pub fn release_pauses(&self, owner: Address) -> Result<Vec<PublicKeyBytes>, HistoryError> {
         let engaged = self.brakes().into_iter().filter(|brake| brake.owner == owner && !brake.is_released);
-        let released: Vec<_> = engaged.map(|brake| Brake { is_released: true, ..brake }).collect();
+        let released: Vec<_> = engaged.map(|brake| SlashingPause { is_released: true, ..brake }).collect();
         self.write_pauses(&released)?;
         self.brakes.merge(&released);
         Ok(released.iter().map(|brake| brake.validator).collect())
@@ -184,7 +184,7 @@ impl Vault {
 
     /// Writes signing pauses after slashings (brakes) to the local database, and to the standby group's
     /// shared database if there is one.
-    fn write_pauses(&self, brakes: &[Brake]) -> Result<(), HistoryError> {
+    fn write_pauses(&self, brakes: &[SlashingPause]) -> Result<(), HistoryError> {
         if brakes.is_empty() {
             return Ok(());
         }

@@ -7,7 +7,7 @@ use store::{HistoryDb, HistoryTable};
 use types::{Epoch, PublicKeyBytes, Root, Slot};
 
 use crate::backup::{HistoryBackup, RESTORED};
-use crate::brake::{self, Brake};
+use crate::brake::{self, SlashingPause};
 use crate::error::HistoryError;
 use crate::floor::Floor;
 use crate::history::{self, Tables, WatermarksRow, decode_last_slot, decode_three_u64};
@@ -175,7 +175,7 @@ impl Tables<'_, '_> {
                 self.store_slot_if_later(HistoryTable::Started, key, shared)?;
             }
             Some((&brake::SHARED, key)) => {
-                self.merge_pause(&Brake::decode(key, &row.value).ok_or(HistoryError::SharedLayout)?)?;
+                self.merge_pause(&SlashingPause::decode(key, &row.value).ok_or(HistoryError::SharedLayout)?)?;
             }
             // Fail on an unknown kind of row. A newer release may have written it to forbid some signatures,
             // so skipping it would be unsafe.
@@ -205,7 +205,7 @@ pub fn rows(db: &HistoryDb) -> Result<Vec<SharedRow>, HistoryError> {
     db.visit(HistoryTable::Started, &[], |key, value| {
         decode_last_slot(value).map(|slot| rows.push(SharedRow::from_start(key, slot)))
     })?;
-    rows.extend(brake::read_pauses(db)?.iter().map(Brake::encode_shared_row));
+    rows.extend(brake::read_pauses(db)?.iter().map(SlashingPause::encode_shared_row));
     Ok(rows)
 }
 

@@ -84,7 +84,7 @@ mod vault;
 
 pub use arming::Arming;
 pub use backup::HistoryBackup;
-pub use brake::Brake;
+pub use brake::SlashingPause;
 pub use error::{ArmError, HistoryError, Refused};
 pub use exits::{ExitError, MAX_PENDING, PendingExit};
 pub use floor::{Certainty, Floor};

@@ -301,7 +301,10 @@ async fn a_flood_of_forgeries_silences_its_node_and_no_other() {
     .await;
     world.tell(1, &world.double_block(1, 1));
     until("the brake is engaged", async || world.braked()[0]).await;
-    assert_eq!(world.slashings.brakes(), [Brake { owner: OWNER, validator: key(1), is_released: false }]);
+    assert_eq!(
+        world.slashings.brakes(),
+        [SlashingPause { owner: OWNER, validator: key(1), is_released: false }]
+    );
 }
 
 #[tokio::test]

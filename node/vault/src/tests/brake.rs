@@ -109,7 +109,7 @@ fn a_release_that_the_group_has_already_is_not_written_to_it_again() {
     let folder = tempfile::tempdir().unwrap();
     let (vault, shared) = super::group::member(folder.path());
     vault.pause_owner(OWNER, SLASHED);
-    let released = crate::Brake { owner: OWNER, validator: SLASHED, is_released: true };
+    let released = crate::SlashingPause { owner: OWNER, validator: SLASHED, is_released: true };
     group::merge(vault.history(), Root::repeat_byte(7), START, &[released.encode_shared_row()]).unwrap();
     assert_eq!(vault.release_pauses(OWNER).unwrap(), [SLASHED]);
     assert_eq!(*shared.0.lock().unwrap(), Some(Vec::new()));
