@@ -162,7 +162,8 @@ impl Watcher {
         log: &EventLog,
         operator: OperatorId,
     ) -> Result<(), EventsError> {
-        let brake = |vault::Brake { owner, validator, is_released }| Brake { owner, validator, is_released };
+        let brake =
+            |vault::SlashingPause { owner, validator, is_released }| Brake { owner, validator, is_released };
         let brakes: Vec<_> = node.slashings.brakes().into_iter().map(brake).collect();
         if brakes != self.brakes {
             log.report_brakes(operator, &brakes)?;
