@@ -72,9 +72,9 @@ type States = BTreeMap<(Address, PublicKeyBytes), bool>;
 /// The in-memory set of signing pauses after slashings (brakes), including those not yet written to the
 /// database.
 #[derive(Default)]
-pub(crate) struct Brakes(Mutex<States>);
+pub(crate) struct SlashingPauses(Mutex<States>);
 
-impl Brakes {
+impl SlashingPauses {
     /// Loads the signing pauses after slashings (brakes) from the database into memory.
     pub(crate) fn load(db: &HistoryDb) -> Result<Self, HistoryError> {
         let brakes = Self::default();

@@ -11,7 +11,7 @@ use store::{FileId, Generation, HistoryDb, HistoryTable};
 use types::rules::ChainRules;
 use types::{CommitteeId, PublicKeyBytes, Root, RunnerRole, Slot};
 
-use crate::brake::Brakes;
+use crate::brake::SlashingPauses;
 use crate::error::{HistoryError, Refused};
 use crate::group::{Fence, SharedRow};
 use crate::history::{
@@ -60,7 +60,7 @@ pub struct HistoryVersion {
 pub struct Vault {
     pub(crate) history: Arc<HistoryDb>,
     pub(crate) keys: Arc<KeyRing>,
-    pub(crate) brakes: Brakes,
+    pub(crate) brakes: SlashingPauses,
     pub(crate) chain: Arc<ChainRules>,
     pub(crate) fence: Option<Arc<dyn Fence>>,
     pub(crate) remote: Option<Arc<dyn Remote>>,
@@ -99,7 +99,7 @@ impl Vault {
             tables.set_clock(ChainClock::from_rules(&chain))
         })?;
         Ok(Self {
-            brakes: Brakes::load(&history)?,
+            brakes: SlashingPauses::load(&history)?,
             history: Arc::new(history),
             keys: Arc::default(),
             chain,
