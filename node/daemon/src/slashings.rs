@@ -57,7 +57,7 @@ impl Slashings {
     }
 
     pub(crate) fn is_braked(&self, owner: Address) -> bool {
-        self.vault.get().is_some_and(|vault| vault.is_braked(owner))
+        self.vault.get().is_some_and(|vault| vault.is_owner_paused(owner))
     }
 
     /// The node's validators, with the slashings that their status does not show yet.

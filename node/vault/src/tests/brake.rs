@@ -24,16 +24,19 @@ fn a_brake_holds_one_owner_through_restarts_until_it_is_released_for_good() {
     let folder = tempfile::tempdir().unwrap();
     drop(braked(folder.path()));
     let vault = open(folder.path());
-    assert_eq!([1, 2, 3].map(|owner| vault.is_braked(Address::repeat_byte(owner))), [false, true, false]);
+    assert_eq!(
+        [1, 2, 3].map(|owner| vault.is_owner_paused(Address::repeat_byte(owner))),
+        [false, true, false]
+    );
     assert_eq!(vault.release_pauses(Address::repeat_byte(3)).unwrap(), []);
     assert_eq!(vault.release_pauses(OWNER).unwrap(), [SLASHED]);
-    assert!(!vault.is_braked(OWNER));
+    assert!(!vault.is_owner_paused(OWNER));
     drop(vault);
 
     let vault = open(folder.path());
-    assert!(!vault.pause_owner(OWNER, SLASHED) && !vault.is_braked(OWNER));
+    assert!(!vault.pause_owner(OWNER, SLASHED) && !vault.is_owner_paused(OWNER));
     assert!(
-        vault.pause_owner(OWNER, PublicKeyBytes([0xff; 48])) && vault.is_braked(OWNER),
+        vault.pause_owner(OWNER, PublicKeyBytes([0xff; 48])) && vault.is_owner_paused(OWNER),
         "the next slashing"
     );
 }

@@ -103,7 +103,7 @@ impl Signer {
 
     /// Returns `true` if signing is paused for this validator's owner after a slashing (the slashing brake).
     fn is_owner_paused(&self, validator: &PublicKeyBytes) -> bool {
-        self.directory.load().own(validator).is_some_and(|own| self.vault.is_braked(own.owner))
+        self.directory.load().own(validator).is_some_and(|own| self.vault.is_owner_paused(own.owner))
     }
 
     /// Returns the evidence of the current time: the beacon nodes' head slots and clock offsets. The local
