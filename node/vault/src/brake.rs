@@ -3,7 +3,7 @@
 //!
 //! A released pause never applies again. So when rows from a backup or a standby group are merged in,
 //! "released" wins. A pause takes effect as soon as it is in memory, even if it cannot be stored yet. The
-//! vault does not know the owners of shares, so its caller must check [`Vault::is_braked`].
+//! vault does not know the owners of shares, so its caller must check [`Vault::is_owner_paused`].
 //!
 //! **Bound**: one row for each slashed validator of this operator.
 
@@ -121,7 +121,7 @@ impl Vault {
     /// Returns `true` if `owner` is "braked": one of its validators was slashed, so none of them may attest
     /// or propose until the node's operator releases the pause. Does no I/O.
     #[must_use]
-    pub fn is_braked(&self, owner: Address) -> bool {
+    pub fn is_owner_paused(&self, owner: Address) -> bool {
         let of_owner = (owner, PublicKeyBytes([0; 48]))..=(owner, PublicKeyBytes([0xff; 48]));
         self.brakes.lock().range(of_owner).any(|(_, is_released)| !is_released)
     }

@@ -48,12 +48,12 @@ fn a_backup_carries_a_brake_and_undoes_no_release() {
     let text = serde_json::to_string(&HistoryBackup::of(vault.history()).unwrap()).unwrap();
     let backup: HistoryBackup = serde_json::from_str(&text).unwrap();
     backup.restore(&HistoryDb::open(second.path()).unwrap()).unwrap();
-    assert!(open(second.path()).is_braked(OWNER));
+    assert!(open(second.path()).is_owner_paused(OWNER));
 
     vault.release_pauses(OWNER).unwrap();
     backup.restore(vault.history()).unwrap();
     drop(vault);
-    assert!(!open(first.path()).is_braked(OWNER));
+    assert!(!open(first.path()).is_owner_paused(OWNER));
 }
 
 /// The shared rows; none while this machine does not hold the lease.
@@ -81,14 +81,14 @@ fn a_standby_group_shares_brakes_and_only_its_active_machine_releases_them() {
     let follow = || {
         group::merge(spare.history(), root, START, shared.0.lock().unwrap().as_ref().unwrap()).unwrap();
         spare.load_pauses().unwrap();
-        spare.is_braked(OWNER)
+        spare.is_owner_paused(OWNER)
     };
     active.pause_owner(OWNER, SLASHED);
-    assert!(matches!(active.save_pauses(), Err(HistoryError::Fenced)) && active.is_braked(OWNER));
+    assert!(matches!(active.save_pauses(), Err(HistoryError::Fenced)) && active.is_owner_paused(OWNER));
     *shared.0.lock().unwrap() = Some(Vec::new());
     active.save_pauses().unwrap();
     assert!(follow());
-    assert!(matches!(spare.release_pauses(OWNER), Err(HistoryError::Fenced)) && spare.is_braked(OWNER));
+    assert!(matches!(spare.release_pauses(OWNER), Err(HistoryError::Fenced)) && spare.is_owner_paused(OWNER));
     let founded = group::rows(braked(third.path()).history()).unwrap();
     assert_eq!(Some(founded), *shared.0.lock().unwrap(), "a new group begins with the brakes of its founder");
 
