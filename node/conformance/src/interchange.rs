@@ -17,7 +17,7 @@ use types::beacon::{AttestationData, BeaconBlockHeader};
 use types::rules::{BeaconGenesis, BeaconSpec, ChainRules, NetworkRules};
 use types::{Checkpoint, CommitteeIndex, Epoch, PresetName, PublicKeyBytes, Root, Slot, ValidatorIndex};
 use vault::interchange::{self, Interchange};
-use vault::{ArmShare, Arming, AttestationRequest, BlockRequest, Floor, Signer, Vault};
+use vault::{ArmReason, ArmShare, AttestationRequest, BlockRequest, Floor, Signer, Vault};
 
 use crate::published;
 use crate::report::Family;
@@ -167,7 +167,7 @@ impl Keys {
         let share = ArmShare { validator: key, share: secret.public_key().to_bytes(), secret };
         let signer = share.signer();
         let floor = Floor::known(Epoch(0), Epoch(0), Slot(0));
-        vault.arm(vec![share], floor, Arming::Resume)?;
+        vault.arm(vec![share], floor, ArmReason::Resume)?;
         self.signers.insert(key, signer);
         Ok(signer)
     }

@@ -11,7 +11,7 @@ use std::hash::{Hash, Hasher};
 
 use stateright::{Model, Property};
 use types::{Epoch, NetworkRules, Slot};
-use vault::{Arming, Floor};
+use vault::{ArmReason, Floor};
 
 use self::share::{Commit, Key, Row, Share, epoch, number};
 use self::step::{Before, Knows, Name, Record, Step};
@@ -167,13 +167,13 @@ impl State {
     }
 
     /// What `ShareArmer::arm` gives to the vault, without the watermark for blocks.
-    fn arming(&self, name: Name, knows: Knows) -> (Floor, Arming) {
+    fn arming(&self, name: Name, knows: Knows) -> (Floor, ArmReason) {
         let (since, now) = (epoch(REGISTERED), network().first_slot(epoch(self.epoch)));
         let (floor, arming) = match (self.machine(name).is_assigned, knows) {
-            (true, Knows::Nothing) => (Floor::waiting(network(), None), Arming::Resume),
-            (true, _) => (self.present(knows), Arming::Resume),
-            (false, Knows::Nothing) => (Floor::waiting(network(), Some(since)), Arming::Anew),
-            (false, _) => (Floor::assigned(network(), since, now, self.justified(knows)), Arming::Anew),
+            (true, Knows::Nothing) => (Floor::waiting(network(), None), ArmReason::Resume),
+            (true, _) => (self.present(knows), ArmReason::Resume),
+            (false, Knows::Nothing) => (Floor::waiting(network(), Some(since)), ArmReason::Anew),
+            (false, _) => (Floor::assigned(network(), since, now, self.justified(knows)), ArmReason::Anew),
         };
         (Floor { slot: Slot(0), ..floor }, arming)
     }

@@ -210,8 +210,8 @@ pub const DEFECTS: &[Defect] = &[
         name: "no-floor-after-restore",
         rule: "slashing",
         file: "vault/src/arming.rs",
-        sound: "row.armed && arming == Arming::Resume",
-        broken: "arming == Arming::Resume",
+        sound: "row.armed && arming == ArmReason::Resume",
+        broken: "arming == ArmReason::Resume",
         is_masked: false,
     },
     Defect {

@@ -14,7 +14,7 @@ use crate::vault::Vault;
 /// reactivation. It decides whether the share's slashing protection watermarks are kept, or raised to rule
 /// out conflicts with anything signed on another host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Arming {
+pub enum ArmReason {
     /// The node restarted. A share that the database flags as loaded for signing (`armed`) keeps its
     /// watermarks. Any other share may have signed elsewhere, so its watermarks are raised to a [`Floor`].
     Resume,
@@ -26,11 +26,11 @@ pub enum Arming {
 impl Vault {
     /// "Arms" key shares: stores their slashing protection watermarks, then loads their secret keys for
     /// signing. The watermarks are raised to at least `floor`, except for a share that only resumes signing
-    /// after a restart ([`Arming::Resume`]). Idempotent.
+    /// after a restart ([`ArmReason::Resume`]). Idempotent.
     ///
     /// # Errors
     /// A secret key does not match its share's public key, or the database failed. No share is loaded then.
-    pub fn arm(&self, shares: Vec<ArmShare>, floor: Floor, arming: Arming) -> Result<(), ArmError> {
+    pub fn arm(&self, shares: Vec<ArmShare>, floor: Floor, arming: ArmReason) -> Result<(), ArmError> {
         self.arm_each(shares.into_iter().map(|share| (share, floor)).collect(), arming)
     }
 
@@ -39,7 +39,7 @@ impl Vault {
     ///
     /// # Errors
     /// As [`Vault::arm`].
-    pub fn arm_each(&self, shares: Vec<(ArmShare, Floor)>, arming: Arming) -> Result<(), ArmError> {
+    pub fn arm_each(&self, shares: Vec<(ArmShare, Floor)>, arming: ArmReason) -> Result<(), ArmError> {
         for (share, _) in &shares {
             if share.secret.public_key().to_bytes() != share.share {
                 return Err(ArmError::KeyMismatch { share: share.share });
@@ -68,14 +68,14 @@ impl Vault {
     pub(crate) fn store_raised_watermarks(
         &self,
         shares: impl Iterator<Item = (Signer, Floor)>,
-        arming: Arming,
+        arming: ArmReason,
     ) -> Result<Vec<Watermarks>, HistoryError> {
         let (floors, mut closed) = (&self.keys.floors, Vec::new());
         let recorded = Tables::transact(&self.history, |tables| {
             let mut recorded = Vec::new();
             for (share, floor) in shares {
                 let old = tables.watermarks(&share.share)?;
-                let kept = old.filter(|row| row.armed && arming == Arming::Resume);
+                let kept = old.filter(|row| row.armed && arming == ArmReason::Resume);
                 let watermarks =
                     kept.map_or_else(|| floor.raise(old.map(|row| row.watermarks)), |row| row.watermarks);
                 // Other validator clients export their signing history under the validator's public key, so
@@ -143,7 +143,7 @@ impl Vault {
     }
 
     /// Returns `true` if the database lists all these shares as loaded for signing ("armed"). A restart
-    /// ([`Arming::Resume`]) then leaves their watermarks unchanged.
+    /// ([`ArmReason::Resume`]) then leaves their watermarks unchanged.
     ///
     /// # Errors
     /// The database failed.

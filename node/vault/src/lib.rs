@@ -82,7 +82,7 @@ mod sign;
 mod stopwatch;
 mod vault;
 
-pub use arming::Arming;
+pub use arming::ArmReason;
 pub use backup::HistoryBackup;
 pub use brake::SlashingPause;
 pub use error::{ArmError, HistoryError, Refused};

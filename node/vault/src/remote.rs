@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use types::SignatureBytes;
 
-use crate::arming::Arming;
+use crate::arming::ArmReason;
 use crate::error::{ArmError, Refused};
 use crate::floor::Floor;
 use crate::history::Watermarks;
@@ -64,7 +64,7 @@ impl Vault {
     pub fn arm_encrypted(
         &self,
         shares: Vec<(EncryptedShare, Floor)>,
-        arming: Arming,
+        arming: ArmReason,
     ) -> Result<(), ArmError> {
         let remote = self.remote.as_ref().ok_or(ArmError::NoRemote)?;
         let watermarks =

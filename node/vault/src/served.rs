@@ -8,7 +8,7 @@ use crypto::bls::FastArithmetic;
 use store::HistoryDb;
 use types::{ChainRules, PublicKeyBytes, Slot};
 
-use crate::arming::Arming;
+use crate::arming::ArmReason;
 use crate::error::{ArmError, HistoryError, Refused};
 use crate::floor::Floor;
 use crate::group;
@@ -170,7 +170,7 @@ impl Session {
             taken.push((share, floor));
         }
         let loaded: Vec<Signer> = taken.iter().map(|(share, _)| share.signer()).collect();
-        self.vault.arm_each(taken, Arming::Anew)?;
+        self.vault.arm_each(taken, ArmReason::Anew)?;
         loads.capacity = capacity;
         // Let each key share sign only for the validator that this request names. The remote signer cannot
         // verify that the share belongs to that validator. A wrong validator cannot cause a slashing, because

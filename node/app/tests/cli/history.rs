@@ -9,7 +9,7 @@ use store::{HistoryDb, HistoryTable, StoreError};
 use test_support::rules::{chain_rules, mainnet};
 use types::beacon::AttestationData;
 use types::{ChainRules, Checkpoint, CommitteeIndex, Epoch, PublicKeyBytes, Root, Slot};
-use vault::{ArmShare, Arming, AttestationRequest, Floor, Vault};
+use vault::{ArmReason, ArmShare, AttestationRequest, Floor, Vault};
 
 use crate::support::Place;
 
@@ -25,7 +25,7 @@ pub fn signed(folder: &Path, root: u8, targets: &[u64]) -> PublicKeyBytes {
     let share =
         ArmShare { validator: PublicKeyBytes([9; 48]), share: secret.public_key().to_bytes(), secret };
     let (signer, key) = (share.signer(), share.share);
-    vault.arm(vec![share], Floor::now(Epoch(10), Slot(320), Some(Epoch(9))), Arming::Anew).unwrap();
+    vault.arm(vec![share], Floor::now(Epoch(10), Slot(320), Some(Epoch(9))), ArmReason::Anew).unwrap();
     for target in targets {
         let point = |epoch| Checkpoint { epoch, root: Root::repeat_byte(5) };
         let data = AttestationData {

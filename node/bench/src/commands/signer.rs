@@ -30,7 +30,7 @@ use types::{
     QbftMessage, QbftMessageType, Root, Round, RunnerRole, Slot, SsvMessage, ValidatorIndex,
 };
 use vault::{
-    ArmShare, Arming, AttestationRequest, EncryptedShare, Floor, MAX_SERVED_SHARES, ServedVault, Signer,
+    ArmReason, ArmShare, AttestationRequest, EncryptedShare, Floor, MAX_SERVED_SHARES, ServedVault, Signer,
     Vault,
 };
 
@@ -80,7 +80,7 @@ impl Committee {
 
     fn local(&self, folder: &Path) -> Result<Node> {
         let vault = self.vault(folder)?;
-        vault.arm(self.shares()?, FLOOR, Arming::Anew)?;
+        vault.arm(self.shares()?, FLOOR, ArmReason::Anew)?;
         Ok(Node { vault, key: Arc::clone(&self.key).into(), _signer: None })
     }
 
@@ -116,7 +116,7 @@ impl Committee {
                 FLOOR,
             ))
         };
-        vault.arm_encrypted(self.shares()?.iter().map(encrypted).collect::<Result<_>>()?, Arming::Anew)?;
+        vault.arm_encrypted(self.shares()?.iter().map(encrypted).collect::<Result<_>>()?, ArmReason::Anew)?;
         while client.maintain() {}
         Ok(Node { vault, key: OperatorKey::Remote(client), _signer: Some(stop.drop_guard()) })
     }

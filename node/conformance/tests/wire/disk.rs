@@ -14,7 +14,7 @@ use sha2::{Digest, Sha256};
 use store::{HistoryDb, HistoryTable, JournalDb, JournalTable, Row, Table};
 use types::beacon::{AttestationData, BeaconBlockHeader};
 use types::{Checkpoint, CommitteeId, CommitteeIndex, Encode, Epoch, Root, RunnerRole, Slot, ValidatorIndex};
-use vault::{ArmShare, Arming, AttestationRequest, BlockRequest, Floor, PendingExit, Vault};
+use vault::{ArmReason, ArmShare, AttestationRequest, BlockRequest, Floor, PendingExit, Vault};
 
 use crate::Entry;
 use crate::generate::Generator;
@@ -81,7 +81,7 @@ fn history() -> Vec<(&'static str, Vec<Row>)> {
         ArmShare { validator, share: secret.public_key().to_bytes(), secret }
     };
     let floor = Floor::known(Epoch(9), Epoch(10), Slot(320));
-    vault.arm((1..=3).map(share).collect(), floor, Arming::Anew).unwrap();
+    vault.arm((1..=3).map(share).collect(), floor, ArmReason::Anew).unwrap();
     for number in 1..=2 {
         let signer = share(number).signer();
         let root = Root::repeat_byte(number);

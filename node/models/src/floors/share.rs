@@ -6,7 +6,7 @@
 use std::fmt;
 
 use types::{Epoch, Slot};
-use vault::{Arming, Certainty, Floor, Watermarks, rules};
+use vault::{ArmReason, Certainty, Floor, Watermarks, rules};
 
 use super::{Floors, Rule};
 
@@ -136,8 +136,8 @@ impl Share {
     }
 
     /// `Vault::arm`.
-    pub fn arm(&mut self, model: &Floors, floor: Floor, arming: Arming, commit: Commit) -> Option<()> {
-        let kept = self.disk.filter(|row| row.armed && arming == Arming::Resume);
+    pub fn arm(&mut self, model: &Floors, floor: Floor, arming: ArmReason, commit: Commit) -> Option<()> {
+        let kept = self.disk.filter(|row| row.armed && arming == ArmReason::Resume);
         let is_closed = kept.is_some() || floor.certainty == Certainty::Known;
         let row = kept.unwrap_or_else(|| raised(model, self.disk, floor, is_closed));
         if !is_closed {

@@ -25,7 +25,7 @@ use types::{
     ValidatorIndex,
 };
 use vault::{
-    ArmShare, Arming, AttestationRequest, BlockRequest, EncryptedShare, Floor, MAX_SERVED_SHARES, Message,
+    ArmReason, ArmShare, AttestationRequest, BlockRequest, EncryptedShare, Floor, MAX_SERVED_SHARES, Message,
     NonSlashableRequest, Refused, ServedVault, Signed, Vault,
 };
 
@@ -129,7 +129,7 @@ fn in_memory() -> HistoryDb {
 /// A vault that has shares 1 to `count` itself.
 fn local(history: HistoryDb, count: u8) -> Vault {
     let vault = Vault::open(history, chain()).unwrap();
-    vault.arm((1..=count).map(share).collect(), LONG_AGO, Arming::Anew).unwrap();
+    vault.arm((1..=count).map(share).collect(), LONG_AGO, ArmReason::Anew).unwrap();
     vault
 }
 
@@ -197,7 +197,7 @@ impl Running {
 fn connect(vault: Vault, signer: &Arc<impl RemoteSigner + 'static>, count: u8) -> Vault {
     let vault = vault.with_remote(Some(Arc::clone(signer) as _));
     vault
-        .arm_encrypted((1..=count).map(|number| (encrypted(number), LONG_AGO)).collect(), Arming::Resume)
+        .arm_encrypted((1..=count).map(|number| (encrypted(number), LONG_AGO)).collect(), ArmReason::Resume)
         .unwrap();
     while signer.maintain() {}
     vault

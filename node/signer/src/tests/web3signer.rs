@@ -185,7 +185,7 @@ fn everything_but_an_envelope_gets_the_signature_of_a_local_share() {
     let (signer, held) = start(&runtime, routes(), chain_with_gloas());
     let vault = || Vault::open(in_memory(), chain_with_gloas()).unwrap();
     let (remote, local) = (connect(vault(), &signer, 1), vault());
-    local.arm(vec![share(1)], LONG_AGO, Arming::Anew).unwrap();
+    local.arm(vec![share(1)], LONG_AGO, ArmReason::Anew).unwrap();
     request_exit(&remote);
     request_exit(&local);
     for message in messages_through_gloas() {

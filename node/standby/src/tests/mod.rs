@@ -23,7 +23,8 @@ use types::{
 };
 use url::Url;
 use vault::{
-    ArmShare, Arming, AttestationRequest, BlockRequest, ConsensusStart, Floor, HistoryError, Refused, Vault,
+    ArmReason, ArmShare, AttestationRequest, BlockRequest, ConsensusStart, Floor, HistoryError, Refused,
+    Vault,
 };
 
 use self::servers::{Fault, Line, Server};
@@ -53,7 +54,7 @@ fn share() -> ArmShare {
 }
 
 fn armed(vault: Vault) -> Vault {
-    vault.arm(vec![share()], Floor::now(Epoch(0), Slot(0), Some(Epoch(0))), Arming::Resume).unwrap();
+    vault.arm(vec![share()], Floor::now(Epoch(0), Slot(0), Some(Epoch(0))), ArmReason::Resume).unwrap();
     vault
 }
 
@@ -73,7 +74,7 @@ fn alone(folder: &TempDir) -> Vault {
 /// The same, started in this epoch without knowing the justified one.
 fn alone_in(folder: &TempDir, epoch: u64) -> Vault {
     let vault = Vault::open(db(folder), chain()).unwrap();
-    vault.arm(vec![share()], Floor::now(Epoch(epoch), Slot(epoch * 32), None), Arming::Resume).unwrap();
+    vault.arm(vec![share()], Floor::now(Epoch(epoch), Slot(epoch * 32), None), ArmReason::Resume).unwrap();
     vault
 }
 

@@ -4,7 +4,7 @@ use store::HistoryDb;
 use types::{Epoch, PublicKeyBytes};
 
 use super::{LATE, armed, attestation, chain, floor, open, share, signer};
-use crate::{ArmError, ArmShare, Arming, HistoryError, Refused, Vault, Watermarks};
+use crate::{ArmError, ArmReason, ArmShare, HistoryError, Refused, Vault, Watermarks};
 
 fn watermarks(vault: &Vault, number: u8) -> Watermarks {
     vault.watermarks(&[signer(number).share]).unwrap()[0].unwrap()
@@ -45,7 +45,7 @@ fn a_restart_keeps_the_watermarks_and_needs_the_secret_again() {
         vault.permit_attestations(LATE, &[attestation(1, 9, 13, 1)])[0].is_err(),
         "the secret is not on disk"
     );
-    vault.arm(vec![share(1)], floor(40, 41), Arming::Resume).unwrap();
+    vault.arm(vec![share(1)], floor(40, 41), ArmReason::Resume).unwrap();
     assert_eq!(watermarks(&vault, 1), before, "a restart costs no duty");
     assert!(vault.permit_attestations(LATE, &[attestation(1, 9, 13, 1)])[0].is_ok());
 }
@@ -55,8 +55,8 @@ fn arming_twice_writes_once() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 2);
     let version = vault.history_version();
-    vault.arm(vec![share(1), share(2)], floor(9, 10), Arming::Anew).unwrap();
-    vault.arm(vec![share(1)], floor(50, 51), Arming::Resume).unwrap();
+    vault.arm(vec![share(1), share(2)], floor(9, 10), ArmReason::Anew).unwrap();
+    vault.arm(vec![share(1)], floor(50, 51), ArmReason::Resume).unwrap();
     assert_eq!(vault.history_version(), version);
 }
 
@@ -64,10 +64,10 @@ fn arming_twice_writes_once() {
 fn arming_anew_raises_each_watermark_and_lowers_none() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 1);
-    vault.arm(vec![share(1)], floor(5, 30), Arming::Anew).unwrap();
+    vault.arm(vec![share(1)], floor(5, 30), ArmReason::Anew).unwrap();
     let raised = watermarks(&vault, 1);
     assert_eq!((raised.source, raised.target), (Epoch(9), Epoch(30)));
-    vault.arm(vec![share(1)], floor(1, 2), Arming::Anew).unwrap();
+    vault.arm(vec![share(1)], floor(1, 2), ArmReason::Anew).unwrap();
     assert_eq!(watermarks(&vault, 1), raised);
 }
 
@@ -85,7 +85,7 @@ fn a_disarmed_share_keeps_its_watermarks_and_is_raised_when_it_returns() {
     assert_eq!((watermarks(&vault, 1).source, watermarks(&vault, 1).target), (Epoch(15), Epoch(20)));
     drop(vault);
     let vault = open(folder.path());
-    vault.arm(vec![share(1)], floor(17, 18), Arming::Resume).unwrap();
+    vault.arm(vec![share(1)], floor(17, 18), ArmReason::Resume).unwrap();
     assert_eq!((watermarks(&vault, 1).source, watermarks(&vault, 1).target), (Epoch(17), Epoch(20)));
 }
 
@@ -95,7 +95,7 @@ fn a_share_serves_every_validator_it_was_armed_for() {
     let vault = armed(folder.path(), 1);
     let other = ArmShare { validator: PublicKeyBytes([9; 48]), ..share(1) };
     let other_signer = other.signer();
-    vault.arm(vec![other], floor(9, 10), Arming::Resume).unwrap();
+    vault.arm(vec![other], floor(9, 10), ArmReason::Resume).unwrap();
     let of_other = |vault: &Vault, target| {
         let request = crate::AttestationRequest { signer: other_signer, ..attestation(1, 9, target, 1) };
         vault.permit_attestations(LATE, &[request]).remove(0).is_ok()
@@ -118,7 +118,7 @@ fn a_secret_of_another_share_is_refused() {
     let folder = tempfile::tempdir().unwrap();
     let vault = open(folder.path());
     let wrong = ArmShare { secret: super::secret(2), ..share(1) };
-    let armed = vault.arm(vec![share(3), wrong], floor(9, 10), Arming::Anew);
+    let armed = vault.arm(vec![share(3), wrong], floor(9, 10), ArmReason::Anew);
     assert!(matches!(armed, Err(ArmError::KeyMismatch { share }) if share == signer(1).share));
     assert_eq!(vault.ready(), 0, "nothing was armed");
     assert_eq!(vault.watermarks(&[signer(3).share]).unwrap(), [None]);

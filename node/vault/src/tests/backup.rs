@@ -22,13 +22,13 @@ fn a_restored_share_signs_nothing_that_the_old_machine_may_have_signed() {
     backup.restore(&HistoryDb::open(here.path()).unwrap()).unwrap();
     let new = open(here.path());
     assert_eq!(HistoryBackup::of(new.history()).unwrap(), backup);
-    new.arm(vec![share(1)], floor(19, 20), Arming::Resume).unwrap();
+    new.arm(vec![share(1)], floor(19, 20), ArmReason::Resume).unwrap();
     assert!(!signs(&new, 19, 20) && !signs(&new, 18, 21), "a double and a surrounding attestation");
 
     // That start found the old node at work, which then went on for ten epochs.
     drop(new);
     let new = open(here.path());
-    new.arm(vec![share(1)], floor(29, 30), Arming::Resume).unwrap();
+    new.arm(vec![share(1)], floor(29, 30), ArmReason::Resume).unwrap();
     assert!(new.may_have_run_elsewhere().unwrap());
     new.raise_all(floor(29, 30)).unwrap();
     new.confirm_restore().unwrap();
@@ -42,7 +42,7 @@ fn an_older_backup_is_recognised_and_lowers_no_watermark() {
     let backup = HistoryBackup::of(vault.history()).unwrap();
     assert_eq!(backup.count_newer_shares(vault.history()).unwrap(), 0);
     assert!(signs(&vault, 19, 20));
-    vault.arm(vec![share(3)], floor(0, 1), Arming::Anew).unwrap();
+    vault.arm(vec![share(3)], floor(0, 1), ArmReason::Anew).unwrap();
     assert_eq!(backup.count_newer_shares(vault.history()).unwrap(), 2);
     backup.restore(vault.history()).unwrap();
     assert!(!signs(&vault, 18, 19));
@@ -61,7 +61,7 @@ fn watermarks_imported_for_a_validator_hold_for_its_share() {
         document.data[0].pubkey = signer(1).validator;
         let vault = armed(here.path(), u8::from(!imports_first));
         interchange::import(vault.history(), &document, 1_000_000).unwrap();
-        vault.arm(vec![share(1)], floor(9, 10), Arming::Resume).unwrap();
+        vault.arm(vec![share(1)], floor(9, 10), ArmReason::Resume).unwrap();
         assert!(!signs(&vault, 19, 20) && signs(&vault, 20, 21));
     }
 }

@@ -24,7 +24,7 @@ use types::{
 
 use super::{LATE, armed, attestation, chain_with, floor, secret, share, signer};
 use crate::rules::RuleViolation;
-use crate::{Arming, AttestationRequest, NonSlashable, NonSlashableRequest, Refused, Signed, Vault};
+use crate::{ArmReason, AttestationRequest, NonSlashable, NonSlashableRequest, Refused, Signed, Vault};
 
 /// The first slot of Gloas.
 const SLOT: Slot = Slot(16_000_000);
@@ -38,7 +38,7 @@ fn gloas_vault(folder: &Path) -> Vault {
         ("GLOAS_FORK_VERSION", "0x07000000"),
     ];
     let vault = Vault::open(HistoryDb::open(folder).unwrap(), chain_with(genesis, &forks)).unwrap();
-    vault.arm(vec![share(1)], floor(9, 10), Arming::Anew).unwrap();
+    vault.arm(vec![share(1)], floor(9, 10), ArmReason::Anew).unwrap();
     vault
 }
 

@@ -48,7 +48,7 @@ fn the_next_machine_repeats_no_attestation_and_no_consensus_of_the_last() {
     let [first, second] = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let ((active, shared), (spare, _)) = (member(first.path()), member(second.path()));
     for vault in [&active, &spare] {
-        vault.arm(vec![share(1)], floor(9, 10), Arming::Anew).unwrap();
+        vault.arm(vec![share(1)], floor(9, 10), ArmReason::Anew).unwrap();
     }
     assert!(grants(&active, attestation(1, 10, 11, 1)));
     active.begin_consensus(&[ONE], Slot(352)).unwrap();
@@ -69,7 +69,7 @@ fn the_next_machine_repeats_no_attestation_and_no_consensus_of_the_last() {
 fn what_the_fence_refuses_is_not_recorded_and_stops_no_share() {
     let folder = tempfile::tempdir().unwrap();
     let (vault, shared) = member(folder.path());
-    vault.arm(vec![share(1)], floor(9, 10), Arming::Anew).unwrap();
+    vault.arm(vec![share(1)], floor(9, 10), ArmReason::Anew).unwrap();
     let (before, rows) = (vault.history_version(), shared.0.lock().unwrap().take());
     let answer = vault.permit_attestations(LATE, &[attestation(1, 9, 11, 1)]).remove(0);
     assert_eq!(answer.unwrap_err(), Refused::Fenced);
@@ -97,7 +97,7 @@ fn a_history_of_a_group_does_not_work_alone_until_it_has_left() {
 fn a_history_that_abandons_its_group_counts_as_restored() {
     let folder = tempfile::tempdir().unwrap();
     let (vault, _) = member(folder.path());
-    vault.arm(vec![share(1)], floor(9, 10), Arming::Anew).unwrap();
+    vault.arm(vec![share(1)], floor(9, 10), ArmReason::Anew).unwrap();
     group::abandon(vault.history()).unwrap();
     drop(vault);
     let vault = open(folder.path());
@@ -110,7 +110,7 @@ fn a_history_may_be_incomplete_if_it_is_restored_or_has_shares_and_never_worked(
     let vault = open(folder.path());
     let is_doubted = || group::may_be_incomplete(vault.history()).unwrap();
     assert!(!is_doubted());
-    vault.arm(vec![share(1)], floor(9, 10), Arming::Anew).unwrap();
+    vault.arm(vec![share(1)], floor(9, 10), ArmReason::Anew).unwrap();
     assert!(is_doubted());
     vault.begin_consensus(&[ONE], Slot(352)).unwrap();
     assert!(!is_doubted());
@@ -125,7 +125,7 @@ fn a_source_floor_that_the_last_machine_had_open_holds_at_the_next() {
     // Shares 2 and 3 are at that floor and above it, 4 is disarmed here, and 5 waits for the time.
     assert!(grants(&vault, attestation(2, 119, 120, 1)) && grants(&vault, attestation(3, 120, 121, 1)));
     vault.disarm(&[signer(4)]).unwrap();
-    vault.arm(vec![share(5)], Floor::waiting(&chain(7).network, None), Arming::Anew).unwrap();
+    vault.arm(vec![share(5)], Floor::waiting(&chain(7).network, None), ArmReason::Anew).unwrap();
     let rows = [1, 2, 3, 4, 5].map(|number| row(number, false, 0, 120));
     group::merge(vault.history(), CHAIN, FOUNDED, &rows).unwrap();
     vault.inherit_open_floors(&rows).unwrap();
@@ -159,6 +159,6 @@ fn only_a_share_that_is_armed_or_has_an_open_floor_is_below_an_epoch() {
     assert_eq!(below(), [false, false, true]);
     vault.disarm(&[signer(1)]).unwrap();
     assert_eq!(below(), [false; 3]);
-    vault.arm(vec![share(1)], Floor::now(Epoch(10), Slot(320), None), Arming::Anew).unwrap();
+    vault.arm(vec![share(1)], Floor::now(Epoch(10), Slot(320), None), ArmReason::Anew).unwrap();
     assert_eq!(below(), [false, false, true]);
 }

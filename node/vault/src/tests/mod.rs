@@ -25,7 +25,7 @@ use types::beacon::AttestationData;
 use types::rules::ChainRules;
 use types::{Checkpoint, CommitteeIndex, Epoch, PublicKeyBytes, Root, Slot};
 
-use crate::{ArmShare, Arming, AttestationRequest, Floor, Signer, Vault};
+use crate::{ArmReason, ArmShare, AttestationRequest, Floor, Signer, Vault};
 
 thread_local! {
     /// Batches that went through our own arithmetic. The signatures do not show it.
@@ -67,7 +67,7 @@ fn floor(source: u64, target: u64) -> Floor {
 /// A vault with shares 1 to `count` armed at the floor (9, 10).
 fn armed(folder: &Path, count: u8) -> Vault {
     let vault = open(folder);
-    vault.arm((1..=count).map(share).collect(), floor(9, 10), Arming::Anew).unwrap();
+    vault.arm((1..=count).map(share).collect(), floor(9, 10), ArmReason::Anew).unwrap();
     vault
 }
 

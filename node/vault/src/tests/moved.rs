@@ -5,7 +5,7 @@ use types::{Epoch, Slot};
 
 use super::{LATE, armed, attestation, open, share, signer};
 use crate::rules::is_slashable_pair;
-use crate::{ArmShare, Arming, Floor, NonSlashable, NonSlashableRequest, PendingExit, Refused, Vault};
+use crate::{ArmReason, ArmShare, Floor, NonSlashable, NonSlashableRequest, PendingExit, Refused, Vault};
 
 fn attests(vault: &Vault, number: u8, source: u64, target: u64) -> bool {
     vault.permit_attestations(LATE, &[attestation(number, source, target, number)]).remove(0).is_ok()
@@ -22,7 +22,7 @@ fn of_two_shares_of_one_validator_the_new_one_waits_for_a_whole_epoch() {
     // Registered in the last slot of epoch 20, and noticed in the next.
     let now = network.first_slot(Epoch(21));
     let floor = Floor::assigned(&network, Epoch(20), now, Some(Epoch(19)));
-    vault.arm(vec![new], floor, Arming::Anew).unwrap();
+    vault.arm(vec![new], floor, ArmReason::Anew).unwrap();
     let request = |source, target| crate::AttestationRequest {
         signer: crate::Signer { validator: signer(1).validator, share: signer(2).share },
         ..attestation(2, source, target, 2)
@@ -34,7 +34,7 @@ fn of_two_shares_of_one_validator_the_new_one_waits_for_a_whole_epoch() {
     drop(vault);
     // A restart neither shortens the wait nor begins it anew.
     let vault = open(folder.path());
-    vault.arm(vec![share(2)], Floor::now(Epoch(50), Slot(1_600), None), Arming::Resume).unwrap();
+    vault.arm(vec![share(2)], Floor::now(Epoch(50), Slot(1_600), None), ArmReason::Resume).unwrap();
     assert!(!attests(&vault, 2, 20, 21) && attests(&vault, 2, 20, 23));
 }
 
@@ -46,7 +46,7 @@ fn a_share_that_is_assigned_at_the_border_of_an_epoch_contradicts_no_attestation
     let vault = open(folder.path());
     let network = NetworkRules::builtin("mainnet").unwrap();
     let floor = Floor::assigned(&network, Epoch(10), Slot(320), Some(Epoch(8)));
-    vault.arm(vec![share(1)], floor, Arming::Anew).unwrap();
+    vault.arm(vec![share(1)], floor, ArmReason::Anew).unwrap();
     assert!(is_slashable_pair((Epoch(9), Epoch(10)), (Epoch(8), Epoch(11))));
     assert!(!attests(&vault, 1, 8, 11));
 }
@@ -65,7 +65,7 @@ fn an_exit_is_not_signed_under_the_next_registration() {
     let vault = open(folder.path());
     let next = ArmShare { validator: signer(1).validator, ..share(3) };
     let signers = [next.signer(), signer(2)];
-    vault.arm(vec![next, share(2)], super::floor(8_999, 9_000), Arming::Anew).unwrap();
+    vault.arm(vec![next, share(2)], super::floor(8_999, 9_000), ArmReason::Anew).unwrap();
     let exit = |signer| {
         let exit =
             types::beacon::VoluntaryExit { epoch: Epoch(11), validator_index: types::ValidatorIndex(77) };

@@ -3,7 +3,7 @@
 use types::{Epoch, Root, Slot};
 
 use super::{LATE, attestation, chain, open, share, signer};
-use crate::{Arming, Certainty, Floor, Refused, Vault, interchange};
+use crate::{ArmReason, Certainty, Floor, Refused, Vault, interchange};
 
 /// Epoch 120 of a chain that justified epoch 10 last, which nobody has told.
 fn unknown() -> Floor {
@@ -23,7 +23,7 @@ fn stored_source(vault: &Vault) -> Epoch {
 fn the_plain_rule_holds_until_the_justified_epoch_is_told() {
     let folder = tempfile::tempdir().unwrap();
     let vault = open(folder.path());
-    vault.arm(vec![share(1)], unknown(), Arming::Anew).unwrap();
+    vault.arm(vec![share(1)], unknown(), ArmReason::Anew).unwrap();
     vault.complete_floors(None, None).unwrap();
     assert!(!permits(&vault, 118, 121));
     assert_eq!(vault.watermarks(&[signer(1).share]).unwrap()[0].unwrap().source, Epoch(119));
@@ -40,7 +40,7 @@ fn the_plain_rule_holds_until_the_justified_epoch_is_told() {
 fn an_attestation_under_the_plain_rule_closes_the_floor() {
     let folder = tempfile::tempdir().unwrap();
     let vault = open(folder.path());
-    vault.arm(vec![share(1)], unknown(), Arming::Anew).unwrap();
+    vault.arm(vec![share(1)], unknown(), ArmReason::Anew).unwrap();
     assert!(permits(&vault, 120, 121));
     vault.complete_floors(None, None).unwrap();
     assert!(vault.are_armed(&[signer(1).share]).unwrap());
@@ -50,9 +50,9 @@ fn an_attestation_under_the_plain_rule_closes_the_floor() {
 #[test]
 fn a_restart_does_not_take_an_open_floor_for_none() {
     let folder = tempfile::tempdir().unwrap();
-    open(folder.path()).arm(vec![share(1)], unknown(), Arming::Anew).unwrap();
+    open(folder.path()).arm(vec![share(1)], unknown(), ArmReason::Anew).unwrap();
     let vault = open(folder.path());
-    vault.arm(vec![share(1)], Floor::now(Epoch(121), Slot(121 * 32), None), Arming::Resume).unwrap();
+    vault.arm(vec![share(1)], Floor::now(Epoch(121), Slot(121 * 32), None), ArmReason::Resume).unwrap();
     assert!(!permits(&vault, 119, 122));
 }
 
@@ -60,9 +60,9 @@ fn a_restart_does_not_take_an_open_floor_for_none() {
 fn a_restart_in_the_epoch_of_a_move_reopens_the_source_as_high_as_it_was() {
     let folder = tempfile::tempdir().unwrap();
     let moved = Floor::assigned(&chain(7).network, Epoch(120), Slot(120 * 32), None);
-    open(folder.path()).arm(vec![share(1)], moved, Arming::Anew).unwrap();
+    open(folder.path()).arm(vec![share(1)], moved, ArmReason::Anew).unwrap();
     let vault = open(folder.path());
-    vault.arm(vec![share(1)], unknown(), Arming::Resume).unwrap();
+    vault.arm(vec![share(1)], unknown(), ArmReason::Resume).unwrap();
     assert!(!permits(&vault, 119, 122), "the former operators may have signed 120 to 121");
     assert!(permits(&vault, 120, 122));
 }
@@ -72,7 +72,7 @@ fn what_a_share_has_signed_outlasts_an_open_floor() {
     let folder = tempfile::tempdir().unwrap();
     let vault = super::armed(folder.path(), 1);
     assert!(permits(&vault, 50, 51));
-    vault.arm(vec![share(1)], unknown(), Arming::Anew).unwrap();
+    vault.arm(vec![share(1)], unknown(), ArmReason::Anew).unwrap();
     vault.complete_floors(None, Some(Epoch(10))).unwrap();
     assert!(!permits(&vault, 10, 121));
 }
@@ -81,7 +81,7 @@ fn what_a_share_has_signed_outlasts_an_open_floor() {
 fn a_takeover_raises_an_open_floor() {
     let folder = tempfile::tempdir().unwrap();
     let vault = open(folder.path());
-    vault.arm(vec![share(1)], unknown(), Arming::Resume).unwrap();
+    vault.arm(vec![share(1)], unknown(), ArmReason::Resume).unwrap();
     vault.raise_all(Floor::now(Epoch(122), Slot(122 * 32), None)).unwrap();
     assert!(!permits(&vault, 120, 123));
     vault.complete_floors(None, Some(Epoch(10))).unwrap();
@@ -93,7 +93,7 @@ fn a_share_that_waits_for_the_time_signs_nothing_and_its_wait_survives_a_restart
     let folder = tempfile::tempdir().unwrap();
     let waiting = Floor::waiting(&chain(7).network, Some(Epoch(120)));
     let vault = open(folder.path());
-    vault.arm(vec![share(1)], waiting, Arming::Anew).unwrap();
+    vault.arm(vec![share(1)], waiting, ArmReason::Anew).unwrap();
     vault.complete_floors(None, Some(Epoch(10))).unwrap();
     assert_eq!((vault.ready(), vault.count_open_floors(Certainty::OpenTime)), (0, 1));
     assert!(!permits(&vault, 10, 200));
@@ -102,7 +102,7 @@ fn a_share_that_waits_for_the_time_signs_nothing_and_its_wait_survives_a_restart
 
     let vault = open(folder.path());
     vault
-        .arm(vec![share(1)], Floor::now(Epoch(120), Slot(120 * 32), Some(Epoch(10))), Arming::Resume)
+        .arm(vec![share(1)], Floor::now(Epoch(120), Slot(120 * 32), Some(Epoch(10))), ArmReason::Resume)
         .unwrap();
     assert!(!permits(&vault, 10, 121) && permits(&vault, 10, 122));
 }
@@ -111,7 +111,7 @@ fn a_share_that_waits_for_the_time_signs_nothing_and_its_wait_survives_a_restart
 fn a_share_that_waited_gets_the_floor_of_the_moment_when_the_wait_ends() {
     let folder = tempfile::tempdir().unwrap();
     let vault = open(folder.path());
-    vault.arm(vec![share(1)], Floor::waiting(&chain(7).network, Some(Epoch(120))), Arming::Anew).unwrap();
+    vault.arm(vec![share(1)], Floor::waiting(&chain(7).network, Some(Epoch(120))), ArmReason::Anew).unwrap();
     vault.complete_floors(Some((Epoch(130), Slot(130 * 32))), None).unwrap();
     assert_eq!(vault.ready(), 1);
     assert!(!permits(&vault, 128, 131), "the source is still open");
@@ -123,7 +123,7 @@ fn a_share_that_waited_gets_the_floor_of_the_moment_when_the_wait_ends() {
 fn a_share_that_was_disarmed_is_not_armed_by_a_late_answer() {
     let folder = tempfile::tempdir().unwrap();
     let vault = open(folder.path());
-    vault.arm(vec![share(1)], unknown(), Arming::Anew).unwrap();
+    vault.arm(vec![share(1)], unknown(), ArmReason::Anew).unwrap();
     vault.disarm(&[signer(1)]).unwrap();
     vault.complete_floors(None, Some(Epoch(10))).unwrap();
     assert!(!vault.are_armed(&[signer(1).share]).unwrap());
@@ -143,7 +143,7 @@ fn a_takeover_without_the_justified_epoch_surrounds_no_attestation_made_elsewher
 fn many_watermarks_are_read_as_each_one_is() {
     let folder = tempfile::tempdir().unwrap();
     let vault = super::armed(folder.path(), 1);
-    vault.arm(vec![share(2)], unknown(), Arming::Anew).unwrap();
+    vault.arm(vec![share(2)], unknown(), ArmReason::Anew).unwrap();
     // With an open floor, unknown, and plain.
     let shares = [2, 3, 1].map(|number| signer(number).share);
     let each = vault.watermarks(&shares).unwrap();
@@ -158,7 +158,7 @@ fn many_watermarks_are_read_as_each_one_is() {
 fn a_takeover_does_not_end_the_wait_for_the_time() {
     let folder = tempfile::tempdir().unwrap();
     let vault = open(folder.path());
-    vault.arm(vec![share(1)], Floor::waiting(&chain(7).network, Some(Epoch(120))), Arming::Anew).unwrap();
+    vault.arm(vec![share(1)], Floor::waiting(&chain(7).network, Some(Epoch(120))), ArmReason::Anew).unwrap();
     vault.raise_all(super::floor(9, 10)).unwrap();
     assert!(!permits(&vault, 10, 200));
 }
@@ -177,9 +177,9 @@ fn a_restart_after_a_takeover_needs_a_floor_only_if_that_of_the_takeover_was_ope
 fn a_restart_in_the_epoch_of_a_move_settles_on_the_floor_of_the_move() {
     let folder = tempfile::tempdir().unwrap();
     let moved = Floor::assigned(&chain(7).network, Epoch(120), Slot(120 * 32), None);
-    open(folder.path()).arm(vec![share(1)], moved, Arming::Anew).unwrap();
+    open(folder.path()).arm(vec![share(1)], moved, ArmReason::Anew).unwrap();
     let vault = open(folder.path());
-    vault.arm(vec![share(1)], unknown(), Arming::Resume).unwrap();
+    vault.arm(vec![share(1)], unknown(), ArmReason::Resume).unwrap();
     vault.complete_floors(None, Some(Epoch(120))).unwrap();
     assert!(!permits(&vault, 119, 122) && permits(&vault, 120, 122));
 }
@@ -196,8 +196,8 @@ fn an_earlier_floor_lowers_nothing_of_an_open_one() {
 fn arming_at_a_known_floor_closes_the_open_one() {
     let folder = tempfile::tempdir().unwrap();
     let vault = open(folder.path());
-    vault.arm(vec![share(1)], unknown(), Arming::Anew).unwrap();
-    vault.arm(vec![share(1)], super::floor(10, 120), Arming::Anew).unwrap();
+    vault.arm(vec![share(1)], unknown(), ArmReason::Anew).unwrap();
+    vault.arm(vec![share(1)], super::floor(10, 120), ArmReason::Anew).unwrap();
     assert_eq!(vault.count_open_floors(Certainty::OpenSource), 0);
     assert!(permits(&vault, 10, 121));
 }

@@ -5,7 +5,7 @@ use types::{Epoch, PublicKeyBytes, Root, Slot, ValidatorIndex};
 
 use super::{LATE, armed, attestation, data, open, signer};
 use crate::rules::RuleViolation;
-use crate::{Arming, AttestationRequest, BlockRequest, Permit, Refused, interchange};
+use crate::{ArmReason, AttestationRequest, BlockRequest, Permit, Refused, interchange};
 
 fn refusal(answer: &Result<Permit, Refused>) -> Refused {
     *answer.as_ref().unwrap_err()
@@ -70,7 +70,7 @@ fn records_survive_a_restart() {
     assert!(vault.permit_attestations(LATE, &[attestation(1, 9, 11, 1)])[0].is_ok());
     drop(vault);
     let vault = open(folder.path());
-    vault.arm(vec![super::share(1)], super::floor(0, 0), Arming::Resume).unwrap();
+    vault.arm(vec![super::share(1)], super::floor(0, 0), ArmReason::Resume).unwrap();
     assert!(vault.permit_attestations(LATE, &[attestation(1, 9, 11, 2)])[0].is_err());
     assert!(vault.permit_attestations(LATE, &[attestation(1, 9, 11, 1)])[0].is_ok());
 }

@@ -47,7 +47,7 @@ fn with_signer(vault: Vault, keeps_history: bool) -> (Vault, Arc<Obliging>) {
     let vault = vault.with_remote(Some(Arc::clone(&remote) as _));
     let encrypted =
         |number| (EncryptedShare { signer: signer(number), ciphertext: vec![number] }, floor(9, 10));
-    vault.arm_encrypted(vec![encrypted(1), encrypted(2)], Arming::Anew).unwrap();
+    vault.arm_encrypted(vec![encrypted(1), encrypted(2)], ArmReason::Anew).unwrap();
     (vault, remote)
 }
 

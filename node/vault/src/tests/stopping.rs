@@ -7,13 +7,13 @@ use store::{HistoryDb, HistoryTable};
 use types::{CommitteeId, Epoch, Root, RunnerRole, Slot};
 
 use super::{LATE, attestation, chain, floor, grants, share, signer};
-use crate::{ArmError, Arming, HistoryError, NonSlashable, NonSlashableRequest, Refused, Vault};
+use crate::{ArmError, ArmReason, HistoryError, NonSlashable, NonSlashableRequest, Refused, Vault};
 
 #[test]
 fn shares_whose_record_failed_sign_nothing_more() {
     let (disk, broken) = FaultyDisk::new();
     let vault = Vault::open(HistoryDb::open_on(disk).unwrap(), chain(7)).unwrap();
-    vault.arm(vec![share(1), share(2)], floor(9, 10), Arming::Anew).unwrap();
+    vault.arm(vec![share(1), share(2)], floor(9, 10), ArmReason::Anew).unwrap();
     let earlier = vault.permit_attestations(LATE, &[attestation(1, 9, 11, 1)]).remove(0).unwrap();
 
     broken.store(true, Ordering::SeqCst);
@@ -44,12 +44,12 @@ fn shares_whose_record_failed_sign_nothing_more() {
 fn a_stopped_share_does_not_come_back_by_being_armed_again() {
     let (disk, broken) = FaultyDisk::new();
     let vault = Vault::open(HistoryDb::open_on(disk).unwrap(), chain(7)).unwrap();
-    vault.arm(vec![share(1)], floor(9, 10), Arming::Anew).unwrap();
+    vault.arm(vec![share(1)], floor(9, 10), ArmReason::Anew).unwrap();
     broken.store(true, Ordering::SeqCst);
     assert!(vault.permit_attestations(LATE, &[attestation(1, 9, 12, 1)])[0].is_err());
     assert!(vault.disarm(&[signer(1)]).is_err());
     assert!(matches!(
-        vault.arm(vec![share(1)], floor(9, 10), Arming::Resume),
+        vault.arm(vec![share(1)], floor(9, 10), ArmReason::Resume),
         Err(ArmError::History(HistoryError::Store(_)))
     ));
     assert_eq!(vault.sign_sync_messages(LATE, Root::ZERO, &[signer(1)]), [Err(Refused::Stopped)]);
@@ -83,7 +83,7 @@ fn a_signer_loses_no_room_to_a_load_that_failed() {
 fn after_a_recovery_the_stopped_shares_sign_again_but_for_those_that_were_disarmed() {
     let (disk, broken) = FaultyDisk::new();
     let vault = Vault::open(HistoryDb::open_on(disk).unwrap(), chain(7)).unwrap();
-    vault.arm(vec![share(1), share(2)], floor(9, 10), Arming::Anew).unwrap();
+    vault.arm(vec![share(1), share(2)], floor(9, 10), ArmReason::Anew).unwrap();
     assert!(grants(&vault, attestation(1, 9, 11, 1)));
     broken.store(true, Ordering::SeqCst);
     assert!(

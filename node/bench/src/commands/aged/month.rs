@@ -23,7 +23,7 @@ use store::HistoryDb;
 use tokio::runtime::Runtime;
 use types::beacon::AttestationData;
 use types::{ChainRules, Checkpoint, CommitteeId, CommitteeIndex, Epoch, PublicKeyBytes, RunnerRole, Slot};
-use vault::{ArmShare, Arming, AttestationRequest, Floor, Signer, Vault};
+use vault::{ArmReason, ArmShare, AttestationRequest, Floor, Signer, Vault};
 
 use super::diary::{Diary, MISSED_ONE_IN, SLOTS_PER_EPOCH};
 use super::{bytes, mib};
@@ -132,7 +132,7 @@ impl History {
         let shares = (1..=VALIDATORS).map(share).collect::<Result<Vec<_>>>()?;
         let (vault, signers) =
             (Vault::open(HistoryDb::open(folder)?, rules)?, shares.iter().map(ArmShare::signer).collect());
-        vault.arm(shares, Floor::known(Epoch(0), Epoch(0), Slot(0)), Arming::Anew)?;
+        vault.arm(shares, Floor::known(Epoch(0), Epoch(0), Slot(0)), ArmReason::Anew)?;
         Ok(Self { vault, signers })
     }
 

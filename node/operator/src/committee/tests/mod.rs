@@ -211,7 +211,7 @@ impl World {
             share: signer.share,
             secret: secret(u8::try_from(own.get()).unwrap()),
         };
-        vault.arm(vec![armed], floor, vault::Arming::Anew).unwrap();
+        vault.arm(vec![armed], floor, vault::ArmReason::Anew).unwrap();
         let settings = Settings::new(vec![beacon.to_owned()], std::time::Duration::from_secs(3));
         let beacon = BeaconNodes::start(&settings, Expectations::default()).unwrap();
         let (network, events) =

@@ -112,7 +112,7 @@ impl World {
                 let share = part.secret.public_key().to_bytes();
                 let floor = Floor::known(Epoch(0), Epoch(0), Slot(20));
                 let armed = ArmShare { validator: public_key, share, secret: part.secret };
-                operator.vault.arm(vec![armed], floor, vault::Arming::Anew).unwrap();
+                operator.vault.arm(vec![armed], floor, vault::ArmReason::Anew).unwrap();
                 let own = OwnValidator {
                     public_key,
                     owner: Address::repeat_byte(1),
