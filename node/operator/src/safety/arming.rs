@@ -265,8 +265,8 @@ impl Armer for ShareArmer {
             }
         }
         let how = match arming {
-            Arming::Resume => vault::Arming::Resume,
-            Arming::Anew => vault::Arming::Anew,
+            Arming::Resume => vault::ArmReason::Resume,
+            Arming::Anew => vault::ArmReason::Anew,
         };
         if !plain.is_empty() {
             self.recovered_vault().arm_each(plain, how)?;

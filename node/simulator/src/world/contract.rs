@@ -197,11 +197,11 @@ impl Follower {
         for ShareToArm { place: SharePlace { validator, share }, secret, .. } in shares {
             match secret {
                 ShareKey::Plain(secret) => {
-                    vault.arm(vec![ArmShare { validator, share, secret }], floor, vault::Arming::Anew)?;
+                    vault.arm(vec![ArmShare { validator, share, secret }], floor, vault::ArmReason::Anew)?;
                 }
                 ShareKey::Encrypted(ciphertext) => {
                     let share = EncryptedShare { signer: Signer { validator, share }, ciphertext };
-                    vault.arm_encrypted(vec![(share, floor)], vault::Arming::Anew)?;
+                    vault.arm_encrypted(vec![(share, floor)], vault::ArmReason::Anew)?;
                 }
             }
         }
