@@ -17,7 +17,7 @@ use types::beacon::{AttestationData, BeaconBlockHeader};
 use types::rules::{BeaconGenesis, BeaconSpec, ChainRules, NetworkRules};
 use types::{Checkpoint, CommitteeIndex, Epoch, PresetName, PublicKeyBytes, Root, Slot, ValidatorIndex};
 use vault::interchange::{self, Interchange};
-use vault::{ArmReason, ArmShare, AttestationRequest, BlockRequest, Floor, Signer, Vault};
+use vault::{ArmReason, AttestationRequest, BlockRequest, Floor, SecretShare, Signer, Vault};
 
 use crate::published;
 use crate::report::Family;
@@ -164,7 +164,7 @@ impl Keys {
         }
         let number = u8::try_from(self.signers.len())?.checked_add(1).context("too many keys")?;
         let secret = SecretKey::from_be_bytes(&[number; 32])?;
-        let share = ArmShare { validator: key, share: secret.public_key().to_bytes(), secret };
+        let share = SecretShare { validator: key, share: secret.public_key().to_bytes(), secret };
         let signer = share.signer();
         let floor = Floor::known(Epoch(0), Epoch(0), Slot(0));
         vault.arm(vec![share], floor, ArmReason::Resume)?;

@@ -14,7 +14,8 @@ use types::{
     SsvMessage,
 };
 use vault::{
-    ArmShare, HistoryError, Message, NonSlashable, Refused, Request, ServedVault, Session, Signer, Watermarks,
+    HistoryError, Message, NonSlashable, Refused, Request, SecretShare, ServedVault, Session, Signer,
+    Watermarks,
 };
 
 use crate::wire::{
@@ -161,7 +162,7 @@ impl Service {
         }
         let open = |&ShareToLoad { validator, ref ciphertext, source, target, slot }: &ShareToLoad| {
             Some((
-                ArmShare { validator, share: ciphertext.share, secret: self.decrypt(ciphertext)? },
+                SecretShare { validator, share: ciphertext.share, secret: self.decrypt(ciphertext)? },
                 Watermarks { source, target, slot },
             ))
         };

@@ -6,7 +6,7 @@ use types::{Epoch, PublicKeyBytes};
 use crate::error::{ArmError, HistoryError};
 use crate::floor::{Certainty, Floor};
 use crate::history::{self, Tables, Watermarks, WatermarksRow};
-use crate::keys::ArmShare;
+use crate::keys::SecretShare;
 use crate::permit::Signer;
 use crate::vault::Vault;
 
@@ -30,7 +30,7 @@ impl Vault {
     ///
     /// # Errors
     /// A secret key does not match its share's public key, or the database failed. No share is loaded then.
-    pub fn arm(&self, shares: Vec<ArmShare>, floor: Floor, arming: ArmReason) -> Result<(), ArmError> {
+    pub fn arm(&self, shares: Vec<SecretShare>, floor: Floor, arming: ArmReason) -> Result<(), ArmError> {
         self.arm_each(shares.into_iter().map(|share| (share, floor)).collect(), arming)
     }
 
@@ -39,7 +39,7 @@ impl Vault {
     ///
     /// # Errors
     /// As [`Vault::arm`].
-    pub fn arm_each(&self, shares: Vec<(ArmShare, Floor)>, arming: ArmReason) -> Result<(), ArmError> {
+    pub fn arm_each(&self, shares: Vec<(SecretShare, Floor)>, arming: ArmReason) -> Result<(), ArmError> {
         for (share, _) in &shares {
             if share.secret.public_key().to_bytes() != share.share {
                 return Err(ArmError::KeyMismatch { share: share.share });

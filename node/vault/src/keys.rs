@@ -12,7 +12,7 @@ use crate::open_floors::TemporaryMinWatermarks;
 use crate::permit::Signer;
 
 /// A decrypted key share, to be loaded ("armed") for signing by [`crate::Vault::arm`].
-pub struct ArmShare {
+pub struct SecretShare {
     /// The public key of the share's validator.
     pub validator: PublicKeyBytes,
     /// The share's public key, as registered in the SSV contract.
@@ -21,7 +21,7 @@ pub struct ArmShare {
     pub secret: SecretKey,
 }
 
-impl ArmShare {
+impl SecretShare {
     /// Returns the public keys of the validator and the share.
     #[must_use]
     pub const fn signer(&self) -> Signer {

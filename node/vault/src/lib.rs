@@ -89,7 +89,7 @@ pub use error::{ArmError, HistoryError, Refused};
 pub use exits::{ExitError, MAX_PENDING, PendingExit};
 pub use floor::{Certainty, Floor};
 pub use history::Watermarks;
-pub use keys::ArmShare;
+pub use keys::SecretShare;
 pub use object::{NonSlashable, NonSlashableRequest};
 pub use permit::{AttestationRequest, BlockRequest, Permit, Signer};
 pub use remote::{EncryptedShare, PendingSignatures, Remote};

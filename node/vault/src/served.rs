@@ -13,7 +13,7 @@ use crate::error::{ArmError, HistoryError, Refused};
 use crate::floor::Floor;
 use crate::group;
 use crate::history::{self, ChainClock, Tables, Watermarks};
-use crate::keys::{ArmShare, KeyRing};
+use crate::keys::{KeyRing, SecretShare};
 use crate::permit::{AttestationRequest, BlockRequest, Permit, Signer};
 use crate::request::{Message, Request};
 use crate::sign::{self, Signed, SigningJob};
@@ -144,7 +144,7 @@ impl Session {
     ///
     /// # Errors
     /// As [`Vault::arm`].
-    pub fn load(&self, now: Slot, shares: Vec<(ArmShare, Watermarks)>) -> Result<Vec<Signer>, ArmError> {
+    pub fn load(&self, now: Slot, shares: Vec<(SecretShare, Watermarks)>) -> Result<Vec<Signer>, ArmError> {
         let network = &self.chain().network;
         let epoch = network.epoch_of(now);
         let mut loads = self.loads.lock().unwrap_or_else(PoisonError::into_inner);

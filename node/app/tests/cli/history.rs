@@ -9,7 +9,7 @@ use store::{HistoryDb, HistoryTable, StoreError};
 use test_support::rules::{chain_rules, mainnet};
 use types::beacon::AttestationData;
 use types::{ChainRules, Checkpoint, CommitteeIndex, Epoch, PublicKeyBytes, Root, Slot};
-use vault::{ArmReason, ArmShare, AttestationRequest, Floor, Vault};
+use vault::{ArmReason, AttestationRequest, Floor, SecretShare, Vault};
 
 use crate::support::Place;
 
@@ -23,7 +23,7 @@ pub fn signed(folder: &Path, root: u8, targets: &[u64]) -> PublicKeyBytes {
     let vault = Vault::open(HistoryDb::open(folder).unwrap(), chain(root)).unwrap();
     let secret = SecretKey::from_be_bytes(&[1; 32]).unwrap();
     let share =
-        ArmShare { validator: PublicKeyBytes([9; 48]), share: secret.public_key().to_bytes(), secret };
+        SecretShare { validator: PublicKeyBytes([9; 48]), share: secret.public_key().to_bytes(), secret };
     let (signer, key) = (share.signer(), share.share);
     vault.arm(vec![share], Floor::now(Epoch(10), Slot(320), Some(Epoch(9))), ArmReason::Anew).unwrap();
     for target in targets {

@@ -30,8 +30,8 @@ use types::{
     QbftMessage, QbftMessageType, Root, Round, RunnerRole, Slot, SsvMessage, ValidatorIndex,
 };
 use vault::{
-    ArmReason, ArmShare, AttestationRequest, EncryptedShare, Floor, MAX_SERVED_SHARES, ServedVault, Signer,
-    Vault,
+    ArmReason, AttestationRequest, EncryptedShare, Floor, MAX_SERVED_SHARES, SecretShare, ServedVault,
+    Signer, Vault,
 };
 
 /// Validators of the committee, and their votes in one slot.
@@ -63,13 +63,13 @@ struct Committee {
     signers: Vec<Signer>,
 }
 
-fn share(number: u8) -> Result<ArmShare> {
+fn share(number: u8) -> Result<SecretShare> {
     let secret = SecretKey::from_be_bytes(&[number; 32])?;
-    Ok(ArmShare { validator: PublicKeyBytes([number; 48]), share: secret.public_key().to_bytes(), secret })
+    Ok(SecretShare { validator: PublicKeyBytes([number; 48]), share: secret.public_key().to_bytes(), secret })
 }
 
 impl Committee {
-    fn shares(&self) -> Result<Vec<ArmShare>> {
+    fn shares(&self) -> Result<Vec<SecretShare>> {
         (1..=u8::try_from(self.signers.len())?).map(share).collect()
     }
 
@@ -107,7 +107,7 @@ impl Committee {
             Target { endpoint, operator: operator.clone(), network, timeout: Duration::from_secs(10) };
         let client = Arc::new(Client::new(target, Arc::clone(&self.chain)));
         let vault = self.vault(&folder.join("node"))?.with_remote(Some(Arc::clone(&client) as _));
-        let encrypted = |share: &ArmShare| {
+        let encrypted = |share: &SecretShare| {
             Ok((
                 EncryptedShare {
                     signer: share.signer(),

@@ -14,7 +14,7 @@ use sha2::{Digest, Sha256};
 use store::{HistoryDb, HistoryTable, JournalDb, JournalTable, Row, Table};
 use types::beacon::{AttestationData, BeaconBlockHeader};
 use types::{Checkpoint, CommitteeId, CommitteeIndex, Encode, Epoch, Root, RunnerRole, Slot, ValidatorIndex};
-use vault::{ArmReason, ArmShare, AttestationRequest, BlockRequest, Floor, PendingExit, Vault};
+use vault::{ArmReason, AttestationRequest, BlockRequest, Floor, PendingExit, SecretShare, Vault};
 
 use crate::Entry;
 use crate::generate::Generator;
@@ -78,7 +78,7 @@ fn history() -> Vec<(&'static str, Vec<Row>)> {
     let share = |number: u8| {
         let secret = SecretKey::from_be_bytes(&[number; 32]).unwrap();
         let validator = types::PublicKeyBytes([number; 48]);
-        ArmShare { validator, share: secret.public_key().to_bytes(), secret }
+        SecretShare { validator, share: secret.public_key().to_bytes(), secret }
     };
     let floor = Floor::known(Epoch(9), Epoch(10), Slot(320));
     vault.arm((1..=3).map(share).collect(), floor, ArmReason::Anew).unwrap();

@@ -12,7 +12,7 @@ use types::beacon::{AttestationData, BeaconBlockHeader};
 use types::{ChainRules, Checkpoint, CommitteeIndex, PublicKeyBytes, Root, Slot, ValidatorIndex};
 use vault::group::{self, Fence, Position, SharedRow};
 use vault::{
-    ArmShare, AttestationRequest, BlockRequest, Certainty, HistoryBackup, Signer, Vault, interchange,
+    AttestationRequest, BlockRequest, Certainty, HistoryBackup, SecretShare, Signer, Vault, interchange,
 };
 
 use super::share::{Commit, Key, Open, Row, epoch, number};
@@ -140,9 +140,9 @@ struct Group {
     requests: u64,
 }
 
-fn share() -> ArmShare {
+fn share() -> SecretShare {
     let secret = SecretKey::from_be_bytes(&[1; 32]).unwrap();
-    ArmShare { validator: PublicKeyBytes([1; 48]), share: secret.public_key().to_bytes(), secret }
+    SecretShare { validator: PublicKeyBytes([1; 48]), share: secret.public_key().to_bytes(), secret }
 }
 
 impl Group {

@@ -15,7 +15,7 @@ use std::time::Duration;
 use beacon::{BeaconError, BeaconNodes};
 use registry::{ArmFailed, Armer, Arming, ExitRequest, HistoryVersion, ShareKey, SharePlace, ShareToArm};
 use types::{Epoch, PublicKeyBytes, Slot};
-use vault::{ArmShare, Certainty, EncryptedShare, ExitError, Floor, HistoryError, Signer, Vault};
+use vault::{Certainty, EncryptedShare, ExitError, Floor, HistoryError, SecretShare, Signer, Vault};
 
 use crate::clock::{SlotClock, unix_millis};
 use crate::safety::clock_check::{ClockCheckError, TimeEvidence, current_slot, is_plausible};
@@ -258,7 +258,7 @@ impl Armer for ShareArmer {
                 Err(doubt) => self.temporary_watermarks(since, arming).ok_or(doubt)?,
             };
             match secret {
-                ShareKey::Plain(secret) => plain.push((ArmShare { validator, share, secret }, floor)),
+                ShareKey::Plain(secret) => plain.push((SecretShare { validator, share, secret }, floor)),
                 ShareKey::Encrypted(ciphertext) => {
                     encrypted.push((EncryptedShare { signer: to_signer(&place), ciphertext }, floor));
                 }

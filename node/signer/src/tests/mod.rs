@@ -25,8 +25,8 @@ use types::{
     ValidatorIndex,
 };
 use vault::{
-    ArmReason, ArmShare, AttestationRequest, BlockRequest, EncryptedShare, Floor, MAX_SERVED_SHARES, Message,
-    NonSlashableRequest, Refused, ServedVault, Signed, Vault,
+    ArmReason, AttestationRequest, BlockRequest, EncryptedShare, Floor, MAX_SERVED_SHARES, Message,
+    NonSlashableRequest, Refused, SecretShare, ServedVault, Signed, Vault,
 };
 
 use crate::{Client, Endpoint, Listener, RemoteSigner, Service, Target, Tls};
@@ -62,11 +62,11 @@ fn this_epoch() -> u64 {
     chain().epoch_at(unix_millis()).unwrap().get()
 }
 
-fn share(number: u8) -> ArmShare {
+fn share(number: u8) -> SecretShare {
     let mut bytes = [number; 32];
     bytes[0] = 1;
     let secret = SecretKey::from_be_bytes(&bytes).unwrap();
-    ArmShare { validator: PublicKeyBytes([number; 48]), share: secret.public_key().to_bytes(), secret }
+    SecretShare { validator: PublicKeyBytes([number; 48]), share: secret.public_key().to_bytes(), secret }
 }
 
 fn encrypted(number: u8) -> EncryptedShare {

@@ -21,7 +21,7 @@ use crate::invariants::{Invariant, require};
 use crate::keys::Key;
 use crate::product::operator::{Directory, DirectoryBuilder, ShareArmer};
 use crate::product::receipts::NO_VALIDATOR;
-use crate::product::vault::{self, ArmShare, EncryptedShare, Floor, Signer, Vault};
+use crate::product::vault::{self, EncryptedShare, Floor, SecretShare, Signer, Vault};
 use crate::product::word::{UnprovenShares, Word};
 use crate::scenario::{
     Change, Choice, Committee, DISGUISED, EXIT_DELAY, Fault, Kind, Lie, MOVED, Proofs, SLOT_MS, Scenario,
@@ -197,7 +197,11 @@ impl Follower {
         for ShareToArm { place: SharePlace { validator, share }, secret, .. } in shares {
             match secret {
                 ShareKey::Plain(secret) => {
-                    vault.arm(vec![ArmShare { validator, share, secret }], floor, vault::ArmReason::Anew)?;
+                    vault.arm(
+                        vec![SecretShare { validator, share, secret }],
+                        floor,
+                        vault::ArmReason::Anew,
+                    )?;
                 }
                 ShareKey::Encrypted(ciphertext) => {
                     let share = EncryptedShare { signer: Signer { validator, share }, ciphertext };

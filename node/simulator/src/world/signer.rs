@@ -17,7 +17,7 @@ use crate::executor::{now, sleep_until};
 use crate::keys::Key;
 use crate::product::operator::{MessageSigner, SignError};
 use crate::product::vault::{
-    self, ArmShare, EncryptedShare, MAX_SERVED_SHARES, PendingSignatures, Refused, Remote, Request,
+    self, EncryptedShare, MAX_SERVED_SHARES, PendingSignatures, Refused, Remote, Request, SecretShare,
     ServedVault, Session, Watermarks,
 };
 use crate::scenario::{EQUIPPED, Fault, SLOT_MS, SLOTS_PER_EPOCH, Scenario};
@@ -121,8 +121,9 @@ impl Client {
         for wanted in self.shares().values_mut().filter(|wanted| wanted.loaded != Some(service.instance)) {
             let vault::Signer { validator, share } = wanted.signer;
             let secret = SecretKey(Key::find(&share).expect("a share of the history"));
-            let loaded =
-                service.session.load(slot, vec![(ArmShare { validator, share, secret }, wanted.watermarks)]);
+            let loaded = service
+                .session
+                .load(slot, vec![(SecretShare { validator, share, secret }, wanted.watermarks)]);
             wanted.loaded = loaded.is_ok().then_some(service.instance);
         }
     }

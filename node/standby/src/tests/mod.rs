@@ -23,7 +23,7 @@ use types::{
 };
 use url::Url;
 use vault::{
-    ArmReason, ArmShare, AttestationRequest, BlockRequest, ConsensusStart, Floor, HistoryError, Refused,
+    ArmReason, AttestationRequest, BlockRequest, ConsensusStart, Floor, HistoryError, Refused, SecretShare,
     Vault,
 };
 
@@ -48,9 +48,9 @@ fn group(urls: &[&Url]) -> Group {
     )
 }
 
-fn share() -> ArmShare {
+fn share() -> SecretShare {
     let secret = SecretKey::from_be_bytes(&[1; 32]).unwrap();
-    ArmShare { validator: PublicKeyBytes([1; 48]), share: secret.public_key().to_bytes(), secret }
+    SecretShare { validator: PublicKeyBytes([1; 48]), share: secret.public_key().to_bytes(), secret }
 }
 
 fn armed(vault: Vault) -> Vault {

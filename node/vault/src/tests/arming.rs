@@ -4,7 +4,7 @@ use store::HistoryDb;
 use types::{Epoch, PublicKeyBytes};
 
 use super::{LATE, armed, attestation, chain, floor, open, share, signer};
-use crate::{ArmError, ArmReason, ArmShare, HistoryError, Refused, Vault, Watermarks};
+use crate::{ArmError, ArmReason, HistoryError, Refused, SecretShare, Vault, Watermarks};
 
 fn watermarks(vault: &Vault, number: u8) -> Watermarks {
     vault.watermarks(&[signer(number).share]).unwrap()[0].unwrap()
@@ -93,7 +93,7 @@ fn a_disarmed_share_keeps_its_watermarks_and_is_raised_when_it_returns() {
 fn a_share_serves_every_validator_it_was_armed_for() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 1);
-    let other = ArmShare { validator: PublicKeyBytes([9; 48]), ..share(1) };
+    let other = SecretShare { validator: PublicKeyBytes([9; 48]), ..share(1) };
     let other_signer = other.signer();
     vault.arm(vec![other], floor(9, 10), ArmReason::Resume).unwrap();
     let of_other = |vault: &Vault, target| {
@@ -117,7 +117,7 @@ fn a_share_serves_every_validator_it_was_armed_for() {
 fn a_secret_of_another_share_is_refused() {
     let folder = tempfile::tempdir().unwrap();
     let vault = open(folder.path());
-    let wrong = ArmShare { secret: super::secret(2), ..share(1) };
+    let wrong = SecretShare { secret: super::secret(2), ..share(1) };
     let armed = vault.arm(vec![share(3), wrong], floor(9, 10), ArmReason::Anew);
     assert!(matches!(armed, Err(ArmError::KeyMismatch { share }) if share == signer(1).share));
     assert_eq!(vault.ready(), 0, "nothing was armed");

@@ -25,7 +25,7 @@ use types::beacon::AttestationData;
 use types::rules::ChainRules;
 use types::{Checkpoint, CommitteeIndex, Epoch, PublicKeyBytes, Root, Slot};
 
-use crate::{ArmReason, ArmShare, AttestationRequest, Floor, Signer, Vault};
+use crate::{ArmReason, AttestationRequest, Floor, SecretShare, Signer, Vault};
 
 thread_local! {
     /// Batches that went through our own arithmetic. The signatures do not show it.
@@ -51,9 +51,9 @@ fn secret(number: u8) -> SecretKey {
 }
 
 /// Share `number` of validator `number`.
-fn share(number: u8) -> ArmShare {
+fn share(number: u8) -> SecretShare {
     let secret = secret(number);
-    ArmShare { validator: PublicKeyBytes([number; 48]), share: secret.public_key().to_bytes(), secret }
+    SecretShare { validator: PublicKeyBytes([number; 48]), share: secret.public_key().to_bytes(), secret }
 }
 
 fn signer(number: u8) -> Signer {

@@ -5,7 +5,7 @@ use types::{Epoch, Slot};
 
 use super::{LATE, armed, attestation, open, share, signer};
 use crate::rules::is_slashable_pair;
-use crate::{ArmReason, ArmShare, Floor, NonSlashable, NonSlashableRequest, PendingExit, Refused, Vault};
+use crate::{ArmReason, Floor, NonSlashable, NonSlashableRequest, PendingExit, Refused, SecretShare, Vault};
 
 fn attests(vault: &Vault, number: u8, source: u64, target: u64) -> bool {
     vault.permit_attestations(LATE, &[attestation(number, source, target, number)]).remove(0).is_ok()
@@ -17,7 +17,7 @@ fn attests(vault: &Vault, number: u8, source: u64, target: u64) -> bool {
 fn of_two_shares_of_one_validator_the_new_one_waits_for_a_whole_epoch() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 1);
-    let new = ArmShare { validator: signer(1).validator, ..share(2) };
+    let new = SecretShare { validator: signer(1).validator, ..share(2) };
     let network = NetworkRules::builtin("mainnet").unwrap();
     // Registered in the last slot of epoch 20, and noticed in the next.
     let now = network.first_slot(Epoch(21));
@@ -63,7 +63,7 @@ fn an_exit_is_not_signed_under_the_next_registration() {
     vault.disarm(&[signer(1)]).unwrap();
     drop(vault);
     let vault = open(folder.path());
-    let next = ArmShare { validator: signer(1).validator, ..share(3) };
+    let next = SecretShare { validator: signer(1).validator, ..share(3) };
     let signers = [next.signer(), signer(2)];
     vault.arm(vec![next, share(2)], super::floor(8_999, 9_000), ArmReason::Anew).unwrap();
     let exit = |signer| {

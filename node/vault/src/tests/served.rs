@@ -17,7 +17,7 @@ fn served(folder: &Path) -> ServedVault {
     ServedVault::open(HistoryDb::open(folder).unwrap(), MAX_SERVED_SHARES).unwrap()
 }
 
-fn load(session: &Session, now: Slot, share: ArmShare) {
+fn load(session: &Session, now: Slot, share: SecretShare) {
     let signer = share.signer();
     assert_eq!(session.load(now, vec![(share, Watermarks::default())]).unwrap(), [signer]);
 }
@@ -57,7 +57,7 @@ fn a_share_signs_for_the_validator_of_its_last_load_until_it_is_unloaded() {
     let folder = tempfile::tempdir().unwrap();
     let served = served(folder.path());
     let session = served.session(chain(7)).unwrap();
-    let renamed = ArmShare { validator: PublicKeyBytes([9; 48]), ..share(1) };
+    let renamed = SecretShare { validator: PublicKeyBytes([9; 48]), ..share(1) };
     let signers = [signer(1), renamed.signer()];
     let signing = || signers.map(|signer| sign(&session, signer, Message::Sync(NOW, Root::ZERO)).is_ok());
     load(&session, NOW, share(1));

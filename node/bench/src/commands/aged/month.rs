@@ -23,7 +23,7 @@ use store::HistoryDb;
 use tokio::runtime::Runtime;
 use types::beacon::AttestationData;
 use types::{ChainRules, Checkpoint, CommitteeId, CommitteeIndex, Epoch, PublicKeyBytes, RunnerRole, Slot};
-use vault::{ArmReason, ArmShare, AttestationRequest, Floor, Signer, Vault};
+use vault::{ArmReason, AttestationRequest, Floor, SecretShare, Signer, Vault};
 
 use super::diary::{Diary, MISSED_ONE_IN, SLOTS_PER_EPOCH};
 use super::{bytes, mib};
@@ -123,7 +123,7 @@ impl History {
     fn open(folder: &Path, rules: Arc<ChainRules>) -> Result<Self> {
         let share = |number| {
             let secret = SecretKey::from_be_bytes(&[number; 32])?;
-            Ok(ArmShare {
+            Ok(SecretShare {
                 validator: PublicKeyBytes([number; 48]),
                 share: secret.public_key().to_bytes(),
                 secret,
@@ -131,7 +131,7 @@ impl History {
         };
         let shares = (1..=VALIDATORS).map(share).collect::<Result<Vec<_>>>()?;
         let (vault, signers) =
-            (Vault::open(HistoryDb::open(folder)?, rules)?, shares.iter().map(ArmShare::signer).collect());
+            (Vault::open(HistoryDb::open(folder)?, rules)?, shares.iter().map(SecretShare::signer).collect());
         vault.arm(shares, Floor::known(Epoch(0), Epoch(0), Slot(0)), ArmReason::Anew)?;
         Ok(Self { vault, signers })
     }

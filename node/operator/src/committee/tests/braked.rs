@@ -95,7 +95,7 @@ async fn only_what_is_slashable_of_that_owner_is_withheld_until_the_release() {
     let (world, brake) = (braked().await, Some(Withheld::SlashingBrake));
     let epoch = world.context.clock.rules().network.epoch_of(world.slot).get();
     let floor = Floor::known(Epoch(epoch - 3), Epoch(epoch - 1), Slot(world.slot.get() - 1));
-    let armed = ArmShare { validator: public(51), share: public(9), secret: secret(9) };
+    let armed = SecretShare { validator: public(51), share: public(9), secret: secret(9) };
     world.vault.arm(vec![armed], floor, vault::ArmReason::Anew).unwrap();
     assert_eq!(withheld(&world, VALIDATOR).await, [brake, None, brake, None]);
     assert_eq!(withheld(&world, NEIGHBOUR).await, [None; 4]);

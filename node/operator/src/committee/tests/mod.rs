@@ -52,7 +52,7 @@ use types::{
     Epoch, List, MessageId, MsgType, OperatorId, PublicKeyBytes, Root, Round, RunnerRole, SignedSsvMessage,
     Slot, SsvFork, SsvMessage, SubnetId, Thresholds, ValidatorDuty, ValidatorIndex,
 };
-use vault::{ArmShare, Floor, Vault};
+use vault::{Floor, SecretShare, Vault};
 
 use super::blocks::watch::BlockWatch;
 use super::duties::deadlines;
@@ -206,7 +206,7 @@ impl World {
         let epoch = rules.network.epoch_of(slot);
         let floor = Floor::known(Epoch(epoch.get() - 3), Epoch(epoch.get() - 1), Slot(slot.get() - 1));
         let signer = share(own);
-        let armed = ArmShare {
+        let armed = SecretShare {
             validator: signer.validator,
             share: signer.share,
             secret: secret(u8::try_from(own.get()).unwrap()),

@@ -63,7 +63,10 @@ impl Attester {
         let floor = Floor::known(epoch.saturating_sub(3), epoch.saturating_sub(1), world.slot);
         let vault::Signer { validator, share } = self.signer;
         let secret = self.shares.remove(&world.own).unwrap();
-        world.vault.arm(vec![ArmShare { validator, share, secret }], floor, vault::ArmReason::Anew).unwrap();
+        world
+            .vault
+            .arm(vec![SecretShare { validator, share, secret }], floor, vault::ArmReason::Anew)
+            .unwrap();
     }
 
     pub(super) fn assignment(&self, world: &World) -> ScheduledDuty {

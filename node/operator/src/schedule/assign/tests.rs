@@ -24,7 +24,7 @@ use types::{
     Address, CommitteeId, CommitteeIndex, Decode, List, Minimal, OperatorId, PresetName, Root,
     SignatureBytes, SignedSsvMessage, TreeHash, signing,
 };
-use vault::{ArmShare, Floor, PendingExit, Vault};
+use vault::{Floor, PendingExit, SecretShare, Vault};
 
 use super::*;
 use crate::clock::{SlotClock, unix_millis};
@@ -111,7 +111,7 @@ impl World {
             for (operator, part) in operators.iter_mut().zip(parts) {
                 let share = part.secret.public_key().to_bytes();
                 let floor = Floor::known(Epoch(0), Epoch(0), Slot(20));
-                let armed = ArmShare { validator: public_key, share, secret: part.secret };
+                let armed = SecretShare { validator: public_key, share, secret: part.secret };
                 operator.vault.arm(vec![armed], floor, vault::ArmReason::Anew).unwrap();
                 let own = OwnValidator {
                     public_key,
