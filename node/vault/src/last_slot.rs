@@ -5,7 +5,7 @@ use types::{CommitteeId, RunnerRole, Slot};
 
 use crate::error::HistoryError;
 use crate::history::{Tables, stored_slot};
-use crate::stopwatch::Awaited;
+use crate::stopwatch::SigningIo;
 use crate::vault::{ConsensusStart, Vault};
 
 const LAST_SLOT: &[u8] = b"last_slot";
@@ -43,7 +43,7 @@ impl Vault {
         committees: &[(CommitteeId, RunnerRole)],
         max_slot: Slot,
     ) -> Result<Vec<ConsensusStart>, HistoryError> {
-        let _timing = self.start_timing(Awaited::History);
+        let _timing = self.start_timing(SigningIo::History);
         self.history.transact(|transaction| {
             let last = Tables(&mut *transaction).get_slot(HistoryTable::Binding, LAST_SLOT)?;
             if !last.is_some_and(|last| (slot..=slot.saturating_add(max_slots_ahead)).contains(&last)) {

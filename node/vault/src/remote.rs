@@ -13,7 +13,7 @@ use crate::object::NonSlashable;
 use crate::permit::{Permit, Signer};
 use crate::request::{Message, Request};
 use crate::sign::Signed;
-use crate::stopwatch::Awaited;
+use crate::stopwatch::SigningIo;
 use crate::vault::Vault;
 
 /// A key share as registered in the SSV contract, encrypted to the operator's key.
@@ -94,12 +94,12 @@ impl Vault {
         // signer, because only that write proves that it is still the active node.
         let (permits, signatures) =
             if all_valid && self.fence.is_none() && remote.keeps_history() && requests.iter().all(is_new) {
-                let answers = self.run_timed(Awaited::Remote, || remote.sign(&requests));
-                (record(), self.run_timed(Awaited::Remote, answers))
+                let answers = self.run_timed(SigningIo::Remote, || remote.sign(&requests));
+                (record(), self.run_timed(SigningIo::Remote, answers))
             } else {
                 let permits = record();
                 let allowed = requests.into_iter().zip(&permits);
-                let _timing = self.start_timing(Awaited::Remote);
+                let _timing = self.start_timing(SigningIo::Remote);
                 let signatures = request_signatures(
                     remote,
                     allowed.map(|(request, permit)| permit.as_ref().map(|_| request).map_err(|why| *why)),
@@ -130,7 +130,7 @@ impl Vault {
         // measured latency of the remote signer.
         let is_bulk =
             |one: &Request| matches!(one.message, Message::Object(_, NonSlashable::Registration(_)));
-        let timing = (!requests.iter().any(is_bulk)).then(|| self.start_timing(Awaited::Remote));
+        let timing = (!requests.iter().any(is_bulk)).then(|| self.start_timing(SigningIo::Remote));
         let signatures = request_signatures(remote, requests.iter().map(allowed));
         drop(timing);
         let signed = |(Request { signer, message }, signature): (&Request, Result<_, _>)| {

@@ -8,7 +8,7 @@ use crate::vault::Vault;
 /// The kind of I/O that is awaited during signing: the disk, etcd or the remote signer. Used to label
 /// timings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Awaited {
+pub enum SigningIo {
     /// A transaction of the slashing protection database, including any write to a standby group's shared
     /// database.
     History,
@@ -23,7 +23,7 @@ pub enum Awaited {
 pub trait Stopwatch: Send + Sync {
     /// Starts timing a wait for the disk, etcd or the remote signer. Timing ends when the returned value is
     /// dropped.
-    fn start(&self, awaited: Awaited) -> Box<dyn Send>;
+    fn start(&self, awaited: SigningIo) -> Box<dyn Send>;
 }
 
 impl Vault {
@@ -34,13 +34,13 @@ impl Vault {
 
     /// Starts timing a wait for the disk, etcd or the remote signer, if a stopwatch is set. Timing ends when
     /// the returned value is dropped.
-    pub(crate) fn start_timing(&self, awaited: Awaited) -> Option<Box<dyn Send>> {
+    pub(crate) fn start_timing(&self, awaited: SigningIo) -> Option<Box<dyn Send>> {
         let stopwatch = self.stopwatch.read().unwrap_or_else(PoisonError::into_inner);
         stopwatch.as_ref().map(|stopwatch| stopwatch.start(awaited))
     }
 
     /// Runs `work` and reports its duration to the stopwatch.
-    pub(crate) fn run_timed<T>(&self, awaited: Awaited, work: impl FnOnce() -> T) -> T {
+    pub(crate) fn run_timed<T>(&self, awaited: SigningIo, work: impl FnOnce() -> T) -> T {
         let _timing = self.start_timing(awaited);
         work()
     }

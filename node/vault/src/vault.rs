@@ -25,7 +25,7 @@ use crate::remote::Remote;
 use crate::request::{Message, Request, SigningRoots};
 use crate::rules::{RuleViolation, Safe};
 use crate::sign::{self, Signed, SigningJob};
-use crate::stopwatch::{Awaited, Stopwatch};
+use crate::stopwatch::{SigningIo, Stopwatch};
 
 /// Number of shares at which it becomes faster to scan the whole watermarks table than to read each share's
 /// row. A single slot usually has fewer attesters than this.
@@ -264,7 +264,7 @@ impl Vault {
         slot: Slot,
         max_slot: Slot,
     ) -> Result<Vec<ConsensusStart>, HistoryError> {
-        let _timing = self.start_timing(Awaited::History);
+        let _timing = self.start_timing(SigningIo::History);
         Tables::transact(&self.history, |tables| {
             self.record_consensus_starts(tables, committees, slot, max_slot)
         })
@@ -289,7 +289,7 @@ impl Vault {
                 committees.iter().zip(&answers).filter(|(_, answer)| **answer == ConsensusStart::Started);
             let rows = started
                 .map(|((committee, role), _)| SharedRow::from_start(&consensus_key(committee, *role), slot));
-            let _timing = self.start_timing(Awaited::Fence);
+            let _timing = self.start_timing(SigningIo::Fence);
             tables.replicate(&**fence, rows.collect())?;
         }
         Ok(answers)
@@ -393,7 +393,7 @@ impl Vault {
         if checked.is_empty() {
             return Vec::new();
         }
-        let _timing = self.start_timing(Awaited::History);
+        let _timing = self.start_timing(SigningIo::History);
         let recorded = Tables::transact(&self.history, |tables| {
             let mut decide = |asked: &Result<Prechecked<W>, Refused>| match asked {
                 Err(refused) => Ok(Err(*refused)),
@@ -412,7 +412,7 @@ impl Vault {
                 for (Signer { share, .. }, _) in answers.iter().flatten() {
                     rows.extend(tables.watermarks(share)?.map(|row| SharedRow::from_watermarks(share, &row)));
                 }
-                let _timing = self.start_timing(Awaited::Fence);
+                let _timing = self.start_timing(SigningIo::Fence);
                 tables.replicate(&**fence, rows)?;
             }
             Ok(answers)

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use duty::FailureReason;
 use journal::{Party, Wait, Waited};
-use vault::{Awaited, Stopwatch};
+use vault::{SigningIo, Stopwatch};
 
 use crate::safety::lag::CpuLag;
 use crate::safety::waits::CallTimer;
@@ -101,11 +101,11 @@ impl SigningTimes {
 
 impl Stopwatch for SigningTimes {
     /// Starts to time a call to the database, etcd or the remote signer, until the returned value is dropped.
-    fn start(&self, awaited: Awaited) -> Box<dyn Send> {
+    fn start(&self, awaited: SigningIo) -> Box<dyn Send> {
         Box::new(match awaited {
-            Awaited::History => self.history.begin(),
-            Awaited::Fence => self.etcd.begin(),
-            Awaited::Remote => self.remote_signer.begin(),
+            SigningIo::History => self.history.begin(),
+            SigningIo::Fence => self.etcd.begin(),
+            SigningIo::Remote => self.remote_signer.begin(),
         })
     }
 }
@@ -125,9 +125,9 @@ mod tests {
 
     /// Who is named for a late committee duty during which these calls, one inside the other, took three
     /// seconds.
-    async fn named(calls: &[Awaited]) -> Option<SlowDependency> {
+    async fn named(calls: &[SigningIo]) -> Option<SlowDependency> {
         let times = SigningTimes::default();
-        for quick in [Awaited::History, Awaited::Fence, Awaited::Remote] {
+        for quick in [SigningIo::History, SigningIo::Fence, SigningIo::Remote] {
             drop(times.start(quick));
         }
         let _running: Vec<_> = calls.iter().map(|call| times.start(*call)).collect();
@@ -143,9 +143,9 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn the_one_slow_party_is_named_with_its_own_time() {
         let slow = |party| Some(SlowDependency { party, millis: 3_000 });
-        assert_eq!(named(&[Awaited::History]).await, slow(Party::Disk));
-        assert_eq!(named(&[Awaited::Remote]).await, slow(Party::RemoteSigner));
-        assert_eq!(named(&[Awaited::History, Awaited::Fence]).await, slow(Party::Etcd));
+        assert_eq!(named(&[SigningIo::History]).await, slow(Party::Disk));
+        assert_eq!(named(&[SigningIo::Remote]).await, slow(Party::RemoteSigner));
+        assert_eq!(named(&[SigningIo::History, SigningIo::Fence]).await, slow(Party::Etcd));
         assert_eq!(named(&[]).await, None);
     }
 
@@ -153,9 +153,9 @@ mod tests {
     async fn writes_that_queue_behind_etcd_say_nothing_of_the_disk() {
         for (millis, named) in [(1_500, Some(Party::Etcd)), (600, None)] {
             let times = SigningTimes::default();
-            let queued = [Awaited::History; 3].map(|write| times.start(write));
+            let queued = [SigningIo::History; 3].map(|write| times.start(write));
             for write in queued {
-                let fence = times.start(Awaited::Fence);
+                let fence = times.start(SigningIo::Fence);
                 tokio::time::sleep(Duration::from_millis(millis)).await;
                 drop((fence, write));
             }

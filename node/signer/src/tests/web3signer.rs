@@ -367,12 +367,12 @@ fn one_that_does_not_list_its_keys_is_not_up_until_it_signs() {
 
 #[test]
 fn the_vault_times_the_signer_apart_from_its_own_disk() {
-    use vault::Awaited;
+    use vault::SigningIo;
     /// Each wait, and whether another was under way when it began.
     #[derive(Default)]
-    struct Noted(Mutex<Vec<(Awaited, bool)>>, Arc<()>);
+    struct Noted(Mutex<Vec<(SigningIo, bool)>>, Arc<()>);
     impl vault::Stopwatch for Noted {
-        fn start(&self, awaited: Awaited) -> Box<dyn Send> {
+        fn start(&self, awaited: SigningIo) -> Box<dyn Send> {
             self.0.lock().unwrap().push((awaited, Arc::strong_count(&self.1) > 1));
             Box::new(Arc::clone(&self.1))
         }
@@ -381,5 +381,5 @@ fn the_vault_times_the_signer_apart_from_its_own_disk() {
     let vault = node(&start(&runtime, routes(), chain()).0, 1);
     vault.set_stopwatch(Arc::clone(&noted) as _);
     sign(&vault, vote(19, 20, 1)).unwrap();
-    assert_eq!(*noted.0.lock().unwrap(), [(Awaited::History, false), (Awaited::Remote, false)]);
+    assert_eq!(*noted.0.lock().unwrap(), [(SigningIo::History, false), (SigningIo::Remote, false)]);
 }

@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 
 use journal::Party;
 use test_support::beacon_node::{Answer, FakeNode, PATH_DATA};
-use vault::{Awaited, Stopwatch};
+use vault::{SigningIo, Stopwatch};
 
 use super::promise::run;
 use super::*;
@@ -46,9 +46,9 @@ fn record(world: &World) -> journal::DutyRecord {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_party_that_keeps_a_signature_waiting_is_named() {
     let causes = [
-        (Awaited::History, Party::Disk),
-        (Awaited::Remote, Party::RemoteSigner),
-        (Awaited::Fence, Party::Etcd),
+        (SigningIo::History, Party::Disk),
+        (SigningIo::Remote, Party::RemoteSigner),
+        (SigningIo::Fence, Party::Etcd),
     ];
     let named = causes.map(|(call, party)| async move {
         let world = heard(2).await;
@@ -69,7 +69,7 @@ async fn a_starved_process_is_named() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_slow_disk_is_not_blamed_where_no_quorum_is_there() {
     let world = heard(1).await;
-    let _hangs = world.context.signer.times.start(Awaited::History);
+    let _hangs = world.context.signer.times.start(SigningIo::History);
     tokio::time::sleep(TOO_LONG).await;
     let results = results(&world, FailureReason::NotDecided);
     assert_eq!((results.failed_elsewhere, results.missing.len()), (1, 2));
