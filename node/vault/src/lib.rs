@@ -96,7 +96,7 @@ pub use remote::{EncryptedShare, PendingSignatures, Remote};
 pub use request::{Message, Request, SigningRoots};
 pub use served::{MAX_SERVED_SHARES, ServedVault, Session};
 pub use sign::Signed;
-pub use stopwatch::{SigningIo, Stopwatch};
+pub use stopwatch::{SigningIo, SigningIoTimer};
 pub use vault::{ConsensusStart, HistoryVersion, Vault};
 
 /// Deprecated aliases of [`Watermarks`], [`PendingSignatures`], [`ConsensusStart`] and [`HistoryVersion`],

@@ -20,7 +20,7 @@ pub enum SigningIo {
 
 /// Measures how long signing waits for the slashing protection database, a standby group's etcd, or the
 /// remote signer.
-pub trait Stopwatch: Send + Sync {
+pub trait SigningIoTimer: Send + Sync {
     /// Starts timing a wait for the disk, etcd or the remote signer. Timing ends when the returned value is
     /// dropped.
     fn start(&self, awaited: SigningIo) -> Box<dyn Send>;
@@ -28,7 +28,7 @@ pub trait Stopwatch: Send + Sync {
 
 impl Vault {
     /// Sets the stopwatch that measures how long signing waits for the disk, etcd and the remote signer.
-    pub fn set_stopwatch(&self, stopwatch: Arc<dyn Stopwatch>) {
+    pub fn set_stopwatch(&self, stopwatch: Arc<dyn SigningIoTimer>) {
         *self.stopwatch.write().unwrap_or_else(PoisonError::into_inner) = Some(stopwatch);
     }
 

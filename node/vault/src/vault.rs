@@ -25,7 +25,7 @@ use crate::remote::Remote;
 use crate::request::{Message, Request, SigningRoots};
 use crate::rules::{RuleViolation, Safe};
 use crate::sign::{self, Signed, SigningJob};
-use crate::stopwatch::{SigningIo, Stopwatch};
+use crate::stopwatch::{SigningIo, SigningIoTimer};
 
 /// Number of shares at which it becomes faster to scan the whole watermarks table than to read each share's
 /// row. A single slot usually has fewer attesters than this.
@@ -65,7 +65,7 @@ pub struct Vault {
     pub(crate) fence: Option<Arc<dyn Fence>>,
     pub(crate) remote: Option<Arc<dyn Remote>>,
     pub(crate) fast: Option<FastArithmetic>,
-    pub(crate) stopwatch: RwLock<Option<Arc<dyn Stopwatch>>>,
+    pub(crate) stopwatch: RwLock<Option<Arc<dyn SigningIoTimer>>>,
 }
 
 impl Vault {

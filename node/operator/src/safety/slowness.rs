@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use duty::FailureReason;
 use journal::{Party, Wait, Waited};
-use vault::{SigningIo, Stopwatch};
+use vault::{SigningIo, SigningIoTimer};
 
 use crate::safety::lag::CpuLag;
 use crate::safety::waits::CallTimer;
@@ -99,7 +99,7 @@ impl SigningTimes {
     }
 }
 
-impl Stopwatch for SigningTimes {
+impl SigningIoTimer for SigningTimes {
     /// Starts to time a call to the database, etcd or the remote signer, until the returned value is dropped.
     fn start(&self, awaited: SigningIo) -> Box<dyn Send> {
         Box::new(match awaited {

@@ -371,7 +371,7 @@ fn the_vault_times_the_signer_apart_from_its_own_disk() {
     /// Each wait, and whether another was under way when it began.
     #[derive(Default)]
     struct Noted(Mutex<Vec<(SigningIo, bool)>>, Arc<()>);
-    impl vault::Stopwatch for Noted {
+    impl vault::SigningIoTimer for Noted {
         fn start(&self, awaited: SigningIo) -> Box<dyn Send> {
             self.0.lock().unwrap().push((awaited, Arc::strong_count(&self.1) > 1));
             Box::new(Arc::clone(&self.1))

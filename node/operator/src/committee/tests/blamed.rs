@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 
 use journal::Party;
 use test_support::beacon_node::{Answer, FakeNode, PATH_DATA};
-use vault::{SigningIo, Stopwatch};
+use vault::{SigningIo, SigningIoTimer};
 
 use super::promise::run;
 use super::*;
