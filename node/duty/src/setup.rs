@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use qbft::{Committee, Config, INSTANCE_CAPACITY, Leader, VerifySigner};
+use qbft::{Committee, Config, INSTANCE_CAPACITY, LeaderSelector, VerifySigner};
 use types::{CommitteeId, DomainType, PartialSignatureMessages, RefusalCode, Round, SsvFork, ValidatorDuty};
 
 use crate::recombine::CommitteeKeys;
@@ -22,7 +22,7 @@ pub struct CommonSetup {
     /// The committee's operators, and this node's own operator id.
     pub committee: Committee,
     /// Selects the leader of each QBFT round, by the formula of the SSV fork.
-    pub leader: Arc<dyn Leader>,
+    pub leader: Arc<dyn LeaderSelector>,
     /// Verifies the operators' RSA signatures in QBFT justifications and decided messages.
     pub verifier: Arc<dyn VerifySigner>,
     /// The QBFT round at which consensus is abandoned.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use types::rules::RoundTimeouts;
 use types::{CommitteeMember, OperatorId, Round, Thresholds};
 
-use crate::{Leader, VerifySigner};
+use crate::{LeaderSelector, VerifySigner};
 
 /// The operators who take part in QBFT, which of them is this node, and their quorum thresholds.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -68,7 +68,7 @@ pub struct Config {
     /// The operators of the committee.
     pub committee: Committee,
     /// Selects the leader of each round.
-    pub leader: Arc<dyn Leader>,
+    pub leader: Arc<dyn LeaderSelector>,
     /// Verifies the RSA signatures in justifications and decided messages.
     pub verifier: Arc<dyn VerifySigner>,
     /// The round at which a QBFT instance gives up; see [`types::rules::RoundTimeouts::cutoff_round`].

@@ -6,7 +6,7 @@
 
 use types::{OperatorId, Round, Slot, SsvFork};
 
-use crate::Leader;
+use crate::LeaderSelector;
 
 /// Selects the QBFT leader of one committee by round robin. The formula depends on which SSV fork is active
 /// at the instance's height.
@@ -26,7 +26,7 @@ impl RoundRobin {
     }
 }
 
-impl Leader for RoundRobin {
+impl LeaderSelector for RoundRobin {
     /// Returns the leader of the round. For an empty committee it returns operator 0, which does not exist.
     fn leader(&self, height: Slot, round: Round) -> OperatorId {
         let fork = match self.boole_from {

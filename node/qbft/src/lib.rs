@@ -71,7 +71,7 @@ pub use instance::Instance;
 pub use keys::CommitteeKeys;
 pub use leader::RoundRobin;
 pub use message::{ProcessingMessage, Unsigned, Value};
-pub use ports::{Leader, ValueCheck, VerifySigner};
+pub use ports::{LeaderSelector, ValueCheck, VerifySigner};
 pub use refusal::{Refusal, ValueRefusal};
 pub use state::State;
 

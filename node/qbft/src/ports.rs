@@ -29,7 +29,7 @@ pub trait VerifySigner: Send + Sync {
 }
 
 /// Selects the leader of each QBFT round.
-pub trait Leader: Send + Sync {
+pub trait LeaderSelector: Send + Sync {
     /// Returns the operator who proposes in `round` at `height`.
     fn leader(&self, height: Slot, round: Round) -> OperatorId;
 }
@@ -46,7 +46,7 @@ impl fmt::Debug for dyn VerifySigner {
     }
 }
 
-impl fmt::Debug for dyn Leader {
+impl fmt::Debug for dyn LeaderSelector {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Leader")
     }

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use anyhow::{Context, Result, ensure};
 use crypto::rsa::OperatorPrivateKey;
 use qbft::{
-    Committee, CommitteeKeys, Config, Effect, Leader, Refusal, Step, ValueCheck, ValueRefusal, VerifySigner,
+    Committee, CommitteeKeys, Config, Effect, LeaderSelector, Refusal, Step, ValueCheck, ValueRefusal,
+    VerifySigner,
 };
 use sha2::{Digest, Sha256};
 use types::{ByteList, CommitteeMember, OperatorId, RefusalCode, Round, SignedSsvMessage, Slot, SsvFork};
@@ -23,7 +24,7 @@ const CAPACITY: usize = 1_024;
 /// The leader of all vectors but the round-robin ones.
 pub struct FixedLeader(pub OperatorId);
 
-impl Leader for FixedLeader {
+impl LeaderSelector for FixedLeader {
     fn leader(&self, _: Slot, _: Round) -> OperatorId {
         self.0
     }

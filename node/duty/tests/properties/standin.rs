@@ -6,7 +6,7 @@ use std::sync::{Arc, LazyLock};
 use crypto::bls::SecretKey;
 use crypto::field::Scalar;
 use duty::{CommitteeKeys, RecombineTask, Recombined, ValidatorKeys};
-use qbft::{Leader, RoundRobin};
+use qbft::{LeaderSelector, RoundRobin};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
 use types::{CommitteeId, OperatorId, PublicKeyBytes, Root, SignatureBytes, Thresholds, ValidatorIndex};
@@ -25,7 +25,7 @@ pub struct Standing {
     pub operators: Vec<OperatorId>,
     pub thresholds: Thresholds,
     pub committee_id: CommitteeId,
-    pub leader: Arc<dyn Leader>,
+    pub leader: Arc<dyn LeaderSelector>,
     pub keys: Arc<CommitteeKeys>,
     /// Those of the first validator alone.
     pub first_keys: Arc<CommitteeKeys>,
