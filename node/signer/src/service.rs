@@ -14,7 +14,7 @@ use types::{
     SsvMessage,
 };
 use vault::{
-    HistoryError, Message, NonSlashable, Refused, Request, SecretShare, ServedVault, Session, Signer,
+    HistoryError, Message, NonSlashable, Refused, Request, SecretShare, Session, Signer, SignerVault,
     Watermarks,
 };
 
@@ -35,7 +35,7 @@ type Refusal = Box<dyn Error>;
 /// The operator key, the shares and the signing history.
 pub struct Service {
     key: OperatorPrivateKey,
-    vault: ServedVault,
+    vault: SignerVault,
     network: Arc<NetworkRules>,
     signs_exits: bool,
     instance: u64,
@@ -46,7 +46,7 @@ pub struct Service {
 impl Service {
     /// The signer of one operator on one network.
     #[must_use]
-    pub fn new(key: OperatorPrivateKey, vault: ServedVault, network: Arc<NetworkRules>) -> Self {
+    pub fn new(key: OperatorPrivateKey, vault: SignerVault, network: Arc<NetworkRules>) -> Self {
         Self {
             key,
             vault,
@@ -67,7 +67,7 @@ impl Service {
         self.vault.failure().is_some() || self.vault.stopped() > 0
     }
 
-    pub(crate) const fn vault(&self) -> &ServedVault {
+    pub(crate) const fn vault(&self) -> &SignerVault {
         &self.vault
     }
 

@@ -40,7 +40,7 @@
 //! 9. **In a standby group the shared database is written first** ([`group`]). If that write is not
 //!    confirmed, nothing is recorded locally and no permit is granted.
 //! 10. **With a [`Remote`] signer two databases must allow a signature:** the node's and the signer's
-//!     ([`ServedVault`]).
+//!     ([`SignerVault`]).
 //!
 //! # The records
 //!
@@ -94,7 +94,7 @@ pub use object::{NonSlashable, NonSlashableRequest};
 pub use permit::{AttestationRequest, BlockRequest, Permit, Signer};
 pub use remote::{EncryptedShare, PendingSignatures, Remote};
 pub use request::{Message, Request, SigningRoots};
-pub use served::{MAX_SERVED_SHARES, ServedVault, Session};
+pub use served::{MAX_SERVED_SHARES, Session, SignerVault};
 pub use sign::Signed;
 pub use stopwatch::{SigningIo, SigningIoTimer};
 pub use vault::{ConsensusStart, HistoryVersion, Vault};

@@ -24,7 +24,7 @@ use crate::vault::Vault;
 pub const MAX_SERVED_SHARES: usize = 1 << 16;
 
 /// The vault that a remote signer serves to nodes: its key shares and its slashing protection database.
-pub struct ServedVault {
+pub struct SignerVault {
     history: Arc<HistoryDb>,
     keys: Arc<KeyRing>,
     /// Locked while shares are being loaded, so that concurrent nodes cannot together exceed the share limit.
@@ -48,7 +48,7 @@ pub struct Session {
     loads: Arc<Mutex<LoadTracker>>,
 }
 
-impl ServedVault {
+impl SignerVault {
     /// Opens the remote signer's vault, which will hold at most `limit` shares. No share is loaded yet.
     ///
     /// # Errors

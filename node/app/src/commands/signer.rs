@@ -17,7 +17,7 @@ use daemon::logging;
 use daemon::tasks::remote_signer;
 use signer::{Listener, Service};
 use store::HistoryDb;
-use vault::{MAX_SERVED_SHARES, ServedVault};
+use vault::{MAX_SERVED_SHARES, SignerVault};
 
 use crate::exit::usage;
 use crate::output::Output;
@@ -123,7 +123,7 @@ pub async fn run(args: &SignerArgs, out: Output) -> anyhow::Result<()> {
         "make sure that no other signer for this operator is running, and start with an empty data directory (see SIGNER.md in the manual)",
     )?;
     let vault =
-        ServedVault::open(HistoryDb::open(&args.data_dir).map_err(databases::unopened)?, MAX_SERVED_SHARES)?
+        SignerVault::open(HistoryDb::open(&args.data_dir).map_err(databases::unopened)?, MAX_SERVED_SHARES)?
             .with_fast_arithmetic(fast);
     let (listener, stop) = (args.listener().await?, stop_on_signals()?);
     let operator = types::Root::from(key.public_key().fingerprint());

@@ -30,8 +30,8 @@ use types::{
     QbftMessage, QbftMessageType, Root, Round, RunnerRole, Slot, SsvMessage, ValidatorIndex,
 };
 use vault::{
-    ArmReason, AttestationRequest, EncryptedShare, Floor, MAX_SERVED_SHARES, SecretShare, ServedVault,
-    Signer, Vault,
+    ArmReason, AttestationRequest, EncryptedShare, Floor, MAX_SERVED_SHARES, SecretShare, Signer,
+    SignerVault, Vault,
 };
 
 /// Validators of the committee, and their votes in one slot.
@@ -86,7 +86,7 @@ impl Committee {
 
     fn remote(&self, folder: &Path, has_tls: bool) -> Result<Node> {
         drop(self.local(folder)?);
-        let served = ServedVault::open(HistoryDb::open(folder)?, MAX_SERVED_SHARES)?;
+        let served = SignerVault::open(HistoryDb::open(folder)?, MAX_SERVED_SHARES)?;
         let network = Arc::clone(&self.chain.network);
         let service =
             Service::new(OperatorPrivateKey::from_pem(&self.key.to_pem())?, served, Arc::clone(&network));

@@ -93,7 +93,7 @@ fn another_operator_network_or_genesis_is_a_mismatch() {
 
 #[test]
 fn a_history_keeps_the_genesis_time_of_its_first_node() {
-    let served = ServedVault::open(in_memory(), 1).unwrap();
+    let served = SignerVault::open(in_memory(), 1).unwrap();
     served.session(chain()).unwrap();
     assert!(matches!(served.session(chain_with(7, 12, 6)), Err(vault::HistoryError::OtherClock)));
 }

@@ -26,7 +26,7 @@ use types::{
 };
 use vault::{
     ArmReason, AttestationRequest, BlockRequest, EncryptedShare, Floor, MAX_SERVED_SHARES, Message,
-    NonSlashableRequest, Refused, SecretShare, ServedVault, Signed, Vault,
+    NonSlashableRequest, Refused, SecretShare, Signed, SignerVault, Vault,
 };
 
 use crate::{Client, Endpoint, Listener, RemoteSigner, Service, Target, Tls};
@@ -142,7 +142,7 @@ fn old_folder(count: u8) -> TempDir {
 
 fn service(history: HistoryDb, limit: usize) -> Service {
     let key = OperatorPrivateKey::from_pem(&KEY.to_pem()).unwrap();
-    Service::new(key, ServedVault::open(history, limit).unwrap(), Arc::clone(&chain().network))
+    Service::new(key, SignerVault::open(history, limit).unwrap(), Arc::clone(&chain().network))
 }
 
 fn runtime() -> Runtime {

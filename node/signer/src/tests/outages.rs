@@ -98,7 +98,7 @@ fn a_signer_on_an_old_copy_of_its_history_learns_from_the_node_what_was_signed()
 #[test]
 fn a_signer_is_down_while_its_disk_fails() {
     let (disk, is_broken) = store::faulty_disk::FaultyDisk::new();
-    let served = ServedVault::open(HistoryDb::open_on(disk).unwrap(), 1).unwrap();
+    let served = SignerVault::open(HistoryDb::open_on(disk).unwrap(), 1).unwrap();
     served
         .session(chain())
         .unwrap()

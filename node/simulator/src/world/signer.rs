@@ -1,4 +1,4 @@
-//! A remote signer: the product's [`ServedVault`] on a disk of its own and with a right clock, and a node's client of it.
+//! A remote signer: the product's [`SignerVault`] on a disk of its own and with a right clock, and a node's client of it.
 //!
 //! A question and its answer take no time.
 
@@ -18,7 +18,7 @@ use crate::keys::Key;
 use crate::product::operator::{MessageSigner, SignError};
 use crate::product::vault::{
     self, EncryptedShare, MAX_SERVED_SHARES, PendingSignatures, Refused, Remote, Request, SecretShare,
-    ServedVault, Session, Watermarks,
+    Session, SignerVault, Watermarks,
 };
 use crate::scenario::{EQUIPPED, Fault, SLOT_MS, SLOTS_PER_EPOCH, Scenario};
 
@@ -30,7 +30,7 @@ pub struct Signer {
 }
 
 struct Service {
-    vault: ServedVault,
+    vault: SignerVault,
     session: Session,
     /// Tells a node that its shares are gone.
     instance: u64,
@@ -64,7 +64,7 @@ fn service() -> Option<Rc<Service>> {
         return None;
     }
     with(|world| world.signer().process.clone()).or_else(|| {
-        let vault = ServedVault::open(HistoryDb(Owner::RemoteSigner), MAX_SERVED_SHARES).ok()?;
+        let vault = SignerVault::open(HistoryDb(Owner::RemoteSigner), MAX_SERVED_SHARES).ok()?;
         let session = vault.session(with(|world| Arc::clone(&world.rules))).ok()?;
         with(|world| {
             let signer = world.signer();

@@ -7,7 +7,7 @@ use types::{CommitteeId, RunnerRole};
 use super::*;
 use crate::group::{self, Fence, Position, SharedRow};
 use crate::history::WatermarksRow;
-use crate::{Certainty, ConsensusStart, HistoryBackup, HistoryError, Refused, ServedVault, Watermarks};
+use crate::{Certainty, ConsensusStart, HistoryBackup, HistoryError, Refused, SignerVault, Watermarks};
 
 const CHAIN: Root = Root::repeat_byte(7);
 const FOUNDED: Position = Position { group: 5, term: 2, sequence: 9 };
@@ -86,7 +86,7 @@ fn a_history_of_a_group_does_not_work_alone_until_it_has_left() {
     let folder = tempfile::tempdir().unwrap();
     drop(member(folder.path()));
     let db = || HistoryDb::open(folder.path()).unwrap();
-    for error in [Vault::open(db(), chain(7)).err(), ServedVault::open(db(), 1).err()].map(Option::unwrap) {
+    for error in [Vault::open(db(), chain(7)).err(), SignerVault::open(db(), 1).err()].map(Option::unwrap) {
         assert!(matches!(error, HistoryError::InGroup) && !error.may_pass(), "{error}");
     }
     group::leave(&db()).unwrap();

@@ -7,14 +7,14 @@ use store::faulty_disk::FaultyDisk;
 
 use super::*;
 use crate::{
-    HistoryBackup, HistoryError, MAX_SERVED_SHARES, Message, Refused, Request, ServedVault, Session, Signed,
+    HistoryBackup, HistoryError, MAX_SERVED_SHARES, Message, Refused, Request, Session, Signed, SignerVault,
     Watermarks, interchange,
 };
 
 const NOW: Slot = Slot(10 * 32);
 
-fn served(folder: &Path) -> ServedVault {
-    ServedVault::open(HistoryDb::open(folder).unwrap(), MAX_SERVED_SHARES).unwrap()
+fn served(folder: &Path) -> SignerVault {
+    SignerVault::open(HistoryDb::open(folder).unwrap(), MAX_SERVED_SHARES).unwrap()
 }
 
 fn load(session: &Session, now: Slot, share: SecretShare) {
@@ -83,13 +83,13 @@ fn a_restored_history_that_never_knew_its_clock_takes_that_of_the_first_node() {
     let document = interchange::Interchange::of_watermarks(Root::repeat_byte(7), []);
     interchange::import_and_bind(&db, &document, 0).unwrap();
     HistoryBackup::of(&db).unwrap().restore(&db).unwrap();
-    assert!(ServedVault::open(db, 1).unwrap().session(chain(7)).is_ok());
+    assert!(SignerVault::open(db, 1).unwrap().session(chain(7)).is_ok());
 }
 
 #[test]
 fn a_signer_reports_a_failed_write_until_it_has_recovered() {
     let (disk, broken) = FaultyDisk::new();
-    let served = ServedVault::open(HistoryDb::open_on(disk).unwrap(), 1).unwrap();
+    let served = SignerVault::open(HistoryDb::open_on(disk).unwrap(), 1).unwrap();
     let session = served.session(chain(7)).unwrap();
     load(&session, NOW, share(1));
     broken.store(true, Ordering::SeqCst);

@@ -69,7 +69,7 @@ fn consensus_does_not_begin_on_a_history_that_cannot_be_written() {
 #[test]
 fn a_signer_loses_no_room_to_a_load_that_failed() {
     let (disk, broken) = FaultyDisk::new();
-    let served = crate::ServedVault::open(HistoryDb::open_on(disk).unwrap(), 1).unwrap();
+    let served = crate::SignerVault::open(HistoryDb::open_on(disk).unwrap(), 1).unwrap();
     let session = served.session(chain(7)).unwrap();
     let load = || session.load(LATE, vec![(share(1), crate::Watermarks::default())]);
     broken.store(true, Ordering::SeqCst);
