@@ -47,7 +47,7 @@ pub(crate) struct Reservations(Arc<ReservationCounts>);
 /// callers and the batching task.
 #[derive(Default)]
 struct ReservationCounts {
-    by_slot: Mutex<BTreeMap<Slot, Outstanding>>,
+    by_slot: Mutex<BTreeMap<Slot, SlotReservations>>,
     /// Wakes the batching task when a reservation is dropped.
     released: Notify,
 }
@@ -55,7 +55,7 @@ struct ReservationCounts {
 /// The number of outstanding (reserved but not yet sent) requests that a slot's batch waits for, and the
 /// deadline of that wait.
 #[derive(Clone, Copy)]
-struct Outstanding {
+struct SlotReservations {
     count: u32,
     /// The time after which the batch no longer waits for these reservations.
     until: Instant,
@@ -74,9 +74,11 @@ impl Reservations {
     /// deadline of that wait.
     pub(crate) fn reserve(&self, slot: Slot, until: Instant) -> Reservation {
         let mut all = self.0.by_slot.lock();
-        let outstanding = all.entry(slot).or_insert(Outstanding { count: 0, until });
-        *outstanding =
-            Outstanding { count: outstanding.count.saturating_add(1), until: outstanding.until.max(until) };
+        let outstanding = all.entry(slot).or_insert(SlotReservations { count: 0, until });
+        *outstanding = SlotReservations {
+            count: outstanding.count.saturating_add(1),
+            until: outstanding.until.max(until),
+        };
         Reservation { list: self.clone(), slot, until }
     }
 }
@@ -152,7 +154,7 @@ struct OpenBatch<T> {
 
 impl<T> OpenBatch<T> {
     /// Returns when this batch should be processed, given the requests that it is still waiting for.
-    fn due_at(&self, outstanding: Option<&Outstanding>, max_wait: MaxWait) -> Instant {
+    fn due_at(&self, outstanding: Option<&SlotReservations>, max_wait: MaxWait) -> Instant {
         let Some(outstanding) = outstanding.filter(|_| self.requests.len() < MAX_BATCH_SIZE) else {
             return self.oldest;
         };
