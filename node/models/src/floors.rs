@@ -286,7 +286,7 @@ impl Floors {
         let mut heir = state.machine(name).restarted();
         heir.share.merge(etcd.row, Commit::Done)?;
         if self.has(Rule::DisarmAtDissolve) {
-            heir.share.disarm_uncovered(etcd.row, etcd.resumed);
+            heir.share.disarm_shares_below_floor(etcd.row, etcd.resumed);
         }
         state.machines = [Machine { stage: Stage::Gone, ..Machine::default() }; 2];
         state.machines[name as usize] = heir;

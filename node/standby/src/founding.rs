@@ -75,6 +75,6 @@ async fn remove(group: &Group, db: &HistoryDb, force: bool) -> Result<(), Standb
     let position = seen.filter(|_| force).unwrap_or(stored.head.position);
     let rows = group.rows(&stored.head, 0).await?;
     history::merge(db, stored.head.chain, position, &rows)?;
-    history::disarm_uncovered(db, &rows, stored.head.resumed)?;
+    history::disarm_shares_below_floor(db, &rows, stored.head.resumed)?;
     if group.remove(stored, db.id()).await? { Ok(()) } else { Err(StandbyError::Changed) }
 }

@@ -260,7 +260,7 @@ pub fn merge(
 ///
 /// # Errors
 /// The rows cannot be decoded, or the database failed. Nothing is changed then.
-pub fn disarm_uncovered(
+pub fn disarm_shares_below_floor(
     db: &HistoryDb,
     rows: &[SharedRow],
     resumed: Option<Epoch>,

@@ -254,7 +254,7 @@ impl Group {
                 self.etcd = None;
                 self.restart(name, |history| {
                     group::merge(history, CHAIN, position, &rows).unwrap();
-                    group::disarm_uncovered(history, &rows, resumed).unwrap();
+                    group::disarm_shares_below_floor(history, &rows, resumed).unwrap();
                     group::leave(history).unwrap();
                 });
             }

@@ -208,8 +208,8 @@ impl Share {
         }
     }
 
-    /// `group::disarm_uncovered`.
-    pub fn disarm_uncovered(&mut self, shared: Option<Row>, resumed: Option<u8>) {
+    /// `group::disarm_shares_below_floor`.
+    pub fn disarm_shares_below_floor(&mut self, shared: Option<Row>, resumed: Option<u8>) {
         let open = shared.filter(|row| !row.armed).map(|row| number(row.open_floor().source));
         if let Some(row) = &mut self.disk {
             row.armed &= Some(row.target) >= resumed && Some(row.source) >= open;

@@ -145,9 +145,9 @@ fn a_stopped_node_keeps_armed_only_the_shares_that_have_the_floors_of_its_group(
     assert!(grants(&vault, attestation(2, 119, 120, 1)));
     let rows = [row(1, false, 0, 120), row(2, false, 0, 120), row(3, true, 9, 120), row(4, true, 9, 121)];
     group::merge(vault.history(), CHAIN, FOUNDED, &rows).unwrap();
-    group::disarm_uncovered(vault.history(), &rows, None).unwrap();
+    group::disarm_shares_below_floor(vault.history(), &rows, None).unwrap();
     assert_eq!(are_armed(&vault, [1, 2, 3, 4, 5]), [false, true, true, true, true], "an open source floor");
-    group::disarm_uncovered(vault.history(), &[], Some(Epoch(120))).unwrap();
+    group::disarm_shares_below_floor(vault.history(), &[], Some(Epoch(120))).unwrap();
     assert_eq!(are_armed(&vault, [2, 3, 4, 5]), [true, true, true, false], "the floor after a pause");
 }
 
