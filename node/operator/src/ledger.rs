@@ -332,7 +332,7 @@ impl Ledger {
         self.inner.lock().balance
     }
 
-    /// Returns the figures (metrics) on duty outcomes and latencies since the node started.
+    /// Returns the metrics on duty outcomes and latencies since the node started.
     #[must_use]
     pub fn duty_metrics(&self) -> Figures {
         self.inner.lock().figures.clone()

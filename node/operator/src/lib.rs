@@ -77,25 +77,22 @@ pub mod block_rounds {
     pub use crate::committee::duties::deadlines::cut_off;
 }
 
-/// Deprecated aliases of safety-related types, kept for compatibility with earlier releases.
+/// Deprecated aliases of renamed types, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::{
-    ConductorInputs as Parts, CpuLag as Lag, DoppelgangerStatus as Observation,
-    DuplicateInstance as SecondCopy, DutyOutcomes as Results, FieldDiff as Difference,
+    ConductorInputs as Parts, CpuLag as Lag, DirectoryBuilder as Surveyor, DoppelgangerStatus as Observation,
+    DuplicateInstance as SecondCopy, DutyCounts as Balance, DutyOutcomes as Results, FieldDiff as Difference,
     JustifiedEpoch as Justified, OperatorIdentity as Identity, RegistrationMismatch as Disagreement,
-    RegistryFreshness as Freshness, SafetyConfig as Safety, ShareArmer as Armory, SlowDependency as Slow,
-    TimeEvidence as ChainWitness,
+    RegistryFreshness as Freshness, SafetyConfig as Safety, SelectedValidators as Selected,
+    ShareArmer as Armory, SlowDependency as Slow, SubnetActivity as Hearing, SubnetSilence as Unheard,
+    TimeEvidence as ChainWitness, UnusableShare as Unusable, ValidationQueues as Gate,
+    ValidatorCondition as Condition, ValidatorSelection as Selection,
 };
 
-/// Deprecated alias of [`DirectoryBuilder`], kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use DirectoryBuilder as Surveyor;
-/// Deprecated alias of [`SubnetActivity`], kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use SubnetActivity as Hearing;
-/// Deprecated alias of [`SubnetSilence`], kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use SubnetSilence as Unheard;
+types::renamed_methods! { Ledger:
+    figures => duty_metrics(self: &Self) -> journal::Figures;
+    of_committee => take_for_journal(self: &Self, slot: types::Slot, committee: types::CommitteeId) -> Vec<journal::DutyRecord>;
+}
 
 types::renamed_methods! { DirectoryBuilder:
     survey => build(self: &mut Self, set: &registry::ValidatorSet) -> std::sync::Arc<Directory>;

@@ -132,7 +132,7 @@ impl DirectoryView {
     }
 }
 
-/// Converts a validator's beacon chain status to its *standing* in gossip validation: attesting, pending
+/// Converts a validator's beacon chain status to its status in gossip validation: attesting, pending
 /// until an epoch, or not attesting.
 const fn to_gossip_status(validator: Validator) -> ValidatorStanding {
     let index = validator.index;

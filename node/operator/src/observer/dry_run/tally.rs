@@ -31,7 +31,7 @@ types::named_enum! {
     }
 }
 
-/// A *question* is a kind of request that a dry run sends to the beacon nodes.
+/// A kind of request that a dry run sends to the beacon nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum BeaconQuery {
     /// The attestation data of a slot.
@@ -60,7 +60,7 @@ impl BeaconQuery {
     }
 }
 
-/// Statistics of the beacon nodes' answers (responses) to one kind of request.
+/// Statistics of the beacon nodes' responses to one kind of request.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ResponseStats {
     /// The number of requests sent.
@@ -86,7 +86,7 @@ pub struct FailureStats {
     pub detail: String,
 }
 
-/// The tally (results) of a dry run: counts of duty outcomes, causes of failure and beacon node response
+/// The results of a dry run: counts of duty outcomes, causes of failure and beacon node response
 /// times.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct DryRunResults {
