@@ -34,7 +34,9 @@ pub(crate) mod runner {
     /// Deprecated aliases of the aggregator selection types, kept for compatibility with earlier releases.
     pub use crate::runner::{Candidate as Claim, SelectionScope as Subject, SpecSelection as ByProof};
     /// Deprecated aliases of the runner's setup types, kept for compatibility with earlier releases.
-    pub use crate::runner::{PreviousDuty as Past, ValueCheckContext as Facts};
+    pub use crate::runner::{DutySpec as Plan, PreviousDuty as Past, ValueCheckContext as Facts};
+    /// Deprecated aliases of the types of signed messages, kept for compatibility with earlier releases.
+    pub use crate::runner::{Signable as ShareObject, SignedDutyMessage as SignedShareObject};
 }
 
 pub(crate) mod sign_only {
@@ -44,6 +46,8 @@ pub(crate) mod sign_only {
     /// Deprecated alias of [`MAX_PREFERENCES`](crate::sign_only::MAX_PREFERENCES), kept for compatibility
     /// with earlier releases.
     pub use crate::sign_only::MAX_PREFERENCES as MOST_PREFERENCES;
+    /// Deprecated alias of the runner's type, kept for compatibility with earlier releases.
+    pub use crate::sign_only::SignOnlyRunner as SignOnly;
 }
 
 types::renamed_methods! { crate::LocalAttestationData:

@@ -81,8 +81,8 @@ impl SignatureExchange {
         }
     }
 
-    /// Stores a bundle (one operator's message of partial signatures), and returns the ids of the signatures
-    /// that are now ready to recombine, in message order. If the bundle replaces an invalid partial signature
+    /// Stores the partial signatures of one operator's message, and returns the ids of the signatures
+    /// that are now ready to recombine, in message order. If one of them replaces an invalid partial signature
     /// that the operator sent earlier, reports the invalid one with [`Effect::BadPartialSignature`].
     pub(crate) fn insert_partials(
         &mut self,

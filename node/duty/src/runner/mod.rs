@@ -203,7 +203,7 @@ impl Runner {
         })
     }
 
-    /// Returns this runner's `DutySpec`: the kind of duty that it performs, with the duty's data.
+    /// Returns the kind of duty that this runner performs, with the duty's data.
     #[must_use]
     pub const fn plan(&self) -> &DutySpec {
         &self.plan
@@ -344,7 +344,7 @@ impl Runner {
     }
 }
 
-/// Validates a `DutySpec`, the duty that a runner is to perform. For an aggregator committee duty, also removes
+/// Validates the duty that a runner is to perform. For an aggregator committee duty, also removes
 /// the validators whose keys we lack.
 fn validate_duty_spec(setup: &RunnerSetup, plan: DutySpec) -> Result<DutySpec, Refusal> {
     let ours = |validator| setup.common.keys.get(validator).is_some();

@@ -34,8 +34,8 @@ impl AggregateObject {
     }
 }
 
-/// A *share object* is a message that a validator's key share signs, such as a block, an aggregate or an
-/// exit. Attestations and sync committee messages have a separate type.
+/// A message that a validator's key share signs, such as a block, an aggregate or an exit. Attestations and
+/// sync committee messages have a separate type.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Signable {
     /// The epoch, signed to produce the RANDAO reveal.

@@ -79,8 +79,8 @@ impl Runner {
             .collect()
     }
 
-    /// Validates and stores a bundle: one operator's message of post-consensus partial signatures. The checks
-    /// run in the same order as in ssv-spec, so that an invalid bundle gets the same error code.
+    /// Validates and stores one operator's message of post-consensus partial signatures. The checks
+    /// run in the same order as in ssv-spec, so that an invalid message gets the same error code.
     pub(super) fn on_post_consensus_partials(
         &mut self,
         signer: OperatorId,

@@ -20,8 +20,8 @@ use crate::refusal::Refusal;
 use crate::step::{Effect, Milestone, Stage};
 
 impl Runner {
-    /// Validates and stores a bundle: one operator's message of pre-consensus partial signatures. The checks
-    /// run in the same order as in ssv-spec, so that an invalid bundle gets the same error code.
+    /// Validates and stores one operator's message of pre-consensus partial signatures. The checks
+    /// run in the same order as in ssv-spec, so that an invalid message gets the same error code.
     pub(super) fn on_pre_consensus_partials(
         &mut self,
         signer: OperatorId,

@@ -17,8 +17,8 @@ use super::selection::Selection;
 use crate::refusal::Refusal;
 use crate::setup::CommonSetup;
 
-/// A *plan* is the duty that a runner is to perform: its kind, such as a block proposal or an exit, and its
-/// data. See [`Runner`](super::Runner).
+/// The duty that a runner is to perform: its kind, such as a block proposal or an exit, and its data. See
+/// [`Runner`](super::Runner).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DutySpec {
     /// A block proposal.

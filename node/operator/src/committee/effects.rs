@@ -1,7 +1,7 @@
 //! Carries out the effects of the duty runners, in the order in which a runner emitted them.
 //!
-//! [`EffectInterpreter::run_effect`] is the only place that matches on an [`Effect`]. The methods that it calls are
-//! in the modules for blocks, attestations, signing and so on.
+//! [`EffectInterpreter::run_effect`] is the only place that matches on an [`Effect`]. The methods that it
+//! calls are in the modules for blocks, attestations, signing and so on.
 //!
 //! Messages of attestations, payload attestations and blocks are signed with the operator key and published
 //! inline; those of other duties go through the [`Outbox`]. Slow work runs in a background task and returns

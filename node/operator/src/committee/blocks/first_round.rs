@@ -12,8 +12,7 @@ use types::{OperatorId, Thresholds};
 use crate::committee::blocks::check::Objection;
 use crate::committee::blocks::round_times::RoundTimes;
 
-/// The operators that we have *heard* (received a message) from during one block proposal, listed by type of
-/// message.
+/// The operators from which we have received a message during one block proposal, listed by type of message.
 #[derive(Debug, Default)]
 pub struct SeenOperators {
     /// Operators that have sent any message. Every live operator sends its RANDAO partial signature as the
@@ -29,7 +28,7 @@ pub struct SeenOperators {
     pub left: BTreeSet<OperatorId>,
 }
 
-/// A block that this operator has *held* back from its QBFT instance, because the parent or fee recipient
+/// A block that this operator withholds from its QBFT instance, because the parent or fee recipient
 /// looks wrong. It is the leader's proposal, or our own block if this operator leads.
 #[derive(Debug, Clone, Copy)]
 pub struct WithheldBlock {
