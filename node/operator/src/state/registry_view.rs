@@ -172,7 +172,8 @@ impl RegistryView for DirectoryView {
     /// Returns the validator's committee, liquidation state and beacon chain status, for gossip validation.
     fn validator(&self, key: &PublicKeyBytes) -> Option<ValidatorView<'_>> {
         let (RegistryEntry { committee, liquidated }, standing) = self.lookup.get(key).or_else(|| {
-            let standing = self.statuses.get(key).copied().map_or(ValidatorStanding::Unknown, to_standing);
+            let standing =
+                self.statuses.get(key).copied().map_or(ValidatorStanding::Unknown, to_gossip_status);
             Some((*self.directory.validators.get(key)?, standing))
         })?;
         Some(ValidatorView {
