@@ -82,7 +82,7 @@ impl SignatureExchange {
     }
 
     /// Stores the partial signatures of one operator's message, and returns the ids of the signatures
-    /// that are now ready to recombine, in message order. If one of them replaces an invalid partial signature
+    /// that are now ready to recombine, in message order. If one replaces an invalid partial signature
     /// that the operator sent earlier, reports the invalid one with [`Effect::BadPartialSignature`].
     pub(crate) fn insert_partials(
         &mut self,
