@@ -74,7 +74,7 @@ pub const PROBES: &[Probe] = &[
     },
     Probe {
         file: "vault/src/vault.rs",
-        after: "self.signing_job(*signer, root)).collect();",
+        after: "self.job(*signer, root)).collect();",
         call: "sync_requested(root, beacon_block_root)",
     },
     Probe {
@@ -250,8 +250,8 @@ pub const DEFECTS: &[Defect] = &[
         name: "signs-another-root",
         rule: "slashing",
         file: "vault/src/vault.rs",
-        sound: "self.signing_job(permit.signer(), permit.root())",
-        broken: "self.signing_job(permit.signer(), !permit.root())",
+        sound: "self.job(permit.signer(), permit.root())",
+        broken: "self.job(permit.signer(), !permit.root())",
         is_masked: false,
     },
     Defect {

@@ -269,15 +269,11 @@ pub use ShareReport as ShareAccount;
 /// # Errors
 /// The database failed.
 pub fn show(db: &HistoryDb) -> Result<Vec<ShareReport>, HistoryError> {
-    history::read_shares(db)?.into_iter().map(|(share, row)| share_report(db, share, &row)).collect()
+    history::read_shares(db)?.into_iter().map(|(share, row)| report(db, share, &row)).collect()
 }
 
 /// Returns a share's watermarks and recorded attestations, and counts the slashable pairs among them.
-fn share_report(
-    db: &HistoryDb,
-    share: PublicKeyBytes,
-    row: &WatermarksRow,
-) -> Result<ShareReport, HistoryError> {
+fn report(db: &HistoryDb, share: PublicKeyBytes, row: &WatermarksRow) -> Result<ShareReport, HistoryError> {
     let records = history::read_attestations(db, &share)?;
     let pair = |record: &AttestationRecord| (record.source, record.target);
     let later = |index: usize| records.iter().skip(index.saturating_add(1));

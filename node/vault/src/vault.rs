@@ -191,7 +191,7 @@ impl Vault {
             };
             return permits.into_iter().map(signed).collect();
         }
-        let job = |permit: Permit| self.signing_job(permit.signer(), permit.root());
+        let job = |permit: Permit| self.job(permit.signer(), permit.root());
         sign::sign_jobs(&permits.into_iter().map(job).collect::<Vec<_>>(), self.fast)
     }
 
@@ -210,7 +210,7 @@ impl Vault {
             return self.sign_remotely(remote, &typed.collect::<Vec<_>>());
         }
         let root = message.signing_root(&self.chain);
-        let jobs: Vec<SigningJob> = signers.iter().map(|signer| self.signing_job(*signer, root)).collect();
+        let jobs: Vec<SigningJob> = signers.iter().map(|signer| self.job(*signer, root)).collect();
         sign::sign_jobs(&jobs, self.fast)
     }
 
@@ -226,8 +226,7 @@ impl Vault {
             return self.sign_remotely(remote, &requests.iter().map(typed).collect::<Vec<_>>());
         }
         let job = |request: &NonSlashableRequest| {
-            let mut job =
-                self.signing_job(request.signer, request.object.signing_root(request.slot, &self.chain));
+            let mut job = self.job(request.signer, request.object.signing_root(request.slot, &self.chain));
             if let NonSlashable::Exit(exit) = &request.object
                 && job.secret.is_ok()
                 && let Err(refused) = self.check_exit_requested(&request.signer, exit)
@@ -446,7 +445,7 @@ impl Vault {
 
     /// Builds a signing job for `root`. It holds the key share's secret key, or the reason why the share may
     /// not sign.
-    fn signing_job(&self, signer: Signer, root: Root) -> SigningJob {
+    fn job(&self, signer: Signer, root: Root) -> SigningJob {
         SigningJob { signer, root, secret: self.keys.secret_key(&signer) }
     }
 }
