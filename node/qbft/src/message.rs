@@ -111,7 +111,7 @@ impl ProcessingMessage {
     /// Decodes the message's `round_change_justification` field. In a proposal it holds round changes, and in
     /// a round change it holds prepares.
     pub(crate) fn round_change_justification(&self) -> Result<Vec<Self>, Refusal> {
-        decode_justification(self.qbft.round_change_justifications())
+        decode_all(self.qbft.round_change_justifications())
     }
 
     /// Decodes the prepares that prove a round change's prepared value. Returns an empty list if the round
@@ -122,14 +122,12 @@ impl ProcessingMessage {
 
     /// Decodes the prepares that justify a proposal.
     pub(crate) fn prepare_justification(&self) -> Result<Vec<Self>, Refusal> {
-        decode_justification(self.qbft.prepare_justifications())
+        decode_all(self.qbft.prepare_justifications())
     }
 }
 
 /// Decodes the QBFT message inside each signed message of a justification.
-fn decode_justification(
-    list: Result<Vec<SignedSsvMessage>, RefusalCode>,
-) -> Result<Vec<ProcessingMessage>, Refusal> {
+fn decode_all(list: Result<Vec<SignedSsvMessage>, RefusalCode>) -> Result<Vec<ProcessingMessage>, Refusal> {
     list?
         .into_iter()
         .map(|signed| ProcessingMessage::new(signed).map_err(|_| Refusal::JustificationUndecodable))
