@@ -75,9 +75,9 @@ pub use ports::{LeaderSelector, ValueCheck, VerifySigner};
 pub use refusal::{Refusal, ValueRefusal};
 pub use state::State;
 
-/// Deprecated alias of [`without_unused_full_data`], kept for compatibility with earlier releases.
+/// Deprecated aliases of renamed items, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use embedding::without_unused_full_data as without_idle_data;
+pub use self::{LeaderSelector as Leader, without_unused_full_data as without_idle_data};
 
 types::renamed_methods! { Container:
     same_content => identical_messages(self: &Self, like: &ProcessingMessage) -> container::UniqueSigners<'_>;

@@ -27,7 +27,7 @@ const PREFIX: &[u8] = b"brake/";
 /// and standby nodes share. The owner's address and the slashed validator's public key follow it.
 pub(crate) const SHARED: u8 = b'b';
 
-/// A signing pause after a slashing ("brake"). Because `validator` was slashed, no attestation or block is
+/// A signing pause after a slashing. Because `validator` was slashed, no attestation or block is
 /// signed for any validator of `owner` until the node's operator releases the pause.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SlashingPause {
@@ -47,7 +47,7 @@ impl SlashingPause {
         [prefix, self.owner.as_slice(), &self.validator.0[..]].concat()
     }
 
-    /// Decodes a stored signing pause after a slashing (brake). `key_suffix` is the row's key without its
+    /// Decodes a stored signing pause after a slashing. `key_suffix` is the row's key without its
     /// prefix.
     pub(crate) fn decode(key_suffix: &[u8], value: &[u8]) -> Option<Self> {
         let (owner, validator) = key_suffix.split_first_chunk::<20>()?;
@@ -69,20 +69,20 @@ impl SlashingPause {
 /// Maps (owner, slashed validator) to whether the signing pause caused by that slashing has been released.
 type States = BTreeMap<(Address, PublicKeyBytes), bool>;
 
-/// The in-memory set of signing pauses after slashings (brakes), including those not yet written to the
+/// The in-memory set of signing pauses after slashings, including those not yet written to the
 /// database.
 #[derive(Default)]
 pub(crate) struct SlashingPauses(Mutex<States>);
 
 impl SlashingPauses {
-    /// Loads the signing pauses after slashings (brakes) from the database into memory.
+    /// Loads the signing pauses after slashings from the database into memory.
     pub(crate) fn load(db: &HistoryDb) -> Result<Self, HistoryError> {
         let brakes = Self::default();
         brakes.merge(&read_pauses(db)?);
         Ok(brakes)
     }
 
-    /// Adds signing pauses after slashings (brakes) to the in-memory set. A released pause stays released.
+    /// Adds signing pauses after slashings to the in-memory set. A released pause stays released.
     fn merge(&self, brakes: &[SlashingPause]) {
         let mut states = self.lock();
         for brake in brakes {
@@ -96,7 +96,7 @@ impl SlashingPauses {
     }
 }
 
-/// Reads all signing pauses after slashings (brakes) from the database, including released ones.
+/// Reads all signing pauses after slashings from the database, including released ones.
 pub(crate) fn read_pauses(db: &HistoryDb) -> Result<Vec<SlashingPause>, HistoryError> {
     read_rows(db, HistoryTable::Binding, PREFIX, |key, value| {
         let brake = key.strip_prefix(PREFIX).and_then(|name| SlashingPause::decode(name, value));
@@ -105,7 +105,7 @@ pub(crate) fn read_pauses(db: &HistoryDb) -> Result<Vec<SlashingPause>, HistoryE
 }
 
 impl Tables<'_, '_> {
-    /// Stores a "brake" (the signing pause after a slashing) if the database lacks it, or has not recorded
+    /// Stores a signing pause after a slashing if the database lacks it, or has not recorded
     /// its release yet. A stored release is never undone. Returns `true` if the row was written.
     pub(crate) fn merge_pause(&mut self, brake: &SlashingPause) -> Result<bool, HistoryError> {
         let (key, value) = (brake.db_key(PREFIX), vec![u8::from(brake.is_released)]);
@@ -118,7 +118,7 @@ impl Tables<'_, '_> {
 }
 
 impl Vault {
-    /// Returns `true` if `owner` is "braked": one of its validators was slashed, so none of them may attest
+    /// Returns `true` if `owner` is paused: one of its validators was slashed, so none of them may attest
     /// or propose until the node's operator releases the pause. Does no I/O.
     #[must_use]
     pub fn is_owner_paused(&self, owner: Address) -> bool {
@@ -126,7 +126,7 @@ impl Vault {
         self.brakes.lock().range(of_owner).any(|(_, is_released)| !is_released)
     }
 
-    /// Returns all signing pauses after slashings (brakes), including released ones, sorted by owner and
+    /// Returns all signing pauses after slashings, including released ones, sorted by owner and
     /// validator. Does no I/O.
     #[must_use]
     pub fn brakes(&self) -> Vec<SlashingPause> {
@@ -137,7 +137,7 @@ impl Vault {
             .collect()
     }
 
-    /// Engages the "brake": pauses attestations and blocks for all validators of `owner`, because `validator`
+    /// Pauses attestations and blocks for all validators of `owner`, because `validator`
     /// was slashed. The pause is only in memory until [`Self::save_pauses`] is called. Returns `false` if
     /// this validator's slashing has caused a pause before, even one that was since released.
     pub fn pause_owner(&self, owner: Address, validator: PublicKeyBytes) -> bool {
@@ -147,7 +147,7 @@ impl Vault {
         is_new
     }
 
-    /// Saves the "brakes" (signing pauses after slashings) that so far exist only in memory to the database.
+    /// Saves the signing pauses after slashings that so far exist only in memory to the database.
     ///
     /// # Errors
     /// A database failure, or [`HistoryError::Fenced`]. The pauses still apply until the process ends.
@@ -160,7 +160,7 @@ impl Vault {
         self.write_pauses(&unsaved)
     }
 
-    /// Reloads the signing pauses after slashings (brakes) from the database, to pick up those that other
+    /// Reloads the signing pauses after slashings from the database, to pick up those that other
     /// nodes of the standby group wrote. Call it before this node starts to sign for the group.
     ///
     /// # Errors
@@ -169,7 +169,7 @@ impl Vault {
         read_pauses(&self.history).map(|stored| self.brakes.merge(&stored))
     }
 
-    /// Ends an owner's signing pauses after slashings (brakes), and stores the release. Returns the slashed
+    /// Ends an owner's signing pauses after slashings, and stores the release. Returns the slashed
     /// validators that had caused the pauses.
     ///
     /// # Errors
@@ -182,7 +182,7 @@ impl Vault {
         Ok(released.iter().map(|brake| brake.validator).collect())
     }
 
-    /// Writes signing pauses after slashings (brakes) to the local database, and to the standby group's
+    /// Writes signing pauses after slashings to the local database, and to the standby group's
     /// shared database if there is one.
     fn write_pauses(&self, brakes: &[SlashingPause]) -> Result<(), HistoryError> {
         if brakes.is_empty() {

@@ -8,6 +8,7 @@ use crate::{Certainty, HistoryBackup, HistoryError, HistoryVersion, Message, Sig
 
 types::renamed_methods! { Vault:
     marks => watermarks(self: &Self, shares: &[PublicKeyBytes]) -> Result<Vec<Option<Watermarks>>, HistoryError>;
+    sign_objects => sign_non_slashable(self: &Self, requests: &[crate::NonSlashableRequest]) -> Vec<Result<crate::Signed, crate::Refused>>;
     history_mark => history_version(self: &Self) -> HistoryVersion;
     claim => bind_shares(self: &Self, given: &[Signer]) -> Result<Vec<Signer>, HistoryError>;
     is_provisional => may_have_run_elsewhere(self: &Self) -> Result<bool, HistoryError>;

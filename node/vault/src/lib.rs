@@ -20,8 +20,8 @@
 //! 1. **No slashable signature without a permit.** [`Vault::permit_attestations`] and
 //!    [`Vault::permit_blocks`] check and record a batch of requests in one database transaction, and return
 //!    only when it is on disk. [`Vault::sign_many`] consumes the permits. A [`Permit`] cannot be constructed,
-//!    copied or deserialised outside this crate. Messages that are not slashable ([`NonSlashable`], sync committee
-//!    messages) need none.
+//!    copied or deserialised outside this crate. Messages that are not slashable ([`NonSlashable`], sync
+//!    committee messages) need none.
 //! 2. **The vault computes what it signs.** Requests are typed objects. Their domain and signing root are
 //!    computed here, for the chain to which the database is bound. No function signs bytes or a root that a
 //!    caller supplies.
@@ -99,12 +99,12 @@ pub use sign::Signed;
 pub use stopwatch::{SigningIo, SigningIoTimer};
 pub use vault::{ConsensusStart, HistoryVersion, Vault};
 
-/// Deprecated aliases of [`Watermarks`], [`PendingSignatures`], [`ConsensusStart`] and [`HistoryVersion`],
-/// kept for compatibility with earlier releases.
+/// Deprecated aliases of renamed types, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::{
-    ConsensusStart as Consensus, HistoryVersion as HistoryMark, PendingSignatures as Answers,
-    Watermarks as Marks,
+    ArmReason as Arming, ConsensusStart as Consensus, HistoryVersion as HistoryMark, NonSlashable as Object,
+    NonSlashableRequest as ObjectRequest, PendingSignatures as Answers, SecretShare as ArmShare,
+    SignerVault as ServedVault, Watermarks as Marks,
 };
 
 #[cfg(test)]

@@ -50,7 +50,7 @@ use types::{BeaconDomainType, Epoch, Root, Slot, TreeHash, signing};
 
 use crate::permit::Signer;
 
-/// An *object* is a message that is signed without a slashing check, such as a RANDAO reveal, a selection
+/// A message that is signed without a slashing check, such as a RANDAO reveal, a selection
 /// proof or an aggregate. Sync committee messages are handled separately.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum NonSlashable {
@@ -149,7 +149,7 @@ impl NonSlashable {
     }
 }
 
-/// A request to sign an *object*: a message that is not slashable, such as a RANDAO reveal or an aggregate.
+/// A request to sign a message that is not slashable, such as a RANDAO reveal or an aggregate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NonSlashableRequest {
     /// The validator and its share.

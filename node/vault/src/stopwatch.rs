@@ -5,7 +5,7 @@ use std::sync::{Arc, PoisonError};
 
 use crate::vault::Vault;
 
-/// The kind of I/O that is awaited during signing: the disk, etcd or the remote signer. Used to label
+/// The kind of I/O that signing waits for: the disk, etcd or the remote signer. Used to label
 /// timings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SigningIo {

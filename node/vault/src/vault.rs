@@ -214,7 +214,7 @@ impl Vault {
         sign::sign_jobs(&jobs, self.fast)
     }
 
-    /// Signs *objects*, which are non-slashable messages such as RANDAO reveals and aggregates, in the order
+    /// Signs non-slashable messages, such as RANDAO reveals and aggregates, in the order
     /// of the requests. Refuses a key share that a failed database write has disabled, and a voluntary exit
     /// that the validator's owner did not request ([`Vault::put_exit`]).
     pub fn sign_non_slashable(&self, requests: &[NonSlashableRequest]) -> Vec<Result<Signed, Refused>> {
