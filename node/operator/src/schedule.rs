@@ -62,7 +62,7 @@ pub(crate) struct DutyScheduler {
 
 /// The registry and the validator statuses at the start of a slot, so that the whole slot is planned from
 /// consistent data.
-struct SlotSnapshot {
+struct Snapshot {
     directory: Arc<Directory>,
     statuses: Statuses,
 }
@@ -349,7 +349,7 @@ impl DutyScheduler {
         &self,
         slot: Slot,
         plans: BTreeMap<CommitteeId, DutyPlan>,
-        (snapshot, watermarks): (&SlotSnapshot, &ShareWatermarks),
+        (snapshot, watermarks): (&Snapshot, &ShareWatermarks),
     ) -> Vec<PreparedCommitteeDuty> {
         let mut prepared = Vec::new();
         let assign = |(id, plan)| (id, self.build_runners(slot, (id, &plan), snapshot, watermarks));
@@ -428,11 +428,7 @@ impl DutyScheduler {
     }
 
     /// Plans validator registrations for the owners that have changed their fee recipient.
-    fn plan_recipient_changes(
-        &mut self,
-        slot: Slot,
-        snapshot: &SlotSnapshot,
-    ) -> BTreeMap<CommitteeId, DutyPlan> {
+    fn plan_recipient_changes(&mut self, slot: Slot, snapshot: &Snapshot) -> BTreeMap<CommitteeId, DutyPlan> {
         let due = self.changes.take_due(self.context.clock.rules(), snapshot.directory.block, slot);
         plan::plan_recipient_changes(&self.plan_inputs(snapshot), &due, slot)
     }
@@ -440,7 +436,7 @@ impl DutyScheduler {
     /// Plans the signing of proposer preferences for our proposals after `slot`. Each proposal is planned
     /// once, and again if its dependent root changes. Skips proposals in a fork that this node does not
     /// support.
-    fn plan_preferences(&mut self, slot: Slot, snapshot: &SlotSnapshot) -> BTreeMap<CommitteeId, DutyPlan> {
+    fn plan_preferences(&mut self, slot: Slot, snapshot: &Snapshot) -> BTreeMap<CommitteeId, DutyPlan> {
         let forks = self.context.beacon.fork_notices();
         let mut proposals = self.preferences.filter_unstarted(slot, self.duty_cache.proposals_after(slot));
         proposals.retain(|(_, duty)| !forks.iter().any(|fork| fork.forbids(self.epoch_of(duty.slot))));
@@ -460,7 +456,7 @@ impl DutyScheduler {
 
     /// Adds the voluntary exits that are due to `plans`. An exit is postponed while the beacon chain does not
     /// know its validator.
-    fn add_exits(&self, slot: Slot, snapshot: &SlotSnapshot, plans: &mut BTreeMap<CommitteeId, DutyPlan>) {
+    fn add_exits(&self, slot: Slot, snapshot: &Snapshot, plans: &mut BTreeMap<CommitteeId, DutyPlan>) {
         let due = self.context.exits.take_due(slot);
         for (exit, planned) in plan::plan_exits(&self.plan_inputs(snapshot), &due) {
             match planned {
@@ -483,7 +479,7 @@ impl DutyScheduler {
         &self,
         slot: Slot,
         (id, plan): (CommitteeId, &DutyPlan),
-        snapshot: &SlotSnapshot,
+        snapshot: &Snapshot,
         watermarks: &ShareWatermarks,
     ) -> SlotAssignments {
         let Some(committee) = snapshot.directory.committee(id) else { return SlotAssignments::default() };
@@ -578,12 +574,12 @@ impl DutyScheduler {
     }
 
     /// Returns the current registry snapshot and validator statuses.
-    fn snapshot(&self) -> SlotSnapshot {
-        SlotSnapshot { directory: self.context.directory.load_full(), statuses: self.context.statuses.all() }
+    fn snapshot(&self) -> Snapshot {
+        Snapshot { directory: self.context.directory.load_full(), statuses: self.context.statuses.all() }
     }
 
     /// Reads the slashing protection watermarks of the key shares that attest or propose in `slot`.
-    async fn share_watermarks(&self, slot: Slot, snapshot: &SlotSnapshot) -> ShareWatermarks {
+    async fn share_watermarks(&self, slot: Slot, snapshot: &Snapshot) -> ShareWatermarks {
         let epoch = self.epoch_of(slot);
         let shares = plan::signing_shares(&snapshot.directory, &self.duty_cache, epoch, slot);
         self.context.signer.share_watermarks(shares).await
@@ -594,7 +590,7 @@ impl DutyScheduler {
     fn plan(
         &self,
         slot: Slot,
-        snapshot: &SlotSnapshot,
+        snapshot: &Snapshot,
         watermarks: &ShareWatermarks,
     ) -> BTreeMap<CommitteeId, DutyPlan> {
         let known = PlanInputs {
@@ -609,7 +605,7 @@ impl DutyScheduler {
     /// Returns the inputs for planning duties that are not slashable. The slashing protection callbacks
     /// `may_attest` and `may_propose` always return `false` here. To plan attestations or blocks, the caller
     /// must replace them with real checks.
-    fn plan_inputs<'a>(&'a self, SlotSnapshot { directory, statuses }: &'a SlotSnapshot) -> PlanInputs<'a> {
+    fn plan_inputs<'a>(&'a self, Snapshot { directory, statuses }: &'a Snapshot) -> PlanInputs<'a> {
         let rules = self.context.clock.rules();
         PlanInputs {
             rules,
