@@ -1,7 +1,8 @@
 //! The path of a gossip message from the network to a committee's mailbox. A message is relayed and processed
 //! only after it has passed validation and its signatures have been verified.
 //!
-//! 1. The [`ValidationQueues`] queues it, fairly by peer and duty, and our own duties apart from relayed ones.
+//! 1. It waits in [`ValidationQueues`], served fairly by peer and duty. Our own duties are queued apart from
+//!    relayed ones.
 //! 2. The crypto pool applies the validation rules, verifies the RSA signatures and records it as seen.
 //! 3. The verdict goes to the network, and an accepted message to the mailbox of its committee.
 //!
@@ -260,7 +261,7 @@ pub(crate) async fn handle_gossip(
     network: NetworkHandle,
     events: mpsc::Receiver<NetworkEvent>,
 ) {
-    // Create the validation queues (`ValidationQueues`) before moving to the network's Tokio runtime, so that tasks
+    // Create the validation queues before moving to the network's Tokio runtime, so that tasks
     // spawned by the handler run on the caller's runtime.
     network.host(queue_gossip(ValidationQueues::new(handler, pool), events)).await;
 }

@@ -3,7 +3,7 @@
 //! Ten times the main network's messages, half of them invalid, forwarded by 50 identities, arrive beside the
 //! messages of one operator's committees. Quiet runs with only the latter take turns with them. Messages are
 //! injected where the transport delivers its bytes, through a queue of the same length. From there on
-//! everything is the node's own: the gate ([`operator::ValidationQueues`]), the crypto pool and validation. A message's
+//! everything is the node's own: [`operator::ValidationQueues`], the crypto pool and validation. A message's
 //! latency ends when it is accepted and would go to its committee's mailbox.
 //!
 //! The number of runs is fixed, all of them count, and the cores are kept awake in both kinds ([`Awake`]). A

@@ -24,7 +24,7 @@ use crate::state::ranks::Rank;
 /// This is about a millisecond of work.
 const MAX_MESSAGES_PER_JOB: usize = 32;
 
-/// Validates and processes the gossip messages that are taken from the validation queues ([`ValidationQueues`]).
+/// Validates and processes the gossip messages that are taken from the [`ValidationQueues`].
 pub trait MessageHandler: Send + Sync + 'static {
     /// A gossip message together with its metadata.
     type Message: Send;
@@ -47,8 +47,7 @@ pub trait MessageHandler: Send + Sync + 'static {
     fn dropped(&self, message: Self::Message, bound: ReachedBound);
 }
 
-/// The gate is the set of priority queues in which incoming gossip messages wait for a thread to validate
-/// them.
+/// The priority queues in which incoming gossip messages wait for a thread to validate them.
 pub struct ValidationQueues<P: MessageHandler> {
     handler: Arc<P>,
     own: Arc<ValidationQueue<P>>,

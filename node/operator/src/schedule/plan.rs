@@ -198,11 +198,8 @@ pub(crate) fn plan_exits(
         );
         let epoch = inputs.rules.network.epoch_of(exit.slot);
         let message = VoluntaryExit { epoch, validator_index: validator.index };
-        let own_validators = HashMap::from([(validator.index, Arc::clone(own))]);
-        Some((
-            own.committee,
-            DutyPlan { exits: vec![(duty, message)], own: own_validators, ..DutyPlan::default() },
-        ))
+        let by_index = HashMap::from([(validator.index, Arc::clone(own))]);
+        Some((own.committee, DutyPlan { exits: vec![(duty, message)], own: by_index, ..DutyPlan::default() }))
     };
     exits.iter().map(|exit| (*exit, plan(exit))).collect()
 }

@@ -73,7 +73,7 @@ impl fmt::Display for UnusableShare {
     }
 }
 
-/// The detailed cause of a validator's [`ValidatorCondition`]: why this node does or does not perform its duties.
+/// The detailed cause of a [`ValidatorCondition`]: why this node does or does not perform its duties.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cause {
     /// The validator is active.
@@ -104,8 +104,7 @@ pub enum Cause {
 }
 
 impl Cause {
-    /// Returns the broad validator [`ValidatorCondition`] (ready, liquidated, exiting and so on) for this detailed
-    /// reason.
+    /// Returns the broad [`ValidatorCondition`] (ready, liquidated and so on) for this detailed reason.
     #[must_use]
     pub const fn condition(self) -> ValidatorCondition {
         match self {
@@ -248,8 +247,8 @@ pub(crate) fn own_conditions(
     all
 }
 
-/// The history of our validators' [`ValidatorCondition`]s: each validator's last one, the removed validators, and a
-/// count of changes to each condition.
+/// The history of our validators' [`ValidatorCondition`]s: each validator's last one, the removed
+/// validators, and a count of changes to each condition.
 #[derive(Debug, Default)]
 struct ConditionHistory {
     last: BTreeMap<PublicKeyBytes, AssignedValidator>,
@@ -267,8 +266,8 @@ impl ConditionHistory {
     }
 }
 
-/// Tracks the [`ValidatorCondition`] (ready, liquidated, exiting and so on) of each of our validators, including those
-/// removed since the node started.
+/// Tracks the [`ValidatorCondition`] (ready, liquidated, exiting and so on) of each of our validators,
+/// including those removed since the node started.
 ///
 /// **Bound**: one entry for each of our validators, plus [`REMOVED_KEPT`] removed ones.
 #[derive(Debug, Default)]

@@ -345,7 +345,7 @@ impl DutyFetcher {
         Ok(())
     }
 
-    /// Returns the [`ReuseRule`] rule: whether cached duties must have been fetched for exactly our
+    /// Returns the [`ReuseRule`]: whether cached duties must have been fetched for exactly our
     /// validators, or at least for them.
     fn coverage(&self) -> ReuseRule {
         ReuseRule::for_registry(&self.directory.load())

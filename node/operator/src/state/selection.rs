@@ -52,8 +52,8 @@ impl ValidatorSelection {
     }
 }
 
-/// A cache of the validators that match a [`ValidatorSelection`], updated incrementally from one validator set to the
-/// next.
+/// A cache of the validators that match a [`ValidatorSelection`], updated incrementally from one validator
+/// set to the next.
 #[derive(Default)]
 pub struct SelectedValidators {
     operator: Option<OperatorId>,

@@ -86,8 +86,7 @@ pub struct FailureStats {
     pub detail: String,
 }
 
-/// The results of a dry run: counts of duty outcomes, causes of failure and beacon node response
-/// times.
+/// The results of a dry run: counts of duty outcomes, causes of failure and beacon node response times.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct DryRunResults {
     /// The number of slots that have been simulated completely.
@@ -162,12 +161,8 @@ impl DryRunResults {
         let count = self.duties.entry((role, outcome)).or_default();
         *count = count.saturating_add(1);
         if let Err(Failure { reason, detail, .. }) = result {
-            let first = || FailureStats {
-                count: 0,
-                slot,
-                validator,
-                detail: printable(&detail, " ", MAX_DETAIL_CHARS),
-            };
+            let printable_detail = || printable(&detail, " ", MAX_DETAIL_CHARS);
+            let first = || FailureStats { count: 0, slot, validator, detail: printable_detail() };
             let cause = self.causes.entry((role, outcome, reason)).or_insert_with(first);
             cause.count = cause.count.saturating_add(1);
         }
