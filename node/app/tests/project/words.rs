@@ -6,20 +6,20 @@ use std::path::{Path, PathBuf};
 const CRATES: [&str; 4] = ["vault", "duty", "qbft", "operator"];
 
 /// Words that are not used any more, each with what to write instead.
-const RETIRED: [(&str, &str); 5] = [
+const RETIRED: [(&str, &str); 3] = [
     ("second copy", "duplicate instance"),
     ("patience", "timeout or max wait, with its unit"),
-    ("mark", "watermark"),
-    ("marks", "watermarks"),
     ("the reference", "the Go node, or ssv-spec"),
 ];
 
-/// Released names: the setting `second_copy` with the field that holds it, and a stored table.
-const RELEASED: [&str; 4] =
-    ["safety.second_copy", "`second_copy`", "pub second_copy: bool", "HistoryTable::Marks"];
+/// Released names: the setting `second_copy`, and the field that holds it.
+const RELEASED: [&str; 3] = ["safety.second_copy", "`second_copy`", "pub second_copy: bool"];
 
-/// "Mark" is retired as a noun only.
-const VERBS: [&str; 5] = ["mark_", "mark a ", "marks the ", "Marks the ", "Marks `"];
+/// "Mark" is retired as a noun only, which it is after one of these words. The "s" is that of "share's".
+const BEFORE_A_NOUN: [&str; 10] = ["a", "the", "its", "their", "s", "of", "no", "share", "let", "struct"];
+
+/// A renamed public item keeps its old name in a paragraph that starts with one of these.
+const ALIASES: [&str; 3] = ["/// Earlier name", "/// Deprecated alias", "renamed_methods!"];
 
 fn sources(directory: &Path) -> Vec<PathBuf> {
     let paths = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
@@ -38,8 +38,7 @@ fn faults(fault: impl Fn(&str, bool) -> Option<String>) -> Vec<String> {
         let text = fs::read_to_string(&file).unwrap();
         let mut is_alias = false;
         for (number, line) in (1..).zip(text.lines()) {
-            // A renamed public item keeps its old name in a paragraph that starts with this comment.
-            is_alias = line.contains("/// Earlier name") || (is_alias && !line.is_empty());
+            is_alias = ALIASES.iter().any(|start| line.contains(start)) || (is_alias && !line.is_empty());
             found.extend(fault(line, is_alias).map(|why| format!("{}:{number}: {why}", file.display())));
         }
     }
@@ -62,8 +61,11 @@ fn words(line: &str) -> String {
 }
 
 fn retired_word(line: &str) -> Option<String> {
-    let words =
-        words(&RELEASED.iter().chain(&VERBS).fold(line.to_owned(), |line, name| line.replace(name, "")));
+    let words = words(&RELEASED.iter().fold(line.to_owned(), |line, name| line.replace(name, "")));
+    let is_noun = |before| ["mark", "marks"].iter().any(|mark| words.contains(&format!(" {before} {mark} ")));
+    if BEFORE_A_NOUN.iter().any(is_noun) {
+        return Some("for \"mark\", write watermark".to_owned());
+    }
     let (word, better) = RETIRED.iter().find(|(word, _)| words.contains(&format!(" {word} ")))?;
     Some(format!("for \"{word}\", write {better}"))
 }
@@ -87,12 +89,22 @@ fn retired_words_stay_out_of_comments_and_names() {
 
 #[test]
 fn retired_words_are_found_in_every_spelling_but_not_inside_others() {
-    for line in ["struct SecondCopy;", "const VIEW_PATIENCE: u64 = 48;", "run(); // As in the reference."] {
+    for line in [
+        "struct SecondCopy;",
+        "const VIEW_PATIENCE: u64 = 48;",
+        "run(); // As in the reference.",
+        "struct ShareMarks;",
+        "// Raises the share's mark.",
+    ] {
         assert!(retired_word(line).is_some(), "{line}");
     }
-    for line in
-        ["let watermarks = 1;", "table(\"marks\")", "if safety.second_copy {", "state.mark_submitted(id)"]
-    {
+    for line in [
+        "let watermarks = 1;",
+        "table(\"marks\")",
+        "if safety.second_copy {",
+        "state.mark_submitted(id)",
+        "/// Marks a duty.",
+    ] {
         assert_eq!(retired_word(line), None, "{line}");
     }
 }
