@@ -99,7 +99,7 @@ impl Runner {
                 }
             }
             DutySpec::Aggregation(_) | DutySpec::AggregatorCommittee(_) => {
-                self.fetch_for_aggregators(fresh, out)
+                self.fetch_for_aggregators(fresh, out);
             }
             DutySpec::Contribution(_) => {
                 let all = self.pre_expected.distinct_ids();
