@@ -16,10 +16,19 @@ use crate::measure::percentile;
 const DST: &[u8] = b"BLS_SIG_BLS12381G2_XMD:SHA-256_SSWU_RO_POP_";
 const PAGE_BYTES: usize = 4_096;
 
+/// The time that work takes when nothing disturbs it: the 5th percentile of its samples.
+///
+/// A core that has just woken up, or that a neighbour shares, can slow most samples of a run. Their median
+/// would then be too long a yardstick, and a goal too easy.
+#[must_use]
+pub fn undisturbed(samples: &[f64]) -> f64 {
+    percentile(samples, 5)
+}
+
 /// Times BLS signatures made by `blst` directly, hashing and compression included.
 ///
 /// Samples should be spread over the measurement, since a virtual machine's speed drifts. Each signature is
-/// timed alone and the median counts, so one that another thread interrupts has no effect.
+/// timed alone, so one that another thread interrupts has no effect.
 pub struct SignatureTimer {
     key: SecretKey,
     samples_ms: Vec<f64>,
@@ -45,10 +54,10 @@ impl SignatureTimer {
         }
     }
 
-    /// The median time of a signature; not a number if there are no samples.
+    /// The [`undisturbed`] time of a signature; not a number if there are no samples.
     #[must_use]
-    pub fn median_ms(&self) -> f64 {
-        percentile(&self.samples_ms, 50)
+    pub fn time_ms(&self) -> f64 {
+        undisturbed(&self.samples_ms)
     }
 }
 
@@ -123,9 +132,16 @@ mod tests {
     #[test]
     fn a_signature_has_no_time_before_the_first_sample() {
         let mut timer = SignatureTimer::new().unwrap();
-        assert!(timer.median_ms().is_nan());
+        assert!(timer.time_ms().is_nan());
         timer.sample(3);
-        assert!(timer.median_ms() > 0.0);
+        assert!(timer.time_ms() > 0.0);
+    }
+
+    #[test]
+    fn a_run_that_is_mostly_disturbed_does_not_lengthen_a_signature() {
+        let mut timer = SignatureTimer::new().unwrap();
+        timer.samples_ms = [[0.52; 90].as_slice(), &[0.41; 10]].concat();
+        assert_eq!(timer.time_ms(), 0.41);
     }
 
     #[test]

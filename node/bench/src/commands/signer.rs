@@ -207,9 +207,9 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
             unix - local,
             tls - local,
             disk.contention_ms(),
-            signature.median_ms()
+            signature.time_ms()
         )?;
-        worst = worst.max((unix.max(tls) - local - disk.contention_ms()) / signature.median_ms());
+        worst = worst.max((unix.max(tls) - local - disk.contention_ms()) / signature.time_ms());
     }
     Ok(Verdict::of(goals::SIGNER_DELAY.judge(worst), []))
 }

@@ -114,7 +114,7 @@ pub async fn run(folder: &Path, out: &mut impl Write) -> Result<Vec<Judged>> {
         added = added.max(memory[1].median - memory[0].median);
         slowest = starts.iter().flatten().map(|start| start.answer_millis).fold(slowest, f64::max);
     }
-    let signature_ms = signature.median_ms();
+    let signature_ms = signature.time_ms();
     writeln!(out, "a signature takes {signature_ms:.3} ms")?;
     let ratios = [goals::AGED_START, goals::AGED_START_KILLED]
         .into_iter()

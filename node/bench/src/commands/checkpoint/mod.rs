@@ -73,7 +73,7 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
     let Measured { seconds, peak_mib, differs } =
         tokio::runtime::Runtime::new()?.block_on(measure(cluster, history, out))?;
     signature.sample(2_000);
-    let signature_ms = signature.median_ms();
+    let signature_ms = signature.time_ms();
     writeln!(out, "{seconds:.0} s without the wait; a signature takes {signature_ms:.3} ms")?;
     if count != VALIDATORS && !differs {
         return Ok(Verdict::no_goal(format!(

@@ -126,7 +126,7 @@ async fn measure(cluster: Cluster, out: &mut impl Write) -> Result<Verdict> {
     for path in PAGE {
         page += ask(&client, asked, path).await?.bytes;
     }
-    let signature_ms = signature.median_ms();
+    let signature_ms = signature.time_ms();
     writeln!(out, "\nthe page loads {page} bytes; a signature takes {signature_ms:.3} ms\n")?;
     let surplus_mib = || anyhow::Ok((number(asked.memory_kib()?) - number(idle.memory_kib()?)) / 1_024.0);
     let surplus_before = surplus_mib()?;

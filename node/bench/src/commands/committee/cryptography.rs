@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use bench::load::Load;
+use bench::yardstick::undisturbed;
 use crypto::bls::FastArithmetic;
 use crypto::rsa::OperatorPrivateKey;
 use types::SsvFork;
@@ -15,31 +16,30 @@ use types::SsvFork;
 const OWN_OF_A_VOTE: u32 = 4;
 /// The other operators, each of whose messages is verified once.
 const OTHERS: u32 = 3;
-/// Repetitions, of which the median counts.
-const RUNS: usize = 5;
+/// Repetitions of each part of a slot's work.
+const RUNS: usize = 40;
 
-fn median(mut work: impl FnMut() -> Result<()>) -> Result<Duration> {
-    let mut times = Vec::new();
-    for _ in 0..RUNS {
+/// The [`undisturbed`] time of `work`.
+fn time(runs: usize, mut work: impl FnMut() -> Result<()>) -> Result<Duration> {
+    let mut seconds = Vec::new();
+    for _ in 0..runs {
         let start = Instant::now();
         work()?;
-        times.push(start.elapsed());
+        seconds.push(start.elapsed().as_secs_f64());
     }
-    times.sort_unstable();
-    Ok(times.get(RUNS / 2).copied().unwrap_or_default())
+    Ok(Duration::try_from_secs_f64(undisturbed(&seconds))?)
 }
 
 /// Of one RSA signature, hashing aside.
 pub fn of_an_rsa_check() -> Result<Duration> {
-    const CHECKS: u32 = 5_000;
+    // Some seconds, to outlast a neighbour's burst of work.
+    const CHECKS: usize = 200_000;
     let (key, digest) = (OperatorPrivateKey::generate()?, [7; 32]);
     let signature = key.sign_digest(&digest)?;
-    let all = median(|| {
-        let holds = (0..CHECKS).all(|_| key.public_key().verify_digest(&digest, &signature));
-        ensure!(holds, "a signature does not verify");
+    time(CHECKS, || {
+        ensure!(key.public_key().verify_digest(&digest, &signature), "a signature does not verify");
         Ok(())
-    })?;
-    Ok(all / CHECKS)
+    })
 }
 
 /// Of a slot in which so many validators attest, in so many committees of four, each with a selection proof
@@ -48,15 +48,15 @@ pub fn of_an_rsa_check() -> Result<Duration> {
 pub fn of_a_slot(attesters: u32, committees: u32, fork: SsvFork) -> Result<Duration> {
     let mut load = Load::new(&[1, 2, 3], attesters.max(1))?;
     let fast = FastArithmetic::self_test(&mut rand::rng())?;
-    let signed = median(|| {
+    let signed = time(RUNS, || {
         ensure!(!load.sign(fast).is_empty(), "nothing was signed");
         Ok(())
     })?;
-    let recombined = median(|| load.reconstruct())?;
+    let recombined = time(RUNS, || load.reconstruct())?;
     let key = OperatorPrivateKey::generate()?;
     let signature = key.sign(b"a message")?;
-    let rsa_sign = median(|| Ok(key.sign(b"a message").map(drop)?))?;
-    let rsa_verify = median(|| {
+    let rsa_sign = time(RUNS, || Ok(key.sign(b"a message").map(drop)?))?;
+    let rsa_verify = time(RUNS, || {
         ensure!(key.public_key().verify(b"a message", &signature), "a signature does not verify");
         Ok(())
     })?;

@@ -175,7 +175,7 @@ async fn watch(world: &World, nodes: &[Node], first: Slot, slots: u64) -> Result
         sent: Figure::of(sent.collect::<Result<_>>()?),
         delay: Figure::of(delays),
         silent: silent.sum(),
-        signature_ms: signature.median_ms(),
+        signature_ms: signature.time_ms(),
         cryptography_ms: f64::NAN,
     })
 }
