@@ -3,6 +3,7 @@ import { ALL_DUTIES, CEREMONY, MOVED, POOL, PUBLIC_TIMEOUTS, STATUSES } from "..
 import { faketimeLibrary } from "../network/faketime.mjs";
 import { needsGeth } from "../network/geth/client.mjs";
 import { startRelay } from "../network/relay-process.mjs";
+import { ARM64, arm64Program, runArm64 } from "./arm64/run.mjs";
 import { needsBadDays, runBadDays } from "./bad-days/run.mjs";
 import { lostSlots, planOf, readSchedule } from "./bad-days/schedule.mjs";
 import { BEST_BLOCK, SPARE, runBestBlock } from "./best-block/run.mjs";
@@ -185,5 +186,6 @@ export const SCENARIOS = {
   "go-and-back": { ...amongGoNodes("go-and-back", 0), run: (net) => runGoAndBack(net, startGoNode), tools: ["listener"], isOnRequest: true, budgetSeconds: 600 },
   trial: { ...(process.env.CAPSTAN_GO_NODE ? amongGoNodes("trial", 2) : { plan: TRIAL }), run: runTrial, isOnRequest: true },
   "ssv-dkg": { plan: SSV_DKG, needs: needsSsvDkg, start: startServers, run: runSsvDkg, isIsolated: true, isOnRequest: true, budgetSeconds: 300 },
+  arm64: { plan: ARM64, needs: arm64Program, run: runArm64, secondsPerSlot: 12, isOnRequest: true, isOpenEnded: true },
   slow: { plan: { ...settled("slow", { fulu: 0, boole: 1 }), timeouts: PUBLIC_TIMEOUTS }, run: runSlow, secondsPerSlot: 12, isOnRequest: true, isOpenEnded: true },
 };

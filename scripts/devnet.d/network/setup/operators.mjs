@@ -139,17 +139,17 @@ export function changeConfiguration(layout, operator, change) {
 export const operatorName = (operator) => `operator-${operator}`;
 
 /**
- * `env` is for what lies to a process from outside, such as a wrong clock.
+ * `env` is for what lies to a process from outside, such as a wrong clock. `emulator` runs a program of another processor.
  * @param {Layout} layout
  * @param {Processes} processes
  * @param {string} binary
  * @param {number} operator
- * @param {{ env?: Record<string, string> }} [options]
+ * @param {{ env?: Record<string, string>, emulator?: string }} [options]
  */
-export function startOperator(layout, processes, binary, operator, { env } = {}) {
+export function startOperator(layout, processes, binary, operator, { env, emulator } = {}) {
   return processes.start(operatorName(operator), {
-    command: binary,
-    args: ["run", "--config", "capstan.toml"],
+    command: emulator ?? binary,
+    args: [...(emulator ? [binary] : []), "run", "--config", "capstan.toml"],
     cwd: layout.operatorDir(operator),
     env,
   });
