@@ -1,5 +1,6 @@
 // What "everything" is. Scenarios and benchmarks are read from where they are defined, so that a new one is not forgotten.
 import { existsSync, readFileSync } from "node:fs";
+import { homedir } from "node:os";
 import path from "node:path";
 import { needsChartTools } from "../chart.d/needs.mjs";
 import { Layout, repository } from "../devnet.d/lib/layout.mjs";
@@ -25,6 +26,7 @@ const BASE_PORT = 20000;
 
 const WITH_GETH = ["scripts/setup", "--geth"];
 const WITH_BROWSER = ["scripts/setup", "--browser"];
+const WITH_ARM64 = ["scripts/setup", "--arm64"];
 const WITH_GO = ["scripts/setup", "--go"];
 /** @type {Record<string, string[] | undefined>} */
 const SETUPS = { geth: WITH_GETH, large: WITH_GETH, income: WITH_GETH, prysm: WITH_GETH, "rewards-cost": WITH_GETH, "go-peers": WITH_GO, monitoring: WITH_BROWSER, causes: WITH_BROWSER };
@@ -67,6 +69,12 @@ function needsVectors() {
   if (!places.some((place) => existsSync(path.resolve(repository, place)))) throw new Error(`there are no reference vectors in ${places[0]}: scripts/vectors fetches them`);
 }
 
+/** The step tests the build, not the advisories, so any copy of them will do. */
+function needsAdvisories() {
+  const directory = path.join(process.env.CARGO_HOME || path.join(homedir(), ".cargo"), "advisory-dbs");
+  if (!existsSync(directory)) throw new Error("there are no security advisories: cargo install --locked cargo-deny, then cargo deny fetch");
+}
+
 function needsAvx2() {
   if (!/\bavx2\b/.test(readFileSync("/proc/cpuinfo", "utf8"))) throw new Error("it takes a processor with AVX2");
 }
@@ -101,13 +109,15 @@ export async function allSteps(dir) {
     check("check"),
     // One step, as they have one deadline.
     { ...check("all-duties", "--all-duties"), needs: () => Promise.all(standing.map(([, scenario]) => scenario.needs?.())) },
-    ...scenarios.filter(([name, scenario]) => scenario.isOnRequest && name !== "slow").map(([name, scenario]) => ({
+    ...scenarios.filter(([name, scenario]) => scenario.isOnRequest && !["arm64", "slow"].includes(name)).map(([name, scenario]) => ({
       ...check(`part-${name}`, name),
       group: "part",
       setup: SETUPS[name],
       needs: scenario.needs,
     })),
     check("slow", "slow"),
+    { ...check("arm64"), command: ["scripts/arm64", "--dir", folderOf("arm64"), "--base-port", String(BASE_PORT)], setup: WITH_ARM64, needs: needsVectors },
+    { name: "release", command: ["node", "scripts/release.d/twice.mjs", "--offline"], setup: WITH_ARM64, needs: needsAdvisories },
     { name: "netns", command: ["scripts/netns", "--dir", folderOf("netns")], needs: needsNamespaces, cleanUp: (pid) => new Namespaces(pid).remove() },
     { name: "chart", command: ["scripts/chart", "--dir", folderOf("chart")], needs: () => needsChartTools() },
     { name: "properties", command: ["scripts/properties"] },

@@ -22,7 +22,8 @@ test("every benchmark that the program has is a step", () => {
 });
 
 test("the standing scenarios run together, under their deadline, and each other scenario alone", () => {
-  const onRequest = Object.keys(SCENARIOS).filter((name) => SCENARIOS[name].isOnRequest);
+  // scripts/arm64 builds the program for its scenario, and runs that.
+  const onRequest = Object.keys(SCENARIOS).filter((name) => SCENARIOS[name].isOnRequest && name !== "arm64");
   const expected = ["", " --all-duties", ...onRequest.map((name) => ` ${name}`)];
   assert.deepEqual(commands.filter((command) => command.startsWith("scripts/devnet")), expected.map((options) => `scripts/devnet check${options}`));
 });
@@ -33,7 +34,7 @@ test("the simulator runs as for its published results", () => {
 });
 
 test("what is too slow for CI runs here", () => {
-  for (const command of ["scripts/test --full", "scripts/fuzz", "scripts/fuzz-go 60", "scripts/simulate --defects", "scripts/properties", "scripts/models", "scripts/mutants", "scripts/constant-time"]) assert.ok(commands.includes(command), command);
+  for (const command of ["scripts/test --full", "scripts/fuzz", "scripts/fuzz-go 60", "scripts/simulate --defects", "scripts/properties", "scripts/models", "scripts/mutants", "scripts/constant-time", "scripts/arm64", "node scripts/release.d/twice.mjs --offline"]) assert.ok(commands.includes(command), command);
 });
 
 test("no two steps have one name", () => {
