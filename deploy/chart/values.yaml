@@ -1,4 +1,4 @@
-# KUBERNETES.md in the handbook explains these. No secret belongs here: see `secrets`.
+# KUBERNETES.md and HELM-VALUES.md in the manual explain these. No secret belongs here: see `secrets`.
 
 # node, observer, standby or signer.
 form: node
@@ -6,6 +6,13 @@ form: node
 name: ""
 # The pods keep their volumes and run nothing, for commands that need a stopped node.
 maintenance: false
+
+# [IPv6], or both with the cluster's first family first. When empty: IPv4, or what config.p2p listens on.
+ipFamilies: []
+# How the scheduler keeps an operator single. kubernetes.io/hostname is for clusters that allow no other key, and guards a group less.
+antiAffinityTopology: kubernetes.io/os
+# Leave user and groups to the cluster: true, false, or auto for true on OpenShift unless you have set runAsUser.
+assignedUser: auto
 
 image:
   # Where you pushed the image that scripts/package makes, with a tag or a digest.
@@ -34,14 +41,20 @@ secrets:
   etcdTls: ""
   # tls.crt and tls.key, for key ceremonies.
   dkgTls: ""
+  # tls.crt and tls.key: the API speaks HTTPS.
+  apiTls: ""
+  # token: the API demands it.
+  apiToken: ""
   # Settings as variables, such as CAPSTAN__EXECUTION__URLS with an access key. They win over `config`.
   settings: ""
-  # Any files; they appear in /run/secrets/capstan. For the API's token and for subscribers.
+  # Any files; they appear in /run/secrets/capstan. For subscribers and the headers of traces.
   files: ""
 
 p2p:
   # How peers reach the TCP and the UDP port: NodePort, LoadBalancer, hostPort, hostNetwork or none.
   expose: NodePort
+  # The cluster's --service-node-port-range.
+  nodePortRange: [30000, 32767]
   # Of the Service. A load balancer belongs to one pod, and $(POD_NAME) stands for it.
   annotations: {}
   loadBalancerClass: ""
@@ -49,7 +62,7 @@ p2p:
   loadBalancerIPs: []
 
 api:
-  # Who may use the API, which has no password, as `from` of a NetworkPolicy. When empty, it listens inside the pod alone.
+  # Who may use the API, as `from` of a NetworkPolicy. When empty, it listens inside the pod alone.
   from: []
 
 standby:
@@ -72,7 +85,7 @@ drain:
 # Kubernetes allows no change of these after the installation.
 storage:
   size: 10Gi
-  # The cluster's default when empty. It must be a block device or a local disk, not NFS.
+  # The cluster's default when empty, none when "-". It must be a block device or a local disk, not NFS.
   className: ""
   # Or ReadWriteOncePod, if the driver has it.
   accessMode: ReadWriteOnce
@@ -107,6 +120,9 @@ env: []
 podLabels: {}
 podAnnotations: {}
 priorityClassName: ""
+serviceAccountName: ""
+dnsConfig: {}
+hostAliases: []
 nodeSelector: {}
 tolerations: []
 topologySpreadConstraints: []

@@ -7,9 +7,10 @@ import { repository } from "../devnet.d/lib/layout.mjs";
 import { examples } from "../devnet.d/lib/report.mjs";
 import { CHART, FORMS } from "./helm.mjs";
 /** @import { Report } from "../devnet.d/lib/report.mjs" */
-/** @import { Helm } from "./helm.mjs" */
+/** @import { Helm, Values } from "./helm.mjs" */
 
 const ANYONE = [{ podSelector: {} }];
+const BY_HOST = { antiAffinityTopology: "kubernetes.io/hostname" };
 
 /**
  * A form, a mistake in its values, and what the refusal must say.
@@ -56,6 +57,48 @@ const MISTAKES = [
   ["signer", { signer: { from: [] } }, "signer.from"],
   ["signer", { config: { beacon: { urls: ["http://beacon.example"] } } }, "a signer has no beacon"],
   ["signer", { monitoring: { podMonitor: true } }, "no metrics"],
+  ["node", { config: { proposals: { graffiti: false } } }, "config.proposals.graffiti has a text"],
+  ["node", { config: { operator: { serve_last: ["0xab", 0xdead] } } }, "config.operator.serve_last has a text"],
+  ["node", { config: { proposals: { builders: [{ url: "https://builder.example", auth_data: 0x1234 }] } } }, "put it in quotes"],
+  ["node", { config: { p2p: { bootnodes: [null] } } }, "empty entry"],
+  ["node", { config: { safety: { doppleganger: true } } }, "not a known setting"],
+  ["node", { config: { beacon: { urls: ["http://$(HOST_IP):5052"] } } }, "nothing expands"],
+  ["node", { config: { p2p: { external_address: "$HOST_IP" } } }, "nothing expands"],
+  ["node", { config: { beacon: { urls: ["https://ann:se/cret@beacon.example"] } } }, "no place for secrets"],
+  ["node", { config: { metrics: { listen: "127.0.0.1" } } }, "probes"],
+  ["node", { api: { from: [{ podSelector: { app: "dashboard" } }] } }, "matchLabels"],
+  ["node", { env: [{ name: "CAPSTAN__P2P__UPNP", value: false }] }, "string"],
+  ["node", { resources: { limits: { memory: "3000m" } } }, "Mi or Gi"],
+  ["node", { image: { repository: "registry.example/capstan:1" } }, "image.repository has"],
+  ["node", { ...BY_HOST, affinity: { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [{}] } } }, "a preferred one"],
+];
+
+/**
+ * A kind of cluster, its values, what the manifests must have (on one line), what they must not, and Helm's options.
+ * @type {[string, Values, RegExp[], RegExp, ...string[]][]}
+ */
+const CLUSTERS = [
+  ["IPv4, with any domain", FORMS.node, [/enableServiceLinks: false/, /runAsUser: 10001/, /--halt-file=/], /::|ipFamil|cluster\.local/],
+  ["IPv6 by p2p.listen", [...FORMS.node, { api: { from: ANYONE }, config: { p2p: { listen: "::" } } }], [/\[metrics] listen = "::"/], /0\.0\.0\.0/],
+  ["IPv6 only", [...FORMS.node, { ipFamilies: ["IPv6"] }], [/\[p2p] listen = "::"/, /SingleStack type: NodePort/], /0\.0\.0\.0/],
+  ["IPv6 only, a signer", [...FORMS.signer, { ipFamilies: ["IPv6"] }], [/--listen=\[::]:16100/], /0\.0\.0\.0/],
+  ["dual-stack", [...FORMS.node, { ipFamilies: ["IPv6", "IPv4"] }], [/\[p2p] listen_ipv6 = "::"/, /RequireDualStack type: NodePort/], /0\.0\.0\.0/],
+  ["anti-affinity by host only", [...FORMS.node, BY_HOST], [/podAffinity: (required.*?hostname) podAntiAffinity: \1/], /topologyKey: \S+os /],
+  ["the same for a group", [...FORMS.standby, BY_HOST], [/podAntiAffinity/], /topologyKey: \S+os |podAffinity/],
+  ["OpenShift", FORMS.node, [/runAsNonRoot: true/], /10001/, "--api-versions=security.openshift.io/v1"],
+  ["other NodePorts", [...FORMS.node, { p2p: { nodePortRange: [9000, 9999] }, config: { p2p: { tcp_port: 9001, external_udp_port: 9002 } } }], [/nodePort: 9001.*nodePort: 9002/], /nodePort: 3/],
+  [
+    "a private registry, its own resolver, and volumes without a class",
+    [...FORMS.node, { image: { repository: "registry.example:5000/capstan", pullSecrets: ["a", { name: "b" }] }, dnsConfig: { searches: ["lan"] }, storage: { className: "-" } }],
+    [/- name: "a" - name: "b"/, /dnsConfig/, /storageClassName: ""/],
+    /map\[/,
+  ],
+  [
+    "an API with token and TLS, and a CA file",
+    [...FORMS.node, "monitoring.yaml", { secrets: { apiTls: "a", apiToken: "b" }, files: { "ca.pem": "" }, config: { ca_file: "ca.pem" } }],
+    [/ca_file = "ca.pem" \[api]/, /require_token = true/, /"api\/token".*path: api\/token/, /"api\/tls.key".*path: api\/tls.key/],
+    /port: api|api\/ca.crt/,
+  ],
 ];
 
 /**
@@ -77,6 +120,12 @@ export async function checkTemplates(helm, report) {
     if (!said.includes(words)) missed.push(JSON.stringify(mistake));
   }
   report.check("mistakes are refused with cause or remedy", missed.length === 0, `${MISTAKES.length - missed.length} of ${MISTAKES.length}${examples(missed)}`);
+
+  for (const [cluster, values, wanted, unwanted, ...options] of CLUSTERS) {
+    const rendered = (await helm.template(values, ...options).catch(messageOf)).replace(/\s+/g, " ");
+    const faults = [...wanted.filter((one) => !one.test(rendered)).map((one) => `lacks ${one}`), ...(unwanted.exec(rendered) ?? [])];
+    report.check(`renders for ${cluster}`, rendered.includes("kind: StatefulSet") && faults.length === 0, faults.join(", ") || "as expected");
+  }
 
   // The UDP port is a router's, which forwards it to the NodePort.
   const p2p = { tcp_port: 13001, external_tcp_port: 31001, external_udp_port: 12001, external_address: "203.0.113.7" };

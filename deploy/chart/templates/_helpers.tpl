@@ -35,15 +35,40 @@ labels:
 {{- end }}
 {{- end }}
 
-{{/* The node's configuration: `config` over the chart's defaults, and the paths of what is mounted. */}}
+{{/* Where servers listen. Unlike that for peers, a server on :: takes IPv4 too. */}}
+{{- define "capstan.anyAddress" -}}
+{{- $p2p := .Values.config.p2p | default dict }}
+{{- if or (has "IPv6" (.Values.ipFamilies | default list)) $p2p.listen_ipv6 (contains ":" (toString $p2p.listen)) }}::{{ else }}0.0.0.0{{ end }}
+{{- end }}
+
+{{/* For the spec of a Service. Its first family cannot be changed, so none is named unasked. */}}
+{{- define "capstan.families" -}}
+{{- if .Values.ipFamilies }}
+  ipFamilies: {{ toJson .Values.ipFamilies }}
+  ipFamilyPolicy: {{ eq (len .Values.ipFamilies) 2 | ternary "RequireDualStack" "SingleStack" }}
+{{- else if eq (include "capstan.anyAddress" .) "::" }}
+  ipFamilyPolicy: PreferDualStack
+{{- end }}
+{{- end }}
+
+{{/* With a default of its own, since `--reuse-values` brings none for values that are newer than the release. */}}
+{{- define "capstan.nodePorts" -}}
+{{ .Values.p2p.nodePortRange | default (list 30000 32767) | toJson }}
+{{- end }}
+
+{{/* The sections of the node's configuration: `config` over the chart's defaults, and the paths of what is mounted. */}}
 {{- define "capstan.config" -}}
 {{- $isNodePort := eq .Values.p2p.expose "NodePort" }}
+{{- $any := include "capstan.anyAddress" . }}
 {{- $config := dict
   "p2p" (dict "tcp_port" ($isNodePort | ternary 30013 13001) "udp_port" ($isNodePort | ternary 30012 12001))
   "api" (dict "port" 16000)
-  "metrics" (dict "listen" "0.0.0.0" "port" 15000) }}
+  "metrics" (dict "listen" $any "port" 15000) }}
+{{- if has "IPv6" (.Values.ipFamilies | default list) }}
+{{- $_ := set $config.p2p (has "IPv4" .Values.ipFamilies | ternary "listen_ipv6" "listen") "::" }}
+{{- end }}
 {{- if .Values.api.from }}
-{{- $_ := set $config.api "listen" "0.0.0.0" }}
+{{- $_ := set $config.api "listen" $any }}
 {{- else }}
 {{- $_ := set $config.api "allowed_hosts" (list "localhost") }}
 {{- end }}
@@ -58,9 +83,15 @@ labels:
 {{- $_ := set $config "standby" (dict "ca_file" "etcd/ca.crt" "cert_file" "etcd/tls.crt" "key_file" "etcd/tls.key") }}
 {{- end }}
 {{- if $secrets.dkgTls }}
-{{- $_ := set $config "dkg" (dict "port" ($isNodePort | ternary 30030 3030) "tls_cert_file" "dkg/tls.crt" "tls_key_file" "dkg/tls.key" "results_dir" "/var/lib/capstan/ceremonies") }}
+{{- $_ := set $config "dkg" (dict "listen" $any "port" ($isNodePort | ternary 30030 3030) "tls_cert_file" "dkg/tls.crt" "tls_key_file" "dkg/tls.key" "results_dir" "/var/lib/capstan/ceremonies") }}
 {{- end }}
-{{- range $section, $settings := .Values.config }}
+{{- if $secrets.apiTls }}
+{{- $_ := merge $config.api (dict "tls_cert_file" "api/tls.crt" "tls_key_file" "api/tls.key") }}
+{{- end }}
+{{- if $secrets.apiToken }}
+{{- $_ := merge $config.api (dict "token_file" "api/token" "require_token" true) }}
+{{- end }}
+{{- range $section, $settings := omit .Values.config "ca_file" }}
 {{- $merged := get $config $section | default dict }}
 {{- range $key, $value := $settings }}
 {{- if not (kindIs "invalid" $value) }}
@@ -85,6 +116,8 @@ labels:
 {{- $parts = append $parts (include "capstan.toml" .) }}
 {{- end }}
 {{- printf "[%s]" (join ", " $parts) }}
+{{- else if kindIs "invalid" . }}
+{{- fail "config has an empty entry in a list: remove it, or put it in quotes" }}
 {{- else if and (kindIs "float64" .) (ge (float64 .) 9007199254740992.0) }}
 {{- fail (printf "config has a number of about %.0f, which Helm has rounded: put it in quotes" .) }}
 {{- else }}
@@ -99,6 +132,9 @@ labels:
 {{- $config := include "capstan.config" . | fromJson }}
 {{- $_ := set $config "p2p" (omit $config.p2p "external_address" "external_address_ipv6") }}
 {{- $lines := list }}
+{{- with .Values.config.ca_file }}
+{{- $lines = append $lines (printf "ca_file = %s" (toRawJson .)) }}
+{{- end }}
 {{- range $section, $settings := $config }}
 {{- $lines = append $lines (printf "[%s]" $section) }}
 {{- range $key, $value := $settings }}
@@ -114,10 +150,11 @@ labels:
 {{/* The ports that strangers use: `port` in the pod, `outer` in front of it. An external port that can be no NodePort is a router's. */}}
 {{- define "capstan.publicPorts" -}}
 {{- $config := include "capstan.config" . | fromJson }}
+{{- $range := include "capstan.nodePorts" . | fromJsonArray }}
 {{- range $protocol := list "tcp" "udp" }}
 {{- $port := get $config.p2p (print $protocol "_port") | int }}
 {{- $told := get $config.p2p (print "external_" $protocol "_port") | int }}
-{{- $isNodePort := and (eq $.Values.p2p.expose "NodePort") (ge $told 30000) (le $told 32767) }}
+{{- $isNodePort := and (eq $.Values.p2p.expose "NodePort") (ge $told (first $range | int)) (le $told (last $range | int)) }}
 - { name: p2p-{{ $protocol }}, protocol: {{ upper $protocol }}, port: {{ $port }}, outer: {{ $isNodePort | ternary $told $port }} }
 {{- end }}
 {{- if .Values.secrets.dkgTls }}

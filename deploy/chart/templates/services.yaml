@@ -7,6 +7,7 @@ kind: Service
 metadata:
   {{- include "capstan.metadata" (list . "-pods") | nindent 2 }}
 spec:
+  {{- include "capstan.families" $ }}
   clusterIP: None
   publishNotReadyAddresses: true
   selector:
@@ -23,6 +24,7 @@ kind: Service
 metadata:
   {{- include "capstan.metadata" (list . "") | nindent 2 }}
 spec:
+  {{- include "capstan.families" $ }}
   publishNotReadyAddresses: true
   selector:
     {{- include "capstan.selector" . | nindent 4 }}
@@ -50,6 +52,7 @@ metadata:
     {{- toYaml . | replace "$(POD_NAME)" $pod | nindent 4 }}
   {{- end }}
 spec:
+  {{- include "capstan.families" $ }}
   type: {{ $p2p.expose }}
   # Peers are scored and limited by their addresses, which this keeps.
   externalTrafficPolicy: Local

@@ -19,6 +19,13 @@
   (dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" $same)) }}
 {{- end }}
 {{- $affinity := deepCopy .Values.affinity }}
+{{- if eq (toString .Values.antiAffinityTopology) "kubernetes.io/hostname" }}
+{{- $apart = list (dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" $same)) }}
+{{- if ne $form "standby" }}
+{{- /* A second pod must then be on the first one's machine, and must not. The scheduler exempts the first from an affinity to itself. */}}
+{{- $_ := set $affinity "podAffinity" (set ($affinity.podAffinity | default dict) "requiredDuringSchedulingIgnoredDuringExecution" $apart) }}
+{{- end }}
+{{- end }}
 {{- $anti := $affinity.podAntiAffinity | default dict }}
 {{- $_ := set $anti "requiredDuringSchedulingIgnoredDuringExecution" (concat $apart ($anti.requiredDuringSchedulingIgnoredDuringExecution | default list)) }}
 {{- $_ := set $affinity "podAntiAffinity" $anti -}}
@@ -56,12 +63,17 @@ spec:
       dnsPolicy: ClusterFirstWithHostNet
       {{- end }}
       securityContext:
-        {{- toYaml .Values.podSecurityContext | nindent 8 }}
+        {{- $context := .Values.podSecurityContext | default dict }}
+        {{- $assigned := toString .Values.assignedUser }}
+        {{- if or (eq $assigned "true") (and (eq $assigned "auto") (.Capabilities.APIVersions.Has "security.openshift.io/v1") (eq (int $context.runAsUser) 10001)) }}
+        {{- $context = omit $context "runAsUser" "runAsGroup" "fsGroup" }}
+        {{- end }}
+        {{- toYaml $context | nindent 8 }}
       affinity:
         {{- toYaml $affinity | nindent 8 }}
       nodeSelector:
         {{- merge (dict "kubernetes.io/os" "linux") .Values.nodeSelector | toYaml | nindent 8 }}
-      {{- range $key, $value := pick .Values "priorityClassName" "tolerations" "topologySpreadConstraints" }}
+      {{- range $key, $value := pick .Values "priorityClassName" "serviceAccountName" "dnsConfig" "hostAliases" "tolerations" "topologySpreadConstraints" }}
       {{- if $value }}
       {{ $key }}: {{ toJson $value }}
       {{- end }}
@@ -69,7 +81,7 @@ spec:
       {{- with .Values.image.pullSecrets }}
       imagePullSecrets:
         {{- range . }}
-        - name: {{ quote . }}
+        - name: {{ if kindIs "map" . }}{{ quote .name }}{{ else }}{{ quote . }}{{ end }}
         {{- end }}
       {{- end }}
       containers:
@@ -89,7 +101,7 @@ spec:
             - --data-dir=/var/lib/capstan
             - --key=operator.json
             - --password-file=operator.pass
-            - --listen=0.0.0.0:16100
+            - --listen={{ include "capstan.anyAddress" . | replace "::" "[::]" }}:16100
             - --tls-ca=signer/ca.crt
             - --tls-cert=signer/tls.crt
             - --tls-key=signer/tls.key
@@ -185,12 +197,17 @@ spec:
                   name: {{ quote . }}
                   items: [{ key: operator.json, path: operator.json }, { key: operator.pass, path: operator.pass }]
               {{- end }}
-              {{- range $folder := list "signer" "etcd" "dkg" }}
+              {{- with $secrets.apiToken }}
+              - secret:
+                  name: {{ quote . }}
+                  items: [{ key: token, path: api/token }]
+              {{- end }}
+              {{- range $folder := list "signer" "etcd" "dkg" "api" }}
               {{- with get $secrets (print $folder "Tls") }}
               - secret:
                   name: {{ quote . }}
                   items:
-                    {{- range without (list "ca.crt" "tls.crt" "tls.key") (eq $folder "dkg" | ternary "ca.crt" "") }}
+                    {{- range without (list "ca.crt" "tls.crt" "tls.key") (has $folder (list "dkg" "api") | ternary "ca.crt" "") }}
                     - { key: {{ . }}, path: {{ $folder }}/{{ . }} }
                     {{- end }}
               {{- end }}
@@ -212,7 +229,7 @@ spec:
       spec:
         accessModes: [{{ .Values.storage.accessMode }}]
         {{- with .Values.storage.className }}
-        storageClassName: {{ quote . }}
+        storageClassName: {{ eq . "-" | ternary "" . | quote }}
         {{- end }}
         resources:
           requests: { storage: {{ quote .Values.storage.size }} }
