@@ -22,7 +22,7 @@ use staking::ChainError;
 use store::StoreError;
 use types::RulesError;
 use vault::interchange::ImportError;
-use vault::{ArmError, HistoryError};
+use vault::{HistoryError, LoadError};
 
 /// The code a process ends with.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -69,7 +69,7 @@ fn class(cause: &(dyn Error + 'static)) -> Option<Exit> {
         by(cause, |_: &Decision| Some(Exit::Decide)),
         by(cause, |_: &beacon::ChainError| Some(Exit::Decide)),
         by(cause, |error: &StoreError| decision(error.operator_must_decide())),
-        by(cause, |error: &HistoryError| decision(error.operator_must_decide())),
+        by(cause, |error: &HistoryError| decision(error.needs_manual_action())),
         by(cause, |error: &ChainError| decision(error.needs_decision())),
         by(cause, |error: &files::FileError| {
             matches!(error, files::FileError::Unusable(_)).then_some(Exit::Usage)
@@ -125,7 +125,7 @@ fn of_registry(error: &RegistryError) -> Option<Exit> {
     }
     // The vault's failure comes in a box, since the registry does not know the vault.
     if let RegistryError::Arm(failure) = error
-        && let Some(ArmError::History(error)) = failure.downcast_ref()
+        && let Some(LoadError::History(error)) = failure.downcast_ref()
     {
         return class(error);
     }
@@ -189,13 +189,13 @@ mod tests {
         let damaged =
             || store::StoreError::Damaged { file: store::DatabaseFile::History, detail: "x".into() };
         let history = HistoryError::Store(damaged());
-        let arm = RegistryError::Arm(Box::new(ArmError::History(history)));
+        let arm = RegistryError::Arm(Box::new(LoadError::History(history)));
         assert_eq!(Exit::of(&anyhow::Error::from(arm)), Exit::Decide);
         let log = operator::StartError::Log(LogError::Store(damaged()));
         assert_eq!(Exit::of(&anyhow::Error::from(log)), Exit::Decide);
         let import = ImportError::History(HistoryError::Store(damaged()));
         assert_eq!(Exit::of(&anyhow::Error::from(import)), Exit::Decide);
-        let share = ArmError::KeyMismatch { share: types::PublicKeyBytes([0; 48]) };
+        let share = LoadError::KeyMismatch { share: types::PublicKeyBytes([0; 48]) };
         assert_eq!(Exit::of(&anyhow::Error::from(RegistryError::Arm(Box::new(share)))), Exit::Failed);
     }
 

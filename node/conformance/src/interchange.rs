@@ -17,7 +17,7 @@ use types::beacon::{AttestationData, BeaconBlockHeader};
 use types::rules::{BeaconGenesis, BeaconSpec, ChainRules, NetworkRules};
 use types::{Checkpoint, CommitteeIndex, Epoch, PresetName, PublicKeyBytes, Root, Slot, ValidatorIndex};
 use vault::interchange::{self, Interchange};
-use vault::{ArmReason, AttestationRequest, BlockRequest, Floor, SecretShare, Signer, Vault};
+use vault::{AttestationRequest, BlockRequest, LoadReason, SecretShare, SignerId, Vault, WatermarkFloor};
 
 use crate::published;
 use crate::report::Family;
@@ -102,7 +102,7 @@ fn run_step(vault: &Vault, keys: &mut Keys, step: &Step) -> Result<()> {
     for entry in &mut document.data {
         entry.pubkey = keys.signer(vault, entry.pubkey)?.share;
     }
-    let imported = interchange::import(vault.history(), &document, NOW);
+    let imported = interchange::import(vault.slashing_db(), &document, NOW);
     // Slashable data may be refused; raising watermarks makes it harmless, so it is imported.
     ensure!(imported.is_ok() == step.should_succeed, "import: {imported:?}");
     for attempt in &step.blocks {
@@ -154,11 +154,11 @@ fn vote(attempt: &VoteAttempt) -> Result<AttestationData> {
 /// The keys that stand for those of a vector, armed without a floor.
 #[derive(Default)]
 struct Keys {
-    signers: BTreeMap<PublicKeyBytes, Signer>,
+    signers: BTreeMap<PublicKeyBytes, SignerId>,
 }
 
 impl Keys {
-    fn signer(&mut self, vault: &Vault, key: PublicKeyBytes) -> Result<Signer> {
+    fn signer(&mut self, vault: &Vault, key: PublicKeyBytes) -> Result<SignerId> {
         if let Some(signer) = self.signers.get(&key) {
             return Ok(*signer);
         }
@@ -166,8 +166,8 @@ impl Keys {
         let secret = SecretKey::from_be_bytes(&[number; 32])?;
         let share = SecretShare { validator: key, share: secret.public_key().to_bytes(), secret };
         let signer = share.signer();
-        let floor = Floor::known(Epoch(0), Epoch(0), Slot(0));
-        vault.arm(vec![share], floor, ArmReason::Resume)?;
+        let floor = WatermarkFloor::new_final(Epoch(0), Epoch(0), Slot(0));
+        vault.load_shares(vec![share], floor, LoadReason::Resume)?;
         self.signers.insert(key, signer);
         Ok(signer)
     }

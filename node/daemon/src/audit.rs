@@ -25,9 +25,9 @@ const BUILDING_FROM: u64 = 75;
 pub(crate) fn near_proposals(clock: SlotClock, overview: Arc<ArcSwapOption<Overview>>) -> IsBusy {
     Arc::new(move || {
         let (Some(overview), Some(now)) = (overview.load_full(), clock.now()) else { return false };
-        let millis = unix_millis().saturating_sub(clock.start_of(now));
+        let millis = unix_millis().saturating_sub(clock.slot_start_ms(now));
         let percent = millis.saturating_mul(100) / clock.rules().network.slot_millis().max(1);
-        let proposes = |slot| overview.proposes(slot) == Some(true);
+        let proposes = |slot| overview.has_own_proposal(slot) == Some(true);
         is_near(percent, proposes(now), proposes(now.next()))
     })
 }

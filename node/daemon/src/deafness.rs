@@ -45,10 +45,10 @@ impl Deafness {
         stop: CancellationToken,
     ) -> anyhow::Result<()> {
         let mut watch = Watch::new(Arc::clone(&clock.rules().network));
-        while stop.run_until_cancelled(clock.sleep_into_next_slot()).await.is_some() {
+        while stop.run_until_cancelled(clock.sleep_to_mid_next_slot()).await.is_some() {
             let now = clock.slot();
             let (fork, overview) = (clock.rules().network.fork_at(now), overview.load_full());
-            overview.iter().for_each(|overview| overview.acknowledge(acknowledged.load_full()));
+            overview.iter().for_each(|overview| overview.set_muted_committees(acknowledged.load_full()));
             let asked = overview.clone();
             let hearing =
                 spawn_blocking(move || asked.map(|overview| overview.subnet_activity(fork))).await?;
@@ -63,7 +63,7 @@ impl Deafness {
             let deaf: BTreeSet<_> = deaf.map(|one| one.topic.subnet).collect();
             let is_alone = *network.connected().borrow() == 0;
             if let Some(overview) = overview {
-                overview.record_cut_off_subnets(fork, |subnet| is_alone || deaf.contains(&subnet));
+                overview.record_isolated_subnets(fork, |subnet| is_alone || deaf.contains(&subnet));
             }
             self.replace(look.troubles);
             if !look.seek.is_empty() {

@@ -139,11 +139,11 @@ async fn check_history(
     rules: &Arc<NetworkRules>,
     patience: Duration,
 ) -> anyhow::Result<Vec<SlashingPause>> {
-    let is_in_group = vault::group::position(&history)?.is_some();
+    let is_in_group = vault::group::replication_position(&history)?.is_some();
     if is_in_group && !config.standby.is_on() {
         return Err(HistoryError::InGroup.into());
     }
-    let expected = Expectations::of(rules, interchange::chain(&history)?);
+    let expected = Expectations::of(rules, interchange::stored_genesis_root(&history)?);
     let nodes = BeaconNodes::start(&beacon_settings(config, rules), expected)?;
     let Ok(spec) = timeout(patience, nodes.chain()).await else { return Ok(Vec::new()) };
     let chain = Arc::new(ChainRules::new(Arc::clone(rules), spec?)?);
@@ -153,7 +153,7 @@ async fn check_history(
     }
     let vault = Arc::new(spawn_blocking(move || Vault::open(history, chain)).await??);
     takeover::prepare(&vault).await?;
-    Ok(vault.brakes())
+    Ok(vault.slashing_pauses())
 }
 
 fn stored(registry: &Registry, brakes: &[SlashingPause]) -> Option<Stored> {

@@ -33,7 +33,7 @@ pub(crate) fn of_duties(
     // At work, the registry's age tells whether a chain without blocks stops anything.
     let problem =
         problem.filter(|problem| conductor.is_none() || !matches!(problem, Problem::HeadStale { .. }));
-    let conducted = conductor.map(|conductor| conductor.reasons(peers));
+    let conducted = conductor.map(|conductor| conductor.readiness_problems(peers));
     match (problem, registration) {
         // While the contract is not read to its head, nothing is known about a registration that is not seen yet.
         (Some(problem), _) => [vec![of_registry(problem)], conducted.unwrap_or_default()].concat(),

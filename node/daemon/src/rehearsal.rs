@@ -83,7 +83,7 @@ async fn run(
 #[cfg(test)]
 mod tests {
     use types::Slot;
-    use vault::Floor;
+    use vault::WatermarkFloor;
 
     use super::*;
 
@@ -93,7 +93,7 @@ mod tests {
         let slots = rules.slots_per_epoch();
         let mut is_reached = false;
         for (block, now) in (0..slots).flat_map(|block| (block..4 * slots).map(move |now| (block, now))) {
-            let floor = Floor::assigned(&rules, rules.epoch_of(Slot(block)), Slot(now), None);
+            let floor = WatermarkFloor::for_new_share(&rules, rules.epoch_of(Slot(block)), Slot(now), None);
             let waits = rules.first_slot(floor.target.next()).get() - now;
             let told = longest_wait(Duration::from_secs(slots), Duration::from_secs(now - block)).as_secs();
             assert!(waits <= told, "block {block}, now {now}");

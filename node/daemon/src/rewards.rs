@@ -62,7 +62,7 @@ impl Host for BooksHost {
     }
 
     fn now(&self) -> u64 {
-        unix_millis().saturating_sub(self.known.clock.start_of(Slot(0)))
+        unix_millis().saturating_sub(self.known.clock.slot_start_ms(Slot(0)))
     }
 
     fn slot(&self) -> Slot {
@@ -78,7 +78,7 @@ impl Host for BooksHost {
     }
 
     fn proposes(&self, slot: Slot) -> Option<bool> {
-        self.node.overview.load_full()?.proposes(slot)
+        self.node.overview.load_full()?.has_own_proposal(slot)
     }
 
     fn duties(&self, slot: Slot) -> Vec<DutyRecord> {
@@ -86,7 +86,7 @@ impl Host for BooksHost {
     }
 
     fn waiting_duties(&self, slot: Slot) -> Vec<(ValidatorIndex, DutyRole)> {
-        self.node.overview.load_full().map(|overview| overview.waiting_duties(slot)).unwrap_or_default()
+        self.node.overview.load_full().map(|overview| overview.skipped_duties(slot)).unwrap_or_default()
     }
 
     fn proposer(&self, slot: Slot) -> Option<ValidatorIndex> {

@@ -96,11 +96,11 @@ impl Setup {
 
     /// What own blocks are like.
     #[must_use]
-    pub fn proposals(&self) -> operator::Proposals {
+    pub fn proposals(&self) -> operator::ProposalConfig {
         let section = &self.config.proposals;
         let mut graffiti = [0; MAX_GRAFFITI];
         graffiti.iter_mut().zip(section.graffiti.bytes()).for_each(|(place, byte)| *place = byte);
-        operator::Proposals {
+        operator::ProposalConfig {
             graffiti,
             gas_limit: section.gas_limit,
             builder: section.builder,

@@ -14,7 +14,7 @@ use std::sync::{Arc, OnceLock};
 use anyhow::{Context, bail, ensure};
 use common::sync::Mutex;
 use health::Reason;
-use operator::{AssignedValidator, Cause, Overview};
+use operator::{AssignedValidator, ConditionCause, Overview};
 use tokio::sync::Notify;
 use tokio::task::spawn_blocking;
 use types::{Address, PublicKeyBytes};
@@ -53,7 +53,7 @@ impl Slashings {
 
     /// Engaged and released ones.
     pub(crate) fn brakes(&self) -> Vec<SlashingPause> {
-        self.vault.get().map(|vault| vault.brakes()).unwrap_or_default()
+        self.vault.get().map(|vault| vault.slashing_pauses()).unwrap_or_default()
     }
 
     pub(crate) fn is_braked(&self, owner: Address) -> bool {
@@ -64,7 +64,7 @@ impl Slashings {
     pub(crate) fn validators(&self, overview: &Overview) -> Vec<AssignedValidator> {
         let (mut all, found) = (overview.validators(), self.found.lock());
         // Once it has left, its status tells, also that its stake is free again.
-        for one in all.iter_mut().filter(|one| !matches!(one.cause, Cause::Left { .. })) {
+        for one in all.iter_mut().filter(|one| !matches!(one.cause, ConditionCause::Left { .. })) {
             one.slashed |= found.proven.contains_key(&one.public_key);
         }
         all

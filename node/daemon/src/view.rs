@@ -115,8 +115,9 @@ impl View {
             Validator { committee_state, ..validator(one, &set, active) }
         };
         let all = self.node.slashings.validators(&overview);
-        let stopped =
-            all.iter().filter(|one| one.cause == operator::Cause::Unusable(operator::UnusableShare::Stopped));
+        let stopped = all
+            .iter()
+            .filter(|one| one.cause == operator::ConditionCause::Unusable(operator::UnusableShare::Stopped));
         let stopped = stopped.map(|one| one.public_key.to_string()).collect();
         (all.into_iter().map(describe).collect(), stopped)
     }
@@ -214,7 +215,7 @@ impl NodeView for View {
             slot: known.map(|known| known.clock.slot().get()).unwrap_or_default(),
             slots_per_epoch: known.map_or(0, |known| known.clock.rules().network.slots_per_epoch()),
             slot_millis: known.map_or(0, |known| known.clock.rules().network.slot_millis()),
-            genesis_time: known.map_or(0, |known| known.clock.start_of(Slot(0)) / 1_000),
+            genesis_time: known.map_or(0, |known| known.clock.slot_start_ms(Slot(0)) / 1_000),
             upcoming: self.node.overview.load().as_deref().map(upcoming::status).unwrap_or_default(),
             operator_names: self.names(known),
         }
@@ -254,7 +255,7 @@ impl NodeView for View {
     }
 
     fn committees(&self) -> Arc<health::committee::Committees> {
-        self.node.overview.load().as_ref().map(|overview| overview.committees().1).unwrap_or_default()
+        self.node.overview.load().as_ref().map(|overview| overview.committee_health().1).unwrap_or_default()
     }
 
     fn owners(&self) -> Vec<api::Owner> {
@@ -310,7 +311,7 @@ impl NodeView for View {
         let known = FailureReason::ALL.map(|reason| {
             let explained = Reason {
                 phase: reason.phase().name().to_owned(),
-                meaning: reason.meaning().to_owned(),
+                meaning: reason.description().to_owned(),
                 advice: reason.advice().to_owned(),
             };
             (reason.name().to_owned(), explained)
@@ -399,13 +400,13 @@ fn validator(one: AssignedValidator, set: &ValidatorSet, active: Option<&str>) -
     Validator {
         public_key: one.public_key.to_string(),
         index: one.index.map(ValidatorIndex::get),
-        on_beacon_chain: (one.index.is_some() || one.cause == operator::Cause::UnknownToTheChain)
+        on_beacon_chain: (one.index.is_some() || one.cause == operator::ConditionCause::UnknownToTheChain)
             .then_some(one.index.is_some()),
         committee_id: hex(&one.committee.0),
         state: one.cause.condition().name().to_owned(),
         because: active
-            .filter(|_| one.cause == operator::Cause::Active && !one.slashed)
-            .map_or_else(|| one.because(), str::to_owned),
+            .filter(|_| one.cause == operator::ConditionCause::Active && !one.slashed)
+            .map_or_else(|| one.explanation(), str::to_owned),
         owner: row.map(|row| hex(row.owner.as_slice())),
         operators: row.map(|row| operator_ids(row)).unwrap_or_default(),
         liquidated: row.is_some_and(|row| row.liquidated),
@@ -448,7 +449,7 @@ fn safety(status: &operator::Status, overview: Option<&Overview>, brake: api::Sl
         doppelganger,
         registrations_differ,
         blocks_with_other_fee_recipient: status.strange_blocks,
-        wrong_blocks: overview.into_iter().flat_map(Overview::faulty_blocks).map(wrong_blocks).collect(),
+        wrong_blocks: overview.into_iter().flat_map(Overview::block_fault_counts).map(wrong_blocks).collect(),
         brake,
     }
 }

@@ -10,7 +10,7 @@ use types::{
 };
 
 use crate::bundle;
-use crate::consensus::{self, ConsensusStep, Decided};
+use crate::consensus::{self, ConsensusStep, QbftDecision};
 use crate::refusal::Refusal;
 use crate::step::{Effect, Step};
 use crate::waiting::EarlyMessages;
@@ -35,7 +35,7 @@ pub(crate) trait ConsensusRunner {
     ) -> Result<(), Refusal>;
 
     /// Handles the value that QBFT decided.
-    fn on_decided(&mut self, decided: &Decided, out: &mut Vec<Effect>) -> Result<(), Refusal>;
+    fn on_decided(&mut self, decided: &QbftDecision, out: &mut Vec<Effect>) -> Result<(), Refusal>;
 
     /// Runs one step of the runner: calls `handle` to process an input, then retries the messages that were
     /// buffered for arriving too early. Repeats the retries until a pass accepts no message. Retries nothing
@@ -83,10 +83,12 @@ pub(crate) trait ConsensusRunner {
         let has_no_runner = |message_slot| is_addressed_by_committee(id) && message_slot != slot;
         match message.ssv_message.msg_type {
             MsgType::Consensus => match consensus::decode(message)? {
-                message if has_no_runner(message.qbft().height) => Err(RefusalCode::NoRunnerForSlot.into()),
+                message if has_no_runner(message.qbft_message().height) => {
+                    Err(RefusalCode::NoRunnerForSlot.into())
+                }
                 message => self.on_qbft_message(message, out),
             },
-            MsgType::PartialSignature => match bundle::decode(message)? {
+            MsgType::PartialSignature => match bundle::decode_partials(message)? {
                 (_, bundle) if has_no_runner(bundle.slot) => Err(RefusalCode::NoRunnerForSlot.into()),
                 (signer, bundle) => self.on_partial_signatures(signer, &bundle, out),
             },
@@ -97,7 +99,7 @@ pub(crate) trait ConsensusRunner {
     /// Appends the effects of a QBFT step to `out`, and calls [`Self::on_decided`] if the step decided a
     /// value.
     fn apply_qbft_step(&mut self, step: ConsensusStep, out: &mut Vec<Effect>) -> Result<(), Refusal> {
-        step.apply(out, |decided, out| self.on_decided(decided, out))
+        step.apply_outputs(out, |decided, out| self.on_decided(decided, out))
     }
 }
 

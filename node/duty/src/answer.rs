@@ -6,7 +6,7 @@ use crate::warning::Warning;
 /// Why this node withheld a partial signature: its key store or remote signer refused or failed to sign, or a
 /// safety check has paused signing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum Withheld {
+pub enum WithholdReason {
     /// The vault, which holds our key shares, refused to sign, for example because of slashing protection.
     #[error("signing was refused")]
     Refused,
@@ -32,10 +32,10 @@ pub enum Withheld {
     SlashingBrake,
 }
 
-impl Withheld {
+impl WithholdReason {
     /// Returns the failure reason to record if the duty fails because we withheld our partial signature.
     #[must_use]
-    pub const fn reason(self) -> FailureReason {
+    pub const fn failure_reason(self) -> FailureReason {
         match self {
             Self::Refused => FailureReason::SigningRefused,
             Self::SignerFailed => FailureReason::SignerFailed,
@@ -74,7 +74,7 @@ pub enum SubmitError {
 
 impl SubmitError {
     /// Returns the reason to record for a duty whose submission failed with this error.
-    pub(crate) const fn reason(self) -> FailureReason {
+    pub(crate) const fn failure_reason(self) -> FailureReason {
         match self {
             Self::Refused => FailureReason::SubmissionRefused,
             Self::Unanswered => FailureReason::SubmissionUnanswered,

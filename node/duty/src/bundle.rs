@@ -1,7 +1,7 @@
 //! Decoding, checking and encoding of bundles. A bundle is ssv-spec's `PartialSignatureMessages`: the partial
 //! signatures that one operator sends for one stage of a duty.
 
-use qbft::{Committee, Unsigned};
+use qbft::{Committee, UnsignedMessage};
 use types::{
     ByteList, Decode, Encode, List, MessageId, MsgType, OperatorId, PartialSignatureMessage,
     PartialSignatureMessages, PartialSignatureType, RefusalCode, SignatureBytes, SignedSsvMessage, Slot,
@@ -14,7 +14,9 @@ use crate::refusal::Refusal;
 /// Decodes a message of partial signatures and applies the stateless checks of ssv-spec (`ssv/validator.go`,
 /// `ssv/committee.go`): the message has exactly one signer, and holds at least one partial signature, all
 /// from that signer.
-pub(crate) fn decode(message: &SignedSsvMessage) -> Result<(OperatorId, PartialSignatureMessages), Refusal> {
+pub(crate) fn decode_partials(
+    message: &SignedSsvMessage,
+) -> Result<(OperatorId, PartialSignatureMessages), Refusal> {
     let bundle = PartialSignatureMessages::from_ssz_bytes(&message.ssv_message.data)
         .map_err(|_| Refusal::Undecodable)?;
     let [signer] = message.operator_ids.as_slice() else { return Err(Refusal::NotOneSigner) };
@@ -24,7 +26,7 @@ pub(crate) fn decode(message: &SignedSsvMessage) -> Result<(OperatorId, PartialS
 
 /// Checks that a partial signature message is for `slot` and from an operator of the committee. If
 /// `validator` is given, all its signatures must be for that validator.
-pub(crate) fn validate(
+pub(crate) fn validate_partials(
     bundle: &PartialSignatureMessages,
     signer: OperatorId,
     committee: &Committee,
@@ -48,7 +50,7 @@ pub(crate) fn validate(
 
 /// Builds one entry of the partial signature list that we broadcast: our signature, with its signing root,
 /// validator index and our operator id.
-pub(crate) const fn new_entry(
+pub(crate) const fn new_partial(
     signer: OperatorId,
     id: SignatureId,
     partial_signature: SignatureBytes,
@@ -62,13 +64,13 @@ pub(crate) const fn new_entry(
 }
 
 /// Encodes our partial signatures as an SSV message that still needs the operator's RSA signature.
-pub(crate) fn encode(
+pub(crate) fn encode_partials(
     fork: SsvFork,
     msg_id: MessageId,
     msg_type: PartialSignatureType,
     slot: Slot,
     messages: Vec<PartialSignatureMessage>,
-) -> Result<Unsigned, Refusal> {
+) -> Result<UnsignedMessage, Refusal> {
     if messages.len() > PartialSignatureMessages::max_messages(fork) {
         return Err(Refusal::TooManySignatures);
     }
@@ -76,7 +78,7 @@ pub(crate) fn encode(
     let bundle = PartialSignatureMessages { msg_type, slot, messages };
     let data = ByteList::new(bundle.as_ssz_bytes()).map_err(|_| Refusal::TooManySignatures)?;
     let message = SsvMessage { msg_type: MsgType::PartialSignature, msg_id, data };
-    Ok(Unsigned { message, full_data: ByteList::empty() })
+    Ok(UnsignedMessage { message, full_data: ByteList::empty() })
 }
 
 /// Returns the validator index and signing root of a partial signature.

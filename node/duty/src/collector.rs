@@ -4,19 +4,21 @@
 //! Partial signatures are not verified on arrival. When a validator and signing root reach a quorum, the
 //! signatures are recombined and only the result is verified, which costs one verification instead of one per
 //! operator. If that fails, the invalid partial signatures are identified and dropped with
-//! [`Collector::remove`], and later ones can complete the quorum again.
+//! [`PartialsCollector::remove`], and later ones can complete the quorum again.
 //!
 //! Source: ssv-spec `ssv/partial_sig_container.go`, `ssv/runner.go` (`basePartialSigMsgProcessing`).
 //!
-//! **Bound**: at most `per_signer` signatures ([`Collector::with_limits`]) are stored per operator; more are
-//! refused with [`Insert::Full`]. An honest operator sends one bundle per stage, which fits this limit.
+//! **Bound**: at most `per_signer` signatures ([`PartialsCollector::with_limits`]) are stored per operator;
+//! more are refused with [`InsertOutcome::Full`]. An honest operator sends one bundle per stage, which fits
+//! this limit.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use types::{OperatorId, Root, SignatureBytes, ValidatorIndex};
 
+/// Deprecated aliases of renamed items, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use crate::earlier_names::collector::*;
+pub use self::{InsertOutcome as Insert, PartialsCollector as Collector, SignatureId as SignatureSlot};
 
 /// Identifies a validator's signature, and the partial signatures that it is recombined from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -27,16 +29,16 @@ pub struct SignatureId {
     pub root: Root,
 }
 
-/// The result of [`Collector::insert`]: whether the partial signature was stored, and whether it completed a
-/// quorum.
+/// The result of [`PartialsCollector::insert`]: whether the partial signature was stored, and whether it
+/// completed a quorum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Insert {
+pub enum InsertOutcome {
     /// The partial signature was stored, and the caller need not recombine: either the quorum is still
     /// incomplete, or it was complete before this signature.
     Held,
     /// The partial signature was stored, and the caller should now recombine. Either this partial signature
     /// completes the quorum, or it is the first to arrive since a failed recombination
-    /// ([`Collector::wait_for_more`]).
+    /// ([`PartialsCollector::require_another_partial`]).
     NewlyQuorate,
     /// This exact partial signature from this operator is already stored.
     Same,
@@ -50,7 +52,7 @@ pub enum Insert {
 
 /// Stores partial signatures by validator, signing root and operator.
 #[derive(Debug, Clone)]
-pub struct Collector {
+pub struct PartialsCollector {
     quorum: usize,
     per_signer: usize,
     held: BTreeMap<SignatureId, BTreeMap<OperatorId, SignatureBytes>>,
@@ -60,7 +62,7 @@ pub struct Collector {
     awaiting_more: BTreeSet<SignatureId>,
 }
 
-impl Collector {
+impl PartialsCollector {
     /// Creates an empty collector. `quorum` is the number of partial signatures needed for recombination, and
     /// `per_signer` the maximum number stored per operator.
     #[must_use]
@@ -76,25 +78,34 @@ impl Collector {
 
     /// Stores one operator's partial signature. An earlier one from that operator for the same `id` is never
     /// overwritten.
-    pub fn insert(&mut self, signer: OperatorId, id: SignatureId, signature: SignatureBytes) -> Insert {
+    pub fn insert(
+        &mut self,
+        signer: OperatorId,
+        id: SignatureId,
+        signature: SignatureBytes,
+    ) -> InsertOutcome {
         if let Some(known) = self.signature(id, signer) {
-            return if known == signature { Insert::Same } else { Insert::Conflict };
+            return if known == signature { InsertOutcome::Same } else { InsertOutcome::Conflict };
         }
         let count = self.counts.entry(signer).or_default();
         if *count >= self.per_signer {
-            return Insert::Full;
+            return InsertOutcome::Full;
         }
         *count = count.saturating_add(1);
         let signatures = self.held.entry(id).or_default();
         signatures.insert(signer, signature);
         let is_more = signatures.len() > self.quorum && self.awaiting_more.remove(&id);
-        if signatures.len() == self.quorum || is_more { Insert::NewlyQuorate } else { Insert::Held }
+        if signatures.len() == self.quorum || is_more {
+            InsertOutcome::NewlyQuorate
+        } else {
+            InsertOutcome::Held
+        }
     }
 
     /// Makes the signature `id` wait for one more partial signature, whose arrival triggers a new
     /// recombination. Does not block. Call it when recombination failed but no partial signature was found to
     /// be invalid.
-    pub fn wait_for_more(&mut self, id: SignatureId) {
+    pub fn require_another_partial(&mut self, id: SignatureId) {
         if self.has_quorum(id) {
             self.awaiting_more.insert(id);
         }
@@ -140,7 +151,7 @@ impl Collector {
 
     /// Returns the number of operators whose partial signature is stored for this validator and signing root.
     #[must_use]
-    pub fn count(&self, id: SignatureId) -> usize {
+    pub fn signer_count(&self, id: SignatureId) -> usize {
         self.held.get(&id).map_or(0, BTreeMap::len)
     }
 }
@@ -159,56 +170,56 @@ mod tests {
 
     #[test]
     fn the_quorum_is_reported_once() {
-        let mut collector = Collector::with_limits(3, 8);
-        assert_eq!(collector.insert(OperatorId(1), id(5), signature(1)), Insert::Held);
-        assert_eq!(collector.insert(OperatorId(2), id(5), signature(2)), Insert::Held);
-        assert_eq!(collector.insert(OperatorId(2), id(5), signature(2)), Insert::Same);
+        let mut collector = PartialsCollector::with_limits(3, 8);
+        assert_eq!(collector.insert(OperatorId(1), id(5), signature(1)), InsertOutcome::Held);
+        assert_eq!(collector.insert(OperatorId(2), id(5), signature(2)), InsertOutcome::Held);
+        assert_eq!(collector.insert(OperatorId(2), id(5), signature(2)), InsertOutcome::Same);
         assert!(!collector.has_quorum(id(5)));
-        assert_eq!(collector.insert(OperatorId(3), id(5), signature(3)), Insert::NewlyQuorate);
-        assert_eq!(collector.insert(OperatorId(4), id(5), signature(4)), Insert::Held);
+        assert_eq!(collector.insert(OperatorId(3), id(5), signature(3)), InsertOutcome::NewlyQuorate);
+        assert_eq!(collector.insert(OperatorId(4), id(5), signature(4)), InsertOutcome::Held);
         assert!(collector.has_quorum(id(5)));
-        assert_eq!(collector.count(id(6)), 0);
+        assert_eq!(collector.signer_count(id(6)), 0);
     }
 
     #[test]
     fn a_removed_signature_lets_the_quorum_come_again() {
-        let mut collector = Collector::with_limits(3, 8);
+        let mut collector = PartialsCollector::with_limits(3, 8);
         for operator in 1..=3 {
             collector.insert(OperatorId(operator), id(5), signature(1));
         }
         collector.remove(id(5), OperatorId(2));
         assert!(!collector.has_quorum(id(5)));
-        assert_eq!(collector.insert(OperatorId(2), id(5), signature(9)), Insert::NewlyQuorate);
+        assert_eq!(collector.insert(OperatorId(2), id(5), signature(9)), InsertOutcome::NewlyQuorate);
     }
 
     #[test]
     fn a_quorum_that_failed_without_a_culprit_is_tried_again_with_the_next_part() {
-        let mut collector = Collector::with_limits(3, 8);
+        let mut collector = PartialsCollector::with_limits(3, 8);
         let answers = [1, 2, 3].map(|operator| collector.insert(OperatorId(operator), id(5), signature(1)));
-        assert_eq!(answers[2], Insert::NewlyQuorate);
-        collector.wait_for_more(id(5));
-        collector.wait_for_more(id(6));
-        assert_eq!(collector.insert(OperatorId(4), id(5), signature(4)), Insert::NewlyQuorate);
-        assert_eq!(collector.insert(OperatorId(5), id(5), signature(5)), Insert::Held);
-        assert_eq!(collector.insert(OperatorId(5), id(6), signature(5)), Insert::Held);
+        assert_eq!(answers[2], InsertOutcome::NewlyQuorate);
+        collector.require_another_partial(id(5));
+        collector.require_another_partial(id(6));
+        assert_eq!(collector.insert(OperatorId(4), id(5), signature(4)), InsertOutcome::NewlyQuorate);
+        assert_eq!(collector.insert(OperatorId(5), id(5), signature(5)), InsertOutcome::Held);
+        assert_eq!(collector.insert(OperatorId(5), id(6), signature(5)), InsertOutcome::Held);
     }
 
     #[test]
     fn a_second_signature_of_the_same_operator_is_a_conflict() {
-        let mut collector = Collector::with_limits(3, 8);
+        let mut collector = PartialsCollector::with_limits(3, 8);
         collector.insert(OperatorId(1), id(5), signature(1));
-        assert_eq!(collector.insert(OperatorId(1), id(5), signature(2)), Insert::Conflict);
+        assert_eq!(collector.insert(OperatorId(1), id(5), signature(2)), InsertOutcome::Conflict);
         assert_eq!(collector.signature(id(5), OperatorId(1)), Some(signature(1)));
     }
 
     #[test]
     fn one_operator_cannot_fill_it() {
-        let mut collector = Collector::with_limits(3, 2);
-        assert_eq!(collector.insert(OperatorId(1), id(1), signature(1)), Insert::Held);
-        assert_eq!(collector.insert(OperatorId(1), id(2), signature(1)), Insert::Held);
-        assert_eq!(collector.insert(OperatorId(1), id(3), signature(1)), Insert::Full);
-        assert_eq!(collector.insert(OperatorId(2), id(3), signature(1)), Insert::Held);
+        let mut collector = PartialsCollector::with_limits(3, 2);
+        assert_eq!(collector.insert(OperatorId(1), id(1), signature(1)), InsertOutcome::Held);
+        assert_eq!(collector.insert(OperatorId(1), id(2), signature(1)), InsertOutcome::Held);
+        assert_eq!(collector.insert(OperatorId(1), id(3), signature(1)), InsertOutcome::Full);
+        assert_eq!(collector.insert(OperatorId(2), id(3), signature(1)), InsertOutcome::Held);
         collector.remove(id(1), OperatorId(1));
-        assert_eq!(collector.insert(OperatorId(1), id(3), signature(1)), Insert::Held);
+        assert_eq!(collector.insert(OperatorId(1), id(3), signature(1)), InsertOutcome::Held);
     }
 }

@@ -1,7 +1,8 @@
 //! The QBFT consensus of one duty: a QBFT controller, and the rules for when it may start and send messages.
 //!
 //! * Consensus starts once, when our input value is available and the start is recorded on disk. Some duties
-//!   can also join without an input value when other operators have started ([`Consensus::join`]).
+//!   can also join without an input value when other operators have started
+//!   ([`Consensus::join_without_value`]).
 //! * A node that may have sent QBFT messages in this slot before a restart sends none, but still processes
 //!   those of other operators. It still sends its partial signatures.
 //! * As in ssv-spec, messages before the start are refused with [`RefusalCode::FutureMessage`], and messages
@@ -22,16 +23,16 @@ use crate::step::{Effect, Milestone};
 
 /// One output of a QBFT step: an effect to perform, or a decision for the runner to handle.
 #[derive(Debug)]
-enum Output {
+enum QbftOutput {
     /// An effect to pass on to the runner's caller.
     Effect(Effect),
     /// QBFT decided a value. The decision's height may differ from this duty's slot.
-    Decided(Box<Decided>),
+    Decided(Box<QbftDecision>),
 }
 
 /// A QBFT decision: its height, its round, and the decided message that holds the value.
 #[derive(Debug)]
-pub(crate) struct Decided {
+pub(crate) struct QbftDecision {
     pub height: Slot,
     pub round: Round,
     pub message: SignedSsvMessage,
@@ -42,7 +43,7 @@ pub(crate) struct Decided {
 #[derive(Debug, Default)]
 pub(crate) struct ConsensusStep {
     /// QBFT's effects and decisions, in the order in which the runner must handle them.
-    outputs: Vec<Output>,
+    outputs: Vec<QbftOutput>,
     refusal: Option<Refusal>,
 }
 
@@ -52,16 +53,16 @@ impl ConsensusStep {
     ///
     /// # Errors
     /// Returns QBFT's refusal of the input if there is one, otherwise the first error of `on_decided`.
-    pub(crate) fn apply(
+    pub(crate) fn apply_outputs(
         self,
         out: &mut Vec<Effect>,
-        mut on_decided: impl FnMut(&Decided, &mut Vec<Effect>) -> Result<(), Refusal>,
+        mut on_decided: impl FnMut(&QbftDecision, &mut Vec<Effect>) -> Result<(), Refusal>,
     ) -> Result<(), Refusal> {
         let mut refusal = self.refusal;
         for output in self.outputs {
             match output {
-                Output::Effect(effect) => out.push(effect),
-                Output::Decided(decided) => refusal = refusal.or(on_decided(&decided, out).err()),
+                QbftOutput::Effect(effect) => out.push(effect),
+                QbftOutput::Decided(decided) => refusal = refusal.or(on_decided(&decided, out).err()),
             }
         }
         refusal.map_or(Ok(()), Err)
@@ -83,7 +84,7 @@ pub(crate) struct Consensus {
 /// Decodes a QBFT message and applies the checks that need no state.
 pub(crate) fn decode(message: &SignedSsvMessage) -> Result<ProcessingMessage, Refusal> {
     let message = ProcessingMessage::new(message.clone()).map_err(|_| Refusal::Undecodable)?;
-    message.qbft().validate()?;
+    message.qbft_message().validate()?;
     Ok(message)
 }
 
@@ -130,7 +131,7 @@ impl Consensus {
     /// `may_send` is `false` if we may already have sent QBFT messages for this duty before a restart. In
     /// that case we only follow the instance and send nothing, since a new vote could contradict an earlier
     /// one.
-    pub(crate) const fn on_start_recorded(&mut self, may_send: bool) {
+    pub(crate) const fn on_start_persisted(&mut self, may_send: bool) {
         self.permitted = Some(may_send);
     }
 
@@ -163,14 +164,18 @@ impl Consensus {
     }
 
     /// Starts our QBFT instance without an input value, so that we can vote on other operators' proposals.
-    pub(crate) fn join(&mut self, check: Arc<dyn ValueCheck>) -> ConsensusStep {
+    pub(crate) fn join_without_value(&mut self, check: Arc<dyn ValueCheck>) -> ConsensusStep {
         let step = self.controller.step(qbft::Input::Join { height: self.slot, check });
         self.started = step.refusal.is_none();
         self.convert_qbft_step(step)
     }
 
     /// Returns `true` if QBFT would accept this proposal if we joined the instance now. Changes no state.
-    pub(crate) fn would_accept(&self, proposal: &SignedSsvMessage, check: Arc<dyn ValueCheck>) -> bool {
+    pub(crate) fn would_accept_proposal(
+        &self,
+        proposal: &SignedSsvMessage,
+        check: Arc<dyn ValueCheck>,
+    ) -> bool {
         let mut trial = self.controller.clone();
         let begun = trial.step(qbft::Input::Join { height: self.slot, check });
         begun.refusal.is_none() && trial.step(qbft::Input::Message(proposal.clone())).refusal.is_none()
@@ -199,9 +204,10 @@ impl Consensus {
         }
         let (kind, round) = (message.kind(), message.round());
         let by_many = kind == QbftMessageType::Commit && message.signers().len() > 1;
-        let unknown = message.qbft().height == self.slot && self.controller.instance(self.slot).is_none();
+        let unknown =
+            message.qbft_message().height == self.slot && self.controller.instance(self.slot).is_none();
         if !self.started && unknown && !(by_many && can_check_value) {
-            return Err(self.early_message_refusal_code(message.qbft()).into());
+            return Err(self.early_message_refusal_code(message.qbft_message()).into());
         }
         let leader = message.signers().first().copied();
         let step = self.controller.step(qbft::Input::Decoded(message));
@@ -209,7 +215,9 @@ impl Consensus {
         let mut result = self.convert_qbft_step(step);
         if accepted && let Some(leader) = leader {
             self.saw_proposal = true;
-            result.outputs.insert(0, Output::Effect(Effect::Reached(Milestone::Proposal { round, leader })));
+            result
+                .outputs
+                .insert(0, QbftOutput::Effect(Effect::Reached(Milestone::Proposal { round, leader })));
         }
         Ok(result)
     }
@@ -243,21 +251,21 @@ impl Consensus {
         for effect in step.effects {
             match effect {
                 qbft::Effect::ArmTimer { round, .. } => {
-                    result.outputs.push(Output::Effect(Effect::ArmTimer { round }));
+                    result.outputs.push(QbftOutput::Effect(Effect::ArmTimer { round }));
                 }
                 qbft::Effect::Broadcast(message) if may_send => {
-                    result.outputs.push(Output::Effect(Effect::Broadcast(message)));
+                    result.outputs.push(QbftOutput::Effect(Effect::Broadcast(message)));
                 }
                 qbft::Effect::PublishDecided(message) if may_send => {
-                    result.outputs.push(Output::Effect(Effect::PublishDecided(message)));
+                    result.outputs.push(QbftOutput::Effect(Effect::PublishDecided(message)));
                 }
                 qbft::Effect::Broadcast(_) | qbft::Effect::PublishDecided(_) => {}
                 qbft::Effect::Decided(message) => match decode(&message) {
                     Ok(opened) => {
-                        let height = opened.qbft().height;
+                        let height = opened.qbft_message().height;
                         self.decided |= height == self.slot;
-                        let decided = Decided { height, round: opened.round(), message };
-                        result.outputs.push(Output::Decided(Box::new(decided)));
+                        let decided = QbftDecision { height, round: opened.round(), message };
+                        result.outputs.push(QbftOutput::Decided(Box::new(decided)));
                     }
                     Err(refusal) => result.refusal = result.refusal.or(Some(refusal)),
                 },

@@ -1,60 +1,18 @@
-//! Deprecated aliases of renamed public items, kept for compatibility with earlier releases.
+//! Deprecated aliases of renamed public methods, kept for compatibility with earlier releases.
 
-use qbft::Controller;
-use types::CommitteeDuty;
+use qbft::{Controller, ValueRefusal};
+use types::consensus_data::ProposerConsensusData;
+use types::*;
 
-use crate::{Refusal, Setup};
-
-pub(crate) mod collector {
-    /// Deprecated alias of [`SignatureId`](crate::collector::SignatureId), kept for compatibility with
-    /// earlier releases.
-    pub use crate::collector::SignatureId as SignatureSlot;
-}
-
-pub(crate) mod committee {
-    /// Deprecated alias of [`AnyBeaconVote`](crate::committee::AnyBeaconVote), kept for compatibility with
-    /// earlier releases.
-    pub use crate::committee::AnyBeaconVote as Vote;
-    /// Deprecated alias of [`BeaconVoteCheck`](crate::committee::BeaconVoteCheck), kept for compatibility
-    /// with earlier releases.
-    pub use crate::committee::BeaconVoteCheck as VoteCheck;
-    /// Deprecated alias of [`CommitteeSubmission`](crate::committee::CommitteeSubmission), kept for
-    /// compatibility with earlier releases.
-    pub use crate::committee::CommitteeSubmission as VoteSubmission;
-    /// Deprecated alias of [`LocalAttestationData`](crate::committee::LocalAttestationData), kept for
-    /// compatibility with earlier releases.
-    pub use crate::committee::LocalAttestationData as OwnView;
-}
-
-pub(crate) mod runner {
-    /// Deprecated alias of [`StoredSignature`](crate::runner::StoredSignature), kept for compatibility with
-    /// earlier releases.
-    #[cfg(feature = "restore")]
-    pub use crate::runner::StoredSignature as Held;
-    /// Deprecated aliases of the aggregator selection types, kept for compatibility with earlier releases.
-    pub use crate::runner::{Candidate as Claim, SelectionScope as Subject, SpecSelection as ByProof};
-    /// Deprecated aliases of the runner's setup types, kept for compatibility with earlier releases.
-    pub use crate::runner::{DutySpec as Plan, PreviousDuty as Past, ValueCheckContext as Facts};
-    /// Deprecated aliases of the types of signed messages, kept for compatibility with earlier releases.
-    pub use crate::runner::{Signable as ShareObject, SignedDutyMessage as SignedShareObject};
-}
-
-pub(crate) mod sign_only {
-    /// Deprecated alias of [`MAX_AUTHORISATIONS`](crate::sign_only::MAX_AUTHORISATIONS), kept for
-    /// compatibility with earlier releases.
-    pub use crate::sign_only::MAX_AUTHORISATIONS as MOST_AUTHORISATIONS;
-    /// Deprecated alias of [`MAX_PREFERENCES`](crate::sign_only::MAX_PREFERENCES), kept for compatibility
-    /// with earlier releases.
-    pub use crate::sign_only::MAX_PREFERENCES as MOST_PREFERENCES;
-    /// Deprecated alias of the runner's type, kept for compatibility with earlier releases.
-    pub use crate::sign_only::SignOnlyRunner as SignOnly;
-}
+use crate::collector::{PartialsCollector, SignatureId};
+use crate::runner::{Domains, DutySpec, DutyValueCheck, RunnerSetup, SignTask, Signable};
+use crate::{AnyBeaconVote, CommitteeSetup, FailureReason, Refusal};
 
 types::renamed_methods! { crate::LocalAttestationData:
     whole => with_all_watermarks(vote: impl Into<crate::AnyBeaconVote>, watermarks: Vec<crate::Watermark>) -> Self;
 }
 
-impl Setup {
+impl CommitteeSetup {
     /// Returns the configuration of the duty's QBFT controller. Kept for compatibility: use
     /// [`CommonSetup::qbft_config`](crate::CommonSetup::qbft_config).
     #[doc(hidden)]
@@ -77,15 +35,77 @@ types::renamed_methods! { crate::Runner:
     into_past => into_previous_duty(self: Self) -> crate::runner::PreviousDuty;
 }
 
-#[doc(hidden)]
-impl crate::runner::DutySpec {
-    /// Deprecated alias of [`Self::pre_consensus_type`], kept for compatibility with earlier releases.
-    pub const fn pre_type(&self) -> types::PartialSignatureType {
-        self.pre_consensus_type()
-    }
+types::renamed_methods! { DutySpec:
+    entries => validator_duties(self: &Self) -> &[ValidatorDuty];
+    [const] pre_type => pre_consensus_type(self: &Self) -> PartialSignatureType;
 }
 
 types::renamed_methods! { crate::CommitteeRunner:
-    after => new_reusing(earlier: Controller, setup: Setup, duty: CommitteeDuty) -> Result<Self, Refusal>;
+    after => with_controller(earlier: Controller, setup: CommitteeSetup, duty: CommitteeDuty) -> Result<Self, Refusal>;
     obstacles => pending_failures(self: &Self) -> impl Iterator<Item = crate::FailureReason>;
+}
+
+types::renamed_methods! { crate::WithholdReason:
+    [const] reason => failure_reason(self: Self) -> FailureReason;
+}
+
+types::renamed_methods! { PartialsCollector:
+    count => signer_count(self: &Self, id: SignatureId) -> usize;
+    wait_for_more => require_another_partial(self: &mut Self, id: SignatureId);
+}
+
+types::renamed_methods! { crate::BeaconVoteCheck:
+    judge => check_vote(self: &Self, vote: &AnyBeaconVote) -> Result<(), ValueRefusal>;
+}
+
+types::renamed_methods! { crate::AttestationIndex:
+    of => index_for(self: Self, duty: &ValidatorDuty, vote: &AnyBeaconVote) -> CommitteeIndex;
+}
+
+types::renamed_methods! { crate::BufferQuotas:
+    give_back => release(self: &mut Self, message: &SignedSsvMessage);
+    take => try_reserve(self: &mut Self, message: &SignedSsvMessage) -> bool;
+    [const] of => per_operator(quota: crate::Quota) -> Self;
+}
+
+types::renamed_methods! { crate::DutyPhase:
+    [const] meaning => description(self: Self) -> &'static str;
+}
+
+types::renamed_methods! { FailureReason:
+    [const] is_own => is_own_fault(self: Self) -> bool;
+    [const] meaning => description(self: Self) -> &'static str;
+}
+
+types::renamed_methods! { crate::Warning:
+    [const] is_of_chain => is_found_on_chain(self: Self) -> bool;
+    [const] meaning => description(self: Self) -> &'static str;
+}
+
+types::renamed_methods! { crate::CommitteeKeys:
+    verifies => is_valid_partial(self: &Self, validator: ValidatorIndex, signer: OperatorId, root: Root, signature: &SignatureBytes) -> bool;
+}
+
+types::renamed_methods! { DutyValueCheck:
+    judge => check_consensus_data(self: &Self, data: &ProposerConsensusData) -> Result<(), ValueRefusal>;
+}
+
+types::renamed_methods! { crate::runner::Runner:
+    [const] plan => duty_spec(self: &Self) -> &DutySpec;
+}
+
+types::renamed_methods! { Signable:
+    head => head_block_root(self: &Self) -> Option<Root>;
+}
+
+types::renamed_methods! { Domains:
+    of => domain_for(self: &Self, kind: BeaconDomainType) -> BeaconDomain;
+}
+
+types::renamed_methods! { RunnerSetup:
+    tasks_of => signing_tasks(self: &Self, plan: &DutySpec, value: &[u8]) -> Result<Vec<(SignTask, BeaconRole)>, Refusal>;
+}
+
+types::renamed_methods! { crate::sign_only::SignOnlyRunner:
+    renew => update_preferences(self: &mut Self, newer: &Self);
 }

@@ -11,7 +11,7 @@
 //! * [`sign_only`]: payload attestations and proposer preferences (from Gloas on), which need no consensus;
 //! * [`collector`]: stores partial signatures until a quorum has signed the same root;
 //! * [`recombine`]: recombines quorums of partial signatures into validator signatures, in batches;
-//! * [`Quotas`]: per-operator limits on buffered messages;
+//! * [`BufferQuotas`]: per-operator limits on buffered messages;
 //! * [`reason`]: why a duty failed, and in which phase; [`Warning`]: problems noted whatever its outcome.
 
 #![deny(clippy::arithmetic_side_effects)]
@@ -35,18 +35,27 @@ mod step;
 mod waiting;
 mod warning;
 
-pub use answer::{SubmitError, Withheld};
+pub use answer::{SubmitError, WithholdReason};
 pub use committee::{
-    AnyBeaconVote, AttestationIndex, BeaconVoteCheck, CommitteeRunner, CommitteeSubmission,
-    LocalAttestationData, Setup, SignRequest, Signed, SignedObject, SigningObject, SigningTask, Watermark,
+    AnyBeaconVote, AttestationIndex, BeaconVoteCheck, CommitteeRunner, CommitteeSetup, CommitteeSubmission,
+    LocalAttestationData, SignRequest, SignedObject, SigningObject, SigningResult, SigningTask, Watermark,
 };
-#[doc(hidden)]
-pub use earlier_names::committee::*;
-pub use quotas::{Quota, Quotas};
+pub use quotas::{BufferQuotas, Quota};
 pub use reason::{DutyPhase, FailureReason};
-pub use recombine::{CommitteeKeys, RecombineTask, Recombined, ValidatorKeys, recombine, recombine_each};
+pub use recombine::{
+    CommitteeKeys, RecombineResult, RecombineTask, ValidatorKeys, recombine, recombine_with_keys,
+};
 pub use refusal::Refusal;
 pub use runner::Runner;
 pub use setup::CommonSetup;
-pub use step::{Effect, End, Input, Milestone, Outcome, Stage, Step};
+pub use step::{DutyEnd, Effect, Input, Milestone, Outcome, Stage, Step};
 pub use warning::Warning;
+
+/// Deprecated aliases of renamed items, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    AnyBeaconVote as Vote, BeaconVoteCheck as VoteCheck, BufferQuotas as Quotas, CommitteeSetup as Setup,
+    CommitteeSubmission as VoteSubmission, DutyEnd as End, LocalAttestationData as OwnView,
+    RecombineResult as Recombined, SigningResult as Signed, WithholdReason as Withheld,
+    recombine_with_keys as recombine_each,
+};

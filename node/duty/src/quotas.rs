@@ -25,21 +25,21 @@ pub struct Quota {
 /// Per-operator quotas for a message buffer: tracks the space that each operator's messages occupy, and
 /// enforces a limit on it.
 #[derive(Debug)]
-pub struct Quotas {
+pub struct BufferQuotas {
     quota: Quota,
     taken: BTreeMap<Option<OperatorId>, Quota>,
 }
 
-impl Quotas {
+impl BufferQuotas {
     /// Creates the quotas of an empty message buffer, with `quota` as the limit for each operator.
     #[must_use]
-    pub const fn of(quota: Quota) -> Self {
+    pub const fn per_operator(quota: Quota) -> Self {
         Self { quota, taken: BTreeMap::new() }
     }
 
     /// Takes space for a message out of its signer's buffer quota. Returns `false`, and changes nothing, if
     /// the message does not fit in the quota.
-    pub fn take(&mut self, message: &SignedSsvMessage) -> bool {
+    pub fn try_reserve(&mut self, message: &SignedSsvMessage) -> bool {
         let account = quota_owner(message);
         if !self.taken.contains_key(&account) && self.taken.len() >= MAX_QUOTA_OWNERS {
             return false;
@@ -55,7 +55,7 @@ impl Quotas {
     }
 
     /// Gives a message's space back to its signer's buffer quota, after the message has left the buffer.
-    pub fn give_back(&mut self, message: &SignedSsvMessage) {
+    pub fn release(&mut self, message: &SignedSsvMessage) {
         let account = quota_owner(message);
         let Some(taken) = self.taken.get_mut(&account) else { return };
         taken.messages = taken.messages.saturating_sub(1);
@@ -97,25 +97,25 @@ mod tests {
 
     #[test]
     fn who_fills_its_share_keeps_nobody_else_out() {
-        let mut quotas = Quotas::of(Quota { messages: 2, bytes: 100 });
+        let mut quotas = BufferQuotas::per_operator(Quota { messages: 2, bytes: 100 });
         // Each message has one byte of payload in addition to its full data.
         let large = message(&[1], 98);
-        assert!(quotas.take(&large));
-        assert!(!quotas.take(&message(&[1], 1)), "one byte too many");
-        assert!(quotas.take(&message(&[1], 0)));
-        assert!(!quotas.take(&message(&[1], 0)), "one message too many");
-        assert!(quotas.take(&message(&[2], 99)));
-        assert!(quotas.take(&message(&[1, 2, 3], 99)), "what a quorum signed has a quota of its own");
-        quotas.give_back(&large);
-        assert!(quotas.take(&large));
+        assert!(quotas.try_reserve(&large));
+        assert!(!quotas.try_reserve(&message(&[1], 1)), "one byte too many");
+        assert!(quotas.try_reserve(&message(&[1], 0)));
+        assert!(!quotas.try_reserve(&message(&[1], 0)), "one message too many");
+        assert!(quotas.try_reserve(&message(&[2], 99)));
+        assert!(quotas.try_reserve(&message(&[1, 2, 3], 99)), "what a quorum signed has a quota of its own");
+        quotas.release(&large);
+        assert!(quotas.try_reserve(&large));
     }
 
     #[test]
     fn there_are_no_more_shares_than_the_largest_committee_needs() {
-        let mut quotas = Quotas::of(Quota { messages: 2, bytes: 100 });
-        let taken = (1..=100).filter(|signer| quotas.take(&message(&[*signer], 0))).count();
+        let mut quotas = BufferQuotas::per_operator(Quota { messages: 2, bytes: 100 });
+        let taken = (1..=100).filter(|signer| quotas.try_reserve(&message(&[*signer], 0))).count();
         assert_eq!(taken, MAX_QUOTA_OWNERS);
-        quotas.give_back(&message(&[1], 0));
-        assert!(quotas.take(&message(&[100], 0)), "who has nothing there has no account");
+        quotas.release(&message(&[1], 0));
+        assert!(quotas.try_reserve(&message(&[100], 0)), "who has nothing there has no account");
     }
 }

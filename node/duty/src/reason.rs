@@ -2,7 +2,7 @@
 //! duty ledger), in metric labels, in tracing spans and in `deploy/REASONS.md`, which is generated from it. A
 //! problem that need not fail the duty is a [`Warning`](crate::Warning) instead.
 
-use crate::step::End;
+use crate::step::DutyEnd;
 
 types::named_enum! {
     /// The phase in which a duty failed. The variants are in chronological order. In stored records, metrics
@@ -30,7 +30,7 @@ types::named_enum! {
 impl DutyPhase {
     /// Returns a human-readable description of what happens in this phase of a duty.
     #[must_use]
-    pub const fn meaning(self) -> &'static str {
+    pub const fn description(self) -> &'static str {
         match self {
             Self::Schedule => "the duty is planned and started",
             Self::PreConsensus => {
@@ -144,14 +144,14 @@ impl FailureReason {
     /// Returns `true` if the failure is our own node's, and not caused by other operators: it lies with our
     /// host, our Ethereum clients or our slashing protection.
     #[must_use]
-    pub const fn is_own(self) -> bool {
+    pub const fn is_own_fault(self) -> bool {
         matches!(self.phase(), DutyPhase::Beacon | DutyPhase::Vault | DutyPhase::Submission)
             || matches!(self, Self::NeverStarted | Self::OwnValueRefused | Self::DecidedValueRefused)
     }
 
     /// Returns a human-readable description of the failure.
     #[must_use]
-    pub const fn meaning(self) -> &'static str {
+    pub const fn description(self) -> &'static str {
         match self {
             Self::NeverStarted => "The duty was due, but this node did not start it.",
             Self::NodeStopped => "This node was stopped or killed while the duty was running.",
@@ -295,7 +295,7 @@ impl FailureReason {
     }
 }
 
-impl From<Result<(), FailureReason>> for End {
+impl From<Result<(), FailureReason>> for DutyEnd {
     fn from(result: Result<(), FailureReason>) -> Self {
         match result {
             Ok(()) => Self::Submitted,
@@ -311,13 +311,13 @@ mod tests {
     #[test]
     fn every_reason_and_phase_is_told_in_sentences() {
         for reason in FailureReason::ALL {
-            for text in [reason.meaning(), reason.advice()] {
+            for text in [reason.description(), reason.advice()] {
                 assert!(text.ends_with('.') && text.len() > 30, "{reason}: {text}");
             }
             assert!(DutyPhase::ALL.contains(&reason.phase()));
         }
         for phase in DutyPhase::ALL {
-            assert!(!phase.meaning().ends_with('.'), "{}", phase.name());
+            assert!(!phase.description().ends_with('.'), "{}", phase.name());
         }
     }
 

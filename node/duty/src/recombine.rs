@@ -14,6 +14,10 @@ use types::{OperatorId, PublicKeyBytes, Root, SignatureBytes, ValidatorIndex};
 
 use crate::collector::SignatureId;
 
+/// Deprecated aliases of renamed items, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{RecombineResult as Recombined, recombine_with_keys as recombine_each};
+
 /// One validator's BLS public key and the public keys of its key shares, parsed for signature verification.
 #[derive(Debug, Clone)]
 pub struct ValidatorKeys {
@@ -67,7 +71,7 @@ impl CommitteeKeys {
     /// Returns `true` if `signature` is this operator's valid partial signature over `root` for this
     /// validator.
     #[must_use]
-    pub fn verifies(
+    pub fn is_valid_partial(
         &self,
         validator: ValidatorIndex,
         signer: OperatorId,
@@ -102,7 +106,7 @@ pub struct RecombineTask {
 /// The result of recombining partial signatures: the validator's signature, or the operators who sent invalid
 /// ones.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Recombined {
+pub struct RecombineResult {
     /// The validator and signing root of the signature.
     pub id: SignatureId,
     /// The verified signature or, on failure, the operators whose partial signatures are invalid. The list is
@@ -121,18 +125,18 @@ pub fn recombine(
     keys: &CommitteeKeys,
     cache: &mut CoefficientCache,
     rng: &mut dyn CryptoRng,
-) -> Vec<Recombined> {
+) -> Vec<RecombineResult> {
     let tasks: Vec<_> = tasks.iter().map(|task| (keys, task)).collect();
-    recombine_each(&tasks, cache, rng)
+    recombine_with_keys(&tasks, cache, rng)
 }
 
 /// Recombines and verifies validator signatures like [`recombine`], but each task comes with the keys of its
 /// committee, so that several committees can share one batch.
-pub fn recombine_each(
+pub fn recombine_with_keys(
     tasks: &[(&CommitteeKeys, &RecombineTask)],
     cache: &mut CoefficientCache,
     rng: &mut dyn CryptoRng,
-) -> Vec<Recombined> {
+) -> Vec<RecombineResult> {
     let mut hashed: HashMap<Root, HashedRoot> = HashMap::new();
     for (_, task) in tasks {
         hashed.entry(task.id.root).or_insert_with(|| HashedRoot::shared(task.id.root));
@@ -157,7 +161,7 @@ pub fn recombine_each(
             };
         }
     }
-    tasks.iter().zip(results).map(|((_, task), result)| Recombined { id: task.id, result }).collect()
+    tasks.iter().zip(results).map(|((_, task), result)| RecombineResult { id: task.id, result }).collect()
 }
 
 /// Pairs a task's partial signatures with their share keys. Returns `None` if the validator is unknown.

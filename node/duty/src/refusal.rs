@@ -98,7 +98,7 @@ impl From<RefusalCode> for Refusal {
 }
 
 /// Refuses a proposed value in a QBFT value check: returns an `Err` with the given ssv-spec error code.
-pub(crate) const fn refuse(code: RefusalCode, reason: &'static str) -> Result<(), ValueRefusal> {
+pub(crate) const fn refuse_value(code: RefusalCode, reason: &'static str) -> Result<(), ValueRefusal> {
     Err(ValueRefusal::rule(code, reason))
 }
 

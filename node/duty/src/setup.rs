@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use qbft::{Committee, Config, INSTANCE_CAPACITY, LeaderSelector, VerifySigner};
+use qbft::{Committee, Config, INSTANCE_CAPACITY, LeaderSelector, SignatureVerifier};
 use types::{CommitteeId, DomainType, PartialSignatureMessages, RefusalCode, Round, SsvFork, ValidatorDuty};
 
 use crate::recombine::CommitteeKeys;
@@ -24,7 +24,7 @@ pub struct CommonSetup {
     /// Selects the leader of each QBFT round, by the formula of the SSV fork.
     pub leader: Arc<dyn LeaderSelector>,
     /// Verifies the operators' RSA signatures in QBFT justifications and decided messages.
-    pub verifier: Arc<dyn VerifySigner>,
+    pub verifier: Arc<dyn SignatureVerifier>,
     /// The QBFT round at which consensus is abandoned.
     pub cut_off: Round,
     /// Public keys of the duty's validators and of their shares. A single-validator duty has exactly one

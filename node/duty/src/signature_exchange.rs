@@ -7,10 +7,10 @@ use std::sync::Arc;
 use qbft::Committee;
 use types::{OperatorId, PartialSignatureMessage, PartialSignatureMessages, SignatureBytes, Thresholds};
 
-use crate::answer::Withheld;
+use crate::answer::WithholdReason;
 use crate::bundle::signature_id;
-use crate::collector::{Collector, Insert, SignatureId};
-use crate::recombine::{CommitteeKeys, RecombineTask, Recombined};
+use crate::collector::{InsertOutcome, PartialsCollector, SignatureId};
+use crate::recombine::{CommitteeKeys, RecombineResult, RecombineTask};
 use crate::step::{Effect, Milestone, Stage};
 
 /// Returns the number of partial signatures needed to recombine a validator signature in this committee.
@@ -36,7 +36,7 @@ pub(crate) struct BatchResults {
 pub(crate) struct SignatureExchange {
     stage: Stage,
     keys: Arc<CommitteeKeys>,
-    collector: Collector,
+    collector: PartialsCollector,
     /// The number of partial signatures used in the last attempt to recombine each signature.
     tried: BTreeMap<SignatureId, usize>,
     saw_quorum: bool,
@@ -45,7 +45,7 @@ pub(crate) struct SignatureExchange {
     /// Whether any recombined signature has failed verification.
     pub saw_invalid: bool,
     /// Why this node did not make one of its partial signatures.
-    pub withheld: Option<Withheld>,
+    pub withheld: Option<WithholdReason>,
 }
 
 impl SignatureExchange {
@@ -59,7 +59,7 @@ impl SignatureExchange {
         Self {
             stage,
             keys: Arc::clone(keys),
-            collector: Collector::with_limits(quorum_size(committee), per_signer),
+            collector: PartialsCollector::with_limits(quorum_size(committee), per_signer),
             tried: BTreeMap::new(),
             saw_quorum: false,
             recombining: 0,
@@ -69,7 +69,7 @@ impl SignatureExchange {
     }
 
     /// Returns the collector, which stores the partial signatures received so far.
-    pub(crate) const fn collector(&self) -> &Collector {
+    pub(crate) const fn collector(&self) -> &PartialsCollector {
         &self.collector
     }
 
@@ -94,12 +94,12 @@ impl SignatureExchange {
         for entry in bundle.messages.iter() {
             let id = signature_id(entry);
             let mut answer = self.collector.insert(signer, id, entry.partial_signature);
-            if answer == Insert::Conflict && self.should_replace_stored_signature(signer, entry) {
+            if answer == InsertOutcome::Conflict && self.should_replace_stored_signature(signer, entry) {
                 out.push(Effect::BadPartialSignature { operator: signer, validator: id.validator });
                 self.collector.remove(id, signer);
                 answer = self.collector.insert(signer, id, entry.partial_signature);
             }
-            if answer == Insert::NewlyQuorate {
+            if answer == InsertOutcome::NewlyQuorate {
                 quorate.push(id);
             }
         }
@@ -110,7 +110,7 @@ impl SignatureExchange {
     /// for the same root: the stored one is invalid and the new one is valid.
     fn should_replace_stored_signature(&self, signer: OperatorId, entry: &PartialSignatureMessage) -> bool {
         let id = signature_id(entry);
-        let verifies = |signature| self.keys.verifies(id.validator, signer, id.root, signature);
+        let verifies = |signature| self.keys.is_valid_partial(id.validator, signer, id.root, signature);
         let held = self.collector.signature(id, signer);
         held.as_ref().is_some_and(|held| !verifies(held)) && verifies(&entry.partial_signature)
     }
@@ -138,10 +138,14 @@ impl SignatureExchange {
 
     /// Splits recombination results into verified signatures and failures. Drops each invalid partial
     /// signature, and emits [`Effect::BadPartialSignature`] for the operator who sent it.
-    pub(crate) fn split_results(&mut self, results: Vec<Recombined>, out: &mut Vec<Effect>) -> BatchResults {
+    pub(crate) fn split_results(
+        &mut self,
+        results: Vec<RecombineResult>,
+        out: &mut Vec<Effect>,
+    ) -> BatchResults {
         self.recombining = self.recombining.saturating_sub(1);
         let mut sorted = BatchResults::default();
-        for Recombined { id, result } in results {
+        for RecombineResult { id, result } in results {
             match result {
                 Ok(signature) => sorted.verified.push((id, signature)),
                 Err(liars) => {
@@ -166,9 +170,9 @@ impl SignatureExchange {
     /// arrived since the last attempt.
     fn remove_invalid_partials(&mut self, id: SignatureId, liars: &[OperatorId]) -> bool {
         if liars.is_empty() {
-            let has_more = self.tried.get(&id).is_some_and(|tried| self.collector.count(id) > *tried);
+            let has_more = self.tried.get(&id).is_some_and(|tried| self.collector.signer_count(id) > *tried);
             if !has_more {
-                self.collector.wait_for_more(id);
+                self.collector.require_another_partial(id);
             }
             return has_more;
         }

@@ -2,17 +2,17 @@
 //!
 //! Not every input applies to every kind of runner. A runner ignores those that do not apply to it.
 
-use qbft::Unsigned;
+use qbft::UnsignedMessage;
 use types::beacon::gloas::payload_attestation::PayloadAttestationData;
 use types::{BeaconRole, OperatorId, Round, SignatureBytes, SignedSsvMessage, ValidatorDuty, ValidatorIndex};
 
-use crate::answer::{SubmitError, Withheld};
+use crate::answer::{SubmitError, WithholdReason};
 use crate::collector::SignatureId;
-use crate::committee::{CommitteeSubmission, LocalAttestationData, SignRequest, Signed};
+use crate::committee::{CommitteeSubmission, LocalAttestationData, SignRequest, SigningResult};
 use crate::reason::FailureReason;
-use crate::recombine::{RecombineTask, Recombined};
+use crate::recombine::{RecombineResult, RecombineTask};
 use crate::refusal::Refusal;
-use crate::runner::{Fetch, Fetched, ShareRequest, Signable, Submission};
+use crate::runner::{FetchRequest, FetchedData, ShareSignRequest, Signable, Submission};
 
 /// The result of one step of a duty runner: the effects to perform and, if the input was refused, the reason.
 /// The caller must perform the effects even after a refusal, because the runner's state may already have
@@ -60,7 +60,7 @@ pub enum Input {
         /// Pre-consensus or post-consensus, copied from the request.
         stage: Stage,
         /// The result of each recombination task.
-        results: Vec<Recombined>,
+        results: Vec<RecombineResult>,
     },
     /// The duty has expired: every validator duty that is still pending ends as failed.
     GiveUp,
@@ -72,7 +72,7 @@ pub enum Input {
     AttestationData(Option<LocalAttestationData>),
     /// The answer to [`Effect::SignCommitteeDuty`]: one signing result for each task, in the order of the
     /// request.
-    CommitteeDutySigned(Vec<Signed>),
+    CommitteeDutySigned(Vec<SigningResult>),
     /// The answer to [`Effect::SubmitCommitteeDuty`].
     CommitteeDutySubmitted {
         /// The validator and role of each submitted attestation or sync committee message.
@@ -81,7 +81,7 @@ pub enum Input {
         result: Result<(), SubmitError>,
     },
     /// The answer to [`Effect::Fetch`]. `None`: no beacon node answered.
-    Fetched(Option<Fetched>),
+    Fetched(Option<FetchedData>),
     /// The answer to [`Effect::FetchPayloadAttestationData`]. `None`: our beacon node saw no block in this
     /// slot.
     PayloadAttestationData(Option<PayloadAttestationData>),
@@ -90,12 +90,12 @@ pub enum Input {
         /// Pre-consensus or post-consensus, copied from the request.
         stage: Stage,
         /// The partial signatures.
-        signatures: Vec<Result<SignatureBytes, Withheld>>,
+        signatures: Vec<Result<SignatureBytes, WithholdReason>>,
     },
     /// The answer to [`Effect::Sign`] for payload attestations and proposer preferences. Each result includes
     /// the message that it is for, because a reorg may have changed what the duty must sign since the
     /// request.
-    ObjectsSigned(Vec<(Signable, Result<SignatureBytes, Withheld>)>),
+    ObjectsSigned(Vec<(Signable, Result<SignatureBytes, WithholdReason>)>),
     /// The answer to [`Effect::Submit`].
     Submitted {
         /// The validator and signing root of each submitted message.
@@ -115,7 +115,7 @@ pub enum Effect {
     /// answer with [`Input::AttestationData`].
     FetchAttestationData,
     /// Ask the beacon node for a block or for aggregates; answer with [`Input::Fetched`].
-    Fetch(Fetch),
+    Fetch(FetchRequest),
     /// Fetch payload attestation data from the beacon node when payload attestations are due; answer with
     /// [`Input::PayloadAttestationData`].
     FetchPayloadAttestationData,
@@ -126,7 +126,7 @@ pub enum Effect {
     },
     /// Sign the message with this operator's RSA key, publish it, and pass it back to this runner as
     /// [`Input::Message`].
-    Broadcast(Unsigned),
+    Broadcast(UnsignedMessage),
     /// Publish a QBFT decided message, which already holds the signatures of a quorum.
     PublishDecided(SignedSsvMessage),
     /// Sign the decided attestations and sync committee messages with our key shares; answer with
@@ -135,7 +135,7 @@ pub enum Effect {
     /// Sign messages such as blocks, aggregates or exits with our key shares. Answer with
     /// [`Input::ObjectsSigned`] for payload attestations and proposer preferences, and with [`Input::Signed`]
     /// otherwise.
-    Sign(ShareRequest),
+    Sign(ShareSignRequest),
     /// Recombine and verify signatures on the crypto thread pool; answer with [`Input::Recombined`].
     Recombine {
         /// Pre-consensus or post-consensus. The caller passes it back with the results.
@@ -203,7 +203,7 @@ pub struct Outcome {
     /// The kind of duty.
     pub role: BeaconRole,
     /// How the duty ended.
-    pub end: End,
+    pub end: DutyEnd,
 }
 
 /// Returns the key that identifies a validator's duty within a runner: its validator index and role.
@@ -213,7 +213,7 @@ pub(crate) const fn duty_key(duty: &ValidatorDuty) -> (ValidatorIndex, BeaconRol
 
 /// How one validator's duty ended: submitted, not selected, or failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum End {
+pub enum DutyEnd {
     /// A beacon node accepted the submission (HTTP 2xx).
     Submitted,
     /// There was nothing to do: the validator was not selected to aggregate, or a payload attester's slot had

@@ -4,15 +4,15 @@
 //! consensus before this node has started. ssv-spec refuses such messages (see `Refusal::is_retryable`); here
 //! they are buffered in the runner.
 //!
-//! **Bound**: each operator has a quota ([`Quotas`]) of [`MAX_MESSAGES`], and of [`MAX_COMMITTEE_DUTY_BYTES`]
-//! or [`MAX_OTHER_DUTY_BYTES`]. Its further messages are dropped and counted. Unused full data is stripped
-//! before a message is buffered.
+//! **Bound**: each operator has a quota ([`BufferQuotas`]) of [`MAX_MESSAGES`], and of
+//! [`MAX_COMMITTEE_DUTY_BYTES`] or [`MAX_OTHER_DUTY_BYTES`]. Its further messages are dropped and counted.
+//! Unused full data is stripped before a message is buffered.
 
 use std::collections::VecDeque;
 
 use types::SignedSsvMessage;
 
-use crate::quotas::{Quota, Quotas};
+use crate::quotas::{BufferQuotas, Quota};
 
 /// Maximum number of early messages buffered per operator and duty. An honest operator sends at most 4 QBFT
 /// messages per round (proposal, prepare, commit, round change) in up to 12 rounds, which makes 48.
@@ -28,7 +28,7 @@ const MAX_OTHER_DUTY_BYTES: usize = 4 << 20;
 #[derive(Debug)]
 pub(crate) struct EarlyMessages {
     messages: VecDeque<SignedSsvMessage>,
-    quotas: Quotas,
+    quotas: BufferQuotas,
     dropped: u64,
 }
 
@@ -40,20 +40,20 @@ impl EarlyMessages {
 
     /// Creates the early-message buffer for any duty other than attestations and sync committee messages. It
     /// has a larger byte quota per operator, because a QBFT proposal may contain a whole block.
-    pub(crate) const fn for_other_duty() -> Self {
+    pub(crate) const fn for_non_committee_duty() -> Self {
         Self::with_byte_quota(MAX_OTHER_DUTY_BYTES)
     }
 
     /// Creates a buffer for early messages that holds up to `bytes` bytes from each operator.
     const fn with_byte_quota(bytes: usize) -> Self {
-        let quotas = Quotas::of(Quota { messages: MAX_MESSAGES, bytes });
+        let quotas = BufferQuotas::per_operator(Quota { messages: MAX_MESSAGES, bytes });
         Self { messages: VecDeque::new(), quotas, dropped: 0 }
     }
 
     /// Buffers a message that arrived too early. Returns `false`, and drops the message, if it does not fit
     /// in its signer's share of the buffer (quota).
     pub(crate) fn push(&mut self, message: SignedSsvMessage) -> bool {
-        let has_capacity = self.quotas.take(&message);
+        let has_capacity = self.quotas.try_reserve(&message);
         if has_capacity {
             self.messages.push_back(message);
         } else {
@@ -64,7 +64,7 @@ impl EarlyMessages {
 
     /// Removes and returns all buffered messages, in arrival order.
     pub(crate) fn take_all(&mut self) -> VecDeque<SignedSsvMessage> {
-        self.messages.iter().for_each(|message| self.quotas.give_back(message));
+        self.messages.iter().for_each(|message| self.quotas.release(message));
         std::mem::take(&mut self.messages)
     }
 
@@ -104,7 +104,7 @@ mod tests {
     fn large_messages_do_not_fill_the_memory() {
         for (mut waiting, bytes) in [
             (EarlyMessages::for_committee_duty(), MAX_COMMITTEE_DUTY_BYTES),
-            (EarlyMessages::for_other_duty(), MAX_OTHER_DUTY_BYTES),
+            (EarlyMessages::for_non_committee_duty(), MAX_OTHER_DUTY_BYTES),
         ] {
             // Each message has one byte of payload in addition to its full data.
             assert!(waiting.push(message(1, bytes - 1)));

@@ -48,7 +48,7 @@ impl Warning {
     /// Returns `true` if the warning comes from checking the beacon chain after the duty, for example for
     /// late inclusion. Returns `false` if this node raises it while the duty runs.
     #[must_use]
-    pub const fn is_of_chain(self) -> bool {
+    pub const fn is_found_on_chain(self) -> bool {
         match self {
             Self::NotIncluded
             | Self::IncludedLate
@@ -70,7 +70,7 @@ impl Warning {
 
     /// Returns a human-readable description of the warning.
     #[must_use]
-    pub const fn meaning(self) -> &'static str {
+    pub const fn description(self) -> &'static str {
         match self {
             Self::NotIncluded => {
                 "A beacon node accepted the signed object, but no block included it by the end of the following epoch."
@@ -175,7 +175,7 @@ mod tests {
     fn names_are_unique_lead_back_and_are_told_in_sentences() {
         for warning in Warning::ALL {
             assert_eq!(Warning::from_name(warning.name()), Some(warning));
-            assert!(warning.meaning().ends_with('.') && warning.advice().ends_with('.'), "{warning}");
+            assert!(warning.description().ends_with('.') && warning.advice().ends_with('.'), "{warning}");
             assert!(crate::FailureReason::from_name(warning.name()).is_none(), "{warning}");
         }
         assert_eq!(Warning::from_name("lost"), None);

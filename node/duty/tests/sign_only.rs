@@ -14,8 +14,8 @@ use std::sync::Arc;
 use crypto::bls::{SecretKey, Signature, sign, verify};
 use crypto::threshold::CoefficientCache;
 use duty::runner::{Domains, Signable, SignedDutyMessage, Submission};
-use duty::sign_only::{Setup, SignOnlyRunner};
-use duty::{CommitteeKeys, Effect, End, FailureReason, Input, SubmitError, recombine};
+use duty::sign_only::{SignOnlyRunner, SignOnlySetup};
+use duty::{CommitteeKeys, DutyEnd, Effect, FailureReason, Input, SubmitError, recombine};
 use qbft::Committee;
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
@@ -37,7 +37,7 @@ struct Node {
     machine: SignOnlyRunner,
     share: SecretKey,
     submitted: Vec<SignedDutyMessage>,
-    ends: Vec<End>,
+    ends: Vec<DutyEnd>,
     sent: usize,
     disagreeing: Vec<OperatorId>,
 }
@@ -54,8 +54,8 @@ fn duty_of(role: BeaconRole, public_key: PublicKeyBytes) -> ValidatorDuty {
     ValidatorDuty::without_committee(role, public_key, VALIDATOR, SLOT)
 }
 
-fn setup(own: OperatorId, operators: &[OperatorId], keys: &Arc<CommitteeKeys>) -> Setup {
-    Setup {
+fn setup(own: OperatorId, operators: &[OperatorId], keys: &Arc<CommitteeKeys>) -> SignOnlySetup {
+    SignOnlySetup {
         fork: SsvFork::Alan,
         domain: DomainType([0, 0, 4, 2]),
         committee: Committee::new(own, operators.to_vec(), Thresholds::of_size(operators.len())),
@@ -107,7 +107,7 @@ impl World {
         let node = &mut self.nodes[place];
         let setup = setup(node.id, &operators, &self.keys);
         let newer = SignOnlyRunner::new(setup, node.machine.duty().clone(), objects).unwrap();
-        node.machine.renew(&newer);
+        node.machine.update_preferences(&newer);
         self.feed(place, Input::Begin)
     }
 
@@ -115,7 +115,7 @@ impl World {
         let node = &mut self.nodes[place];
         match effect {
             Effect::Sign(request) => {
-                let answer = |task: duty::runner::ShareTask| {
+                let answer = |task: duty::runner::SignTask| {
                     let root = Domains::default().signing_root(&task.object);
                     let signature = sign(&node.share, root);
                     (task.object, Ok(signature))
@@ -203,13 +203,13 @@ fn a_payload_attestation_needs_a_quorum_that_saw_the_same() {
     world.begin(3, seen(false));
     world.deliver_all();
     for place in 0..3 {
-        assert_eq!(world.nodes[place].ends, [End::Submitted]);
+        assert_eq!(world.nodes[place].ends, [DutyEnd::Submitted]);
         assert_eq!(world.nodes[place].submitted.len(), 1);
         world.check_submitted(place);
     }
     assert!(world.nodes[3].submitted.is_empty());
     world.feed(3, Input::GiveUp);
-    assert_eq!(world.nodes[3].ends, [End::Failed(FailureReason::PreSignaturesDisagree)]);
+    assert_eq!(world.nodes[3].ends, [DutyEnd::Failed(FailureReason::PreSignaturesDisagree)]);
     assert!(!world.begin(0, seen(false)), "one slot, one observation");
     assert_eq!(world.nodes[0].sent, 1);
 }
@@ -221,7 +221,7 @@ fn what_came_before_the_own_start_counts() {
     world.deliver_all();
     assert!(world.nodes[3].submitted.is_empty());
     world.begin(3, seen(true));
-    assert_eq!(world.nodes[3].ends, [End::Submitted]);
+    assert_eq!(world.nodes[3].ends, [DutyEnd::Submitted]);
     world.check_submitted(3);
 }
 
@@ -230,7 +230,7 @@ fn without_a_block_there_is_no_payload_attestation() {
     let mut world = World::new(BeaconRole::PayloadAttester);
     world.feed(0, Input::PayloadAttestationData(None));
     world.feed(0, Input::GiveUp);
-    assert_eq!((world.nodes[0].ends.as_slice(), world.nodes[0].sent), (&[End::NotSelected][..], 0));
+    assert_eq!((world.nodes[0].ends.as_slice(), world.nodes[0].sent), (&[DutyEnd::NotSelected][..], 0));
 }
 
 #[test]
@@ -239,10 +239,10 @@ fn a_payload_attestation_without_data_blames_the_beacon_node() {
     let begun = world.nodes[0].machine.step(Input::Begin);
     assert!(matches!(begun.effects.as_slice(), [Effect::FetchPayloadAttestationData]));
     world.feed(0, Input::GiveUp);
-    assert_eq!(world.nodes[0].ends, [End::Failed(FailureReason::NoAttestationData)]);
+    assert_eq!(world.nodes[0].ends, [DutyEnd::Failed(FailureReason::NoAttestationData)]);
 
     world.feed(1, Input::GiveUp);
-    assert_eq!(world.nodes[1].ends, [End::Failed(FailureReason::NeverStarted)]);
+    assert_eq!(world.nodes[1].ends, [DutyEnd::Failed(FailureReason::NeverStarted)]);
 }
 
 #[test]
@@ -250,7 +250,7 @@ fn preferences_begin_anew_when_the_chain_reorganises_and_repeat_nothing() {
     let mut world = World::new(BeaconRole::ProposerPreferences);
     (0..4).for_each(|place| assert!(world.begin(place, vec![preferences(1)])));
     world.deliver_all();
-    assert!(world.nodes.iter().all(|node| node.ends == [End::Submitted] && node.submitted.len() == 1));
+    assert!(world.nodes.iter().all(|node| node.ends == [DutyEnd::Submitted] && node.submitted.len() == 1));
     // Three see the reorganisation first; what they sign waits for the fourth.
     (0..3).for_each(|place| assert!(world.begin(place, vec![preferences(2)])));
     world.deliver_all();
@@ -274,7 +274,7 @@ fn no_more_than_four_preferences_are_signed_for_a_proposal() {
     assert_eq!(world.nodes[0].sent, 4);
     (1..4).for_each(|place| assert!(world.begin(place, vec![preferences(5)])));
     world.deliver_all();
-    assert_eq!(world.nodes[0].ends, [End::Submitted], "what the others signed is still handed in");
+    assert_eq!(world.nodes[0].ends, [DutyEnd::Submitted], "what the others signed is still handed in");
 }
 
 #[test]
@@ -301,7 +301,7 @@ fn leave_to_ask_builders_travels_in_a_bundle_of_its_own() {
     for place in 0..4 {
         let node = &world.nodes[place];
         assert_eq!((node.sent, node.submitted.len()), (2, 3));
-        assert_eq!(node.ends, [End::Submitted]);
+        assert_eq!(node.ends, [DutyEnd::Submitted]);
         world.check_submitted(place);
     }
 }
@@ -314,7 +314,7 @@ fn an_object_of_another_duty_is_refused() {
     assert!(!world.begin(0, vec![Signable::Exit(exit)]));
     assert_eq!(world.nodes[0].sent, 0);
     let setup_of_another_role = duty_of(BeaconRole::Attester, PublicKeyBytes([1; 48]));
-    let setup = Setup {
+    let setup = SignOnlySetup {
         fork: SsvFork::Alan,
         domain: DomainType([0, 0, 4, 2]),
         committee: Committee::new(OperatorId(1), vec![OperatorId(1)], Thresholds::of_size(4)),
@@ -330,5 +330,5 @@ fn a_submission_that_fails_says_how() {
     world.beacon = Err(SubmitError::Refused);
     (0..4).for_each(|place| assert!(world.begin(place, seen(true))));
     world.deliver_all();
-    assert!(world.nodes.iter().all(|n| n.ends == [End::Failed(FailureReason::SubmissionRefused)]));
+    assert!(world.nodes.iter().all(|n| n.ends == [DutyEnd::Failed(FailureReason::SubmissionRefused)]));
 }

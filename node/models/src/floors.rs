@@ -1,6 +1,6 @@
 //! Floors in a standby group: one share, two machines, etcd, and a copy of the operator that runs while the group pauses.
 //!
-//! [`share`] has the vault's steps. Those here are of `standby::{election, replica, term, founding}` and of `ShareArmer`.
+//! [`share`] has the vault's steps. Those here are of `standby::{election, replica, term, founding}` and of `ShareLoader`.
 
 mod replay;
 mod share;
@@ -11,7 +11,7 @@ use std::hash::{Hash, Hasher};
 
 use stateright::{Model, Property};
 use types::{Epoch, NetworkRules, Slot};
-use vault::{ArmReason, Floor};
+use vault::{LoadReason, WatermarkFloor};
 
 use self::share::{Commit, Key, Row, Share, epoch, number};
 use self::step::{Before, Knows, Name, Record, Step};
@@ -162,20 +162,25 @@ impl State {
         (knows == Knows::TimeAndJustified).then(|| epoch(self.justified))
     }
 
-    fn present(&self, knows: Knows) -> Floor {
-        Floor::now(epoch(self.epoch), Slot(0), self.justified(knows))
+    fn present(&self, knows: Knows) -> WatermarkFloor {
+        WatermarkFloor::at_current_slot(epoch(self.epoch), Slot(0), self.justified(knows))
     }
 
-    /// What `ShareArmer::arm` gives to the vault, without the watermark for blocks.
-    fn arming(&self, name: Name, knows: Knows) -> (Floor, ArmReason) {
+    /// What `ShareLoader::arm` gives to the vault, without the watermark for blocks.
+    fn arming(&self, name: Name, knows: Knows) -> (WatermarkFloor, LoadReason) {
         let (since, now) = (epoch(REGISTERED), network().first_slot(epoch(self.epoch)));
         let (floor, arming) = match (self.machine(name).is_assigned, knows) {
-            (true, Knows::Nothing) => (Floor::waiting(network(), None), ArmReason::Resume),
-            (true, _) => (self.present(knows), ArmReason::Resume),
-            (false, Knows::Nothing) => (Floor::waiting(network(), Some(since)), ArmReason::Anew),
-            (false, _) => (Floor::assigned(network(), since, now, self.justified(knows)), ArmReason::Anew),
+            (true, Knows::Nothing) => (WatermarkFloor::placeholder(network(), None), LoadReason::Resume),
+            (true, _) => (self.present(knows), LoadReason::Resume),
+            (false, Knows::Nothing) => {
+                (WatermarkFloor::placeholder(network(), Some(since)), LoadReason::Anew)
+            }
+            (false, _) => (
+                WatermarkFloor::for_new_share(network(), since, now, self.justified(knows)),
+                LoadReason::Anew,
+            ),
         };
-        (Floor { slot: Slot(0), ..floor }, arming)
+        (WatermarkFloor { slot: Slot(0), ..floor }, arming)
     }
 
     /// Changes etcd's head, which fails every takeover that was prepared on the old one.
@@ -229,7 +234,7 @@ impl Floors {
         Some(())
     }
 
-    /// `Election::raise_after_pause` and `ShareArmer::raise_to_present`.
+    /// `Election::raise_after_pause` and `ShareLoader::raise_watermarks_to_now`.
     fn prepare(&self, state: &mut State, name: Name, is_long_pause: bool, before: Before) -> Option<()> {
         let (etcd, old) = (state.etcd?, *state);
         let Machine { share, stage, .. } = &mut state.machines[name as usize];
@@ -371,7 +376,12 @@ impl Model for Floors {
 
     fn init_states(&self) -> Vec<State> {
         let (since, justified) = (epoch(REGISTERED), REGISTERED - 1);
-        let owed = Floor::assigned(network(), since, network().first_slot(since), Some(epoch(justified)));
+        let owed = WatermarkFloor::for_new_share(
+            network(),
+            since,
+            network().first_slot(since),
+            Some(epoch(justified)),
+        );
         vec![State {
             epoch: self.first_epoch,
             justified,

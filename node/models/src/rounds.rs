@@ -37,7 +37,7 @@ enum Rule {
     /// Messages may be a second early.
     WideMargin,
     JoinWithoutRandao,
-    /// `FirstRound` says when the first round is left, and not the timer alone.
+    /// `FirstRoundState` says when the first round is left, and not the timer alone.
     Watch,
     LastRoundHasNoTimer,
     /// Also if it does not lead the round that decides.

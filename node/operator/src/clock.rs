@@ -77,15 +77,15 @@ impl SlotClock {
 
     /// Returns the start of `slot` in Unix milliseconds.
     #[must_use]
-    pub fn start_of(&self, slot: Slot) -> u64 {
+    pub fn slot_start_ms(&self, slot: Slot) -> u64 {
         self.rules.slot_start_millis(slot)
     }
 
     /// Returns the microseconds from the start of `slot` to `at` (in Unix microseconds), or 0 if `at` is
     /// earlier.
     #[must_use]
-    pub fn micros_into(&self, slot: Slot, at: u64) -> u64 {
-        at.saturating_sub(self.start_of(slot).saturating_mul(1_000))
+    pub fn micros_into_slot(&self, slot: Slot, at: u64) -> u64 {
+        at.saturating_sub(self.slot_start_ms(slot).saturating_mul(1_000))
     }
 
     /// Sleeps until `unix_millis` and returns `true`. Returns `false` early if the system clock was set back
@@ -110,18 +110,18 @@ impl SlotClock {
     /// at once. Setting the system clock back does not prolong the wait.
     pub(crate) async fn sleep_until_slot_offset(&self, slot: Slot, millis: u64) {
         let left =
-            unix_millis().checked_sub(self.start_of(slot)).map_or(0, |past| millis.saturating_sub(past));
+            unix_millis().checked_sub(self.slot_start_ms(slot)).map_or(0, |past| millis.saturating_sub(past));
         if left > 0 {
             tokio::time::sleep(Duration::from_millis(left)).await;
         }
     }
 
     /// Sleeps until the middle of the next slot. Setting the system clock back does not prolong the wait.
-    pub async fn sleep_into_next_slot(&self) {
+    pub async fn sleep_to_mid_next_slot(&self) {
         let now = unix_millis();
         let next = self.rules.slot_at(now).unwrap_or(Slot(0)).next();
         let length = self.rules.network.slot_millis();
-        let rest = self.start_of(next).saturating_sub(now).min(length);
+        let rest = self.slot_start_ms(next).saturating_sub(now).min(length);
         tokio::time::sleep(Duration::from_millis(rest.saturating_add(length / 2))).await;
     }
 

@@ -2,8 +2,8 @@
 //!
 //! Duties, SSV messages, timers and the results of background work all arrive as events in the committee's
 //! bounded [`mailbox`], and are handled one at a time. So the duty runners need no lock, and a slow committee
-//! delays the others only by the bounded waits of [`attestations::batches`]. Each duty is a [`Run`],
-//! identified by the [`RunId`] that its messages carry. Its runner (crate `duty`) does no I/O: it turns each
+//! delays the others only by the bounded waits of [`attestations::batches`]. Each duty is a [`DutyRun`],
+//! identified by the [`DutyId`] that its messages carry. Its runner (crate `duty`) does no I/O: it turns each
 //! input into effects, which [`effects`] carries out in order.
 //!
 //! # The path of an attestation
@@ -50,18 +50,18 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use common::sync::Mutex;
-use duty::{FailureReason, Input, Quotas};
+use duty::{BufferQuotas, FailureReason, Input};
 use tokio::sync::mpsc;
 use types::CommitteeId;
 
-use crate::committee::gas_limit::follow::GasLimitAdoption;
+use crate::committee::gas_limit::follow::GasLimitFollower;
 use crate::committee::mailbox::MAILBOX_CAPACITY;
 use crate::committee::messages::broadcast::SignedMessages;
 use crate::committee::messages::early::EarlyMessages;
 
 pub(crate) use context::Context;
-pub(crate) use duties::run::{Run, RunId, ScheduledDuty};
-pub(crate) use effects::{EffectInterpreter, Origin};
+pub(crate) use duties::run::{DutyId, DutyRun, ScheduledDuty};
+pub(crate) use effects::{EffectExecutor, InputOrigin};
 pub(crate) use mailbox::{CommitteeEvent, Mailbox, StartTrigger, WeakMailbox};
 
 /// Maximum number of events that a committee's task takes from its mailbox at once. It handles all of them
@@ -69,16 +69,16 @@ pub(crate) use mailbox::{CommitteeEvent, Mailbox, StartTrigger, WeakMailbox};
 const EVENT_BATCH_SIZE: usize = 64;
 
 /// The state of the task that runs all duties of one SSV committee.
-struct Committee {
+struct CommitteeTask {
     id: CommitteeId,
     context: Arc<Context>,
-    interpreter: EffectInterpreter,
-    runs: BTreeMap<RunId, Run>,
+    interpreter: EffectExecutor,
+    runs: BTreeMap<DutyId, DutyRun>,
     early: EarlyMessages,
     /// Counts how many messages from each operator are queued for this task. The [`Mailbox`] uses the counts
     /// to limit each sender.
-    quotas: Arc<Mutex<Quotas>>,
-    gas: GasLimitAdoption,
+    quotas: Arc<Mutex<BufferQuotas>>,
+    gas: GasLimitFollower,
 }
 
 /// Spawns the task that runs an SSV committee's duties, and returns the handle for sending it events. If the
@@ -86,7 +86,7 @@ struct Committee {
 pub(crate) fn spawn(id: CommitteeId, context: Arc<Context>) -> Mailbox {
     let (sender, events) = mpsc::channel(MAILBOX_CAPACITY);
     let mailbox = Mailbox::new(sender);
-    let committee = Committee::new(id, Arc::clone(&context), &mailbox);
+    let committee = CommitteeTask::new(id, Arc::clone(&context), &mailbox);
     let runtime = context.runtime.clone();
     runtime.spawn(async move {
         let task = tokio::spawn(committee.run(events));
@@ -98,16 +98,16 @@ pub(crate) fn spawn(id: CommitteeId, context: Arc<Context>) -> Mailbox {
     mailbox
 }
 
-impl Committee {
+impl CommitteeTask {
     fn new(id: CommitteeId, context: Arc<Context>, mailbox: &Mailbox) -> Self {
         Self {
             id,
-            interpreter: EffectInterpreter::new(id, Arc::clone(&context), mailbox.downgrade()),
+            interpreter: EffectExecutor::new(id, Arc::clone(&context), mailbox.downgrade()),
             context,
             runs: BTreeMap::new(),
             early: EarlyMessages::default(),
             quotas: Arc::clone(&mailbox.quotas),
-            gas: GasLimitAdoption::default(),
+            gas: GasLimitFollower::default(),
         }
     }
 
@@ -119,7 +119,7 @@ impl Committee {
         loop {
             tokio::select! {
                 biased;
-                Some(sent) = self.interpreter.outbox.send_next_group() => self.feed_own_messages(sent).await,
+                Some(sent) = self.interpreter.outbox.send_next_batch() => self.loop_back_own_messages(sent).await,
                 count = events.recv_many(&mut batch, EVENT_BATCH_SIZE) => if count == 0 { break },
             }
             if batch.iter().any(|event| matches!(event, CommitteeEvent::Leave)) {
@@ -135,21 +135,21 @@ impl Committee {
     /// Handles the events in order, then logs the duties that failed meanwhile.
     async fn handle_events(&mut self, events: impl IntoIterator<Item = CommitteeEvent>) {
         for event in events {
-            self.handle(event).await;
+            self.handle_event(event).await;
         }
-        self.interpreter.failed.log(self.id, || self.context.may_warn_about(self.id));
+        self.interpreter.failed.log(self.id, || self.context.may_log_warning(self.id));
     }
 
     /// Delivers this node's outgoing messages to its own duty runners, so that they count towards a quorum
     /// like other operators' messages.
-    async fn feed_own_messages(&mut self, sent: SignedMessages) {
+    async fn loop_back_own_messages(&mut self, sent: SignedMessages) {
         for (id, message) in sent {
             self.feed_input(id, Input::Message(message)).await;
         }
     }
 
     /// Handles one event from the committee's mailbox.
-    async fn handle(&mut self, event: CommitteeEvent) {
+    async fn handle_event(&mut self, event: CommitteeEvent) {
         match event {
             CommitteeEvent::Prepare { slot, duties } => self.prepare_duties(slot, duties).await,
             CommitteeEvent::Begin(ids, start) => {
@@ -158,7 +158,7 @@ impl Committee {
                 }
             }
             CommitteeEvent::Message { id, message } => {
-                self.quotas.lock().give_back(&message);
+                self.quotas.lock().release(&message);
                 self.receive_message(id, message).await;
             }
             CommitteeEvent::Timeout { id, round } => self.handle_timeout(id, round).await,
@@ -170,22 +170,22 @@ impl Committee {
             }
             CommitteeEvent::RecheckBlock(id) => {
                 self.runs.entry(id).and_modify(|run| run.is_recheck_pending = false);
-                self.drive_runner(id, None, Origin::default()).await;
+                self.drive_runner(id, None, InputOrigin::default()).await;
             }
             CommitteeEvent::BlockRequestedAgain(id) => {
                 if let Some(watch) = self.runs.get_mut(&id).and_then(|run| run.block_watch.as_mut()) {
-                    watch.note_first_block_built();
+                    watch.record_first_build_time();
                 }
             }
             CommitteeEvent::Answer { id, input } => self.feed_input(id, input).await,
             CommitteeEvent::BatchRecombined { id, input, reservation } => {
-                let origin = Origin { submit_reservation: Some(&reservation), ..Origin::default() };
+                let origin = InputOrigin { submit_reservation: Some(&reservation), ..InputOrigin::default() };
                 self.drive_runner(id, Some(input), origin).await;
             }
             CommitteeEvent::GasLimit { id, event } => self.handle_gas_limit_event(id, event).await,
             CommitteeEvent::Tick { slot } => self.handle_slot_tick(slot).await,
             CommitteeEvent::Done(id) => {
-                self.interpreter.outbox.drop_duty(id);
+                self.interpreter.outbox.drop_duty_messages(id);
                 self.remove_ended_duty(id);
             }
             CommitteeEvent::Leave => self.fail_all_duties(FailureReason::CommitteeLeft),

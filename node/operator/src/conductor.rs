@@ -18,19 +18,19 @@ use vault::Vault;
 
 use crate::batching::single_flight::SingleFlight;
 use crate::clock::{SlotClock, unix_millis};
-use crate::committee::attestations::batches::{AttestationBatches, BatchWaits};
+use crate::committee::attestations::batches::{AttestationBatchers, BatchDelays};
 use crate::committee::attestations::data::AttestationDataCache;
 use crate::committee::blocks::direct_builders::BuilderAuthorisations;
-use crate::committee::blocks::settings::Proposals;
+use crate::committee::blocks::settings::ProposalConfig;
 use crate::committee::consensus::starts::ConsensusStartRecorder;
 use crate::committee::context::{Context, start_signing_batcher, start_submission_batchers};
 use crate::committee::duties::deferrable::batching_delay;
-use crate::committee::duties::precedence::SigningPrecedence;
-use crate::committee::routes::Routes;
+use crate::committee::duties::precedence::SigningThrottle;
+use crate::committee::routes::Mailboxes;
 use crate::committee::signing::recombiner::{RecombineWorker, Recombiner};
-use crate::committee::signing::signer::Signer;
+use crate::committee::signing::signer::DutySigner;
 use crate::drops::DropCounters;
-use crate::intake::GossipIntake;
+use crate::intake::GossipProcessor;
 use crate::intake::duplicate_search::DuplicateSearcher;
 use crate::intake::verdicts::VerdictCounters;
 use crate::ledger::inclusion_tracker::InclusionTracker;
@@ -38,36 +38,36 @@ use crate::ledger::journal_writer::JournalWriter;
 use crate::ledger::{Ledger, set_outcome};
 use crate::overview::Overview;
 use crate::pool::CryptoPool;
-use crate::safety::clock_check::{TimeEvidence, max_plausible_slot};
-use crate::safety::doppelganger::DoppelgangerWatch;
+use crate::safety::clock_check::{BeaconTimes, max_plausible_slot};
+use crate::safety::doppelganger::DoppelgangerHandle;
 use crate::safety::duplicate_instance::{DuplicateInstance, SearchStage};
 use crate::safety::freshness::RegistryFreshness;
-use crate::safety::guards::{Guards, SlotMonitors};
+use crate::safety::guards::{SafetyState, SlotMonitors};
 use crate::safety::identity::OperatorIdentity;
 use crate::safety::lag;
-use crate::safety::used_slots::UsedSlots;
+use crate::safety::used_slots::SentSlots;
 use crate::schedule::DutyScheduler;
 use crate::schedule::begun_preferences::{StartedPreferences, read_preference_records};
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
-use crate::schedule::head_events::HeadEvents;
+use crate::schedule::head_events::HeadListener;
 use crate::schedule::ranking::PriorityUpdater;
-use crate::schedule::reminders::ResendTask;
+use crate::schedule::reminders::ProposerPrepResender;
 use crate::state::costs::ClusterCosts;
-use crate::state::directory::Directory;
+use crate::state::directory::RegistrySnapshot;
 use crate::state::duty_fetcher::DutyFetcher;
 use crate::state::exits::ExitTracker;
 use crate::state::heads::SeenHead;
 use crate::state::preferences::PreferencesCache;
 use crate::state::ranks::ClusterPriorities;
 use crate::state::registrations::RegistrationCache;
-use crate::state::registry_view::DirectoryView;
+use crate::state::registry_view::GossipRegistryView;
 use crate::state::subscriptions::GossipSubscriptions;
 use crate::state::validator_statuses::ValidatorStatuses;
 use crate::tasks::Tasks;
 
-/// The parts from which [`Conductor::start`] builds an operator's node: its services (beacon nodes, key
+/// The parts from which [`OperatorService::start`] builds an operator's node: its services (beacon nodes, key
 /// vault, network) and settings.
-pub struct ConductorInputs {
+pub struct OperatorInputs {
     /// The rules of the SSV network and its beacon chain.
     pub rules: Arc<ChainRules>,
     /// This operator's id and key.
@@ -86,7 +86,7 @@ pub struct ConductorInputs {
     /// instance of this operator. If `None`, a duplicate that uses the same network key cannot be detected.
     pub stranger: Option<NetworkConfig>,
     /// The current operators and validators of the SSV contract, updated on every change.
-    pub directories: watch::Receiver<Arc<Directory>>,
+    pub directories: watch::Receiver<Arc<RegistrySnapshot>>,
     /// How far the registry has synced the SSV contract's events.
     pub registry: watch::Receiver<RegistryStatus>,
     /// The on-disk journal of duty records.
@@ -94,7 +94,7 @@ pub struct ConductorInputs {
     /// Settings of the safety checks that apply in addition to slashing protection.
     pub safety: SafetyConfig,
     /// Settings for block proposals.
-    pub proposals: Proposals,
+    pub proposals: ProposalConfig,
     /// Whether to skip a QBFT round at once if its leader has been offline for a long time.
     pub skips_silent_leaders: bool,
     /// The validator owners whose duties get the lowest processing priority, updated on every change.
@@ -130,19 +130,19 @@ pub enum StartError {
 
 /// The conductor starts and owns all background tasks of an operator's node, such as duty scheduling and
 /// monitoring. Dropping it aborts them.
-pub struct Conductor {
+pub struct OperatorService {
     context: Arc<Context>,
     overview: Arc<Overview>,
     tasks: Tasks,
 }
 
-impl Conductor {
+impl OperatorService {
     /// Starts all tasks of the node. Duties that were unfinished when the node last stopped are first
     /// recorded as failed.
     ///
     /// # Errors
     /// [`StartError`].
-    pub fn start(parts: ConductorInputs) -> Result<Self, StartError> {
+    pub fn start(parts: OperatorInputs) -> Result<Self, StartError> {
         let unfinished =
             parts.log.close_open(|record| set_outcome(record, Err(duty::FailureReason::NodeStopped)))?;
         if unfinished > 0 {
@@ -152,10 +152,10 @@ impl Conductor {
             );
         }
         let clock = Arc::new(SlotClock::new(Arc::clone(&parts.rules)));
-        let (spoken, used) = restore_used_slots(&parts, &clock)?;
-        let (context, earlier) = start_context(&parts, &clock)?;
-        let routes = Arc::new(Routes::default());
-        let registry_view = Arc::new(ArcSwap::from_pointee(DirectoryView::default()));
+        let (spoken, used) = restore_sent_slots(&parts, &clock)?;
+        let (context, earlier) = build_shared_context(&parts, &clock)?;
+        let routes = Arc::new(Mailboxes::default());
+        let registry_view = Arc::new(ArcSwap::from_pointee(GossipRegistryView::default()));
         let overview = Arc::new(Overview {
             clock,
             directory: Arc::clone(&context.directory),
@@ -173,7 +173,7 @@ impl Conductor {
         });
         let duty_cache = &overview.duty_cache;
         let (fetcher, head_events, heads) = overview.duty_fetching_tasks(&parts.beacon, &registry_view);
-        let intake = GossipIntake {
+        let intake = GossipProcessor {
             context: Arc::clone(&context),
             duty_cache: Arc::clone(duty_cache),
             registry_view,
@@ -183,7 +183,7 @@ impl Conductor {
         };
         let searcher = DuplicateSearcher {
             context: Arc::clone(&context),
-            intake: intake.with_fresh_seen_state(),
+            intake: intake.with_empty_seen_cache(),
             stranger: parts.stranger,
             spoken,
             used: used.clone(),
@@ -198,7 +198,8 @@ impl Conductor {
             changes: FeeRecipientChanges::new(parts.recipient_changes),
             preferences: StartedPreferences::from_records(&earlier),
         };
-        let reminders = ResendTask { context: Arc::clone(&context), duty_cache: Arc::clone(duty_cache) };
+        let reminders =
+            ProposerPrepResender { context: Arc::clone(&context), duty_cache: Arc::clone(duty_cache) };
         let wake_fetcher = Arc::clone(&fetcher.wake_fetcher);
         let ranking = PriorityUpdater::new(parts.serve_last);
         let follower =
@@ -221,7 +222,7 @@ impl Conductor {
 
     /// Waits until one of the tasks ends, and returns its name. A task ends only because of a bug, or because
     /// the service that feeds it has stopped.
-    pub async fn ended(&self) -> &'static str {
+    pub async fn wait_for_task_exit(&self) -> &'static str {
         self.tasks.wait_for_failure().await
     }
 
@@ -248,22 +249,25 @@ impl Conductor {
 /// Restores, from the slashing protection database, the slots in which this node may have sent SSV messages
 /// before it restarted. Also sets up the detection of a duplicate instance of this operator. Returns the last
 /// slot in which the node started consensus, and the used slots, in which it must not send again.
-fn restore_used_slots(parts: &ConductorInputs, clock: &SlotClock) -> Result<(Slot, UsedSlots), StartError> {
-    let ConductorInputs { rules, identity, beacon, vault, stranger, safety, .. } = parts;
+fn restore_sent_slots(parts: &OperatorInputs, clock: &SlotClock) -> Result<(Slot, SentSlots), StartError> {
+    let OperatorInputs { rules, identity, beacon, vault, stranger, safety, .. } = parts;
     let status = beacon.status();
-    let witness = TimeEvidence::of(&status).drop_offsets_if_too_few(status.nodes.len());
+    let witness = BeaconTimes::from_status(&status).drop_offsets_if_too_few(status.nodes.len());
     // Ignore stored consensus slots that are implausibly far in the future: our clock was wrong when they
     // were recorded.
-    let spoken =
-        vault.last_consensus_within(max_plausible_slot(rules, unix_millis(), &witness))?.unwrap_or(Slot(0));
+    let spoken = vault
+        .last_consensus_slot_up_to(max_plausible_slot(rules, unix_millis(), &witness))?
+        .unwrap_or(Slot(0));
     let used = if identity.claimed_slots().is_some() {
-        UsedSlots::default()
+        SentSlots::default()
     } else {
-        UsedSlots::at_start(rules, unix_millis(), &witness, vault.last_slot()?)
+        SentSlots::at_startup(rules, unix_millis(), &witness, vault.last_send_slot()?)
     };
     if safety.second_copy {
         let now = clock.slot();
-        identity.duplicate_detector().detect_after(now.max(spoken).max(used.last(now).unwrap_or(now)));
+        identity
+            .duplicate_detector()
+            .enable_after_slot(now.max(spoken).max(used.last_sent_slot(now).unwrap_or(now)));
         // Send no messages until this node has checked that no duplicate instance of this operator is
         // running. Skip the check before genesis, when no instance can be active. Also skip it in a standby
         // (failover) group: there, only the active node checks, which is the one that holds the lease.
@@ -278,32 +282,32 @@ fn restore_used_slots(parts: &ConductorInputs, clock: &SlotClock) -> Result<(Slo
 
 /// Builds the [`Context`] that all committees share, and starts its background tasks. Also returns the
 /// records of the proposer preference duties that the node began before it restarted.
-fn start_context(
-    parts: &ConductorInputs,
+fn build_shared_context(
+    parts: &OperatorInputs,
     clock: &Arc<SlotClock>,
 ) -> Result<(Arc<Context>, Vec<DutyRecord>), StartError> {
-    let ConductorInputs { identity, pool, beacon, vault, log, safety, .. } = parts;
+    let OperatorInputs { identity, pool, beacon, vault, log, safety, .. } = parts;
     let slot_millis = clock.slot_millis();
     let directory = Arc::new(ArcSwap::new(parts.directories.borrow().clone()));
     let exits = Arc::new(ExitTracker::open(Arc::clone(vault), Arc::clone(clock))?);
     let ledger = Arc::new(Ledger::new(Some(identity.id), Arc::clone(&directory), Arc::clone(clock)));
     ledger.load_last_journal_slot(log);
-    let watch = DoppelgangerWatch::new(safety.doppelganger);
-    let guards = Arc::new(Guards::new(watch.clone()));
+    let watch = DoppelgangerHandle::new(safety.doppelganger);
+    let guards = Arc::new(SafetyState::new(watch.clone()));
     let nodes = beacon.clone();
     let freshness =
         RegistryFreshness::new(Arc::clone(clock), parts.registry.clone(), safety.registry_max_age)
-            .with_newest_block(move || TimeEvidence::of(&nodes.status()).newest_block);
-    let signer = Signer::new(Arc::clone(vault), Arc::clone(clock), watch, freshness.clone())
+            .with_head_slot_source(move || BeaconTimes::from_status(&nodes.status()).newest_block);
+    let signer = DutySigner::new(Arc::clone(vault), Arc::clone(clock), watch, freshness.clone())
         .with_beacon_nodes(beacon.clone())
         .with_validator_owners(Arc::clone(&directory))
         .with_pool(identity.is_local().then(|| pool.clone()));
     let (aggregates, contributions, registering) = start_submission_batchers(beacon, slot_millis);
     let batch_delay = batching_delay(slot_millis);
     let worker = RecombineWorker::new(pool.clone());
-    let batch_waits = BatchWaits::new(slot_millis);
+    let batch_waits = BatchDelays::new(slot_millis);
     let recombiner = Recombiner::start(worker.clone(), batch_delay);
-    let batches = AttestationBatches::start(batch_waits, Arc::clone(clock), &signer, worker, beacon.clone());
+    let batches = AttestationBatchers::start(batch_waits, Arc::clone(clock), &signer, worker, beacon.clone());
     let earlier = read_preference_records(log, &clock.rules().network, clock.slot());
     let context = Arc::new(Context {
         clock: Arc::clone(clock),
@@ -319,7 +323,7 @@ fn start_context(
         journal: JournalWriter::start(ledger, log.clone()),
         directory,
         ranks: ClusterPriorities::default(),
-        precedence: SigningPrecedence::default(),
+        precedence: SigningThrottle::default(),
         costs: ClusterCosts::default(),
         recombiner,
         batches,
@@ -351,8 +355,8 @@ impl Overview {
     pub(crate) fn duty_fetching_tasks(
         &self,
         beacon: &BeaconNodes,
-        registry_view: &Arc<ArcSwap<DirectoryView>>,
-    ) -> (DutyFetcher, HeadEvents, watch::Receiver<Option<SeenHead>>) {
+        registry_view: &Arc<ArcSwap<GossipRegistryView>>,
+    ) -> (DutyFetcher, HeadListener, watch::Receiver<Option<SeenHead>>) {
         let (heads, seen_heads) = watch::channel(None);
         let fetcher = DutyFetcher {
             clock: Arc::clone(&self.clock),
@@ -363,7 +367,7 @@ impl Overview {
             registry_view: Arc::clone(registry_view),
             wake_fetcher: Arc::default(),
         };
-        let head_events = HeadEvents {
+        let head_events = HeadListener {
             clock: Arc::clone(&self.clock),
             duty_cache: Arc::clone(&self.duty_cache),
             wake_fetcher: Arc::clone(&fetcher.wake_fetcher),
@@ -397,14 +401,14 @@ impl Overview {
             guards: Arc::clone(&self.guards),
             freshness: self.freshness.clone(),
             ledger: Arc::clone(&self.ledger),
-            stopped: Box::new(move || signer.as_ref().map(Signer::stopped_shares).unwrap_or_default()),
+            stopped: Box::new(move || signer.as_ref().map(DutySigner::disabled_shares).unwrap_or_default()),
         }
     }
 
     /// Returns the task that measures CPU lag: how long a job waits before it gets to run.
     pub(crate) fn cpu_lag_task(&self, pool: CryptoPool) -> impl Future<Output = ()> + use<> {
         let slot_millis = self.clock.slot_millis();
-        lag::monitor(Arc::clone(&self.guards), pool, self.journal.clone(), slot_millis)
+        lag::monitor_cpu_lag(Arc::clone(&self.guards), pool, self.journal.clone(), slot_millis)
     }
 }
 
@@ -414,15 +418,15 @@ impl Overview {
 /// and the processing priority of each cluster. A registry change also wakes the duty fetcher.
 async fn follow_registry(
     context: Arc<Context>,
-    routes: Arc<Routes>,
+    routes: Arc<Mailboxes>,
     wake_fetcher: Arc<Notify>,
-    mut directories: watch::Receiver<Arc<Directory>>,
+    mut directories: watch::Receiver<Arc<RegistrySnapshot>>,
     mut ranking: PriorityUpdater,
 ) {
     let clock = &context.clock;
     let mut forks = ForkLifecycle::new(Arc::clone(&clock.rules().network), clock.slot());
     let watch = forks.watch();
-    let mut presence = context.identity.duplicate_detector().search_stage();
+    let mut presence = context.identity.duplicate_detector().subscribe_to_stage();
     let mut is_new = true;
     let mut joined = None;
     loop {
@@ -444,14 +448,14 @@ async fn follow_registry(
                 tracing::error!(%error, "duplicate instance check: cannot withdraw this node's peer id from the P2P network");
             }
         } else if is_new || joined.as_ref() != Some(&subscriptions) {
-            let done = subscriptions.join(&context.network, joined.as_ref(), &directory).await;
+            let done = subscriptions.join_topics(&context.network, joined.as_ref(), &directory).await;
             // If subscribing failed, `joined` becomes `None`, so that the next slot retries it.
             joined = done
                 .inspect_err(|error| tracing::error!(%error, "cannot announce this node's gossip topics and SSV fork to peers"))
                 .ok()
                 .map(|()| subscriptions);
         }
-        let next = clock.start_of(clock.next_slot());
+        let next = clock.slot_start_ms(clock.next_slot());
         tokio::select! {
             changed = directories.changed() => match changed {
                 Ok(()) => is_new = true,

@@ -32,35 +32,35 @@ use types::{CommitteeId, MessageId, OperatorId, RunnerRole, Thresholds};
 use validation::{Candidate, Inbound, PeerKey, Refusal, SeenState};
 
 pub use self::gate::{MessageHandler, ValidationQueues};
-pub use self::queue::ReachedBound;
-pub use self::validate::{SignerKeys, validate_signed};
+pub use self::queue::ExceededLimit;
+pub use self::validate::{OperatorKeyLookup, validate_gossip};
 use crate::clock::SlotClock;
 use crate::committee::context::Context;
-use crate::committee::duties::run::RunId;
-use crate::committee::routes::Routes;
+use crate::committee::duties::run::DutyId;
+use crate::committee::routes::Mailboxes;
 use crate::drops::DropReason;
-use crate::intake::probe::{Probe, ProbeKind};
+use crate::intake::probe::{DuplicateProbe, ProbeKind};
 use crate::intake::verdicts::VerdictCounters;
 use crate::pool::CryptoPool;
 use crate::safety::duplicate_instance::{SearchStage, earliest_send_slot};
 use crate::state::costs::DutyCost;
-use crate::state::directory::Directory;
+use crate::state::directory::RegistrySnapshot;
 use crate::state::duty_cache::DutyCache;
 use crate::state::duty_view::DutyCacheView;
-use crate::state::ranks::Rank;
-use crate::state::registry_view::DirectoryView;
+use crate::state::ranks::PriorityTier;
+use crate::state::registry_view::GossipRegistryView;
 
 /// The task that validates incoming gossip messages and delivers them to committees.
-pub(crate) struct GossipIntake {
+pub(crate) struct GossipProcessor {
     pub context: Arc<Context>,
     pub duty_cache: Arc<DutyCache>,
-    pub registry_view: Arc<ArcSwap<DirectoryView>>,
-    pub routes: Arc<Routes>,
+    pub registry_view: Arc<ArcSwap<GossipRegistryView>>,
+    pub routes: Arc<Mailboxes>,
     pub seen: Arc<Mutex<SeenState>>,
     pub verdicts: VerdictCounters,
 }
 
-impl GossipIntake {
+impl GossipProcessor {
     /// Validates and delivers incoming gossip messages until the network stops.
     pub(crate) async fn run(self, events: mpsc::Receiver<NetworkEvent>) {
         let (pool, network) = (self.context.pool.clone(), self.context.network.clone());
@@ -69,7 +69,7 @@ impl GossipIntake {
 
     /// Returns a clone of this gossip intake with a fresh (empty) record of seen messages. The search for a
     /// duplicate instance uses the clone to validate the gossip that it receives under a temporary peer id.
-    pub(crate) fn with_fresh_seen_state(&self) -> Self {
+    pub(crate) fn with_empty_seen_cache(&self) -> Self {
         let slots_per_epoch = self.context.clock.slots_per_epoch();
         Self {
             context: Arc::clone(&self.context),
@@ -107,10 +107,11 @@ impl GossipIntake {
         }
         let (slot, role, detector) =
             (candidate.slot(), message.ssv_message.msg_id.role(), identity.duplicate_detector());
-        let request = Probe::parse(&message.ssv_message).filter(|probe| probe.kind == ProbeKind::Question);
+        let request =
+            DuplicateProbe::parse(&message.ssv_message).filter(|probe| probe.kind == ProbeKind::Question);
         if let Some(own) = identity.claimed_slots().filter(|own| !own.is_sole_sender(role, slot)) {
             if request.is_some() {
-                own.record_probe(slot);
+                own.record_duplicate_probe(slot);
             }
             return false;
         }
@@ -118,19 +119,19 @@ impl GossipIntake {
         // If our clock has jumped forward, messages that we sent before the restart can look newer than our
         // start, and so seem to come from a duplicate instance. Subtract the jump to prevent this. Instances
         // in a standby group skip this step, because each records the slots in which it may send.
-        let gained = if identity.claimed_slots().is_some() { 0 } else { detector.clock_jump(rules) };
+        let gained = if identity.claimed_slots().is_some() { 0 } else { detector.clock_jump_slots(rules) };
         let since = (slot, earliest_send_slot(rules, role, slot).saturating_sub(gained));
         if let Some(request) = request
-            && *detector.search_stage().borrow() == SearchStage::Active
+            && *detector.subscribe_to_stage().borrow() == SearchStage::Active
         {
             if detector.is_from_duplicate(&message.ssv_message, since) {
-                self.answer_probe(request, candidate.committee, from);
+                self.answer_duplicate_probe(request, candidate.committee, from);
             }
             return false;
         }
-        detector.check_received(&message.ssv_message, since, || {
+        detector.detect_duplicate(&message.ssv_message, since, || {
             if let Some(own) = identity.claimed_slots() {
-                own.lease.heard_duplicate_instance();
+                own.lease.on_duplicate_instance();
             }
             (identity.id, from.to_string())
         })
@@ -139,17 +140,17 @@ impl GossipIntake {
     /// Replies to the probe of a duplicate instance that is starting, so that the duplicate shuts down.
     /// Replies need no rate limit: a probe must be signed with our operator key, and gossip validation
     /// accepts only one per QBFT round.
-    fn answer_probe(&self, probe: Probe, committee: CommitteeId, from: &network::PeerId) {
+    fn answer_duplicate_probe(&self, probe: DuplicateProbe, committee: CommitteeId, from: &network::PeerId) {
         tracing::warn!(slot = %probe.slot, %from, "duplicate instance of this operator started: signalling the duplicate to shut down");
         let context = Arc::clone(&self.context);
         self.context.runtime.spawn(async move {
-            probe.answer().publish(&context, &context.network, committee).await;
+            probe.to_reply().publish(&context, &context.network, committee).await;
         });
     }
 
     /// Delivers an accepted gossip message to its committee's task, which is started if necessary.
     /// `validation_time` is added to the recorded cost of serving the committee.
-    fn deliver(&self, candidate: Candidate, validation_time: Duration) {
+    fn deliver_to_committee(&self, candidate: Candidate, validation_time: Duration) {
         let (slot, committee) = (candidate.slot(), candidate.committee);
         let Some(size) = self
             .context
@@ -167,9 +168,9 @@ impl GossipIntake {
         // then.
         let spoken = slot.min(self.context.clock.slot().next());
         self.context.guards.quorums.record_message(&candidate, spoken);
-        let id = RunId { slot, message_id: candidate.message.ssv_message.msg_id };
-        let (now, cost) = (self.context.clock.slot(), DutyCost::for_receiving(validation_time));
-        self.context.costs.charge_message(now, &self.context.directory.load(), &id.message_id, cost);
+        let id = DutyId { slot, message_id: candidate.message.ssv_message.msg_id };
+        let (now, cost) = (self.context.clock.slot(), DutyCost::of_received_message(validation_time));
+        self.context.costs.add_message_cost(now, &self.context.directory.load(), &id.message_id, cost);
         if let Some(own) = self.context.identity.claimed_slots() {
             if id.role() == RunnerRole::Committee {
                 let others = candidate
@@ -190,7 +191,7 @@ impl GossipIntake {
     }
 }
 
-impl MessageHandler for GossipIntake {
+impl MessageHandler for GossipProcessor {
     type Message = InboundMessage;
 
     /// Returns `true` if the message id belongs to one of our committees or validators.
@@ -199,8 +200,8 @@ impl MessageHandler for GossipIntake {
     }
 
     /// Returns the rank (scheduling priority) of the cluster or committee that the message id belongs to.
-    fn rank(&self, id: &MessageId) -> Rank {
-        self.context.ranks.table().message_rank(&self.context.directory.load(), id)
+    fn priority_tier(&self, id: &MessageId) -> PriorityTier {
+        self.context.ranks.table().message_priority(&self.context.directory.load(), id)
     }
 
     /// Validates a gossip message, reports the verdict to the network and delivers it to its committee.
@@ -212,7 +213,7 @@ impl MessageHandler for GossipIntake {
         let validate = |message: &InboundMessage| {
             let judged = self.validate_and_verify(message);
             if matches!(judged, Err(Refusal::EarlySlot)) {
-                early_message::record_early_signer(context, &message.data);
+                early_message::record_future_slot_sender(context, &message.data);
             }
             judged
         };
@@ -222,17 +223,17 @@ impl MessageHandler for GossipIntake {
         if let Some((candidate, from)) = accepted
             && !self.detect_duplicate_instance(&candidate, &from)
         {
-            if Probe::parse(&candidate.message.ssv_message).is_some() {
-                context.guards.quorums.record_probe(candidate.committee, candidate.slot());
+            if DuplicateProbe::parse(&candidate.message.ssv_message).is_some() {
+                context.guards.quorums.record_duplicate_probe(candidate.committee, candidate.slot());
             } else {
-                self.deliver(candidate, began.elapsed());
+                self.deliver_to_committee(candidate, began.elapsed());
             }
         }
     }
 
     /// Called when a full validation queue has dropped `message`. Counts the drop and reports it to the
     /// network layer.
-    fn dropped(&self, message: InboundMessage, bound: ReachedBound) {
+    fn dropped(&self, message: InboundMessage, bound: ExceededLimit) {
         self.context.drops.add(bound.into(), 1);
         // If the dropped message is for one of our duties, allow the network to deliver it again when another
         // peer forwards it. Otherwise mark it as ignored, since receiving it again would only add to the
@@ -245,11 +246,11 @@ impl MessageHandler for GossipIntake {
     }
 }
 
-impl From<ReachedBound> for DropReason {
-    fn from(bound: ReachedBound) -> Self {
+impl From<ExceededLimit> for DropReason {
+    fn from(bound: ExceededLimit) -> Self {
         match bound {
-            ReachedBound::Peer => Self::PeerShareFull,
-            ReachedBound::All => Self::IntakeFull,
+            ExceededLimit::Peer => Self::PeerShareFull,
+            ExceededLimit::All => Self::IntakeFull,
         }
     }
 }
@@ -275,7 +276,7 @@ async fn queue_gossip(
         match event {
             NetworkEvent::Message(message) => {
                 let (peer, data) = (message.from.to_bytes(), message.data.clone());
-                gate.admit(&peer, &data, message);
+                gate.enqueue(&peer, &data, message);
             }
             NetworkEvent::PeerConnected { peer } => tracing::info!(%peer, "peer connected"),
             NetworkEvent::PeerDisconnected { peer, reason } => {
@@ -291,7 +292,7 @@ async fn queue_gossip(
 pub(crate) fn validate(
     message: &InboundMessage,
     clock: &SlotClock,
-    (directory, registry): (&Directory, &DirectoryView),
+    (directory, registry): (&RegistrySnapshot, &GossipRegistryView),
     duties: &DutyCacheView<'_>,
     seen: &Mutex<SeenState>,
 ) -> Result<Candidate, Refusal> {
@@ -304,10 +305,10 @@ pub(crate) fn validate(
         received_at_millis: u64::try_from(since.as_millis()).unwrap_or(u64::MAX),
     };
     let rules = validation::Context { rules: clock.rules(), registry, duties };
-    validate_signed(&rules, seen, directory, &inbound, clock.slot())
+    validate_gossip(&rules, seen, directory, &inbound, clock.slot())
 }
 
-impl SignerKeys for Directory {
+impl OperatorKeyLookup for RegistrySnapshot {
     /// Returns the committee's operator keys, provided that all `signers` are still registered.
     fn keys_of(&self, committee: CommitteeId, signers: &[OperatorId]) -> Result<Arc<CommitteeKeys>, Refusal> {
         let committee = self.committee(committee).ok_or(Refusal::NonExistentCommittee)?;

@@ -27,7 +27,7 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use common::sync::Mutex;
-use duty::{End, FailureReason};
+use duty::{DutyEnd, FailureReason};
 use journal::{DutyLog, DutyRecord, DutyRole, Figures, LogError, Outcome, RoundSpan};
 use serde::Serialize;
 use types::{
@@ -37,8 +37,8 @@ use types::{
 
 use crate::clock::{SlotClock, unix_micros};
 use crate::ledger::message_times::{MessageTimes, MessageTimesKey};
-use crate::ledger::scope::Scope;
-use crate::state::directory::Directory;
+use crate::ledger::scope::DutyScope;
+use crate::state::directory::RegistrySnapshot;
 
 /// The balance of duties since the node started: how many were scheduled, and how many of those were
 /// submitted, failed or are still running.
@@ -62,7 +62,7 @@ pub struct DutyCounts {
 pub struct Ledger {
     inner: Mutex<LedgerState>,
     own: Option<OperatorId>,
-    directory: Arc<ArcSwap<Directory>>,
+    directory: Arc<ArcSwap<RegistrySnapshot>>,
     clock: Option<Arc<SlotClock>>,
 }
 
@@ -70,7 +70,7 @@ pub struct Ledger {
 #[derive(Debug, Default)]
 struct LedgerState {
     slots: BTreeMap<Slot, Vec<LedgerEntry>>,
-    message_times: BTreeMap<MessageTimesKey, RunnerTimes>,
+    message_times: BTreeMap<MessageTimesKey, RunnerArrivalTimes>,
     /// Duties that were skipped because their key shares were not yet allowed to sign, for the last
     /// [`Ledger::SLOTS`] slots.
     waiting: BTreeMap<Slot, Vec<(ValidatorIndex, DutyRole)>>,
@@ -101,7 +101,7 @@ pub(crate) struct LedgerEntry {
 
 /// The arrival times of one duty runner's messages.
 #[derive(Debug, Default)]
-struct RunnerTimes {
+struct RunnerArrivalTimes {
     times: MessageTimes,
     /// Whether these message arrival times have already been added to the latency metrics.
     measured: bool,
@@ -117,7 +117,11 @@ impl Ledger {
 
     /// Creates an empty set of duty records for operator `own`, or for an observer if `own` is `None`.
     #[must_use]
-    pub fn new(own: Option<OperatorId>, directory: Arc<ArcSwap<Directory>>, clock: Arc<SlotClock>) -> Self {
+    pub fn new(
+        own: Option<OperatorId>,
+        directory: Arc<ArcSwap<RegistrySnapshot>>,
+        clock: Arc<SlotClock>,
+    ) -> Self {
         Self { inner: Mutex::default(), own, directory, clock: Some(clock) }
     }
 
@@ -153,7 +157,8 @@ impl Ledger {
             }
             record.operators.clone_from(&members);
             record.own_operator = self.own;
-            record.micros.scheduled = self.clock.as_ref().map(|clock| clock.micros_into(record.slot, now));
+            record.micros.scheduled =
+                self.clock.as_ref().map(|clock| clock.micros_into_slot(record.slot, now));
             inner.balance.scheduled = inner.balance.scheduled.saturating_add(1);
             inner.balance.running = inner.balance.running.saturating_add(1);
             inner.insert(LedgerEntry { record, duty: duty.clone() });
@@ -161,12 +166,12 @@ impl Ledger {
         inner.prune();
     }
 
-    /// Applies `change` to every duty record that `scope` selects. To set a duty's outcome, use [`Self::end`]
-    /// instead, which also updates the counts of submitted and failed duties.
-    pub(crate) fn update_records(&self, scope: Scope, change: impl Fn(&mut DutyRecord)) {
+    /// Applies `change` to every duty record that `scope` selects. To set a duty's outcome, use
+    /// [`Self::end_duty`] instead, which also updates the counts of submitted and failed duties.
+    pub(crate) fn update_records(&self, scope: DutyScope, change: impl Fn(&mut DutyRecord)) {
         let mut inner = self.inner.lock();
         let entries = inner.slots.get_mut(&scope.slot).into_iter().flatten();
-        entries.map(|entry| &mut entry.record).filter(|record| scope.covers(record)).for_each(change);
+        entries.map(|entry| &mut entry.record).filter(|record| scope.matches_record(record)).for_each(change);
     }
 
     /// Applies `change` to the record of one validator's duty.
@@ -191,21 +196,21 @@ impl Ledger {
     ) {
         let key = message_times::runner_key(slot, &message.ssv_message.msg_id);
         let mut inner = self.inner.lock();
-        if inner.runner_times(key).is_some_and(|noted| noted.times.record_message(message, micros)) {
+        if inner.arrival_times_mut(key).is_some_and(|noted| noted.times.record_message(message, micros)) {
             inner.unwritten.insert((slot, committee));
         }
     }
 
     /// Records that this node entered a QBFT round of the duty with this message id.
-    pub(crate) fn enter_round(&self, slot: Slot, id: &MessageId, round: Round, span: RoundSpan) {
-        if let Some(noted) = self.inner.lock().runner_times(message_times::runner_key(slot, id)) {
-            noted.times.enter_round(round, span);
+    pub(crate) fn record_round_start(&self, slot: Slot, id: &MessageId, round: Round, span: RoundSpan) {
+        if let Some(noted) = self.inner.lock().arrival_times_mut(message_times::runner_key(slot, id)) {
+            noted.times.record_round_start(round, span);
         }
     }
 
     /// Ends one validator's duty by setting its outcome. Does nothing if the duty has already ended.
-    pub fn end(&self, slot: Slot, validator: ValidatorIndex, role: BeaconRole, end: impl Into<End>) {
-        self.inner.lock().end(slot, validator, role, end.into());
+    pub fn end_duty(&self, slot: Slot, validator: ValidatorIndex, role: BeaconRole, end: impl Into<DutyEnd>) {
+        self.inner.lock().end_duty(slot, validator, role, end.into());
     }
 
     /// Marks all running duties of a committee as failed, and returns their slots.
@@ -218,17 +223,17 @@ impl Ledger {
         let names: Vec<_> =
             entries.map(|entry| (entry.duty.slot, entry.duty.validator_index, entry.duty.role)).collect();
         for (slot, validator, role) in &names {
-            inner.end(*slot, *validator, *role, End::Failed(reason));
+            inner.end_duty(*slot, *validator, *role, DutyEnd::Failed(reason));
         }
         names.into_iter().map(|(slot, ..)| slot).collect()
     }
 
     /// Returns the duty records of `slot`, if they are still in memory.
     #[must_use]
-    pub fn of_slot(&self, slot: Slot) -> Option<Vec<DutyRecord>> {
+    pub fn slot_records(&self, slot: Slot) -> Option<Vec<DutyRecord>> {
         let inner = self.inner.lock();
         let entries = inner.slots.get(&slot)?;
-        Some(entries.iter().map(|entry| self.with_leaders(inner.record_with_times(entry))).collect())
+        Some(entries.iter().map(|entry| self.with_round_leaders(inner.to_timed_record(entry))).collect())
     }
 
     /// Returns the duty records of `slot` from memory. Adds those that only the on-disk journal has, because
@@ -241,7 +246,7 @@ impl Ledger {
         slot: Slot,
         log: &DutyLog,
     ) -> Result<Vec<DutyRecord>, LogError> {
-        let mut records = self.of_slot(slot).unwrap_or_default();
+        let mut records = self.slot_records(slot).unwrap_or_default();
         if !records.is_empty() && self.inner.lock().complete_from.is_some_and(|first| slot >= first) {
             return Ok(records);
         }
@@ -255,12 +260,12 @@ impl Ledger {
     /// Returns a committee's duty records of `slot` so that they can be written to the journal, and marks
     /// them as written.
     #[must_use]
-    pub fn take_for_journal(&self, slot: Slot, committee: CommitteeId) -> Vec<DutyRecord> {
+    pub fn records_to_persist(&self, slot: Slot, committee: CommitteeId) -> Vec<DutyRecord> {
         let mut inner = self.inner.lock();
         inner.unwritten.remove(&(slot, committee));
         let entries = inner.slots.get(&slot).into_iter().flatten();
         let ours = entries.filter(|entry| entry.record.committee_id == committee);
-        ours.map(|entry| self.with_leaders(inner.record_with_times(entry))).collect()
+        ours.map(|entry| self.with_round_leaders(inner.to_timed_record(entry))).collect()
     }
 
     /// Returns the (slot, committee) pairs, up to slot `up_to`, whose duty records have changed since they
@@ -279,7 +284,7 @@ impl Ledger {
 
     /// Calls `change` on every duty record of `slot`. Records for which it returns `true` are marked to be
     /// written to the journal again.
-    pub(crate) fn update_slot(
+    pub(crate) fn update_slot_records(
         &self,
         slot: Slot,
         mut change: impl FnMut(&mut LedgerEntry, &mut Figures) -> bool,
@@ -300,7 +305,7 @@ impl Ledger {
             entry.record.committee_id == committee
                 && matches!(entry.record.role, DutyRole::Attester | DutyRole::SyncCommittee)
         };
-        inner.slots.get(&slot)?.iter().find(is_committee_duty).map(|entry| inner.record_with_times(entry))
+        inner.slots.get(&slot)?.iter().find(is_committee_duty).map(|entry| inner.to_timed_record(entry))
     }
 
     /// Records the duties of `slot` that were skipped because their key shares are not yet allowed to sign.
@@ -328,7 +333,7 @@ impl Ledger {
     /// Returns the balance of duties: the numbers of scheduled, submitted, failed and running duties since
     /// the node started.
     #[must_use]
-    pub fn balance(&self) -> DutyCounts {
+    pub fn duty_counts(&self) -> DutyCounts {
         self.inner.lock().balance
     }
 
@@ -339,7 +344,7 @@ impl Ledger {
     }
 
     /// Returns the duty record with the leader of each QBFT round filled in.
-    fn with_leaders(&self, mut record: DutyRecord) -> DutyRecord {
+    fn with_round_leaders(&self, mut record: DutyRecord) -> DutyRecord {
         if let Some(clock) = &self.clock {
             let fork = clock.rules().network.fork_at(record.slot);
             for (round, span) in &mut record.rounds {
@@ -360,24 +365,24 @@ impl LedgerState {
 
     /// Returns the message arrival times of a duty runner, creating an empty set if needed. Returns `None`
     /// for a new runner if the times of [`Ledger::TIMED_MACHINES`] runners are already kept.
-    fn runner_times(&mut self, key: MessageTimesKey) -> Option<&mut RunnerTimes> {
+    fn arrival_times_mut(&mut self, key: MessageTimesKey) -> Option<&mut RunnerArrivalTimes> {
         let has_room =
             self.message_times.len() < Ledger::TIMED_MACHINES || self.message_times.contains_key(&key);
         has_room.then(|| self.message_times.entry(key).or_default())
     }
 
     /// Returns a copy of the entry's duty record, with the arrival times of the duty's messages filled in.
-    fn record_with_times(&self, entry: &LedgerEntry) -> DutyRecord {
+    fn to_timed_record(&self, entry: &LedgerEntry) -> DutyRecord {
         let mut record = entry.record.clone();
         if let Some(noted) = message_times::runner_keys(&record).find_map(|key| self.message_times.get(&key))
         {
-            noted.times.write_into(&mut record);
+            noted.times.write_to_record(&mut record);
         }
         record
     }
 
     /// Ends one validator's running duty: sets its outcome, and updates the duty counts and metrics.
-    fn end(&mut self, slot: Slot, validator: ValidatorIndex, role: BeaconRole, end: End) {
+    fn end_duty(&mut self, slot: Slot, validator: ValidatorIndex, role: BeaconRole, end: DutyEnd) {
         let Some(entry) = self.entry(slot, validator, role) else { return };
         if entry.record.outcome != Outcome::Running {
             return;
@@ -387,15 +392,16 @@ impl LedgerState {
         let balance = &mut self.balance;
         balance.running = balance.running.saturating_sub(1);
         match end {
-            End::Submitted => balance.submitted = balance.submitted.saturating_add(1),
-            End::Failed(_) => balance.failed = balance.failed.saturating_add(1),
-            End::NotSelected => {
+            DutyEnd::Submitted => balance.submitted = balance.submitted.saturating_add(1),
+            DutyEnd::Failed(_) => balance.failed = balance.failed.saturating_add(1),
+            DutyEnd::NotSelected => {
                 balance.scheduled = balance.scheduled.saturating_sub(1);
                 balance.not_selected = balance.not_selected.saturating_add(1);
             }
         }
         let exemption = self.alert_exemptions.for_duty(&record);
-        if let (End::Failed(reason), DutyRole::Proposer, Some(_)) = (end, record.role, record.own_operator)
+        if let (DutyEnd::Failed(reason), DutyRole::Proposer, Some(_)) =
+            (end, record.role, record.own_operator)
             && reason != FailureReason::CommitteeLeft
             && exemption.is_none_or(|one| !one.is_acknowledged)
         {
@@ -403,7 +409,7 @@ impl LedgerState {
             tracing::error!(%slot, %validator, %reason, "proposal failed: `capstan duty {slot}` shows why");
         }
         self.figures.end_in(&record, exemption.is_some());
-        if !matches!(end, End::NotSelected) {
+        if !matches!(end, DutyEnd::NotSelected) {
             self.add_to_latency_metrics(record);
         }
     }
@@ -417,7 +423,7 @@ impl LedgerState {
             && !noted.measured
         {
             noted.measured = true;
-            noted.times.write_into(&mut record);
+            noted.times.write_to_record(&mut record);
             self.figures.measure(key.1.role(), &record);
         }
     }
@@ -481,11 +487,11 @@ fn has_running_duty(entries: &[LedgerEntry]) -> bool {
 }
 
 /// Writes the outcome, and the failure reason if any, into a duty record.
-pub(crate) fn set_outcome(record: &mut DutyRecord, end: impl Into<End>) {
+pub(crate) fn set_outcome(record: &mut DutyRecord, end: impl Into<DutyEnd>) {
     let (outcome, reason) = match end.into() {
-        End::Submitted => (Outcome::Submitted, None),
-        End::NotSelected => (Outcome::NotSelected, None),
-        End::Failed(reason) => (Outcome::Failed, Some(reason)),
+        DutyEnd::Submitted => (Outcome::Submitted, None),
+        DutyEnd::NotSelected => (Outcome::NotSelected, None),
+        DutyEnd::Failed(reason) => (Outcome::Failed, Some(reason)),
     };
     record.outcome = outcome;
     record.reason = reason.map(|reason| reason.name().to_owned());

@@ -14,14 +14,15 @@
 //! committee/effects: stores, signs, publishes, sets timers and submits, in the order that the runner gave
 //! ```
 //!
-//! [`Conductor::start`] starts all of these tasks, and its [`Overview`] reports their status. An [`Observer`]
-//! keeps the same state and ledger without an operator key.
+//! [`OperatorService::start`] starts all of these tasks, and its [`Overview`] reports their status. An
+//! [`Observer`] keeps the same state and ledger without an operator key.
 
 mod batching;
 mod clock;
 mod committee;
 mod conductor;
 mod drops;
+mod earlier_names;
 mod intake;
 mod ledger;
 mod observer;
@@ -33,93 +34,61 @@ mod state;
 mod tasks;
 
 pub use clock::{SlotClock, unix_micros, unix_millis};
-pub use committee::blocks::settings::{AuthData, DEFAULT_GAS_LIMIT, DirectBuilder, Proposals};
-pub use conductor::{Conductor, ConductorInputs, SafetyConfig, StartError};
+pub use committee::blocks::settings::{AuthData, DEFAULT_GAS_LIMIT, DirectBuilder, ProposalConfig};
+pub use conductor::{OperatorInputs, OperatorService, SafetyConfig, StartError};
 pub use health::LIVENESS_FLAGS;
 pub use intake::verdicts::GossipCounts;
-pub use intake::{MessageHandler, ReachedBound, SignerKeys, ValidationQueues, validate_signed};
+pub use intake::{ExceededLimit, MessageHandler, OperatorKeyLookup, ValidationQueues, validate_gossip};
 pub use journal::Party;
 pub use ledger::{DutyCounts, Ledger};
-pub use observer::{Observer, ObserverParts, dry_run};
+pub use observer::{Observer, ObserverInputs, dry_run};
 pub use overview::subnet_activity::{SubnetActivity, SubnetSilence};
 pub use overview::upcoming::UpcomingDuties;
 pub use overview::{Overview, Status};
 pub use pool::{CryptoPool, PoolClosed, PoolError};
-pub use safety::arming::{JustifiedEpoch, ShareArmer};
-pub use safety::clock_check::TimeEvidence;
+pub use safety::arming::{JustifiedEpoch, ShareLoader};
+pub use safety::clock_check::BeaconTimes;
 pub use safety::clock_offset::ClockState;
 pub use safety::doppelganger::DoppelgangerStatus;
 pub use safety::duplicate_instance::DuplicateInstance;
 pub use safety::freshness::{Awaited, RegistryAge, RegistryFreshness};
-pub use safety::handover::{BlockAt, Handover};
+pub use safety::handover::{BlockPosition, Handover};
 pub use safety::identity::{MessageSigner, OperatorIdentity, OperatorKey, SignError};
 pub use safety::lag::CpuLag;
 pub use safety::lease::{Lease, SlotClaim};
 pub use safety::registration_mismatch::{FieldDiff, RegistrationMismatch};
 pub use safety::results::DutyOutcomes;
 pub use safety::slowness::SlowDependency;
-pub use state::condition::{AssignedValidator, Cause, UnusableShare, ValidatorCondition};
+pub use state::condition::{AssignedValidator, ConditionCause, UnusableShare, ValidatorCondition};
 pub use state::costs::DutyCost;
-pub use state::directory::{Committee, Directory, OwnValidator};
-pub use state::directory_builder::DirectoryBuilder;
-pub use state::ranks::Rank;
+pub use state::directory::{Committee, OwnValidator, RegistrySnapshot};
+pub use state::directory_builder::SnapshotBuilder;
+pub use state::ranks::PriorityTier;
 pub use state::selection::{SelectedValidators, ValidatorSelection};
 pub use state::validator_statuses::Statuses;
 
 /// The rules, free of I/O, for the QBFT rounds of a block proposal. They are exported for the model checks in
 /// `node/models`.
 pub mod block_rounds {
-    pub use crate::committee::blocks::check::Objection;
+    pub use crate::committee::blocks::check::BlockObjection;
     pub use crate::committee::blocks::first_round::{
-        FirstRound, OwnBlock, SeenOperators, Verdict, WithheldBlock,
+        FirstRoundState, OwnBlockStatus, RoundAction, SeenOperators, WithheldBlock,
     };
-    pub use crate::committee::blocks::round_times::RoundTimes;
-    pub use crate::committee::duties::deadlines::cut_off;
+    pub use crate::committee::blocks::round_times::RoundDeadlines;
+    pub use crate::committee::duties::deadlines::cutoff_round;
 }
 
 /// Deprecated aliases of renamed types, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::{
-    ConductorInputs as Parts, CpuLag as Lag, DirectoryBuilder as Surveyor, DoppelgangerStatus as Observation,
-    DuplicateInstance as SecondCopy, DutyCounts as Balance, DutyOutcomes as Results, FieldDiff as Difference,
-    JustifiedEpoch as Justified, OperatorIdentity as Identity, RegistrationMismatch as Disagreement,
-    RegistryFreshness as Freshness, SafetyConfig as Safety, SelectedValidators as Selected,
-    ShareArmer as Armory, SlowDependency as Slow, SubnetActivity as Hearing, SubnetSilence as Unheard,
-    TimeEvidence as ChainWitness, UnusableShare as Unusable, ValidationQueues as Gate,
-    ValidatorCondition as Condition, ValidatorSelection as Selection,
+    BeaconTimes as ChainWitness, ConditionCause as Cause, CpuLag as Lag, DoppelgangerStatus as Observation,
+    DuplicateInstance as SecondCopy, DutyCounts as Balance, DutyOutcomes as Results,
+    ExceededLimit as ReachedBound, FieldDiff as Difference, JustifiedEpoch as Justified,
+    ObserverInputs as ObserverParts, OperatorIdentity as Identity, OperatorInputs as Parts,
+    OperatorKeyLookup as SignerKeys, OperatorService as Conductor, ProposalConfig as Proposals,
+    RegistrationMismatch as Disagreement, RegistryFreshness as Freshness, RegistrySnapshot as Directory,
+    SafetyConfig as Safety, SelectedValidators as Selected, ShareLoader as Armory, SlowDependency as Slow,
+    SnapshotBuilder as Surveyor, SubnetActivity as Hearing, SubnetSilence as Unheard,
+    UnusableShare as Unusable, ValidationQueues as Gate, ValidatorCondition as Condition,
+    ValidatorSelection as Selection, validate_gossip as validate_signed,
 };
-
-types::renamed_methods! { Ledger:
-    figures => duty_metrics(self: &Self) -> journal::Figures;
-    of_committee => take_for_journal(self: &Self, slot: types::Slot, committee: types::CommitteeId) -> Vec<journal::DutyRecord>;
-}
-
-types::renamed_methods! { DirectoryBuilder:
-    survey => build(self: &mut Self, set: &registry::ValidatorSet) -> std::sync::Arc<Directory>;
-}
-
-types::renamed_methods! { Overview:
-    entered => times_entered(self: &Self, condition: ValidatorCondition) -> u64;
-    figures => duty_metrics(self: &Self) -> journal::Figures;
-    hearing => subnet_activity(self: &Self, fork: types::SsvFork) -> std::collections::BTreeMap<types::SubnetId, SubnetActivity>;
-}
-
-#[doc(hidden)]
-impl dry_run::DryRun {
-    /// Deprecated alias of [`Self::DECISION_TIMEOUT_SLOTS`], kept for compatibility with earlier releases.
-    pub const PATIENCE_SLOTS: u64 = Self::DECISION_TIMEOUT_SLOTS;
-}
-
-types::renamed_methods! { ShareArmer:
-    follow => run_justified_epoch_loop(self: std::sync::Arc<Self>, nodes: beacon::BeaconNodes) -> impl Future<Output = vault::HistoryError>;
-    look => retry_pending(self: &Self) -> Result<(), vault::HistoryError>;
-}
-
-types::renamed_methods! { ClockState:
-    after => next_state(self: Self, nodes: &[beacon::ClockOffset]) -> Self;
-    is_unfit => exceeds_gossip_disparity(self: &Self) -> bool;
-}
-
-types::renamed_methods! { Conductor:
-    second_copy => duplicate_instance(self: &Self) -> tokio::sync::watch::Receiver<Option<DuplicateInstance>>;
-}

@@ -31,16 +31,16 @@ use crate::ledger::journal_writer::JournalWriter;
 use crate::ledger::{Ledger, set_outcome};
 use crate::overview::Overview;
 use crate::pool::CryptoPool;
-use crate::safety::clock_check::TimeEvidence;
+use crate::safety::clock_check::BeaconTimes;
 use crate::safety::freshness::RegistryFreshness;
-use crate::state::directory::Directory;
+use crate::state::directory::RegistrySnapshot;
 use crate::state::subscriptions::GossipSubscriptions;
 use crate::state::validator_statuses::ValidatorStatuses;
 use crate::tasks::Tasks;
 
 /// The services and settings needed to start an observer (a node without an operator key) with
 /// [`Observer::start`].
-pub struct ObserverParts {
+pub struct ObserverInputs {
     /// The rules of the SSV network and its beacon chain.
     pub rules: Arc<ChainRules>,
     /// The threads that verify signatures.
@@ -53,7 +53,7 @@ pub struct ObserverParts {
     pub events: mpsc::Receiver<NetworkEvent>,
     /// Snapshots of the operators and validators registered in the SSV contract. Each snapshot marks the
     /// observed validators as this node's own.
-    pub directories: watch::Receiver<Arc<Directory>>,
+    pub directories: watch::Receiver<Arc<RegistrySnapshot>>,
     /// How far the registry has synced the SSV contract's events.
     pub registry: watch::Receiver<RegistryStatus>,
     /// The on-disk journal of duty records.
@@ -73,8 +73,8 @@ impl Observer {
     ///
     /// # Errors
     /// [`StartError::Log`].
-    pub fn start(parts: ObserverParts) -> Result<Self, StartError> {
-        let ObserverParts { rules, pool, beacon, network, events, directories, registry, log, dry_run } =
+    pub fn start(parts: ObserverInputs) -> Result<Self, StartError> {
+        let ObserverInputs { rules, pool, beacon, network, events, directories, registry, log, dry_run } =
             parts;
         log.close_open(|record| set_outcome(record, Err(duty::FailureReason::NodeStopped)))?;
         let seen = Mutex::new(SeenState::new(rules.network.slots_per_epoch()));
@@ -83,7 +83,7 @@ impl Observer {
         let ledger = Arc::new(Ledger::new(None, Arc::clone(&directory), Arc::clone(&clock)));
         ledger.load_last_journal_slot(&log);
         let nodes = beacon.clone();
-        let newest_block = move || TimeEvidence::of(&nodes.status()).newest_block;
+        let newest_block = move || BeaconTimes::from_status(&nodes.status()).newest_block;
         let node = Arc::new(Overview {
             clock: Arc::clone(&clock),
             directory,
@@ -94,7 +94,7 @@ impl Observer {
             log,
             guards: Arc::default(),
             freshness: RegistryFreshness::new(Arc::clone(&clock), registry, None)
-                .with_newest_block(newest_block),
+                .with_head_slot_source(newest_block),
             verdicts: VerdictCounters::default(),
             drops: DropCounters::default(),
             findings: ArcSwap::default(),
@@ -132,7 +132,7 @@ impl Observer {
 
     /// Waits until one of the observer's tasks ends, and returns that task's name. No task ends in normal
     /// operation.
-    pub async fn ended(&self) -> &'static str {
+    pub async fn wait_for_task_exit(&self) -> &'static str {
         self.tasks.wait_for_failure().await
     }
 
@@ -155,7 +155,7 @@ async fn follow_registry(
     node: Arc<Overview>,
     network: NetworkHandle,
     wake_fetcher: Arc<Notify>,
-    mut directories: watch::Receiver<Arc<Directory>>,
+    mut directories: watch::Receiver<Arc<RegistrySnapshot>>,
 ) {
     let clock = &node.clock;
     let mut forks = ForkLifecycle::new(Arc::clone(&clock.rules().network), clock.slot());
@@ -167,7 +167,7 @@ async fn follow_registry(
         let wanted = GossipSubscriptions::current(&forks.watch());
         if is_new || joined.as_ref() != Some(&wanted) {
             wake_fetcher.notify_one();
-            let done = wanted.join(&network, joined.as_ref(), &directory).await;
+            let done = wanted.join_topics(&network, joined.as_ref(), &directory).await;
             joined = done
                 .inspect_err(|error| tracing::error!(%error, "cannot subscribe to topics"))
                 .ok()
@@ -175,7 +175,7 @@ async fn follow_registry(
         }
         tokio::select! {
             changed = directories.changed() => if changed.is_err() { return },
-            _ = clock.try_sleep_until(clock.start_of(clock.next_slot())) => {}
+            _ = clock.try_sleep_until(clock.slot_start_ms(clock.next_slot())) => {}
         }
     }
 }

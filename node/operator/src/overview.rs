@@ -25,15 +25,15 @@ use crate::safety::clock_offset::ClockState;
 use crate::safety::doppelganger::DoppelgangerStatus;
 use crate::safety::duplicate_instance::SearchStage;
 use crate::safety::freshness::{RegistryAge, RegistryFreshness};
-use crate::safety::guards::Guards;
+use crate::safety::guards::SafetyState;
 use crate::safety::lag::CpuLag;
 use crate::safety::registration_mismatch::RegistrationMismatch;
 use crate::safety::results::DutyOutcomes;
 use crate::state::condition::{self, AssignedValidator, ValidatorCondition};
 use crate::state::costs::DutyCost;
-use crate::state::directory::Directory;
-use crate::state::duty_cache::{DutyCache, ReuseRule};
-use crate::state::ranks::{Rank, RankTable};
+use crate::state::directory::RegistrySnapshot;
+use crate::state::duty_cache::{CachePolicy, DutyCache};
+use crate::state::ranks::{PriorityTable, PriorityTier};
 use crate::state::validator_statuses::{Statuses, ValidatorStatuses};
 
 /// A snapshot of the state of an operator's node, for the API and the readiness check.
@@ -57,7 +57,7 @@ pub struct Status {
     /// The health of our committees.
     pub committees: Arc<Committees>,
     /// The number of validators still in the doppelganger check that were added while the node was running,
-    /// or whose cluster has a lower scheduling priority ([`Rank`]). The readiness check reports them
+    /// or whose cluster has a lower scheduling priority ([`PriorityTier`]). The readiness check reports them
     /// separately, so that one owner's new validators do not make the node unready. This is 0 unless the node
     /// serves several owners and at least one validator has passed the check.
     pub watched_newcomers: usize,
@@ -130,13 +130,13 @@ pub struct Status {
 /// A read-only view of a running node's state, for the API.
 pub struct Overview {
     pub(crate) clock: Arc<SlotClock>,
-    pub(crate) directory: Arc<ArcSwap<Directory>>,
+    pub(crate) directory: Arc<ArcSwap<RegistrySnapshot>>,
     pub(crate) statuses: ValidatorStatuses,
     pub(crate) duty_cache: Arc<DutyCache>,
     pub(crate) ledger: Arc<Ledger>,
     pub(crate) journal: JournalWriter,
     pub(crate) log: DutyLog,
-    pub(crate) guards: Arc<Guards>,
+    pub(crate) guards: Arc<SafetyState>,
     pub(crate) freshness: RegistryFreshness,
     pub(crate) verdicts: VerdictCounters,
     pub(crate) drops: DropCounters,
@@ -151,7 +151,7 @@ impl Overview {
     pub fn status(&self) -> Status {
         let (directory, epoch, guards) = (self.directory.load(), self.clock.epoch(), &self.guards);
         let detector = self.signing.as_ref().map(|context| context.identity.duplicate_detector());
-        let searching = detector.and_then(|detector| match *detector.search_stage().borrow() {
+        let searching = detector.and_then(|detector| match *detector.subscribe_to_stage().borrow() {
             SearchStage::Hidden { peers } => Some(peers),
             SearchStage::Silent => Some(0),
             SearchStage::Active => None,
@@ -159,46 +159,46 @@ impl Overview {
         // The readiness check waits for duties to be fetched only for clusters that are already attesting
         // successfully. Fetching a new validator's duties takes time, so if new clusters counted, anyone
         // could keep this node unready by registering a validator in every block.
-        let ranks = self.rank_table();
+        let ranks = self.priority_table();
         let asked = self.statuses.own_indices(&directory, |validator| {
             validator.attests_in(epoch)
-                && ranks.validator_rank(&directory, &validator.public_key) == Rank::Established
+                && ranks.validator_priority(&directory, &validator.public_key) == PriorityTier::Established
         });
         let (slot, signer) = (self.clock.slot(), self.signing.as_ref().map(|context| &context.signer));
         let (findings, unknown_validators) =
-            (**self.findings.load(), self.statuses.unknown_count(&directory, epoch));
-        let validators_failure = self.statuses.failure();
+            (**self.findings.load(), self.statuses.unknown_status_count(&directory, epoch));
+        let validators_failure = self.statuses.last_error();
         // A validator whose beacon chain status is unknown makes the node unready only if the status request
         // failed, or no cluster is attesting successfully. Otherwise anyone could make it unready just by
         // registering a validator, since fetching the status takes time.
         let lacks_statuses = unknown_validators > 0 && (asked.is_empty() || validators_failure.is_some());
         Status {
-            known_validators: directory.known_validators(),
+            known_validators: directory.validator_count(),
             own_validators: directory.own_validators().count(),
             searching,
             searches_in_vain: detector.is_some_and(|detector| detector.is_search_overdue()),
-            has_worked: detector.is_some_and(|detector| detector.has_searched()),
+            has_worked: detector.is_some_and(|detector| detector.has_finished_search()),
             ready_shares: self.signing.as_ref().map_or(0, |context| context.signer.ready_share_count()),
-            committees: self.committees().1,
-            watched_newcomers: self.doppelganger_newcomer_count(&directory, &ranks),
-            stopped_shares: self.stopped_shares().len(),
+            committees: self.committee_health().1,
+            watched_newcomers: self.count_new_in_doppelganger_check(&directory, &ranks),
+            stopped_shares: self.disabled_shares().len(),
             duties_known: !lacks_statuses
                 && (asked.is_empty()
-                    || self.duty_cache.has_attesters(epoch, &asked, ReuseRule::for_registry(&directory))),
-            balance: self.ledger.balance(),
+                    || self.duty_cache.has_attesters(epoch, &asked, CachePolicy::for_registry(&directory))),
+            balance: self.ledger.duty_counts(),
             journal_writes_left_out: self.journal.dropped_writes(),
             refusals: self.verdicts.refusal_counts(),
             drops: self.drops.counts(),
             observation: guards.watch.status(),
             registry_age: self.freshness.age(),
-            clock: guards.clock(),
+            clock: guards.clock_state(),
             disagreements: guards.disagreements.all(),
-            strange_blocks: guards.wrong_recipient_blocks(),
+            strange_blocks: guards.wrong_fee_recipient_count(),
             results: guards.results.summarise(slot, self.clock.slots_per_epoch()),
-            lag: guards.lag(),
-            waiting_shares: self.waiting_shares(),
-            open_sources: signer.map_or(0, |signer| signer.shares_awaiting_justified_epoch()),
-            held_after_moves: signer.map_or(0, |signer| signer.waiting_moved_validators()),
+            lag: guards.cpu_lag(),
+            waiting_shares: self.waiting_share_count(),
+            open_sources: signer.map_or(0, |signer| signer.count_awaiting_justified_epoch()),
+            held_after_moves: signer.map_or(0, |signer| signer.pending_handover_count()),
             blocked_shares: findings.blocked_shares,
             sits_out: findings.sits_out == Some(epoch),
             unknown_validators,
@@ -216,24 +216,24 @@ impl Overview {
     /// Returns the number of key shares that cannot sign until the beacon nodes have confirmed our clock.
     /// This is cheaper than [`Self::status`], which iterates over all validators.
     #[must_use]
-    pub fn waiting_shares(&self) -> usize {
-        self.signing.as_ref().map_or(0, |context| context.signer.shares_awaiting_clock())
+    pub fn waiting_share_count(&self) -> usize {
+        self.signing.as_ref().map_or(0, |context| context.signer.count_awaiting_clock_check())
     }
 
     /// Counts the newcomers that are still in the doppelganger check: validators that were added while the
     /// node was running, or have a lower scheduling priority. See [`Status::watched_newcomers`].
-    fn doppelganger_newcomer_count(&self, directory: &Directory, ranks: &RankTable) -> usize {
+    fn count_new_in_doppelganger_check(&self, directory: &RegistrySnapshot, ranks: &PriorityTable) -> usize {
         let watch = &self.guards.watch;
         if !directory.has_several_owners || watch.status().is_none_or(|open| open.watched == 0) {
             return 0;
         }
-        let (known, mut count, mut signs) = (self.statuses.all(), 0_usize, false);
+        let (known, mut count, mut signs) = (self.statuses.snapshot(), 0_usize, false);
         for own in directory.own_validators() {
             let Some(validator) = known.get(&own.public_key) else { continue };
             if watch.liveness_if_pending(validator.index).is_none() {
                 signs = signs || watch.is_safe(validator.index);
             } else if own.joined.is_some()
-                || ranks.cluster_rank((own.committee, own.owner)) != Rank::Established
+                || ranks.cluster_priority((own.committee, own.owner)) != PriorityTier::Established
             {
                 count = count.saturating_add(1);
             }
@@ -243,31 +243,34 @@ impl Overview {
 
     /// Returns the table of cluster ranks. A *rank* is the priority with which this node schedules a
     /// cluster's work.
-    fn rank_table(&self) -> Arc<RankTable> {
+    fn priority_table(&self) -> Arc<PriorityTable> {
         self.signing.as_ref().map(|context| Arc::clone(&context.ranks.table())).unwrap_or_default()
     }
 
     /// Returns the slot that other operators are working on, if our clock is more than a slot behind it. Only
     /// messages in committees whose attestations have been succeeding are used as evidence.
-    fn peer_slot_if_ahead(&self, directory: &Directory, now: Slot) -> Option<Slot> {
-        let ranks = self.rank_table();
-        self.guards.quorums.slot_of_peers_ahead(directory, now, |committee| {
-            ranks.committee_rank(committee) == Rank::Established
+    fn peer_slot_if_ahead(&self, directory: &RegistrySnapshot, now: Slot) -> Option<Slot> {
+        let ranks = self.priority_table();
+        self.guards.quorums.peer_slot_if_ahead(directory, now, |committee| {
+            ranks.committee_priority(committee) == PriorityTier::Established
         })
     }
 
     /// Returns the rank of an owner's cluster in a committee: the priority with which this node schedules its
     /// work. Returns `None` if this node runs as an observer.
     #[must_use]
-    pub fn rank(&self, committee: CommitteeId, owner: Address) -> Option<Rank> {
-        Some(self.signing.as_ref()?.ranks.table().cluster_rank((committee, owner)))
+    pub fn cluster_priority(&self, committee: CommitteeId, owner: Address) -> Option<PriorityTier> {
+        Some(self.signing.as_ref()?.ranks.table().cluster_priority((committee, owner)))
     }
 
     /// Returns, for each validator owner, the signatures, messages and CPU time that this node spent on its
     /// duties in the last [`DutyCost::SLOTS`] slots.
     #[must_use]
     pub fn costs_by_owner(&self) -> BTreeMap<Address, DutyCost> {
-        self.signing.as_ref().map(|context| context.costs.by_owner(self.clock.slot())).unwrap_or_default()
+        self.signing
+            .as_ref()
+            .map(|context| context.costs.costs_by_owner(self.clock.slot()))
+            .unwrap_or_default()
     }
 
     /// Returns the operators of all our committees.
@@ -285,56 +288,59 @@ impl Overview {
     /// Returns whether one of our validators proposes in `slot`, or `None` if the epoch's proposers are
     /// unknown.
     #[must_use]
-    pub fn proposes(&self, slot: Slot) -> Option<bool> {
+    pub fn has_own_proposal(&self, slot: Slot) -> Option<bool> {
         let (directory, epoch) = (self.directory.load(), self.clock.epoch_of(slot));
-        let is_own = |duty: &beacon::ProposerDuty| directory.is_running(&duty.public_key);
+        let is_own = |duty: &beacon::ProposerDuty| directory.operates_validator(&duty.public_key);
         self.duty_cache
             .has_proposers(epoch)
-            .then(|| self.duty_cache.proposers(epoch, slot).iter().any(is_own))
+            .then(|| self.duty_cache.proposer_duties(epoch, slot).iter().any(is_own))
     }
 
     /// Returns the proposer of `slot`, ours or not, or `None` if the epoch's proposers are unknown.
     #[must_use]
     pub fn proposer(&self, slot: Slot) -> Option<types::ValidatorIndex> {
         let epoch = self.clock.epoch_of(slot);
-        let duty = self.duty_cache.proposers(epoch, slot).pop();
+        let duty = self.duty_cache.proposer_duties(epoch, slot).pop();
         duty.filter(|_| self.duty_cache.has_proposers(epoch)).map(|duty| duty.validator_index)
     }
 
     /// Returns the key shares that stopped signing because a write to the slashing protection database
     /// failed.
-    fn stopped_shares(&self) -> HashSet<PublicKeyBytes> {
-        self.signing.as_ref().map(|context| context.signer.stopped_shares()).unwrap_or_default()
+    fn disabled_shares(&self) -> HashSet<PublicKeyBytes> {
+        self.signing.as_ref().map(|context| context.signer.disabled_shares()).unwrap_or_default()
     }
 
     /// Returns the status of each validator assigned to this operator, ordered by public key. Validators
     /// removed since the node started come last.
     #[must_use]
     pub fn validators(&self) -> Vec<AssignedValidator> {
-        let mut all =
-            condition::own_conditions(&self.directory.load(), &self.statuses, &self.stopped_shares());
+        let mut all = condition::own_validator_conditions(
+            &self.directory.load(),
+            &self.statuses,
+            &self.disabled_shares(),
+        );
         for one in &mut all {
             one.observed = one.index.and_then(|index| self.guards.watch.liveness_if_pending(index));
         }
-        all.extend(self.guards.conditions.removed());
+        all.extend(self.guards.conditions.removed_validators());
         all
     }
 
     /// Returns how many times our validators have entered the status `condition` since the node started.
     #[must_use]
-    pub fn times_entered(&self, condition: ValidatorCondition) -> u64 {
-        self.guards.conditions.times_entered(condition)
+    pub fn transition_count(&self, condition: ValidatorCondition) -> u64 {
+        self.guards.conditions.transition_count(condition)
     }
 
     /// Returns the beacon chain status of the validators on our subnets.
     #[must_use]
     pub fn beacon_statuses(&self) -> Statuses {
-        self.statuses.all()
+        self.statuses.snapshot()
     }
 
     /// Returns how many gossip messages were accepted, ignored and rejected since the node started.
     #[must_use]
-    pub fn gossip(&self) -> GossipCounts {
+    pub fn gossip_counts(&self) -> GossipCounts {
         self.verdicts.counts()
     }
 
@@ -347,7 +353,7 @@ impl Overview {
     /// Returns the number of faulty blocks that consensus leaders have proposed since the node started, for
     /// each leader and kind of fault.
     #[must_use]
-    pub fn faulty_blocks(&self) -> Vec<((types::OperatorId, journal::Flaw), u64)> {
+    pub fn block_fault_counts(&self) -> Vec<((types::OperatorId, journal::Flaw), u64)> {
         self.ledger.block_fault_counts()
     }
 
@@ -362,7 +368,7 @@ impl Overview {
     /// Returns the duties that this node skipped in a recent slot because their key shares could not sign
     /// yet. Such duties have no duty record.
     #[must_use]
-    pub fn waiting_duties(&self, slot: Slot) -> Vec<(types::ValidatorIndex, journal::DutyRole)> {
+    pub fn skipped_duties(&self, slot: Slot) -> Vec<(types::ValidatorIndex, journal::DutyRole)> {
         self.ledger.skipped_duties(slot)
     }
 }

@@ -129,7 +129,7 @@ impl PriorityThreads {
     }
 
     /// Returns the number of threads in this set of the crypto pool.
-    pub(crate) const fn count(&self) -> usize {
+    pub(crate) const fn thread_count(&self) -> usize {
         self.count
     }
 }
@@ -169,11 +169,11 @@ impl CryptoPool {
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, PoolClosed> {
-        self.run_at(Priority::First, work).await
+        self.run_at_priority(Priority::First, work).await
     }
 
     /// Runs `work` on the threads for our own duties at the given priority, and returns its result.
-    pub(crate) async fn run_at<T: Send + 'static>(
+    pub(crate) async fn run_at_priority<T: Send + 'static>(
         &self,
         priority: Priority,
         work: impl FnOnce() -> T + Send + 'static,

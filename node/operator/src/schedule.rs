@@ -27,22 +27,22 @@ use crate::committee::blocks::settings::REGISTRATION_EPOCHS;
 use crate::committee::consensus::starts::record_consensus_starts;
 use crate::committee::context::Context;
 use crate::committee::duties::deadlines;
-use crate::committee::duties::run::{RunId, ScheduledDuty};
+use crate::committee::duties::run::{DutyId, ScheduledDuty};
 use crate::committee::duties::staggered_start;
-use crate::committee::routes::Routes;
+use crate::committee::routes::Mailboxes;
 use crate::committee::signing::signer::ShareWatermarks;
 use crate::committee::{CommitteeEvent, Mailbox, StartTrigger};
 use crate::intake::duplicate_search::{DuplicateSearcher, MAX_MESH_WAIT_SLOTS, SearchOutcome};
-use crate::safety::used_slots::UsedSlots;
-use crate::schedule::assign::{RunnerFactory, SlotAssignments};
+use crate::safety::used_slots::SentSlots;
+use crate::schedule::assign::{RunnerFactory, SlotRunners};
 use crate::schedule::begun_preferences::StartedPreferences;
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
 use crate::schedule::plan::{DutyPlan, PlanInputs};
-use crate::state::directory::Directory;
+use crate::state::directory::RegistrySnapshot;
 use crate::state::duty_cache::{self, DutyCache};
 use crate::state::exits::ExitDuty;
 use crate::state::heads::SeenHead;
-use crate::state::ranks::Rank;
+use crate::state::ranks::PriorityTier;
 use crate::state::registrations::is_current;
 use crate::state::validator_statuses::Statuses;
 
@@ -50,20 +50,20 @@ use crate::state::validator_statuses::Statuses;
 pub(crate) struct DutyScheduler {
     pub context: Arc<Context>,
     pub duty_cache: Arc<DutyCache>,
-    pub routes: Arc<Routes>,
+    pub routes: Arc<Mailboxes>,
     pub heads: watch::Receiver<Option<SeenHead>>,
     pub changes: FeeRecipientChanges,
     /// The proposer preferences duties that have already been started for future proposals.
     pub preferences: StartedPreferences,
     /// Searches for a duplicate instance of this operator. `None` if that check is disabled.
     pub searcher: Option<Arc<DuplicateSearcher>>,
-    pub used: UsedSlots,
+    pub used: SentSlots,
 }
 
 /// The registry and the validator statuses at the start of a slot, so that the whole slot is planned from
 /// consistent data.
-struct Snapshot {
-    directory: Arc<Directory>,
+struct SlotSnapshot {
+    directory: Arc<RegistrySnapshot>,
     statuses: Statuses,
 }
 
@@ -71,8 +71,8 @@ struct Snapshot {
 /// starts on the slot's head event, or when attestations are due.
 pub(crate) struct PreparedCommitteeDuty {
     mailbox: Mailbox,
-    id: RunId,
-    rank: Rank,
+    id: DutyId,
+    rank: PriorityTier,
 }
 
 /// After being suspended or without peers for this many slots, the node repeats its check for a duplicate
@@ -89,12 +89,12 @@ const SEARCHING: &str = "the duplicate instance check had not passed yet";
 const OVERLOADED: &str = "the machine was overloaded, and attestations and blocks have priority";
 
 /// The outcome recorded for every duty that the scheduler skips.
-const NEVER_STARTED: duty::End = duty::End::Failed(FailureReason::NeverStarted);
+const NEVER_STARTED: duty::DutyEnd = duty::DutyEnd::Failed(FailureReason::NeverStarted);
 
 /// Tracks the signs that a duplicate instance (a second node with our operator key) may have started since
 /// this node last searched for one.
 #[derive(Debug, Default)]
-struct DuplicateRisk {
+struct DuplicateSearchTrigger {
     /// `true` if the last search for a duplicate instance sent no probe message, because this operator had no
     /// committee to send it to.
     probe_skipped: bool,
@@ -102,7 +102,7 @@ struct DuplicateRisk {
     slots_without_peers: u64,
 }
 
-impl DuplicateRisk {
+impl DuplicateSearchTrigger {
     /// Returns `true` if the search for a duplicate instance must be repeated. Called once per slot; `slept`
     /// is the number of slots that the node has just missed.
     fn needs_search(&mut self, slept: u64, peers: usize, has_committee: bool) -> bool {
@@ -149,7 +149,7 @@ impl DutyScheduler {
     /// Runs the task forever, one iteration per slot.
     pub(crate) async fn run(mut self) {
         if let Some(own) = self.context.identity.claimed_slots().cloned() {
-            return Box::pin(self.run_in_group(&own)).await;
+            return Box::pin(self.run_in_standby_group(&own)).await;
         }
         let clock = Arc::clone(&self.context.clock);
         let (mut first, mut risk) = self.wait_for_first_slot().await;
@@ -171,25 +171,25 @@ impl DutyScheduler {
                     // the first slot after the search for a duplicate instance: we may already have sent a
                     // probe message in an earlier slot.
                     next = if self.searcher.is_some() { slot.max(first) } else { slot };
-                    clock.try_sleep_until(clock.start_of(next)).await;
+                    clock.try_sleep_until(clock.slot_start_ms(next)).await;
                     continue;
                 }
             };
             let slept = slot.saturating_sub(missed.get()).get();
             while missed < slot {
-                self.fail_slot(missed, None).await;
+                self.fail_slot_duties(missed, None).await;
                 missed = missed.next();
             }
             let peers = *self.context.network.connected().borrow();
             let has_committee = self.context.directory.load().own_committees().next().is_some();
             if self.searcher.is_some() && risk.needs_search(slept, peers, has_committee) {
                 tracing::warn!(%slot, slept, peers, "a duplicate instance of this operator may have started: checking before duties resume");
-                self.fail_slot(slot, Some(SEARCHING)).await;
+                self.fail_slot_duties(slot, Some(SEARCHING)).await;
                 (first, risk) = self.wait_for_first_slot().await;
                 next = first;
                 continue;
             }
-            if !self.used.contains(slot) {
+            if !self.used.may_have_sent_in(slot) {
                 self.run_slot(slot).await;
             } else {
                 self.routes.send_slot_tick(slot).await;
@@ -200,7 +200,7 @@ impl DutyScheduler {
 
     /// Prepares and starts all duties of `slot`.
     async fn run_slot(&mut self, slot: Slot) {
-        let prepared = self.prepare(slot).await;
+        let prepared = self.prepare_slot_duties(slot).await;
         self.send_registrations(slot);
         self.begin_committee_duties(slot, prepared).await;
         self.routes.send_slot_tick(slot).await;
@@ -224,7 +224,7 @@ impl DutyScheduler {
             let plans = self.plan_preferences(slot, &snapshot);
             if !plans.is_empty() {
                 let watermarks = self.share_watermarks(slot, &snapshot).await;
-                self.dispatch(slot, plans, (&snapshot, &watermarks)).await;
+                self.dispatch_duties(slot, plans, (&snapshot, &watermarks)).await;
             }
         }
     }
@@ -235,9 +235,11 @@ impl DutyScheduler {
     /// If enabled, the search for a duplicate instance (a second node with our operator key) runs first, for
     /// a whole slot. Without peers the search is inconclusive, and is repeated in the next slot. After
     /// [`MAX_MESH_WAIT_SLOTS`] such slots, the duties of each further slot are recorded as failed.
-    async fn wait_for_first_slot(&self) -> (Slot, DuplicateRisk) {
-        let Some(start) = self.context.clock.now() else { return (Slot(0), DuplicateRisk::default()) };
-        let Some(searcher) = &self.searcher else { return (start.next(), DuplicateRisk::default()) };
+    async fn wait_for_first_slot(&self) -> (Slot, DuplicateSearchTrigger) {
+        let Some(start) = self.context.clock.now() else {
+            return (Slot(0), DuplicateSearchTrigger::default());
+        };
+        let Some(searcher) = &self.searcher else { return (start.next(), DuplicateSearchTrigger::default()) };
         let (mut search, mut slots) = (searcher.start_search().await, 0_u64);
         loop {
             let (slot, found) = search.search_next_slot().await;
@@ -246,26 +248,26 @@ impl DutyScheduler {
             if found != SearchOutcome::Inconclusive {
                 search.end();
                 let probe_skipped = found == SearchOutcome::NoCommittee;
-                return (slot.next(), DuplicateRisk { probe_skipped, slots_without_peers: 0 });
+                return (slot.next(), DuplicateSearchTrigger { probe_skipped, slots_without_peers: 0 });
             }
             slots = slots.saturating_add(1);
             if slots > MAX_MESH_WAIT_SLOTS {
-                self.fail_slot(slot, Some(SEARCHING)).await;
+                self.fail_slot_duties(slot, Some(SEARCHING)).await;
             }
         }
     }
 
     /// Records the duties of `slot` as scheduled and failed. `why` gives the reason, or is `None` if the node
     /// was suspended during the slot.
-    async fn fail_slot(&self, slot: Slot, why: Option<&str>) {
+    async fn fail_slot_duties(&self, slot: Slot, why: Option<&str>) {
         // Our clock may be ahead, so record failed duties only if the beacon nodes confirm that `slot` has
         // begun or is near. Otherwise we could mark duties as failed before their slot has really begun.
-        if !self.context.signer.is_slot_confirmed(slot) {
+        if !self.context.signer.is_slot_near_chain_time(slot) {
             return;
         }
         let snapshot = self.snapshot();
         let watermarks = self.share_watermarks(slot, &snapshot).await;
-        for (committee, plan) in self.plan(slot, &snapshot, &watermarks) {
+        for (committee, plan) in self.plan_duties(slot, &snapshot, &watermarks) {
             self.fail_duties(slot, committee, &plan.duties().cloned().collect::<Vec<_>>(), why);
             // If the process was suspended (`why` is `None`), count the missed committee duty as a failure in
             // the node's health status. Other reasons for skipping a slot are reported there separately.
@@ -284,16 +286,16 @@ impl DutyScheduler {
                 let name = (duty.validator_index, duty.role);
                 ledger.update_record(slot, name, |record| record.note_answer(why));
             }
-            ledger.end(slot, duty.validator_index, duty.role, NEVER_STARTED);
+            ledger.end_duty(slot, duty.validator_index, duty.role, NEVER_STARTED);
         }
-        self.context.journal.write(slot, committee);
+        self.context.journal.queue_write(slot, committee);
     }
 
     /// Sheds load by removing aggregates and sync contributions from `plans`, if the node is short of CPU
     /// time and has recently failed attestations or sync committee messages.
     fn shed_load(&self, slot: Slot, plans: &mut BTreeMap<CommitteeId, DutyPlan>) {
         let (guards, network) = (&self.context.guards, &self.context.clock.rules().network);
-        if guards.lag().is_starved
+        if guards.cpu_lag().is_starved
             && guards.results.summarise(slot, network.slots_per_epoch()).failed_here > 0
         {
             for (committee, plan) in plans.iter_mut().filter(|(_, plan)| !plan.candidates.is_empty()) {
@@ -309,26 +311,26 @@ impl DutyScheduler {
     /// harmful. No duty runs either if our clock is far ahead of the beacon nodes. Peers would ignore
     /// messages for a future slot. We would also record on disk that we sent messages in that slot, and could
     /// then send nothing until it really arrived.
-    pub(crate) async fn prepare(&mut self, slot: Slot) -> Vec<PreparedCommitteeDuty> {
+    pub(crate) async fn prepare_slot_duties(&mut self, slot: Slot) -> Vec<PreparedCommitteeDuty> {
         if self.is_ahead_of_chain(slot) {
             return Vec::new();
         }
         let forks = self.context.beacon.fork_notices();
         if let Some(fork) = forks.iter().find(|fork| fork.forbids(self.epoch_of(slot))) {
-            self.fail_slot(slot, Some(&fork.to_string())).await;
+            self.fail_slot_duties(slot, Some(&fork.to_string())).await;
             return Vec::new();
         }
         let snapshot = self.snapshot();
         let watermarks = self.share_watermarks(slot, &snapshot).await;
-        let mut plans = self.plan(slot, &snapshot, &watermarks);
+        let mut plans = self.plan_duties(slot, &snapshot, &watermarks);
         self.shed_load(slot, &mut plans);
         let changes = self.plan_recipient_changes(slot, &snapshot);
         for (committee, plan) in changes.into_iter().chain(self.plan_preferences(slot, &snapshot)) {
-            plans.entry(committee).or_default().add(plan);
+            plans.entry(committee).or_default().merge(plan);
         }
         exits::end_finished_exits(&self.context, &self.routes).await;
         self.add_exits(slot, &snapshot, &mut plans);
-        self.dispatch(slot, plans, (&snapshot, &watermarks)).await
+        self.dispatch_duties(slot, plans, (&snapshot, &watermarks)).await
     }
 
     /// Returns `true` if our clock appears to be far ahead of the beacon chain, so that `slot` has not really
@@ -339,17 +341,18 @@ impl DutyScheduler {
         // Instead, assume that it is ahead if both the newest beacon block and our copy of the registry look
         // too old. A wrong guess loses no attestation or block, because an outdated registry already stops us
         // from signing those.
-        let is_clock_fast = !signer.is_slot_confirmed(slot) && self.context.freshness.age().is_too_old();
-        is_clock_fast || !signer.signing_horizon().includes(slot)
+        let is_clock_fast =
+            !signer.is_slot_near_chain_time(slot) && self.context.freshness.age().is_too_old();
+        is_clock_fast || !signer.max_signable_slots().allows_slot(slot)
     }
 
     /// Builds the duty runners for `plans` and sends them to the committees' tasks. Starts all of them except
     /// the committee duties (attestations and sync committee messages), which it returns.
-    async fn dispatch(
+    async fn dispatch_duties(
         &self,
         slot: Slot,
         plans: BTreeMap<CommitteeId, DutyPlan>,
-        (snapshot, watermarks): (&Snapshot, &ShareWatermarks),
+        (snapshot, watermarks): (&SlotSnapshot, &ShareWatermarks),
     ) -> Vec<PreparedCommitteeDuty> {
         let mut prepared = Vec::new();
         let assign = |(id, plan)| (id, self.build_runners(slot, (id, &plan), snapshot, watermarks));
@@ -357,7 +360,7 @@ impl DutyScheduler {
         self.apply_priorities(&mut assigned, &snapshot.directory);
         self.persist_slot_start(slot, &mut assigned).await;
         self.wait_for_peers_clocks(slot).await;
-        for (id, SlotAssignments { at_once, committee_duty, refused }) in assigned {
+        for (id, SlotRunners { at_once, committee_duty, refused }) in assigned {
             for (duty, refusal) in refused {
                 tracing::error!(%slot, committee = %id, validator = %duty.validator_index, role = ?duty.role, %refusal, "duty refused");
             }
@@ -381,27 +384,30 @@ impl DutyScheduler {
 
     /// Gives each duty the scheduling priority of its cluster, and sorts the committees so that the highest
     /// priority comes first.
-    fn apply_priorities(&self, assigned: &mut [(CommitteeId, SlotAssignments)], directory: &Directory) {
+    fn apply_priorities(&self, assigned: &mut [(CommitteeId, SlotRunners)], directory: &RegistrySnapshot) {
         let order = self.context.ranks.table();
-        for (_, SlotAssignments { at_once, committee_duty, .. }) in assigned.iter_mut() {
+        for (_, SlotRunners { at_once, committee_duty, .. }) in assigned.iter_mut() {
             at_once.iter_mut().chain(committee_duty).for_each(|duty| duty.set_priority(&order, directory));
         }
-        assigned.sort_by_key(|(id, _)| order.committee_rank(*id));
+        assigned.sort_by_key(|(id, _)| order.committee_priority(*id));
     }
 
     /// Waits for our peers' clocks to reach `slot`, if our clock is ahead of theirs. Peers drop messages that
     /// arrive before their slot, and we do not resend a slot's first messages.
     async fn wait_for_peers_clocks(&self, slot: Slot) {
-        self.context.clock.sleep_until_slot_offset(slot, self.context.guards.clock().send_delay_ms()).await;
+        self.context
+            .clock
+            .sleep_until_slot_offset(slot, self.context.guards.clock_state().send_delay_ms())
+            .await;
     }
 
     /// Persists, before the slot's first message, that this node sends messages in `slot` and which QBFT
     /// instances it starts. Both go to disk in one write. A node in a standby group (several nodes that run
     /// one operator) stores only the QBFT instances, because the group already records that it uses the slot.
-    async fn persist_slot_start(&self, slot: Slot, assigned: &mut [(CommitteeId, SlotAssignments)]) {
+    async fn persist_slot_start(&self, slot: Slot, assigned: &mut [(CommitteeId, SlotRunners)]) {
         let is_used = !assigned.is_empty() && self.context.identity.claimed_slots().is_none();
         let mut duties = Vec::new();
-        for (id, SlotAssignments { at_once, committee_duty, .. }) in assigned {
+        for (id, SlotRunners { at_once, committee_duty, .. }) in assigned {
             duties.extend(at_once.iter_mut().chain(committee_duty).map(|duty| (*id, duty)));
         }
         record_consensus_starts(&self.context.signer, slot, is_used.then_some(self.used.reach), duties).await;
@@ -415,7 +421,7 @@ impl DutyScheduler {
         for slot in slots {
             let of_slot: Vec<_> = duties.iter().filter(|duty| duty.slot == slot).cloned().collect();
             self.context.ledger.schedule(self.epoch_of(slot), committee, &of_slot);
-            self.context.journal.write(slot, committee);
+            self.context.journal.queue_write(slot, committee);
             // Track the operators' participation only for attestations and sync committee messages, because
             // only in these duties is every operator expected to send a message.
             if of_slot
@@ -428,7 +434,11 @@ impl DutyScheduler {
     }
 
     /// Plans validator registrations for the owners that have changed their fee recipient.
-    fn plan_recipient_changes(&mut self, slot: Slot, snapshot: &Snapshot) -> BTreeMap<CommitteeId, DutyPlan> {
+    fn plan_recipient_changes(
+        &mut self,
+        slot: Slot,
+        snapshot: &SlotSnapshot,
+    ) -> BTreeMap<CommitteeId, DutyPlan> {
         let due = self.changes.take_due(self.context.clock.rules(), snapshot.directory.block, slot);
         plan::plan_recipient_changes(&self.plan_inputs(snapshot), &due, slot)
     }
@@ -436,7 +446,7 @@ impl DutyScheduler {
     /// Plans the signing of proposer preferences for our proposals after `slot`. Each proposal is planned
     /// once, and again if its dependent root changes. Skips proposals in a fork that this node does not
     /// support.
-    fn plan_preferences(&mut self, slot: Slot, snapshot: &Snapshot) -> BTreeMap<CommitteeId, DutyPlan> {
+    fn plan_preferences(&mut self, slot: Slot, snapshot: &SlotSnapshot) -> BTreeMap<CommitteeId, DutyPlan> {
         let forks = self.context.beacon.fork_notices();
         let mut proposals = self.preferences.filter_unstarted(slot, self.duty_cache.proposals_after(slot));
         proposals.retain(|(_, duty)| !forks.iter().any(|fork| fork.forbids(self.epoch_of(duty.slot))));
@@ -456,8 +466,8 @@ impl DutyScheduler {
 
     /// Adds the voluntary exits that are due to `plans`. An exit is postponed while the beacon chain does not
     /// know its validator.
-    fn add_exits(&self, slot: Slot, snapshot: &Snapshot, plans: &mut BTreeMap<CommitteeId, DutyPlan>) {
-        let due = self.context.exits.take_due(slot);
+    fn add_exits(&self, slot: Slot, snapshot: &SlotSnapshot, plans: &mut BTreeMap<CommitteeId, DutyPlan>) {
+        let due = self.context.exits.take_due_exits(slot);
         for (exit, planned) in plan::plan_exits(&self.plan_inputs(snapshot), &due) {
             match planned {
                 Some((committee, plan)) => {
@@ -466,7 +476,7 @@ impl DutyScheduler {
                             .exits
                             .set_duty(exit, ExitDuty { committee, validator: duty.validator_index });
                     }
-                    plans.entry(committee).or_default().add(plan);
+                    plans.entry(committee).or_default().merge(plan);
                 }
                 None => self.context.exits.mark_unstarted(exit),
             }
@@ -479,10 +489,10 @@ impl DutyScheduler {
         &self,
         slot: Slot,
         (id, plan): (CommitteeId, &DutyPlan),
-        snapshot: &Snapshot,
+        snapshot: &SlotSnapshot,
         watermarks: &ShareWatermarks,
-    ) -> SlotAssignments {
-        let Some(committee) = snapshot.directory.committee(id) else { return SlotAssignments::default() };
+    ) -> SlotRunners {
+        let Some(committee) = snapshot.directory.committee(id) else { return SlotRunners::default() };
         let factory = RunnerFactory {
             rules: self.context.clock.rules(),
             own: self.context.identity.id,
@@ -490,7 +500,7 @@ impl DutyScheduler {
             slot,
             highest_block: &|share| watermarks.block_watermark(share),
         };
-        factory.assign(plan)
+        factory.build_runners(plan)
     }
 
     /// Resends, in the background, the validator registrations that are due in this slot, because builders
@@ -499,7 +509,7 @@ impl DutyScheduler {
         if self.context.clock.rules().forks_at(slot).beacon.is_gloas() {
             return;
         }
-        let (context, known) = (Arc::clone(&self.context), self.context.statuses.all());
+        let (context, known) = (Arc::clone(&self.context), self.context.statuses.snapshot());
         let network = &context.clock.rules().network;
         let ahead = self.epoch_of(slot).saturating_add(REGISTRATION_EPOCHS);
         let directory = context.directory.load_full();
@@ -524,8 +534,9 @@ impl DutyScheduler {
     /// first.
     async fn begin_committee_duties(&mut self, slot: Slot, prepared: Vec<PreparedCommitteeDuty>) {
         let clock = &self.context.clock;
-        let due = deadlines::due_millis(clock.rules(), RunnerRole::Committee, slot);
-        let mut clock_says = std::pin::pin!(clock.try_sleep_until(clock.start_of(slot).saturating_add(due)));
+        let due = deadlines::due_offset_millis(clock.rules(), RunnerRole::Committee, slot);
+        let mut clock_says =
+            std::pin::pin!(clock.try_sleep_until(clock.slot_start_ms(slot).saturating_add(due)));
         let first = tokio::select! {
             biased;
             head = wait_for_head(&mut self.heads, slot) => Some(head),
@@ -547,8 +558,8 @@ impl DutyScheduler {
     }
 
     /// Starts the committee duties in order of priority. Duties with the highest priority
-    /// ([`Rank::Established`]) start at once. The others start when those have finished, or after a twelfth
-    /// of a slot at the latest.
+    /// ([`PriorityTier::Established`]) start at once. The others start when those have finished, or after a
+    /// twelfth of a slot at the latest.
     pub(crate) async fn begin_by_priority(
         &self,
         slot: Slot,
@@ -557,11 +568,11 @@ impl DutyScheduler {
     ) {
         let (precedence, network) = (&self.context.precedence, &self.context.clock.rules().network);
         prepared.sort_by_key(|duty| duty.rank);
-        let established = prepared.iter().filter(|duty| duty.rank == Rank::Established);
+        let established = prepared.iter().filter(|duty| duty.rank == PriorityTier::Established);
         let committees = established.map(|duty| duty.id.message_id.committee_id()).collect();
-        precedence.begin_attesting(slot, committees, network.slot_millis());
+        precedence.mark_attesting(slot, committees, network.slot_millis());
         for PreparedCommitteeDuty { mailbox, id, rank } in prepared {
-            if rank != Rank::Established {
+            if rank != PriorityTier::Established {
                 precedence.yield_to_attestations().await;
             }
             mailbox.send(CommitteeEvent::Begin(vec![id], start)).await;
@@ -574,12 +585,15 @@ impl DutyScheduler {
     }
 
     /// Returns the current registry snapshot and validator statuses.
-    fn snapshot(&self) -> Snapshot {
-        Snapshot { directory: self.context.directory.load_full(), statuses: self.context.statuses.all() }
+    fn snapshot(&self) -> SlotSnapshot {
+        SlotSnapshot {
+            directory: self.context.directory.load_full(),
+            statuses: self.context.statuses.snapshot(),
+        }
     }
 
     /// Reads the slashing protection watermarks of the key shares that attest or propose in `slot`.
-    async fn share_watermarks(&self, slot: Slot, snapshot: &Snapshot) -> ShareWatermarks {
+    async fn share_watermarks(&self, slot: Slot, snapshot: &SlotSnapshot) -> ShareWatermarks {
         let epoch = self.epoch_of(slot);
         let shares = plan::signing_shares(&snapshot.directory, &self.duty_cache, epoch, slot);
         self.context.signer.share_watermarks(shares).await
@@ -587,10 +601,10 @@ impl DutyScheduler {
 
     /// Plans the duties of `slot` by committee. Also records in the duty ledger which duties are skipped
     /// because slashing protection does not let their key shares sign yet.
-    fn plan(
+    fn plan_duties(
         &self,
         slot: Slot,
-        snapshot: &Snapshot,
+        snapshot: &SlotSnapshot,
         watermarks: &ShareWatermarks,
     ) -> BTreeMap<CommitteeId, DutyPlan> {
         let known = PlanInputs {
@@ -599,13 +613,13 @@ impl DutyScheduler {
             ..self.plan_inputs(snapshot)
         };
         self.context.ledger.record_skipped_duties(slot, plan::skipped_duties(&known, slot));
-        plan::plan(&known, slot)
+        plan::plan_slot(&known, slot)
     }
 
     /// Returns the inputs for planning duties that are not slashable. The slashing protection callbacks
     /// `may_attest` and `may_propose` always return `false` here. To plan attestations or blocks, the caller
     /// must replace them with real checks.
-    fn plan_inputs<'a>(&'a self, Snapshot { directory, statuses }: &'a Snapshot) -> PlanInputs<'a> {
+    fn plan_inputs<'a>(&'a self, SlotSnapshot { directory, statuses }: &'a SlotSnapshot) -> PlanInputs<'a> {
         let rules = self.context.clock.rules();
         PlanInputs {
             rules,
@@ -630,14 +644,15 @@ mod tests {
 
     #[test]
     fn a_node_that_was_away_looks_for_another_copy_again() {
-        let risk =
-            |slept, peers, has_committee| DuplicateRisk::default().needs_search(slept, peers, has_committee);
+        let risk = |slept, peers, has_committee| {
+            DuplicateSearchTrigger::default().needs_search(slept, peers, has_committee)
+        };
         assert!(
             !risk(0, 3, true) && !risk(MAX_ABSENCE_SLOTS - 1, 3, true),
             "nobody has taken its place in so short a time"
         );
         assert!(risk(MAX_ABSENCE_SLOTS, 3, true), "asleep, stopped, or its clock has jumped");
-        let mut risk = DuplicateRisk::default();
+        let mut risk = DuplicateSearchTrigger::default();
         let slots = [0, 0, 1, 0, 0, 0, 0].map(|peers| risk.needs_search(0, peers, true));
         assert_eq!(
             slots,
@@ -648,9 +663,9 @@ mod tests {
 
     #[test]
     fn who_gets_its_first_committee_asks_there() {
-        let mut risk = DuplicateRisk { probe_skipped: true, slots_without_peers: 0 };
+        let mut risk = DuplicateSearchTrigger { probe_skipped: true, slots_without_peers: 0 };
         assert!(!risk.needs_search(0, 3, false) && risk.needs_search(0, 3, true));
-        assert!(!DuplicateRisk::default().needs_search(0, 3, true));
+        assert!(!DuplicateSearchTrigger::default().needs_search(0, 3, true));
     }
 
     #[test]

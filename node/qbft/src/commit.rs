@@ -59,7 +59,7 @@ impl Instance {
         message: &Arc<ProcessingMessage>,
         effects: &mut Effects,
     ) -> Result<(), Refusal> {
-        if !self.state.commits.add_first(Arc::clone(message)) || self.state.decided {
+        if !self.state.commits.add_if_new_signer(Arc::clone(message)) || self.state.decided {
             return Ok(());
         }
         let quorum = self.state.commits.identical_messages(message);

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use types::rules::RoundTimeouts;
 use types::{CommitteeMember, OperatorId, Round, Thresholds};
 
-use crate::{LeaderSelector, VerifySigner};
+use crate::{LeaderSelector, SignatureVerifier};
 
 /// The operators who take part in QBFT, which of them is this node, and their quorum thresholds.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,7 +26,7 @@ impl Committee {
 
     /// Returns this node's operator ID.
     #[must_use]
-    pub fn own(&self) -> OperatorId {
+    pub fn own_id(&self) -> OperatorId {
         self.own
     }
 
@@ -70,7 +70,7 @@ pub struct Config {
     /// Selects the leader of each round.
     pub leader: Arc<dyn LeaderSelector>,
     /// Verifies the RSA signatures in justifications and decided messages.
-    pub verifier: Arc<dyn VerifySigner>,
+    pub verifier: Arc<dyn SignatureVerifier>,
     /// The round at which a QBFT instance gives up; see [`types::rules::RoundTimeouts::cutoff_round`].
     pub cut_off: Round,
     /// The maximum number of instances that a controller keeps; see [`INSTANCE_CAPACITY`].

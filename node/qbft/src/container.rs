@@ -13,21 +13,27 @@ use types::{OperatorId, Root, Round};
 
 use crate::ProcessingMessage;
 
+/// Deprecated aliases of renamed items, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::MessageContainer as Container;
+
 /// Maximum number of messages of one type that a QBFT instance stores.
 pub const MAX_MESSAGES: usize = 512;
 
 /// Stores the received QBFT messages of one type (for example, prepares), grouped by round.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Container {
+pub struct MessageContainer {
     rounds: BTreeMap<Round, Vec<Arc<ProcessingMessage>>>,
 }
 
-impl Container {
+impl MessageContainer {
     /// Stores the message only if it is the first from its signers in its round. Returns `true` if it was
     /// stored.
-    pub fn add_first(&mut self, message: Arc<ProcessingMessage>) -> bool {
-        let known =
-            self.of_round(message.round()).iter().any(|other| other.signed().same_signers(message.signed()));
+    pub fn add_if_new_signer(&mut self, message: Arc<ProcessingMessage>) -> bool {
+        let known = self
+            .round_messages(message.round())
+            .iter()
+            .any(|other| other.signed().same_signers(message.signed()));
         !known && self.add(message)
     }
 
@@ -42,7 +48,7 @@ impl Container {
 
     /// Returns the messages stored for `round`, in arrival order.
     #[must_use]
-    pub fn of_round(&self, round: Round) -> &[Arc<ProcessingMessage>] {
+    pub fn round_messages(&self, round: Round) -> &[Arc<ProcessingMessage>] {
         self.rounds.get(&round).map_or(&[], Vec::as_slice)
     }
 
@@ -52,7 +58,7 @@ impl Container {
     }
 
     /// Iterates over the messages of all rounds above `round`.
-    pub fn above(&self, round: Round) -> impl Iterator<Item = &Arc<ProcessingMessage>> {
+    pub fn messages_above_round(&self, round: Round) -> impl Iterator<Item = &Arc<ProcessingMessage>> {
         self.rounds.range(round..).filter(move |(at, _)| **at > round).flat_map(|(_, messages)| messages)
     }
 
@@ -74,7 +80,7 @@ impl Container {
     /// On a tie, the first set found is returned.
     #[must_use]
     pub fn longest_unique_signers(&self, round: Round, root: Root) -> UniqueSigners<'_> {
-        self.largest_subset(round, |message| message.root() == root)
+        self.largest_signer_set(round, |message| message.root() == root)
     }
 
     /// Returns the stored messages whose signed bytes are identical to those of `like`, so that their
@@ -82,14 +88,20 @@ impl Container {
     /// operators without counting any twice.
     #[must_use]
     pub fn identical_messages(&self, like: &ProcessingMessage) -> UniqueSigners<'_> {
-        self.largest_subset(like.round(), |message| message.signed().ssv_message == like.signed().ssv_message)
+        self.largest_signer_set(like.round(), |message| {
+            message.signed().ssv_message == like.signed().ssv_message
+        })
     }
 
     /// Among the messages of `round` for which `keep` is `true`, returns the set with the most signers in
     /// which no operator signs twice.
-    fn largest_subset(&self, round: Round, keep: impl Fn(&ProcessingMessage) -> bool) -> UniqueSigners<'_> {
+    fn largest_signer_set(
+        &self,
+        round: Round,
+        keep: impl Fn(&ProcessingMessage) -> bool,
+    ) -> UniqueSigners<'_> {
         let matching: Vec<&ProcessingMessage> =
-            self.of_round(round).iter().map(Arc::as_ref).filter(|message| keep(message)).collect();
+            self.round_messages(round).iter().map(Arc::as_ref).filter(|message| keep(message)).collect();
         let mut longest = UniqueSigners::default();
         for start in 0..matching.len() {
             let candidate = UniqueSigners::from_messages(matching.iter().skip(start).copied());

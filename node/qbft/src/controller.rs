@@ -117,13 +117,13 @@ impl Controller {
 
     /// Routes a QBFT message to the instance of its height.
     fn on_message(&mut self, message: ProcessingMessage) -> Step {
-        if message.qbft().identifier.as_slice() != self.id.as_ref() {
+        if message.qbft_message().identifier.as_slice() != self.id.as_ref() {
             return Step::refused(RefusalCode::MessageIdentifierInvalid.into());
         }
         if self.is_decided_message(&message) {
             return self.on_decided_message(message);
         }
-        let height = message.qbft().height;
+        let height = message.qbft_message().height;
         let nothing_started = self.height == Slot(0) && self.instance(Slot(0)).is_none();
         if nothing_started || height > self.height {
             return Step::refused(RefusalCode::FutureMessage.into());
@@ -146,7 +146,7 @@ impl Controller {
     /// Processes a decided message from other operators. It is accepted for any height and round, even after
     /// the cut-off round or when the instance has been stopped.
     fn on_decided_message(&mut self, message: ProcessingMessage) -> Step {
-        let height = message.qbft().height;
+        let height = message.qbft_message().height;
         let mut placeholder = Instance::for_decided_message(Arc::clone(&self.config), self.id, height);
         if let Err(refusal) = placeholder.check_decided_message(&message) {
             return Step::refused(refusal);

@@ -7,7 +7,7 @@ use types::message::{Justification, full_data_root};
 use types::{ByteList, Encode, List, MsgType, QbftMessage, QbftMessageType, Root, Round, SsvMessage};
 
 use crate::container::count_signers;
-use crate::{Instance, ProcessingMessage, Refusal, Unsigned, Value};
+use crate::{Instance, ProcessingMessage, Refusal, UnsignedMessage, Value};
 
 /// The fields of an outgoing QBFT message, except the height and identifier, which come from the instance.
 struct MessageDraft {
@@ -44,7 +44,7 @@ impl Instance {
         value: &Value,
         round_changes: impl IntoIterator<Item = &'a ProcessingMessage>,
         prepares: impl IntoIterator<Item = &'a ProcessingMessage>,
-    ) -> Result<Unsigned, Refusal> {
+    ) -> Result<UnsignedMessage, Refusal> {
         self.encode_draft(MessageDraft {
             round_changes: round_changes.into_iter().map(encode_for_embedding).collect(),
             prepares: prepares.into_iter().map(encode_for_embedding).collect(),
@@ -57,7 +57,7 @@ impl Instance {
     ///
     /// # Errors
     /// None in practice: a prepare has no justifications that could exceed a size limit.
-    pub fn create_prepare(&self, round: Round, root: Root) -> Result<Unsigned, Refusal> {
+    pub fn create_prepare(&self, round: Round, root: Root) -> Result<UnsignedMessage, Refusal> {
         self.encode_draft(MessageDraft::new(QbftMessageType::Prepare, round, root))
     }
 
@@ -65,7 +65,7 @@ impl Instance {
     ///
     /// # Errors
     /// None in practice: a commit has no justifications that could exceed a size limit.
-    pub fn create_commit(&self, root: Root) -> Result<Unsigned, Refusal> {
+    pub fn create_commit(&self, root: Root) -> Result<UnsignedMessage, Refusal> {
         self.encode_draft(MessageDraft::new(QbftMessageType::Commit, self.state.round, root))
     }
 
@@ -74,8 +74,8 @@ impl Instance {
     ///
     /// # Errors
     /// [`Refusal::TooLarge`] if the prepares exceed their size limits.
-    pub fn create_round_change(&self, round: Round) -> Result<Unsigned, Refusal> {
-        let Some((prepared, value)) = self.state.prepared() else {
+    pub fn create_round_change(&self, round: Round) -> Result<UnsignedMessage, Refusal> {
+        let Some((prepared, value)) = self.state.last_prepared() else {
             return self.encode_draft(MessageDraft::new(QbftMessageType::RoundChange, round, Root::ZERO));
         };
         let root = full_data_root(value);
@@ -94,7 +94,7 @@ impl Instance {
         let prepares: Vec<&ProcessingMessage> = self
             .state
             .prepares
-            .of_round(prepared)
+            .round_messages(prepared)
             .iter()
             .map(Arc::as_ref)
             .filter(|prepare| self.check_prepare(prepare, prepared, root).is_ok())
@@ -107,7 +107,7 @@ impl Instance {
 
     /// Builds an unsigned SSV message from the QBFT fields in `draft` and this instance's height and
     /// identifier.
-    fn encode_draft(&self, draft: MessageDraft) -> Result<Unsigned, Refusal> {
+    fn encode_draft(&self, draft: MessageDraft) -> Result<UnsignedMessage, Refusal> {
         let message = QbftMessage {
             msg_type: draft.kind,
             height: self.state.height,
@@ -118,7 +118,7 @@ impl Instance {
             round_change_justification: justification_list(draft.round_changes)?,
             prepare_justification: justification_list(draft.prepares)?,
         };
-        Ok(Unsigned {
+        Ok(UnsignedMessage {
             message: SsvMessage {
                 msg_type: MsgType::Consensus,
                 msg_id: self.state.id,

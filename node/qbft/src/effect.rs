@@ -2,7 +2,7 @@
 
 use types::{Round, SignedSsvMessage, Slot};
 
-use crate::{Refusal, Unsigned};
+use crate::{Refusal, UnsignedMessage};
 
 /// An action that the QBFT state machine asks its caller to perform.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -19,7 +19,7 @@ pub enum Effect {
     /// Asks the caller to sign the message with the operator's RSA key, publish it, and feed it back as
     /// [`Input::Message`](crate::Input::Message). It must be fed back because our own messages count towards
     /// quorums, and gossip does not deliver them to their sender.
-    Broadcast(Unsigned),
+    Broadcast(UnsignedMessage),
     /// Consensus is reached. The message aggregates a quorum of commits, and its full data is the decided
     /// value. Emitted once per height.
     Decided(SignedSsvMessage),

@@ -8,7 +8,9 @@ use types::{MessageId, OperatorId, QbftMessageType, RefusalCode, Round, Slot};
 use crate::config::{Committee, Config};
 use crate::embedding;
 use crate::ports::RefuseAllValues;
-use crate::{Effect, InstanceInput, ProcessingMessage, Refusal, State, Step, Unsigned, Value, ValueCheck};
+use crate::{
+    Effect, InstanceInput, ProcessingMessage, Refusal, State, Step, UnsignedMessage, Value, ValueCheck,
+};
 
 /// The effects collected so far while one input is processed.
 pub(crate) type Effects = Vec<Effect>;
@@ -111,7 +113,7 @@ impl Instance {
         let mut effects = Effects::new();
         let result = match input {
             InstanceInput::Start { value } => self.start_with_value(value, &mut effects),
-            InstanceInput::Join => self.begin_first_round(&mut effects).map(|()| self.joined = true),
+            InstanceInput::Join => self.start_first_round(&mut effects).map(|()| self.joined = true),
             InstanceInput::Value(value) => self.set_start_value(value, &mut effects),
             InstanceInput::Message(message) => self.on_message(message, &mut effects),
             InstanceInput::Timeout => self.on_timeout(&mut effects),
@@ -121,7 +123,7 @@ impl Instance {
 
     /// Starts round 1 with `value` as our own value, and proposes it if we are the leader.
     fn start_with_value(&mut self, value: Value, effects: &mut Effects) -> Result<(), Refusal> {
-        self.begin_first_round(effects)?;
+        self.start_first_round(effects)?;
         let proposal = self.is_leader(Round::FIRST).then(|| self.create_proposal(&value, [], [])).transpose();
         self.start_value = Some(value);
         match proposal? {
@@ -131,7 +133,7 @@ impl Instance {
     }
 
     /// Starts round 1 and its timer, unless the instance is already running.
-    fn begin_first_round(&mut self, effects: &mut Effects) -> Result<(), Refusal> {
+    fn start_first_round(&mut self, effects: &mut Effects) -> Result<(), Refusal> {
         if self.has_started() {
             return Err(RefusalCode::InstanceAlreadyRunning.into());
         }
@@ -197,7 +199,7 @@ impl Instance {
 
     /// Asks the caller to broadcast a message. Returns an error instead if the instance is stopped or has
     /// reached the cut-off round, at which it gives up.
-    pub(crate) fn broadcast(&self, message: Unsigned, effects: &mut Effects) -> Result<(), Refusal> {
+    pub(crate) fn broadcast(&self, message: UnsignedMessage, effects: &mut Effects) -> Result<(), Refusal> {
         if !self.can_process_messages() {
             return Err(RefusalCode::InstanceStoppedProcessingMessages.into());
         }
@@ -229,12 +231,12 @@ impl Instance {
 
     /// Returns `true` if this operator is the leader of the round.
     pub(crate) fn is_leader(&self, round: Round) -> bool {
-        self.leader(round) == self.committee().own()
+        self.leader(round) == self.committee().own_id()
     }
 
     /// Refuses a message whose height is not that of this instance.
     pub(crate) fn check_height(&self, message: &ProcessingMessage) -> Result<(), Refusal> {
-        if message.qbft().height == self.state.height {
+        if message.qbft_message().height == self.state.height {
             return Ok(());
         }
         Err(RefusalCode::WrongMessageHeight.into())

@@ -4,7 +4,7 @@
 use crypto::rsa::{OperatorPublicKey, RsaError};
 use types::{CommitteeMember, OperatorId};
 
-use crate::VerifySigner;
+use crate::SignatureVerifier;
 
 /// The RSA public keys of a committee's operators. A signature by any other operator fails verification.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,7 +33,7 @@ impl TryFrom<&CommitteeMember> for CommitteeKeys {
     }
 }
 
-impl VerifySigner for CommitteeKeys {
+impl SignatureVerifier for CommitteeKeys {
     /// Returns `true` if `signer` is in the committee and `signature` is its RSA signature over `digest`.
     fn verify(&self, signer: OperatorId, digest: &[u8; 32], signature: &[u8]) -> bool {
         self.keys

@@ -20,7 +20,7 @@
 //! # What the caller must do
 //! * Loop our own messages back as inputs once they are published. They do not count before that.
 //! * Verify the outer RSA signatures of each message. Justifications and decided messages are verified here,
-//!   through [`VerifySigner`].
+//!   through [`SignatureVerifier`].
 //! * Buffer and retry messages that arrive too early: those refused with `FutureMessage`,
 //!   `WrongMessageRound`, `NoProposalForCurrentRound` or [`Refusal::NoInstance`].
 //! * Choose how long each round lasts, by turning [`Effect::ArmTimer`] into a deadline.
@@ -62,7 +62,7 @@ mod state;
 mod timeout;
 
 pub use config::{CUT_OFF_ROUND, Committee, Config, INSTANCE_CAPACITY};
-pub use container::Container;
+pub use container::MessageContainer;
 pub use controller::Controller;
 pub use effect::{Effect, Step};
 pub use embedding::without_unused_full_data;
@@ -70,15 +70,37 @@ pub use input::{Input, InstanceInput};
 pub use instance::Instance;
 pub use keys::CommitteeKeys;
 pub use leader::RoundRobin;
-pub use message::{ProcessingMessage, Unsigned, Value};
-pub use ports::{LeaderSelector, ValueCheck, VerifySigner};
+pub use message::{ProcessingMessage, UnsignedMessage, Value};
+pub use ports::{LeaderSelector, SignatureVerifier, ValueCheck};
 pub use refusal::{Refusal, ValueRefusal};
 pub use state::State;
 
 /// Deprecated aliases of renamed items, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use self::{LeaderSelector as Leader, without_unused_full_data as without_idle_data};
+pub use self::{
+    LeaderSelector as Leader, MessageContainer as Container, SignatureVerifier as VerifySigner,
+    UnsignedMessage as Unsigned, without_unused_full_data as without_idle_data,
+};
 
-types::renamed_methods! { Container:
+types::renamed_methods! { MessageContainer:
+    above => messages_above_round(self: &Self, round: types::Round) -> impl Iterator<Item = &std::sync::Arc<ProcessingMessage>>;
+    of_round => round_messages(self: &Self, round: types::Round) -> &[std::sync::Arc<ProcessingMessage>];
+    add_first => add_if_new_signer(self: &mut Self, message: std::sync::Arc<ProcessingMessage>) -> bool;
     same_content => identical_messages(self: &Self, like: &ProcessingMessage) -> container::UniqueSigners<'_>;
+}
+
+types::renamed_methods! { Committee:
+    own => own_id(self: &Self) -> types::OperatorId;
+}
+
+types::renamed_methods! { ProcessingMessage:
+    qbft => qbft_message(self: &Self) -> &types::QbftMessage;
+}
+
+types::renamed_methods! { UnsignedMessage:
+    signed => with_signature(self: Self, signer: types::OperatorId, signature: types::RsaSignature) -> types::SignedSsvMessage;
+}
+
+types::renamed_methods! { State:
+    prepared => last_prepared(self: &Self) -> Option<(types::Round, &Value)>;
 }

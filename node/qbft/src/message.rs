@@ -39,7 +39,7 @@ impl ProcessingMessage {
 
     /// Returns the decoded QBFT message.
     #[must_use]
-    pub fn qbft(&self) -> &QbftMessage {
+    pub fn qbft_message(&self) -> &QbftMessage {
         &self.qbft
     }
 
@@ -111,7 +111,7 @@ impl ProcessingMessage {
     /// Decodes the message's `round_change_justification` field. In a proposal it holds round changes, and in
     /// a round change it holds prepares.
     pub(crate) fn round_change_justification(&self) -> Result<Vec<Self>, Refusal> {
-        decode_all(self.qbft.round_change_justifications())
+        decode_justifications(self.qbft.round_change_justifications())
     }
 
     /// Decodes the prepares that prove a round change's prepared value. Returns an empty list if the round
@@ -122,12 +122,14 @@ impl ProcessingMessage {
 
     /// Decodes the prepares that justify a proposal.
     pub(crate) fn prepare_justification(&self) -> Result<Vec<Self>, Refusal> {
-        decode_all(self.qbft.prepare_justifications())
+        decode_justifications(self.qbft.prepare_justifications())
     }
 }
 
 /// Decodes the QBFT message inside each signed message of a justification.
-fn decode_all(list: Result<Vec<SignedSsvMessage>, RefusalCode>) -> Result<Vec<ProcessingMessage>, Refusal> {
+fn decode_justifications(
+    list: Result<Vec<SignedSsvMessage>, RefusalCode>,
+) -> Result<Vec<ProcessingMessage>, Refusal> {
     list?
         .into_iter()
         .map(|signed| ProcessingMessage::new(signed).map_err(|_| Refusal::JustificationUndecodable))
@@ -146,17 +148,17 @@ impl fmt::Debug for ProcessingMessage {
 
 /// An outgoing SSV message that still needs this operator's RSA signature.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Unsigned {
+pub struct UnsignedMessage {
     /// The message to sign. The signature is over the SHA-256 of its SSZ encoding.
     pub message: SsvMessage,
     /// The QBFT value sent with the message. It is empty for prepares, commits and unprepared round changes.
     pub full_data: Value,
 }
 
-impl Unsigned {
+impl UnsignedMessage {
     /// Returns the message with this operator's RSA signature attached, ready to publish.
     #[must_use]
-    pub fn signed(self, signer: OperatorId, signature: RsaSignature) -> SignedSsvMessage {
+    pub fn with_signature(self, signer: OperatorId, signature: RsaSignature) -> SignedSsvMessage {
         SignedSsvMessage {
             signatures: singleton_list(signature),
             operator_ids: singleton_list(signer),

@@ -22,7 +22,7 @@ pub trait ValueCheck: Send + Sync {
 ///
 /// The caller verifies the signatures of each received message itself. The QBFT instance uses this trait to
 /// verify decided messages and the messages embedded in justifications, as in ssv-spec.
-pub trait VerifySigner: Send + Sync {
+pub trait SignatureVerifier: Send + Sync {
     /// Returns `true` if `signature` is the operator's PKCS#1 v1.5 signature over `digest`, the SHA-256 of an
     /// SSZ encoded `SSVMessage`. Returns `false` for an operator whose key is unknown.
     fn verify(&self, signer: OperatorId, digest: &[u8; 32], signature: &[u8]) -> bool;
@@ -40,7 +40,7 @@ impl fmt::Debug for dyn ValueCheck {
     }
 }
 
-impl fmt::Debug for dyn VerifySigner {
+impl fmt::Debug for dyn SignatureVerifier {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("VerifySigner")
     }

@@ -59,7 +59,7 @@ impl Instance {
         effects: &mut Effects,
     ) -> Result<(), Refusal> {
         let had_quorum = self.has_prepare_quorum();
-        if !self.state.prepares.add_first(message) || had_quorum || !self.has_prepare_quorum() {
+        if !self.state.prepares.add_if_new_signer(message) || had_quorum || !self.has_prepare_quorum() {
             return Ok(());
         }
         let Some(proposal) = &self.state.accepted_proposal else { return Ok(()) };
@@ -72,7 +72,7 @@ impl Instance {
 
     /// Returns `true` if a quorum of operators has sent prepares in the current round.
     fn has_prepare_quorum(&self) -> bool {
-        let prepares = self.state.prepares.of_round(self.state.round);
+        let prepares = self.state.prepares.round_messages(self.state.round);
         self.committee().has_quorum(count_signers(prepares.iter().map(Arc::as_ref)))
     }
 }

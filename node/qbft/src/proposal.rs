@@ -39,7 +39,7 @@ impl Instance {
         effects: &mut Effects,
     ) -> Result<(), Refusal> {
         let message = self.deduplicate_full_data(message);
-        if !self.state.proposals.add_first(Arc::clone(&message)) {
+        if !self.state.proposals.add_if_new_signer(Arc::clone(&message)) {
             return Ok(());
         }
         let round = message.round();

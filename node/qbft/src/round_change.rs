@@ -99,7 +99,7 @@ impl Instance {
         let had_quorum = self.has_round_change_quorum(round);
         let owes_proposal = self.leader_status == Some(LeaderProposalStatus::ProposalDue(round));
         let message = self.deduplicate_full_data(message);
-        if !self.state.round_changes.add_first(message) || (had_quorum && !owes_proposal) {
+        if !self.state.round_changes.add_if_new_signer(message) || (had_quorum && !owes_proposal) {
             return Ok(());
         }
         if let Some(candidate) = self.find_value_to_propose(round) {
@@ -130,7 +130,7 @@ impl Instance {
 
     /// Returns `true` if a quorum of operators has sent round changes to `round`.
     fn has_round_change_quorum(&self, round: Round) -> bool {
-        let messages = self.state.round_changes.of_round(round);
+        let messages = self.state.round_changes.round_messages(round);
         self.committee().has_quorum(count_signers(messages.iter().map(Arc::as_ref)))
     }
 
@@ -151,7 +151,7 @@ impl Instance {
         {
             return None;
         }
-        let all = self.state.round_changes.of_round(round);
+        let all = self.state.round_changes.round_messages(round);
         let with_all = all.iter().find_map(|message| self.build_proposal_candidate(message, all.to_vec()));
         with_all.or_else(|| {
             let mut latest: Vec<_> = all.iter().collect();
@@ -191,7 +191,7 @@ impl Instance {
     /// ones counted too, they could make us advance one round at a time instead of catching up at once.
     fn jump_to_partial_quorum_round(&mut self, effects: &mut Effects) -> Result<(), Refusal> {
         let mut reached: BTreeMap<OperatorId, Round> = BTreeMap::new();
-        for message in self.state.round_changes.above(self.state.round) {
+        for message in self.state.round_changes.messages_above_round(self.state.round) {
             for signer in message.signers() {
                 let highest = reached.entry(*signer).or_insert(Round::NONE);
                 *highest = (*highest).max(message.round());

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use types::{MessageId, Round, Slot};
 
-use crate::{Container, ProcessingMessage, Value};
+use crate::{MessageContainer, ProcessingMessage, Value};
 
 /// The state of one QBFT instance as plain data (ssv-spec `qbft/types.go` `State`).
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,13 +26,13 @@ pub struct State {
     /// The decided value.
     pub decided_value: Option<Value>,
     /// Proposals by round.
-    pub proposals: Container,
+    pub proposals: MessageContainer,
     /// Prepares by round.
-    pub prepares: Container,
+    pub prepares: MessageContainer,
     /// Commits, and decided messages, by round.
-    pub commits: Container,
+    pub commits: MessageContainer,
     /// Round changes by round.
-    pub round_changes: Container,
+    pub round_changes: MessageContainer,
 }
 
 impl State {
@@ -48,17 +48,17 @@ impl State {
             accepted_proposal: None,
             decided: false,
             decided_value: None,
-            proposals: Container::default(),
-            prepares: Container::default(),
-            commits: Container::default(),
-            round_changes: Container::default(),
+            proposals: MessageContainer::default(),
+            prepares: MessageContainer::default(),
+            commits: MessageContainer::default(),
+            round_changes: MessageContainer::default(),
         }
     }
 
     /// Returns the last round in which we saw a quorum of prepares, and the value prepared in it, if there is
     /// such a round.
     #[must_use]
-    pub fn prepared(&self) -> Option<(Round, &Value)> {
+    pub fn last_prepared(&self) -> Option<(Round, &Value)> {
         match &self.last_prepared_value {
             Some(value) if self.last_prepared_round != Round::NONE => Some((self.last_prepared_round, value)),
             _ => None,

@@ -10,7 +10,10 @@ use operator::{MessageSigner, SignError};
 use registry::{ArmFailed, ShareFault, ShareKey, ShareOpener};
 use types::rules::ForkRow;
 use types::{ByteList, ChainRules, Epoch, PublicKeyBytes, Root, RsaSignature, SignatureBytes, SsvMessage};
-use vault::{EncryptedShare, PendingSignatures, Refused, Remote, Request, Signer, SigningRoots, Watermarks};
+use vault::{
+    EncryptedShare, PendingSignatures, RemoteSigning, Request, SignRefusal, SignerId, SigningRootCache,
+    Watermarks,
+};
 
 use crate::RemoteSigner;
 use crate::connection::{Connection, Target};
@@ -192,7 +195,7 @@ fn finish<T>(
     exchange(&mut borrowed.connection).inspect(|_| borrowed.give_back())
 }
 
-fn signature(request: &Request, expected: Root, verdict: Verdict) -> Result<SignatureBytes, Refused> {
+fn signature(request: &Request, expected: Root, verdict: Verdict) -> Result<SignatureBytes, SignRefusal> {
     let why = match verdict {
         Verdict::Signed((root, signature)) if root == expected => return Ok(signature),
         Verdict::Signed(_) => {
@@ -202,7 +205,7 @@ fn signature(request: &Request, expected: Root, verdict: Verdict) -> Result<Sign
         Verdict::Refused(why) => why.read(),
     };
     tracing::warn!(validator = %request.signer.validator, "the signer refused: {why}");
-    Err(Refused::SignerRefused)
+    Err(SignRefusal::SignerRefused)
 }
 
 fn sign_question(requests: &[Request]) -> Question {
@@ -214,12 +217,12 @@ fn ciphertext(bytes: &[u8], share: PublicKeyBytes) -> Ciphertext {
     Ciphertext { share, bytes: ByteList::try_from(bytes).unwrap_or_default() }
 }
 
-impl Remote for Client {
+impl RemoteSigning for Client {
     fn hold(&self, share: EncryptedShare, watermarks: Watermarks) {
         self.shares.hold(share, watermarks);
     }
 
-    fn release(&self, signer: Signer) {
+    fn release(&self, signer: SignerId) {
         self.shares.release(signer);
     }
 
@@ -228,12 +231,12 @@ impl Remote for Client {
         let first = batches.next();
         Box::new(move || {
             let (mut answers, mut roots) =
-                (Vec::with_capacity(requests.len()), SigningRoots::new(&self.chain));
+                (Vec::with_capacity(requests.len()), SigningRootCache::new(&self.chain));
             for (part, wait) in first.into_iter().chain(batches) {
                 match wait().and_then(|answer| self.verdicts(part, answer)) {
                     Ok(verdicts) => {
                         answers.extend(part.iter().zip(verdicts).map(|(request, verdict)| {
-                            signature(request, roots.of(&request.message), verdict)
+                            signature(request, roots.root_for(&request.message), verdict)
                         }));
                     }
                     Err(error) => answers.extend(part.iter().map(|_| Err(error.refusal()))),

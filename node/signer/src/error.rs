@@ -46,11 +46,11 @@ impl From<io::Error> for SignerError {
 
 impl SignerError {
     /// What it means for a request to the vault.
-    pub(crate) const fn refusal(&self) -> vault::Refused {
+    pub(crate) const fn refusal(&self) -> vault::SignRefusal {
         if matches!(self, Self::Refused(_)) {
-            vault::Refused::SignerRefused
+            vault::SignRefusal::SignerRefused
         } else {
-            vault::Refused::SignerDown
+            vault::SignRefusal::SignerDown
         }
     }
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use common::sync::Mutex;
 use types::SignatureBytes;
-use vault::Refused;
+use vault::SignRefusal;
 
 use crate::error::SignerError;
 use crate::shares::Shares;
@@ -67,12 +67,15 @@ impl Health {
         }
     }
 
-    pub(crate) fn count<'a>(&self, answers: impl IntoIterator<Item = &'a Result<SignatureBytes, Refused>>) {
+    pub(crate) fn count<'a>(
+        &self,
+        answers: impl IntoIterator<Item = &'a Result<SignatureBytes, SignRefusal>>,
+    ) {
         let mut status = self.0.lock();
         for answer in answers {
             let count = match answer {
                 Ok(_) => &mut status.signed,
-                Err(Refused::SignerDown) => &mut status.unanswered,
+                Err(SignRefusal::SignerDown) => &mut status.unanswered,
                 Err(_) => &mut status.refused,
             };
             *count = count.saturating_add(1);

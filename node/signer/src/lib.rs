@@ -28,7 +28,7 @@ pub use tls::{Tls, TlsError};
 pub use web3signer::{Web3Api, Web3Signer};
 
 /// A signer as its node sees it. All calls but [`Self::status`] may block, so they do not belong on I/O threads.
-pub trait RemoteSigner: vault::Remote + registry::ShareOpener {
+pub trait RemoteSigner: vault::RemoteSigning + registry::ShareOpener {
     /// Checks the signer, and brings its shares a step nearer to those of the node. Call it a few times a second: after an outage nothing is
     /// signed until this has reached the signer. Returns whether there is more to do at once.
     fn maintain(&self) -> bool;

@@ -21,7 +21,7 @@ pub(crate) async fn run(service: Arc<Service>) -> HistoryError {
             continue;
         }
         if !std::mem::replace(&mut is_reported, true) {
-            let error = service.vault().failure();
+            let error = service.vault().database_failure();
             tracing::error!(
                 error,
                 "the slashing protection database is not writable: nothing is signed until the disk works"
@@ -33,7 +33,7 @@ pub(crate) async fn run(service: Arc<Service>) -> HistoryError {
                 tracing::info!("the slashing protection database is writable again");
                 is_reported = false;
             }
-            Ok(Err(error)) if !error.may_pass() => return error,
+            Ok(Err(error)) if !error.is_transient() => return error,
             Ok(Err(_)) | Err(_) => {}
         }
     }

@@ -14,7 +14,7 @@ use types::{
     SsvMessage,
 };
 use vault::{
-    HistoryError, Message, NonSlashable, Refused, Request, SecretShare, Session, Signer, SignerVault,
+    HistoryError, Message, NonSlashable, Request, SecretShare, Session, SignRefusal, SignerId, SignerVault,
     Watermarks,
 };
 
@@ -64,7 +64,7 @@ impl Service {
     }
 
     pub(crate) fn has_failed_history(&self) -> bool {
-        self.vault.failure().is_some() || self.vault.stopped() > 0
+        self.vault.database_failure().is_some() || self.vault.disabled_share_count() > 0
     }
 
     pub(crate) const fn vault(&self) -> &SignerVault {
@@ -98,7 +98,7 @@ impl Service {
             Question::Load(load) => self.load(begun?, &load)?,
             Question::Unload(shares) => {
                 shares.into_iter().for_each(|share| self.vault.unload(share.into()));
-                tracing::info!(held = self.vault.ready(), "shares unloaded");
+                tracing::info!(held = self.vault.ready_share_count(), "shares unloaded");
                 Answer::Accepted(true)
             }
             Question::Sign(requests) => self.sign(begun?, requests)?,
@@ -113,7 +113,7 @@ impl Service {
         if GENESIS_TIMES.iter().any(|&(name, time)| self.network.name == name && time != claimed) {
             return Ok(None);
         }
-        match self.vault.session(Arc::new(chain)) {
+        match self.vault.open_session(Arc::new(chain)) {
             Err(HistoryError::OtherChain { .. } | HistoryError::OtherClock) => Ok(None),
             other => other.map(Some),
         }
@@ -171,11 +171,11 @@ impl Service {
         tracing::info!(
             offered = load.shares.len(),
             taken = loaded.len(),
-            held = self.vault.ready(),
+            held = self.vault.ready_share_count(),
             "shares loaded"
         );
         let is_loaded = |one: &ShareToLoad| {
-            loaded.contains(&Signer { validator: one.validator, share: one.ciphertext.share })
+            loaded.contains(&SignerId { validator: one.validator, share: one.ciphertext.share })
         };
         Ok(Answer::Loaded(batch(load.shares.iter().map(is_loaded))))
     }
@@ -198,7 +198,7 @@ impl Service {
         let mut verdicts =
             allowed.iter().zip(session.sign(now, &allowed)).map(|(request, signed)| match signed {
                 Ok(signed) => Verdict::Signed((signed.root, signed.signature)),
-                Err(Refused::NotArmed) => Verdict::NotLoaded(request.signer.share),
+                Err(SignRefusal::NotArmed) => Verdict::NotLoaded(request.signer.share),
                 Err(refused) => {
                     tracing::warn!(validator = %request.signer.validator, %refused, "not signed");
                     Verdict::Refused(Text::new(refused))
@@ -237,5 +237,5 @@ impl Service {
 
 /// The latest slot that is signed for at this time, and so the floor of a new share. A node's clock may be up to a slot ahead.
 fn latest_slot(session: &Session, unix_millis: u64) -> Slot {
-    session.chain().slot_at(unix_millis).map_or(Slot(0), Slot::next)
+    session.chain_rules().slot_at(unix_millis).map_or(Slot(0), Slot::next)
 }

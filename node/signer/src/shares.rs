@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use common::sync::Mutex;
 use types::{PublicKeyBytes, SignatureBytes};
-use vault::{EncryptedShare, Refused, Request, Signer, Watermarks};
+use vault::{EncryptedShare, Request, SignRefusal, SignerId, Watermarks};
 
 /// A share that the signer did not take is offered again after this time.
 const RETRY: Duration = Duration::from_secs(30);
@@ -36,7 +36,7 @@ impl Shares {
         self.0.lock().insert(share.signer.share, Entry { share, watermarks, state: State::Missing });
     }
 
-    pub(crate) fn release(&self, signer: Signer) {
+    pub(crate) fn release(&self, signer: SignerId) {
         self.set(&signer, State::Released);
     }
 
@@ -57,7 +57,7 @@ impl Shares {
     }
 
     /// A share that the node still wants.
-    pub(crate) fn get(&self, signer: &Signer) -> Option<(EncryptedShare, Watermarks)> {
+    pub(crate) fn get(&self, signer: &SignerId) -> Option<(EncryptedShare, Watermarks)> {
         self.0
             .lock()
             .get(&signer.share)
@@ -66,7 +66,7 @@ impl Shares {
     }
 
     /// Up to `limit` shares that the signer is to drop.
-    pub(crate) fn released(&self, limit: usize) -> Vec<Signer> {
+    pub(crate) fn released(&self, limit: usize) -> Vec<SignerId> {
         self.0
             .lock()
             .values()
@@ -76,13 +76,13 @@ impl Shares {
             .collect()
     }
 
-    pub(crate) fn note_dropped(&self, signers: &[Signer]) {
+    pub(crate) fn note_dropped(&self, signers: &[SignerId]) {
         self.0
             .lock()
             .retain(|_, entry| entry.state != State::Released || !signers.contains(&entry.share.signer));
     }
 
-    pub(crate) fn note_offered(&self, signer: &Signer, is_taken: bool) {
+    pub(crate) fn note_offered(&self, signer: &SignerId, is_taken: bool) {
         self.set(signer, if is_taken { State::Loaded } else { State::Rejected(Instant::now()) });
     }
 
@@ -97,11 +97,11 @@ impl Shares {
         }
     }
 
-    pub(crate) fn note_signed(&self, requests: &[Request], answers: &[Result<SignatureBytes, Refused>]) {
+    pub(crate) fn note_signed(&self, requests: &[Request], answers: &[Result<SignatureBytes, SignRefusal>]) {
         let mut all = self.0.lock();
         for (request, _) in requests.iter().zip(answers).filter(|(_, answer)| answer.is_ok()) {
             if let Some(entry) = all.get_mut(&request.signer.share) {
-                entry.watermarks = request.message.watermarks_after(entry.watermarks);
+                entry.watermarks = request.message.watermarks_after_signing(entry.watermarks);
             }
         }
     }
@@ -122,7 +122,7 @@ impl Shares {
         })
     }
 
-    fn set(&self, signer: &Signer, state: State) {
+    fn set(&self, signer: &SignerId, state: State) {
         if let Some(entry) =
             self.0.lock().get_mut(&signer.share).filter(|entry| entry.state != State::Released)
         {

@@ -20,7 +20,8 @@ use tokio_util::sync::CancellationToken;
 use types::{ChainRules, PublicKeyBytes, SignatureBytes};
 use vault::interchange::Interchange;
 use vault::{
-    EncryptedShare, Message, NonSlashable, PendingSignatures, Refused, Remote, Request, Signer, Watermarks,
+    EncryptedShare, Message, NonSlashable, PendingSignatures, RemoteSigning, Request, SignRefusal, SignerId,
+    Watermarks,
 };
 use zeroize::Zeroizing;
 
@@ -125,8 +126,8 @@ impl Web3Signer {
     }
 
     /// The answers in the order of the requests, and one line in the log for each cause of failure.
-    async fn sign_all(&self, requests: &[Request]) -> Vec<Result<SignatureBytes, Refused>> {
-        let mut answers = vec![Err(Refused::SignerDown); requests.len()];
+    async fn sign_all(&self, requests: &[Request]) -> Vec<Result<SignatureBytes, SignRefusal>> {
+        let mut answers = vec![Err(SignRefusal::SignerDown); requests.len()];
         let mut causes = BTreeMap::<String, usize>::new();
         let asked = Instant::now();
         // Unordered, so that a slow answer holds one place and not all behind it.
@@ -167,7 +168,7 @@ impl Web3Signer {
     async fn import(&self, share: &EncryptedShare, watermarks: Watermarks) -> Result<(), SignerError> {
         let (keystore, password) =
             self.keystore(share).map_err(|error| SignerError::Refused(error.to_string()))?;
-        let history = Interchange::of_watermarks(
+        let history = Interchange::from_watermarks(
             self.chain.beacon.genesis.genesis_validators_root,
             [(share.signer.share, watermarks)],
         );
@@ -202,7 +203,7 @@ impl Web3Signer {
             return Ok(false);
         }
         // A failure with one share holds up neither the others nor any duty.
-        let report = |Signer { validator, share }: Signer, what: &str, error: &SignerError| {
+        let report = |SignerId { validator, share }: SignerId, what: &str, error: &SignerError| {
             tracing::error!(%validator, %share, "web3signer failed to {what} a share: {error}");
         };
         if let Some((share, watermarks)) = self.shares.missing(1).pop() {
@@ -223,20 +224,20 @@ impl Web3Signer {
     }
 }
 
-impl Remote for Web3Signer {
+impl RemoteSigning for Web3Signer {
     fn hold(&self, share: EncryptedShare, watermarks: Watermarks) {
         self.shares.hold(share, watermarks);
         self.is_list_stale.store(true, Ordering::Relaxed);
     }
 
-    fn release(&self, signer: Signer) {
+    fn release(&self, signer: SignerId) {
         self.shares.release(signer);
     }
 
     fn sign<'a>(&'a self, requests: &'a [Request]) -> PendingSignatures<'a> {
         Box::new(move || {
             let answers = self.wait(self.sign_all(requests));
-            let answers = answers.unwrap_or_else(|| vec![Err(Refused::SignerDown); requests.len()]);
+            let answers = answers.unwrap_or_else(|| vec![Err(SignRefusal::SignerDown); requests.len()]);
             self.shares.note_signed(requests, &answers);
             // An envelope was never asked for: it must not wake anybody as a signer that fails.
             let is_asked =

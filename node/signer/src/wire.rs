@@ -13,7 +13,7 @@ use types::text::printable;
 use types::{
     ByteList, DomainType, Epoch, List, PublicKeyBytes, Root, RsaSignature, SignatureBytes, Slot, SsvMessage,
 };
-use vault::Signer;
+use vault::SignerId;
 
 pub(crate) use chain::Chain;
 pub(crate) use message::SignRequest;
@@ -125,13 +125,13 @@ impl Text {
     }
 }
 
-impl From<Signer> for ShareId {
-    fn from(Signer { validator, share }: Signer) -> Self {
+impl From<SignerId> for ShareId {
+    fn from(SignerId { validator, share }: SignerId) -> Self {
         Self { validator, share }
     }
 }
 
-impl From<ShareId> for Signer {
+impl From<ShareId> for SignerId {
     fn from(ShareId { validator, share }: ShareId) -> Self {
         Self { validator, share }
     }

@@ -123,7 +123,7 @@ fn check_nodes(world: &World) {
         let Some(process) = &machine.process else {
             return violate(Invariant::Liveness, format!("operator {operator} did not start again"));
         };
-        let ended = process.conductor.ended().now_or_never();
+        let ended = process.conductor.wait_for_task_exit().now_or_never();
         require!(ended.is_none(), Invariant::Liveness, "the task {ended:?} of operator {operator} ended");
         ledger::check_records(world, operator, &process.ledger);
     }

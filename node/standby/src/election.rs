@@ -338,13 +338,13 @@ impl Election {
     }
 
     fn time_into(&self, slot: Slot) -> Duration {
-        Duration::from_millis(unix_millis().saturating_sub(self.clock.start_of(slot)))
+        Duration::from_millis(unix_millis().saturating_sub(self.clock.slot_start_ms(slot)))
     }
 
     /// Ends this machine's term, if it has one.
     async fn resign(&self, why: &str) {
         let Some(term) = self.member.term() else { return };
-        if self.member.shared().heard_duplicate_instance {
+        if self.member.shared().on_duplicate_instance {
             term.write(&[], |head| Head { is_alone: false, ..head }).await;
         }
         term.end(why);

@@ -15,18 +15,19 @@ pub async fn found(group: &Group, db: &HistoryDb) -> Result<usize, StandbyError>
     if group.state().await?.head.is_some() {
         return Err(StandbyError::Exists);
     }
-    if history::position(db)?.is_some() {
+    if history::replication_position(db)?.is_some() {
         return Err(StandbyError::Lost);
     }
-    let (Some(chain), false) = (interchange::chain(db)?, history::may_be_incomplete(db)?) else {
+    let (Some(chain), false) = (interchange::stored_genesis_root(db)?, history::may_lack_history(db)?) else {
         return Err(StandbyError::Incomplete);
     };
-    let (rows, position) = (history::rows(db)?, Position { group: rand::random(), term: 0, sequence: 0 });
+    let (rows, position) =
+        (history::replicated_rows(db)?, Position { group: rand::random(), term: 0, sequence: 0 });
     let head = Head {
         position,
         chain,
         writer: 0,
-        slot: history::last_consensus(&rows),
+        slot: history::last_consensus_slot(&rows),
         is_alone: false,
         cleared: None,
         is_lost: false,
@@ -35,7 +36,7 @@ pub async fn found(group: &Group, db: &HistoryDb) -> Result<usize, StandbyError>
     if !group.create(&head, &rows).await? {
         return Err(StandbyError::Exists);
     }
-    history::merge(db, chain, position, &[])?;
+    history::merge_replicated_rows(db, chain, position, &[])?;
     Ok(rows.len())
 }
 
@@ -53,7 +54,7 @@ pub async fn dissolve(group: &Group, db: &HistoryDb, force: bool) -> Result<bool
         Err(StandbyError::Etcd(_)) if force => false,
         Err(error) => return Err(error),
     };
-    if force { history::abandon(db) } else { history::leave(db) }?;
+    if force { history::force_leave_group(db) } else { history::leave_group(db) }?;
     Ok(is_removed)
 }
 
@@ -63,7 +64,7 @@ async fn remove(group: &Group, db: &HistoryDb, force: bool) -> Result<(), Standb
         let names: Vec<_> = state.machines.iter().map(|machine| machine.name.as_str()).collect();
         return Err(StandbyError::Running(names.join(", ")));
     }
-    let seen = history::position(db)?;
+    let seen = history::replication_position(db)?;
     if let (None, Some(seen)) = (&state.head, seen)
         && group.was_removed_by(db.id(), seen).await?
     {
@@ -74,7 +75,7 @@ async fn remove(group: &Group, db: &HistoryDb, force: bool) -> Result<(), Standb
     // After a failure from here on, the history must still know that etcd is behind it.
     let position = seen.filter(|_| force).unwrap_or(stored.head.position);
     let rows = group.rows(&stored.head, 0).await?;
-    history::merge(db, stored.head.chain, position, &rows)?;
-    history::disarm_shares_below_floor(db, &rows, stored.head.resumed)?;
+    history::merge_replicated_rows(db, stored.head.chain, position, &rows)?;
+    history::unload_shares_below_floor(db, &rows, stored.head.resumed)?;
     if group.remove(stored, db.id()).await? { Ok(()) } else { Err(StandbyError::Changed) }
 }

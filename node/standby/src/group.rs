@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use store::FileId;
 use types::{Epoch, Root, Slot};
-use vault::group::{Position, SharedRow};
+use vault::group::{Position, ReplicatedRow};
 
 use crate::error::StandbyError;
 use crate::etcd::{Etcd, absent, delete_prefix, equals, put};
@@ -185,7 +185,7 @@ impl Group {
     }
 
     /// The rows that were written in etcd's revision `since` or later; all for 0.
-    pub(crate) async fn rows(&self, head: &Head, since: i64) -> Result<Vec<SharedRow>, StandbyError> {
+    pub(crate) async fn rows(&self, head: &Head, since: i64) -> Result<Vec<ReplicatedRow>, StandbyError> {
         let prefix = self.rows_prefix(head);
         let (mut from, mut rows) = (prefix.clone(), Vec::new());
         for _ in 0..MAX_ROWS / crate::etcd::PAGE {
@@ -193,7 +193,7 @@ impl Group {
             if let Some(last) = page.entries.last() {
                 from = [&last.key[..], &[0]].concat();
             }
-            rows.extend(page.entries.into_iter().map(|entry| SharedRow {
+            rows.extend(page.entries.into_iter().map(|entry| ReplicatedRow {
                 key: entry.key.strip_prefix(&prefix[..]).unwrap_or_default().to_vec(),
                 value: entry.value,
             }));
@@ -204,7 +204,7 @@ impl Group {
         Err(StandbyError::Etcd(format!("the shared slashing protection data exceeds {MAX_ROWS} rows")))
     }
 
-    fn puts(&self, head: &Head, rows: &[SharedRow]) -> Vec<Value> {
+    fn puts(&self, head: &Head, rows: &[ReplicatedRow]) -> Vec<Value> {
         let prefix = self.rows_prefix(head);
         rows.iter().map(|row| put(&[&prefix[..], &row.key].concat(), &row.value, None)).collect()
     }
@@ -223,7 +223,7 @@ impl Group {
     }
 
     /// Founds the group unless there is one. Nobody reads the rows before the head names them.
-    pub(crate) async fn create(&self, head: &Head, rows: &[SharedRow]) -> Result<bool, StandbyError> {
+    pub(crate) async fn create(&self, head: &Head, rows: &[ReplicatedRow]) -> Result<bool, StandbyError> {
         let no_group = [absent(&self.key(HEAD))];
         for chunk in rows.chunks(ROWS_PER_WRITE) {
             if !self.etcd.transact(&no_group, &self.puts(head, chunk)).await? {
@@ -253,7 +253,7 @@ impl Group {
         &self,
         last: &Head,
         next: &Head,
-        rows: &[SharedRow],
+        rows: &[ReplicatedRow],
     ) -> Result<bool, StandbyError> {
         self.advance(&[equals(&self.key(HEAD), &serde_json::to_vec(last)?)], next, self.puts(next, rows))
             .await

@@ -9,7 +9,7 @@ use health::{Fitness, Reason};
 use operator::{Lease, SlotClaim};
 use tokio::runtime::Handle;
 use types::Slot;
-use vault::group::{Fence, Position, SharedRow};
+use vault::group::{FencedWriter, Position, ReplicatedRow};
 
 use crate::clock_jumps::ClockJumps;
 use crate::group::{Group, GroupState, Head};
@@ -64,7 +64,7 @@ pub(crate) struct Shared {
     pub scheduled: Option<Instant>,
     /// The last slot in whose vote other operators were heard.
     pub heard: u64,
-    pub heard_duplicate_instance: bool,
+    pub on_duplicate_instance: bool,
     /// Why etcd granted no lease at the last attempt.
     pub no_lease: Option<String>,
     /// That etcd granted a longer lease than was asked for.
@@ -145,7 +145,7 @@ impl Member {
         written
     }
 
-    fn record_blocking(&self, position: Position, rows: Vec<SharedRow>) -> Option<Position> {
+    fn record_blocking(&self, position: Position, rows: Vec<ReplicatedRow>) -> Option<Position> {
         let term = self
             .term()
             .filter(|term| (term.first.group, term.first.term) == (position.group, position.term))?;
@@ -177,8 +177,8 @@ impl Member {
     }
 }
 
-impl Fence for Member {
-    fn record(&self, position: Position, rows: Vec<SharedRow>) -> Option<Position> {
+impl FencedWriter for Member {
+    fn record(&self, position: Position, rows: Vec<ReplicatedRow>) -> Option<Position> {
         self.count_refusal(self.record_blocking(position, rows))
     }
 }
@@ -206,7 +206,7 @@ impl Lease for Member {
         shared.heard = shared.heard.max(slot.get());
     }
 
-    fn heard_duplicate_instance(&self) {
-        self.shared().heard_duplicate_instance = true;
+    fn on_duplicate_instance(&self) {
+        self.shared().on_duplicate_instance = true;
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tokio::task::spawn_blocking;
 use types::Epoch;
 use vault::Vault;
-use vault::group::{self, Position, SharedRow};
+use vault::group::{self, Position, ReplicatedRow};
 
 use crate::error::StandbyError;
 use crate::group::{Head, StoredHead};
@@ -31,7 +31,7 @@ impl Replica {
         Ok(spawn_blocking(move || {
             // Called only because it takes the lock of the writer.
             let _written = vault.history_version();
-            group::position(vault.history())
+            group::replication_position(vault.slashing_db())
         })
         .await??)
     }
@@ -39,7 +39,7 @@ impl Replica {
     /// Whether a share of this machine lacks the floor of the group's last pause. Call after [`Self::follow`].
     pub(crate) async fn lacks_floor(&self, head: &Head) -> Result<bool, StandbyError> {
         let (Some(resumed), vault) = (head.resumed, Arc::clone(&self.vault)) else { return Ok(false) };
-        Ok(spawn_blocking(move || vault.has_target_below(resumed)).await??)
+        Ok(spawn_blocking(move || vault.has_target_watermark_below(resumed)).await??)
     }
 
     /// Merges what was written since the last call.
@@ -65,11 +65,12 @@ impl Replica {
             return Ok(false);
         };
         let (rows, vault) = (self.merge(head, 0).await?, Arc::clone(&self.vault));
-        spawn_blocking(move || vault.load_pauses().and_then(|()| vault.inherit_open_floors(&rows))).await??;
+        spawn_blocking(move || vault.load_pauses().and_then(|()| vault.inherit_temporary_floors(&rows)))
+            .await??;
         let term = Term::new(Arc::clone(&self.member.group), head, self.member.lease_length);
         if raised.is_some() {
             let vault = Arc::clone(&self.vault);
-            term.record(spawn_blocking(move || group::rows(vault.history())).await??).await;
+            term.record(spawn_blocking(move || group::replicated_rows(vault.slashing_db())).await??).await;
         }
         if term.has_ended() {
             return Ok(false);
@@ -79,17 +80,18 @@ impl Replica {
     }
 
     /// Merges the rows that were written after a revision, and returns them.
-    async fn merge(&self, head: Head, since: i64) -> Result<Vec<SharedRow>, StandbyError> {
+    async fn merge(&self, head: Head, since: i64) -> Result<Vec<ReplicatedRow>, StandbyError> {
         let (rows, vault) = (self.member.group.rows(&head, since).await?, Arc::clone(&self.vault));
         let merge = move || {
-            let joins = group::position(vault.history())?.is_none_or(|own| own.group != head.position.group);
+            let joins = group::replication_position(vault.slashing_db())?
+                .is_none_or(|own| own.group != head.position.group);
             if joins
                 && let Some(slot) =
-                    vault.last_consensus()?.filter(|own| Some(*own) > group::last_consensus(&rows))
+                    vault.last_consensus_slot()?.filter(|own| Some(*own) > group::last_consensus_slot(&rows))
             {
                 return Err(StandbyError::SignedOutside(slot));
             }
-            group::merge(vault.history(), head.chain, head.position, &rows)?;
+            group::merge_replicated_rows(vault.slashing_db(), head.chain, head.position, &rows)?;
             Ok(rows)
         };
         spawn_blocking(merge).await?

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tokio::sync::Mutex;
 use tokio_util::sync::CancellationToken;
-use vault::group::{Position, SharedRow};
+use vault::group::{Position, ReplicatedRow};
 
 use crate::group::{Group, Head, ROWS_PER_WRITE};
 
@@ -48,7 +48,7 @@ impl Term {
     }
 
     /// Writes any number of rows.
-    pub(crate) async fn record(&self, rows: Vec<SharedRow>) -> Option<Position> {
+    pub(crate) async fn record(&self, rows: Vec<ReplicatedRow>) -> Option<Position> {
         // etcd refuses a transaction that names a key twice.
         let unique: BTreeMap<_, _> = rows.into_iter().map(|row| (row.key.clone(), row)).collect();
         let mut position = None;
@@ -59,7 +59,11 @@ impl Term {
     }
 
     /// Writes rows and a change of the head. Returns the new head once etcd has confirmed it.
-    pub(crate) async fn write(&self, rows: &[SharedRow], change: impl FnOnce(Head) -> Head) -> Option<Head> {
+    pub(crate) async fn write(
+        &self,
+        rows: &[ReplicatedRow],
+        change: impl FnOnce(Head) -> Head,
+    ) -> Option<Head> {
         let mut last = self.last.lock().await;
         if self.has_ended() {
             return None;

@@ -3,46 +3,56 @@
 
 use types::{Epoch, PublicKeyBytes};
 
-use crate::error::{ArmError, HistoryError};
-use crate::floor::{Certainty, Floor};
-use crate::history::{self, Tables, Watermarks, WatermarksRow};
+use crate::error::{HistoryError, LoadError};
+use crate::floor::{FloorStatus, WatermarkFloor};
+use crate::history::{self, SlashingDbTxn, Watermarks, WatermarksRow};
 use crate::keys::SecretShare;
-use crate::permit::Signer;
+use crate::permit::SignerId;
 use crate::vault::Vault;
 
 /// The reason for "arming" a key share, which means loading it for signing: a restart, or a new assignment or
 /// reactivation. It decides whether the share's slashing protection watermarks are kept, or raised to rule
 /// out conflicts with anything signed on another host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ArmReason {
+pub enum LoadReason {
     /// The node restarted. A share that the database flags as loaded for signing (`armed`) keeps its
-    /// watermarks. Any other share may have signed elsewhere, so its watermarks are raised to a [`Floor`].
+    /// watermarks. Any other share may have signed elsewhere, so its watermarks are raised to a
+    /// [`WatermarkFloor`].
     Resume,
     /// The key share was just assigned to us, or its cluster was reactivated. It may have signed elsewhere,
-    /// so its slashing protection watermarks are always raised to safe minimums (a [`Floor`]).
+    /// so its slashing protection watermarks are always raised to safe minimums (a [`WatermarkFloor`]).
     Anew,
 }
 
 impl Vault {
     /// "Arms" key shares: stores their slashing protection watermarks, then loads their secret keys for
     /// signing. The watermarks are raised to at least `floor`, except for a share that only resumes signing
-    /// after a restart ([`ArmReason::Resume`]). Idempotent.
+    /// after a restart ([`LoadReason::Resume`]). Idempotent.
     ///
     /// # Errors
     /// A secret key does not match its share's public key, or the database failed. No share is loaded then.
-    pub fn arm(&self, shares: Vec<SecretShare>, floor: Floor, arming: ArmReason) -> Result<(), ArmError> {
-        self.arm_each(shares.into_iter().map(|share| (share, floor)).collect(), arming)
+    pub fn load_shares(
+        &self,
+        shares: Vec<SecretShare>,
+        floor: WatermarkFloor,
+        arming: LoadReason,
+    ) -> Result<(), LoadError> {
+        self.load_shares_with_floors(shares.into_iter().map(|share| (share, floor)).collect(), arming)
     }
 
-    /// Loads ("arms") key shares for signing like [`Vault::arm`], but with separate minimum slashing
-    /// protection watermarks (a [`Floor`]) for each share.
+    /// Loads ("arms") key shares for signing like [`Vault::load_shares`], but with separate minimum slashing
+    /// protection watermarks (a [`WatermarkFloor`]) for each share.
     ///
     /// # Errors
-    /// As [`Vault::arm`].
-    pub fn arm_each(&self, shares: Vec<(SecretShare, Floor)>, arming: ArmReason) -> Result<(), ArmError> {
+    /// As [`Vault::load_shares`].
+    pub fn load_shares_with_floors(
+        &self,
+        shares: Vec<(SecretShare, WatermarkFloor)>,
+        arming: LoadReason,
+    ) -> Result<(), LoadError> {
         for (share, _) in &shares {
             if share.secret.public_key().to_bytes() != share.share {
-                return Err(ArmError::KeyMismatch { share: share.share });
+                return Err(LoadError::KeyMismatch { share: share.share });
             }
         }
         self.store_raised_watermarks(shares.iter().map(|(share, floor)| (share.signer(), *floor)), arming)?;
@@ -63,31 +73,33 @@ impl Vault {
     }
 
     /// Raises, stores and returns the slashing protection watermarks of key shares that are being loaded for
-    /// signing, in one transaction. Each share comes with the minimums ([`Floor`]) to raise them to. The
-    /// minimums are ignored for a share that only resumes signing after a restart.
+    /// signing, in one transaction. Each share comes with the minimums ([`WatermarkFloor`]) to raise them to.
+    /// The minimums are ignored for a share that only resumes signing after a restart.
     pub(crate) fn store_raised_watermarks(
         &self,
-        shares: impl Iterator<Item = (Signer, Floor)>,
-        arming: ArmReason,
+        shares: impl Iterator<Item = (SignerId, WatermarkFloor)>,
+        arming: LoadReason,
     ) -> Result<Vec<Watermarks>, HistoryError> {
         let (floors, mut closed) = (&self.keys.floors, Vec::new());
-        let recorded = Tables::transact(&self.history, |tables| {
+        let recorded = SlashingDbTxn::transact(&self.history, |tables| {
             let mut recorded = Vec::new();
             for (share, floor) in shares {
                 let old = tables.watermarks(&share.share)?;
-                let kept = old.filter(|row| row.armed && arming == ArmReason::Resume);
-                let watermarks =
-                    kept.map_or_else(|| floor.raise(old.map(|row| row.watermarks)), |row| row.watermarks);
+                let kept = old.filter(|row| row.armed && arming == LoadReason::Resume);
+                let watermarks = kept.map_or_else(
+                    || floor.raise_watermarks(old.map(|row| row.watermarks)),
+                    |row| row.watermarks,
+                );
                 // Other validator clients export their signing history under the validator's public key, so
                 // watermarks imported for that key apply to the share too.
                 let imported =
                     tables.watermarks(&share.validator)?.filter(|row| row.known_validator().is_none());
-                let watermarks = imported.map_or(watermarks, |row| watermarks.raised_to(row.watermarks));
-                let armed = kept.is_some() || floor.certainty == Certainty::Known;
+                let watermarks = imported.map_or(watermarks, |row| watermarks.fieldwise_max(row.watermarks));
+                let armed = kept.is_some() || floor.certainty == FloorStatus::Known;
                 if armed {
                     closed.extend(floors.get(&share.share).map(|open| (share.share, open)));
                 } else {
-                    floors.insert_or_raise(share.share, floor.raised_to_target(watermarks.target));
+                    floors.insert_or_raise(share.share, floor.with_min_target(watermarks.target));
                 }
                 let row = WatermarksRow { armed, validator: share.validator, watermarks };
                 tables.update_watermarks(&share.share, old, row)?;
@@ -105,8 +117,8 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed. Nothing is changed then.
-    pub fn bind_shares(&self, signers: &[Signer]) -> Result<Vec<Signer>, HistoryError> {
-        Tables::transact(&self.history, |tables| {
+    pub fn bind_shares(&self, signers: &[SignerId]) -> Result<Vec<SignerId>, HistoryError> {
+        SlashingDbTxn::transact(&self.history, |tables| {
             let mut foreign = Vec::new();
             for signer in signers {
                 let row = tables.watermarks(&signer.share)?;
@@ -131,9 +143,9 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed. Nothing is changed then.
-    pub fn rebind(&self, signers: &[Signer]) -> Result<(), HistoryError> {
-        Tables::transact(&self.history, |tables| {
-            for &Signer { validator, share } in signers {
+    pub fn rebind_shares(&self, signers: &[SignerId]) -> Result<(), HistoryError> {
+        SlashingDbTxn::transact(&self.history, |tables| {
+            for &SignerId { validator, share } in signers {
                 let old = tables.watermarks(&share)?;
                 let row = WatermarksRow { validator, ..old.unwrap_or_default() };
                 tables.update_watermarks(&share, old, row)?;
@@ -143,11 +155,11 @@ impl Vault {
     }
 
     /// Returns `true` if the database lists all these shares as loaded for signing ("armed"). A restart
-    /// ([`ArmReason::Resume`]) then leaves their watermarks unchanged.
+    /// ([`LoadReason::Resume`]) then leaves their watermarks unchanged.
     ///
     /// # Errors
     /// The database failed.
-    pub fn are_armed(&self, shares: &[PublicKeyBytes]) -> Result<bool, HistoryError> {
+    pub fn are_shares_loaded(&self, shares: &[PublicKeyBytes]) -> Result<bool, HistoryError> {
         for share in shares {
             if !self.watermarks_row(share)?.is_some_and(|row| row.armed) {
                 return Ok(false);
@@ -161,21 +173,21 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed.
-    pub fn raise_all(&self, floor: Floor) -> Result<(), HistoryError> {
+    pub fn raise_all_watermarks(&self, floor: WatermarkFloor) -> Result<(), HistoryError> {
         let shares = history::read_shares(&self.history)?;
-        Tables::transact(&self.history, |tables| {
+        SlashingDbTxn::transact(&self.history, |tables| {
             for (share, _) in &shares {
                 let open = self.keys.floors.get(share);
                 let Some(row) = tables.watermarks(share)?.filter(|row| row.armed || open.is_some()) else {
                     continue;
                 };
                 let certainty = open.map_or(floor.certainty, |open| open.certainty);
-                if certainty != Certainty::Known {
-                    self.keys.floors.insert_or_raise(*share, Floor { certainty, ..floor });
+                if certainty != FloorStatus::Known {
+                    self.keys.floors.insert_or_raise(*share, WatermarkFloor { certainty, ..floor });
                 }
                 let raised = WatermarksRow {
-                    armed: certainty == Certainty::Known,
-                    watermarks: floor.raise(Some(row.watermarks)),
+                    armed: certainty == FloorStatus::Known,
+                    watermarks: floor.raise_watermarks(Some(row.watermarks)),
                     ..row
                 };
                 tables.update_watermarks(share, Some(row), raised)?;
@@ -192,13 +204,13 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed. The shares are unloaded nevertheless.
-    pub fn disarm(&self, signers: &[Signer]) -> Result<(), HistoryError> {
-        let unused: Vec<&Signer> = signers.iter().filter(|signer| self.keys.unload(**signer)).collect();
+    pub fn unload_shares(&self, signers: &[SignerId]) -> Result<(), HistoryError> {
+        let unused: Vec<&SignerId> = signers.iter().filter(|signer| self.keys.unload(**signer)).collect();
         unused.iter().for_each(|signer| self.keys.floors.remove(&signer.share));
         if let Some(remote) = &self.remote {
             unused.iter().for_each(|signer| remote.release(**signer));
         }
-        Tables::transact(&self.history, |tables| {
+        SlashingDbTxn::transact(&self.history, |tables| {
             for signer in unused {
                 if let Some(row) = tables.watermarks(&signer.share)?.filter(|row| row.armed) {
                     tables.set_watermarks(&signer.share, &WatermarksRow { armed: false, ..row })?;

@@ -11,7 +11,7 @@ use types::{Epoch, PublicKeyBytes, Root, Slot};
 
 use crate::brake::{self, SlashingPause};
 use crate::error::HistoryError;
-use crate::history::{self, ChainClock, Tables, Watermarks, WatermarksRow, decode_slot, read_rows};
+use crate::history::{self, ChainClock, SlashingDbTxn, Watermarks, WatermarksRow, decode_slot, read_rows};
 use crate::interchange::Interchange;
 use crate::vault::Vault;
 
@@ -52,7 +52,7 @@ impl HistoryBackup {
     ///
     /// # Errors
     /// The database failed.
-    pub fn of(db: &HistoryDb) -> Result<Self, HistoryError> {
+    pub fn from_db(db: &HistoryDb) -> Result<Self, HistoryError> {
         let share = |(share, WatermarksRow { validator, watermarks, .. })| Share {
             share,
             validator,
@@ -72,16 +72,16 @@ impl HistoryBackup {
 
     /// Returns the number of key shares in the backup.
     #[must_use]
-    pub const fn shares(&self) -> usize {
+    pub const fn share_count(&self) -> usize {
         self.shares.len()
     }
 
     /// Returns the watermarks as an EIP-3076 interchange document, or `None` if the backup has no genesis
     /// validators root.
     #[must_use]
-    pub fn interchange(&self) -> Option<Interchange> {
+    pub fn to_interchange(&self) -> Option<Interchange> {
         let shares = self.shares.iter().map(|saved| (saved.share, saved.watermarks()));
-        Some(Interchange::of_watermarks(self.genesis_validators_root?, shares))
+        Some(Interchange::from_watermarks(self.genesis_validators_root?, shares))
     }
 
     /// Counts the key shares that are newer in the database `db` than in this backup: they are missing from
@@ -99,10 +99,10 @@ impl HistoryBackup {
         let saved: std::collections::BTreeMap<_, _> =
             self.shares.iter().map(|one| (one.share, one.watermarks())).collect();
         let is_ahead = |(share, row): &&(PublicKeyBytes, WatermarksRow)| {
-            saved.get(share).is_none_or(|saved| saved.raised_to(row.watermarks) != *saved)
+            saved.get(share).is_none_or(|saved| saved.fieldwise_max(row.watermarks) != *saved)
         };
         let is_behind = |(share, row): &(PublicKeyBytes, WatermarksRow)| {
-            saved.get(share).is_some_and(|saved| saved.raised_to(row.watermarks) != row.watermarks)
+            saved.get(share).is_some_and(|saved| saved.fieldwise_max(row.watermarks) != row.watermarks)
         };
         let shares = history::read_shares(db)?;
         Ok(if shares.iter().any(is_behind) { 0 } else { shares.iter().filter(is_ahead).count() })
@@ -114,10 +114,10 @@ impl HistoryBackup {
     /// # Errors
     /// [`HistoryError::OtherChain`], or a database failure. Nothing is changed then.
     pub fn restore(&self, db: &HistoryDb) -> Result<(), HistoryError> {
-        Tables::transact(db, |tables| {
+        SlashingDbTxn::transact(db, |tables| {
             if let Some(root) = self.genesis_validators_root {
                 tables.store_or_check_genesis(root)?;
-                tables.set_clock(self.clock)?;
+                tables.set_chain_clock(self.clock)?;
             }
             for saved in &self.shares {
                 let old = tables.watermarks(&saved.share)?.unwrap_or_default();
@@ -149,7 +149,7 @@ impl Vault {
     /// # Errors
     /// The database failed.
     pub fn may_have_run_elsewhere(&self) -> Result<bool, HistoryError> {
-        Ok(self.is_restored()? || self.last_consensus()?.is_none())
+        Ok(self.is_restored()? || self.last_consensus_slot()?.is_none())
     }
 
     /// Returns `true` if the database was restored from a backup and [`Vault::confirm_restore`] has not been

@@ -15,8 +15,8 @@ use store::{HistoryDb, HistoryTable};
 use types::{Address, PublicKeyBytes};
 
 use crate::error::HistoryError;
-use crate::group::SharedRow;
-use crate::history::{Tables, read_rows};
+use crate::group::ReplicatedRow;
+use crate::history::{SlashingDbTxn, read_rows};
 use crate::vault::Vault;
 
 /// Database key prefix of the rows that record a signing pause after a slashing (a "brake"). The rest of the
@@ -61,8 +61,8 @@ impl SlashingPause {
 
     /// Encodes this signing pause after a slashing as a row of the etcd database that an operator's active
     /// and standby nodes share.
-    pub(crate) fn encode_shared_row(&self) -> SharedRow {
-        SharedRow { key: self.db_key(&[SHARED]), value: vec![self.is_released.into()] }
+    pub(crate) fn to_etcd_row(&self) -> ReplicatedRow {
+        ReplicatedRow { key: self.db_key(&[SHARED]), value: vec![self.is_released.into()] }
     }
 }
 
@@ -104,7 +104,7 @@ pub(crate) fn read_pauses(db: &HistoryDb) -> Result<Vec<SlashingPause>, HistoryE
     })
 }
 
-impl Tables<'_, '_> {
+impl SlashingDbTxn<'_, '_> {
     /// Stores a signing pause after a slashing if the database lacks it, or has not recorded
     /// its release yet. A stored release is never undone. Returns `true` if the row was written.
     pub(crate) fn merge_pause(&mut self, brake: &SlashingPause) -> Result<bool, HistoryError> {
@@ -129,7 +129,7 @@ impl Vault {
     /// Returns all signing pauses after slashings, including released ones, sorted by owner and
     /// validator. Does no I/O.
     #[must_use]
-    pub fn brakes(&self) -> Vec<SlashingPause> {
+    pub fn slashing_pauses(&self) -> Vec<SlashingPause> {
         let states = self.brakes.lock();
         states
             .iter()
@@ -152,7 +152,7 @@ impl Vault {
     /// # Errors
     /// A database failure, or [`HistoryError::Fenced`]. The pauses still apply until the process ends.
     pub fn save_pauses(&self) -> Result<(), HistoryError> {
-        let mut unsaved = self.brakes();
+        let mut unsaved = self.slashing_pauses();
         if !unsaved.is_empty() {
             let stored = read_pauses(&self.history)?;
             unsaved.retain(|brake| !stored.contains(brake));
@@ -175,7 +175,8 @@ impl Vault {
     /// # Errors
     /// A database failure, or [`HistoryError::Fenced`]. The pauses then still apply.
     pub fn release_pauses(&self, owner: Address) -> Result<Vec<PublicKeyBytes>, HistoryError> {
-        let engaged = self.brakes().into_iter().filter(|brake| brake.owner == owner && !brake.is_released);
+        let engaged =
+            self.slashing_pauses().into_iter().filter(|brake| brake.owner == owner && !brake.is_released);
         let released: Vec<_> = engaged.map(|brake| SlashingPause { is_released: true, ..brake }).collect();
         self.write_pauses(&released)?;
         self.brakes.merge(&released);
@@ -188,11 +189,11 @@ impl Vault {
         if brakes.is_empty() {
             return Ok(());
         }
-        Tables::transact(&self.history, |tables| {
+        SlashingDbTxn::transact(&self.history, |tables| {
             let mut rows = Vec::new();
             for brake in brakes {
                 if tables.merge_pause(brake)? {
-                    rows.push(brake.encode_shared_row());
+                    rows.push(brake.to_etcd_row());
                 }
             }
             self.fence.as_ref().map_or(Ok(()), |fence| tables.replicate(&**fence, rows))

@@ -7,7 +7,7 @@ use crate::rules::RuleViolation;
 
 /// Why the vault refuses to sign.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Refused {
+pub enum SignRefusal {
     /// The key share is not loaded for signing, or its slashing protection watermarks cannot be set yet
     /// because the node is not sure of the current slot.
     #[error("the share is not activated")]
@@ -74,7 +74,7 @@ pub enum HistoryError {
     },
     /// The etcd database that the operator's active and standby nodes share did not confirm a write. This
     /// node might no longer be the active one, so it must not sign.
-    #[error("{}", Refused::Fenced)]
+    #[error("{}", SignRefusal::Fenced)]
     Fenced,
     /// The database was used in a group of active and standby nodes, but this node is now configured to run
     /// alone. Another node of the group may have signed more than this database records.
@@ -110,14 +110,14 @@ pub enum HistoryError {
 impl HistoryError {
     /// Returns `true` if the error may be transient ("may pass"), so that a retry can succeed.
     #[must_use]
-    pub fn may_pass(&self) -> bool {
-        if let Self::Store(error) = self { error.may_pass() } else { !self.operator_must_decide() }
+    pub fn is_transient(&self) -> bool {
+        if let Self::Store(error) = self { error.may_pass() } else { !self.needs_manual_action() }
     }
 
     /// Returns `true` if no retry can fix the error, so the person who runs the node must intervene. CLI
     /// commands then exit with code 3.
     #[must_use]
-    pub const fn operator_must_decide(&self) -> bool {
+    pub const fn needs_manual_action(&self) -> bool {
         match self {
             Self::Store(error) => error.operator_must_decide(),
             Self::Layout { .. }
@@ -132,7 +132,7 @@ impl HistoryError {
 
 /// Why key shares could not be loaded ("armed") for signing.
 #[derive(Debug, thiserror::Error)]
-pub enum ArmError {
+pub enum LoadError {
     /// The secret key does not match the share's public key.
     #[error("the secret key does not match share {share}")]
     KeyMismatch {

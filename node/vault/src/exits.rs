@@ -12,9 +12,9 @@ use store::{HistoryTable, StoreError};
 use types::beacon::VoluntaryExit;
 use types::{PublicKeyBytes, Slot};
 
-use crate::error::{HistoryError, Refused};
-use crate::history::{Tables, decode_slot, read_rows, stored_slot};
-use crate::permit::Signer;
+use crate::error::{HistoryError, SignRefusal};
+use crate::history::{SlashingDbTxn, decode_slot, read_rows, stored_slot};
+use crate::permit::SignerId;
 use crate::vault::Vault;
 
 /// Maximum number of pending exit requests. It is far above the number of validators that an operator can
@@ -55,7 +55,7 @@ impl Vault {
     /// # Errors
     /// [`ExitError::TooMany`], or a database failure. The request is not stored then.
     pub fn put_exit(&self, exit: PendingExit) -> Result<bool, ExitError> {
-        self.put_exit_capped(exit, MAX_PENDING)
+        self.put_exit_with_limit(exit, MAX_PENDING)
     }
 
     /// Stores several exit requests like [`Self::put_exit`], in one transaction. The results are in the same
@@ -64,24 +64,28 @@ impl Vault {
     /// # Errors
     /// The database failed. None of the requests is stored then.
     pub fn put_exits(&self, exits: &[PendingExit]) -> Result<Vec<Result<bool, ExitError>>, HistoryError> {
-        self.put_exits_capped(exits, MAX_PENDING)
+        self.put_exits_with_limit(exits, MAX_PENDING)
     }
 
     /// Stores a voluntary exit request, unless `max_pending` requests are already pending for other
     /// validators.
-    pub(crate) fn put_exit_capped(&self, exit: PendingExit, max_pending: usize) -> Result<bool, ExitError> {
-        self.put_exits_capped(&[exit], max_pending)?.pop().unwrap_or(Ok(false))
+    pub(crate) fn put_exit_with_limit(
+        &self,
+        exit: PendingExit,
+        max_pending: usize,
+    ) -> Result<bool, ExitError> {
+        self.put_exits_with_limit(&[exit], max_pending)?.pop().unwrap_or(Ok(false))
     }
 
     /// Stores voluntary exit requests in one transaction. Once `max_pending` requests are stored, a request
     /// is refused unless its validator already has one.
-    fn put_exits_capped(
+    fn put_exits_with_limit(
         &self,
         exits: &[PendingExit],
         max_pending: usize,
     ) -> Result<Vec<Result<bool, ExitError>>, HistoryError> {
         let epoch_of = |slot| self.chain.network.epoch_of(slot);
-        Tables::transact(&self.history, |tables| {
+        SlashingDbTxn::transact(&self.history, |tables| {
             let mut count = tables.exit_rows()?.len();
             let mut answers = Vec::with_capacity(exits.len());
             for exit in exits {
@@ -104,8 +108,8 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed.
-    pub fn holds_exit(&self, exit: PendingExit) -> Result<bool, HistoryError> {
-        Ok(stored_slot(self.history(), HistoryTable::Exits, &exit.validator.0)? == Some(exit.slot))
+    pub fn contains_exit(&self, exit: PendingExit) -> Result<bool, HistoryError> {
+        Ok(stored_slot(self.slashing_db(), HistoryTable::Exits, &exit.validator.0)? == Some(exit.slot))
     }
 
     /// Returns the pending exit requests, in ascending order of slot.
@@ -123,8 +127,8 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed. The requests stay pending, and will be processed again.
-    pub fn end_exits(&self, exits: &[PendingExit]) -> Result<(), HistoryError> {
-        Tables::transact(&self.history, |tables| {
+    pub fn remove_finished_exits(&self, exits: &[PendingExit]) -> Result<(), HistoryError> {
+        SlashingDbTxn::transact(&self.history, |tables| {
             for exit in exits {
                 if tables.exit_slot(&exit.validator)?.is_some_and(|slot| slot <= exit.slot) {
                     tables.remove_exit(&exit.validator)?;
@@ -140,7 +144,7 @@ impl Vault {
     /// # Errors
     /// The database failed. The requests stay pending then.
     pub fn remove_exits(&self, validators: &[PublicKeyBytes]) -> Result<(), HistoryError> {
-        Tables::transact(&self.history, |tables| {
+        SlashingDbTxn::transact(&self.history, |tables| {
             for validator in validators {
                 if tables.exit_slot(validator)?.is_some() {
                     tables.remove_exit(validator)?;
@@ -151,13 +155,17 @@ impl Vault {
     }
 
     /// Checks that the owner has requested this validator's exit for the epoch of `exit`.
-    pub(crate) fn check_exit_requested(&self, signer: &Signer, exit: &VoluntaryExit) -> Result<(), Refused> {
-        match stored_slot(self.history(), HistoryTable::Exits, &signer.validator.0) {
+    pub(crate) fn check_exit_requested(
+        &self,
+        signer: &SignerId,
+        exit: &VoluntaryExit,
+    ) -> Result<(), SignRefusal> {
+        match stored_slot(self.slashing_db(), HistoryTable::Exits, &signer.validator.0) {
             Ok(Some(slot)) if self.chain.network.epoch_of(slot) == exit.epoch => Ok(()),
-            Ok(_) => Err(Refused::NotRequested),
+            Ok(_) => Err(SignRefusal::NotRequested),
             Err(error) => {
                 tracing::error!(%error, "cannot read the pending exits: no exit is signed");
-                Err(Refused::NotRequested)
+                Err(SignRefusal::NotRequested)
             }
         }
     }
@@ -169,7 +177,7 @@ pub(crate) fn decode_exit(key: &[u8], value: &[u8]) -> Result<PendingExit, Histo
     Ok(PendingExit { slot: decode_slot(value, HistoryTable::Exits)?, validator })
 }
 
-impl Tables<'_, '_> {
+impl SlashingDbTxn<'_, '_> {
     /// Returns the duty slot of a validator's pending exit request.
     fn exit_slot(&mut self, validator: &PublicKeyBytes) -> Result<Option<Slot>, HistoryError> {
         self.get_slot(HistoryTable::Exits, &validator.0)

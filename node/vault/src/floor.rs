@@ -11,8 +11,8 @@
 //!
 //! Let `e` be the current epoch, and `r` the epoch of the execution block that assigned the share to us, by
 //! that block's timestamp. Every committee waits for one full epoch after it is assigned a validator
-//! ([`Floor::assigned`]), so let `f = max(e, r + 1)`. If the share was not newly assigned ([`Floor::now`]),
-//! `f = e`.
+//! ([`WatermarkFloor::for_new_share`]), so let `f = max(e, r + 1)`. If the share was not newly assigned
+//! ([`WatermarkFloor::at_current_slot`]), `f = e`.
 //!
 //! * The target floor is `f`.
 //! * The source floor is `f - 1` (the *plain rule*), or the justified epoch `j` that our synced beacon node
@@ -52,10 +52,10 @@
 //! # Unknown values are not stored
 //!
 //! Watermarks are never lowered, so a guessed one would be permanent. While `j` is unknown the floor is
-//! [`Certainty::OpenSource`]: the plain rule applies, in memory only, until a synced node reports `j`. A
+//! [`FloorStatus::OpenSource`]: the plain rule applies, in memory only, until a synced node reports `j`. A
 //! later `j` is no lower, so the argument above holds for it. While `e` is unknown the floor is
-//! [`Certainty::OpenTime`], and the share signs nothing. In both cases the share's row is stored as disarmed,
-//! so a restart computes a new floor for it.
+//! [`FloorStatus::OpenTime`], and the share signs nothing. In both cases the share's row is stored as
+//! disarmed, so a restart computes a new floor for it.
 //!
 //! # Why the plain rule is not enough
 //!
@@ -68,11 +68,15 @@ use types::{Epoch, Slot};
 
 use crate::history::Watermarks;
 
+/// Deprecated aliases of renamed items, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{FloorStatus as Certainty, WatermarkFloor as Floor};
+
 /// A "floor" is the minimum source epoch, target epoch and slot to which a key share's slashing protection
 /// watermarks are raised when it is loaded. This rules out conflicts with anything that another host, or the
 /// validator's previous operators, may have signed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Floor {
+pub struct WatermarkFloor {
     /// Any new attestation by the key share must have at least this source epoch.
     pub source: Epoch,
     /// Any new attestation by the key share must have a target epoch above this one.
@@ -81,19 +85,19 @@ pub struct Floor {
     pub slot: Slot,
     /// Whether these minimum watermarks are final. If not, they are recomputed once the node learns the
     /// beacon chain's justified epoch or the current slot.
-    pub certainty: Certainty,
+    pub certainty: FloorStatus,
 }
 
-/// Whether a key share's minimum slashing protection watermarks ([`Floor`]) are final. They are computed from
-/// the current slot and the justified epoch, so they are temporary while either is unknown.
-/// [`crate::Vault::complete_floors`] finalises them later.
+/// Whether a key share's minimum slashing protection watermarks ([`WatermarkFloor`]) are final. They are
+/// computed from the current slot and the justified epoch, so they are temporary while either is unknown.
+/// [`crate::Vault::finalize_watermark_floors`] finalises them later.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Certainty {
+pub enum FloorStatus {
     /// The minimum source epoch, target epoch and block slot are all final.
     Known,
     /// The minimum source epoch is not final, because no synced beacon node has reported the justified epoch
-    /// yet. Meanwhile an attestation's source must be at least `Floor::target - 1`. That limit is not stored:
-    /// the final one may be lower, and a stored watermark can never be lowered.
+    /// yet. Meanwhile an attestation's source must be at least `WatermarkFloor::target - 1`. That limit is
+    /// not stored: the final one may be lower, and a stored watermark can never be lowered.
     OpenSource,
     /// The minimum watermarks cannot be computed yet, because the node is not sure of the current slot. The
     /// key share signs nothing meanwhile. If its validator is newly registered, the minimums computed later
@@ -101,31 +105,31 @@ pub enum Certainty {
     OpenTime,
 }
 
-impl Floor {
+impl WatermarkFloor {
     /// Creates minimum slashing protection watermarks that are "known": final, and so safe to store.
     #[must_use]
-    pub const fn known(source: Epoch, target: Epoch, slot: Slot) -> Self {
-        Self { source, target, slot, certainty: Certainty::Known }
+    pub const fn new_final(source: Epoch, target: Epoch, slot: Slot) -> Self {
+        Self { source, target, slot, certainty: FloorStatus::Known }
     }
 
     /// Returns placeholder minimum watermarks for a key share that is waiting until the node is sure of the
     /// current slot, and signs nothing meanwhile. For a newly assigned share, `since` is the epoch of the
     /// execution block that assigned it to us.
     #[must_use]
-    pub fn waiting(network: &NetworkRules, since: Option<Epoch>) -> Self {
+    pub fn placeholder(network: &NetworkRules, since: Option<Epoch>) -> Self {
         let (target, slot) =
             since.map(Epoch::next).map(|waits| (waits, network.last_slot(waits))).unwrap_or_default();
-        Self { source: Epoch(0), target, slot, certainty: Certainty::OpenTime }
+        Self { source: Epoch(0), target, slot, certainty: FloorStatus::OpenTime }
     }
 
     /// Returns minimum watermarks for a key share that is loaded now: they forbid attestations and blocks up
     /// to the current `epoch` and `slot`. `justified` is our beacon node's justified epoch, or `None` if that
     /// node is not synced or does not respond.
     #[must_use]
-    pub fn now(epoch: Epoch, slot: Slot, justified: Option<Epoch>) -> Self {
+    pub fn at_current_slot(epoch: Epoch, slot: Slot, justified: Option<Epoch>) -> Self {
         let plain = epoch.saturating_sub(1);
         let source = justified.map_or(plain, |justified| justified.min(plain));
-        let certainty = if justified.is_some() { Certainty::Known } else { Certainty::OpenSource };
+        let certainty = if justified.is_some() { FloorStatus::Known } else { FloorStatus::OpenSource };
         Self { source, target: epoch, slot, certainty }
     }
 
@@ -133,29 +137,30 @@ impl Floor {
     /// attestations and blocks up to the current slot `now`, and at least until the end of epoch `since + 1`,
     /// because the validator's previous operators may sign until then.
     #[must_use]
-    pub fn assigned(network: &NetworkRules, since: Epoch, now: Slot, justified: Option<Epoch>) -> Self {
+    pub fn for_new_share(network: &NetworkRules, since: Epoch, now: Slot, justified: Option<Epoch>) -> Self {
         let waits = since.next();
         let epoch = network.epoch_of(now).max(waits);
-        Self::now(epoch, now.max(network.last_slot(waits)), justified)
+        Self::at_current_slot(epoch, now.max(network.last_slot(waits)), justified)
     }
 
     /// Returns these minimum watermarks with the target epoch raised to at least `target`, the share's stored
     /// target watermark. The stored one can be higher, because a newly registered validator's is set to the
     /// next epoch. Minimums that are recomputed after a restart know only the current epoch.
     #[must_use]
-    pub fn raised_to_target(self, target: Epoch) -> Self {
+    pub fn with_min_target(self, target: Epoch) -> Self {
         let target = self.target.max(target);
-        let plain = if self.certainty == Certainty::OpenSource { target.saturating_sub(1) } else { Epoch(0) };
+        let plain =
+            if self.certainty == FloorStatus::OpenSource { target.saturating_sub(1) } else { Epoch(0) };
         Self { source: self.source.max(plain), target, ..self }
     }
 
     /// Raises the `old` watermarks to these minimums, and returns the result for storing. The minimum source
     /// epoch is applied only if it is final, because a stored watermark can never be lowered.
     #[must_use]
-    pub fn raise(self, old: Option<Watermarks>) -> Watermarks {
+    pub fn raise_watermarks(self, old: Option<Watermarks>) -> Watermarks {
         let Self { source, target, slot, certainty } = self;
-        let source = if certainty == Certainty::Known { source } else { Epoch(0) };
-        old.unwrap_or_default().raised_to(Watermarks { source, target, slot })
+        let source = if certainty == FloorStatus::Known { source } else { Epoch(0) };
+        old.unwrap_or_default().fieldwise_max(Watermarks { source, target, slot })
     }
 }
 
@@ -163,21 +168,22 @@ impl Floor {
 mod tests {
     use types::{Epoch, NetworkRules, PublicKeyBytes, Slot};
 
-    use super::{Certainty, Floor, Watermarks};
-    use crate::rules::{attestation, is_slashable_pair};
+    use super::{FloorStatus, WatermarkFloor, Watermarks};
+    use crate::rules::{check_attestation, is_slashable_pair};
 
     /// The watermarks that apply to a share: the stored part of the floor, and the part in memory.
-    fn in_force(floor: Floor) -> Watermarks {
+    fn in_force(floor: WatermarkFloor) -> Watermarks {
         let (open, share) = (crate::open_floors::TemporaryMinWatermarks::default(), PublicKeyBytes([1; 48]));
-        if floor.certainty != Certainty::Known {
+        if floor.certainty != FloorStatus::Known {
             open.insert_or_raise(share, floor);
         }
-        open.with_min_source(&share, floor.raise(None))
+        open.with_min_source(&share, floor.raise_watermarks(None))
     }
 
     #[test]
     fn the_source_follows_a_synced_node_downwards_only() {
-        let source = |epoch, justified| Floor::now(Epoch(epoch), Slot(0), justified).source;
+        let source =
+            |epoch, justified| WatermarkFloor::at_current_slot(Epoch(epoch), Slot(0), justified).source;
         assert_eq!(source(10, None), Epoch(9));
         assert_eq!(source(10, Some(Epoch(9))), Epoch(9));
         assert_eq!(source(10, Some(Epoch(3))), Epoch(3));
@@ -193,12 +199,14 @@ mod tests {
         let mut compared = 0;
         for (epoch, justified, synced) in situations() {
             let known = synced.then_some(Epoch(justified));
-            let watermarks = in_force(Floor::now(Epoch(epoch), Slot(0), known));
+            let watermarks = in_force(WatermarkFloor::at_current_slot(Epoch(epoch), Slot(0), known));
             for earlier in votes().filter(|(source, target)| {
                 // No target of the future, source before target, and justified as a synced node knows it.
                 source < target && target.get() <= epoch && (!synced || source.get() <= justified)
             }) {
-                for later in votes().filter(|vote| attestation(&watermarks, vote.0, vote.1, false).is_ok()) {
+                for later in
+                    votes().filter(|vote| check_attestation(&watermarks, vote.0, vote.1, false).is_ok())
+                {
                     assert!(!is_slashable_pair(earlier, later), "{earlier:?} {later:?} at {epoch}");
                     compared += 1;
                 }
@@ -232,14 +240,17 @@ mod tests {
             let last_of_old = Slot(moved_at + length - 1);
             // The new operators apply the block at once, or much later.
             for now in [moved_at, moved_at + 1, moved_at + length, moved_at + 3 * length] {
-                let watermarks = Floor::assigned(&network, moved_in, Slot(now), Some(Epoch(9))).raise(None);
+                let watermarks = WatermarkFloor::for_new_share(&network, moved_in, Slot(now), Some(Epoch(9)))
+                    .raise_watermarks(None);
                 assert!(
                     watermarks.target >= network.epoch_of(last_of_old),
                     "votes, moved at {moved_at}, now {now}"
                 );
                 assert!(watermarks.slot >= last_of_old, "blocks, moved at {moved_at}, now {now}");
             }
-            let watermarks = Floor::assigned(&network, moved_in, Slot(moved_at), Some(Epoch(9))).raise(None);
+            let watermarks =
+                WatermarkFloor::for_new_share(&network, moved_in, Slot(moved_at), Some(Epoch(9)))
+                    .raise_watermarks(None);
             assert_eq!(
                 (watermarks.target, watermarks.slot),
                 (Epoch(11), network.last_slot(Epoch(11))),
@@ -261,7 +272,8 @@ mod tests {
                 for synced in [false, true] {
                     let known = synced.then(|| in_epoch(Epoch(armed)));
                     let now = network.first_slot(Epoch(armed));
-                    let watermarks = in_force(Floor::assigned(&network, Epoch(moved), now, known));
+                    let watermarks =
+                        in_force(WatermarkFloor::for_new_share(&network, Epoch(moved), now, known));
                     let old = votes().filter(|(source, target)| {
                         source < target && target.get() <= moved + 1 && *source <= in_epoch(*target)
                     });
@@ -272,7 +284,7 @@ mod tests {
                         .filter(|(source, target)| {
                             !synced || *source >= in_epoch(*target).min(target.saturating_sub(2))
                         })
-                        .filter(|vote| attestation(&watermarks, vote.0, vote.1, false).is_ok())
+                        .filter(|vote| check_attestation(&watermarks, vote.0, vote.1, false).is_ok())
                         .collect();
                     for old in old {
                         for new in &new {

@@ -9,9 +9,17 @@ use types::{Epoch, PublicKeyBytes, Root, Slot};
 use crate::backup::{HistoryBackup, RESTORED};
 use crate::brake::{self, SlashingPause};
 use crate::error::HistoryError;
-use crate::floor::Floor;
-use crate::history::{self, Tables, WatermarksRow, decode_last_slot, decode_three_u64};
+use crate::floor::WatermarkFloor;
+use crate::history::{self, SlashingDbTxn, WatermarksRow, decode_last_slot, decode_three_u64};
 use crate::vault::Vault;
+
+/// Deprecated aliases of renamed items, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    FencedWriter as Fence, ReplicatedRow as SharedRow, force_leave_group as abandon,
+    last_consensus_slot as last_consensus, leave_group as leave, may_lack_history as may_be_incomplete,
+    merge_replicated_rows as merge, replicated_rows as rows, replication_position as position,
+};
 
 const MEMBERSHIP: &[u8] = b"group";
 /// The first byte of a key in the standby group's shared database identifies the kind of row.
@@ -21,7 +29,7 @@ const STARTED: u8 = b's';
 /// A row of the etcd database that an operator's active and standby nodes share. It holds a share's
 /// watermarks, a committee's last consensus slot, or a signing pause after a slashing.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SharedRow {
+pub struct ReplicatedRow {
     /// The row's key. Its first byte gives the kind of row. The rest identifies the key share, the committee
     /// and role, or the owner and slashed validator.
     pub key: Vec<u8>,
@@ -29,7 +37,7 @@ pub struct SharedRow {
     pub value: Vec<u8>,
 }
 
-impl SharedRow {
+impl ReplicatedRow {
     /// Encodes a key share's watermarks as a row of the standby group's shared database.
     pub(crate) fn from_watermarks(share: &PublicKeyBytes, row: &WatermarksRow) -> Self {
         Self { key: [&[WATERMARKS], &share.0[..]].concat(), value: row.encode() }
@@ -37,7 +45,7 @@ impl SharedRow {
 
     /// Encodes the last slot in which a committee started consensus for a role, as a row of the standby
     /// group's shared database.
-    pub(crate) fn from_start(key: &[u8], slot: Slot) -> Self {
+    pub(crate) fn from_consensus_start(key: &[u8], slot: Slot) -> Self {
         Self { key: [&[STARTED], key].concat(), value: slot.get().to_le_bytes().to_vec() }
     }
 }
@@ -65,26 +73,26 @@ impl Position {
 
 /// Writes to the slashing protection database that active and standby nodes share. Each write carries a
 /// fencing token, so a node that is no longer the active one is "fenced" off: its writes fail.
-pub trait Fence: Send + Sync {
+pub trait FencedWriter: Send + Sync {
     /// Records `rows` durably in the database that active and standby nodes share, if this node is still the
     /// active one (its fencing token `position.term` is current). Blocks until done, and returns the position
     /// of this write. Returns `None` if the write is not confirmed; all later writes with that token must
     /// then fail too.
-    fn record(&self, position: Position, rows: Vec<SharedRow>) -> Option<Position>;
+    fn record(&self, position: Position, rows: Vec<ReplicatedRow>) -> Option<Position>;
 }
 
 impl Vault {
     /// On failover, takes over the previous active node's "open floors": temporary minimum source epochs for
     /// attestations. That node enforced them from memory while it waited to learn the justified epoch, so
     /// etcd does not have them. They are recomputed here from the target watermarks in `rows`. Call this
-    /// after [`merge`] with the same rows, and before this node signs.
+    /// after [`merge_replicated_rows`] with the same rows, and before this node signs.
     ///
     /// # Errors
     /// The database failed.
-    pub fn inherit_open_floors(&self, rows: &[SharedRow]) -> Result<(), HistoryError> {
+    pub fn inherit_temporary_floors(&self, rows: &[ReplicatedRow]) -> Result<(), HistoryError> {
         let floors = &self.keys.floors;
-        Tables::transact(&self.history, |tables| {
-            for shared in unstored_min_watermarks(rows) {
+        SlashingDbTxn::transact(&self.history, |tables| {
+            for shared in infer_temporary_floor(rows) {
                 let (share, floor) = shared?;
                 let open = floors.get(&share);
                 let is_below = |own: &WatermarksRow| {
@@ -92,7 +100,7 @@ impl Vault {
                 };
                 if let Some(own) = tables.watermarks(&share)?.filter(is_below) {
                     let certainty = open.map_or(floor.certainty, |open| open.certainty);
-                    floors.insert_or_raise(share, Floor { certainty, ..floor });
+                    floors.insert_or_raise(share, WatermarkFloor { certainty, ..floor });
                     tables.set_watermarks(&share, &WatermarksRow { armed: false, ..own })?;
                 }
             }
@@ -104,7 +112,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed.
-    pub fn has_target_below(&self, target: Epoch) -> Result<bool, HistoryError> {
+    pub fn has_target_watermark_below(&self, target: Epoch) -> Result<bool, HistoryError> {
         let is_below = |(share, row): &(PublicKeyBytes, WatermarksRow)| {
             row.watermarks.target < target && (row.armed || self.keys.floors.get(share).is_some())
         };
@@ -115,12 +123,13 @@ impl Vault {
 /// Recomputes the minimum watermarks that a standby group's active node may have enforced from memory without
 /// storing them. A row's `armed` flag is set once the share's final minimums are stored, so only the key
 /// shares in `rows` without that flag are returned.
-fn unstored_min_watermarks(
-    rows: &[SharedRow],
-) -> impl Iterator<Item = Result<(PublicKeyBytes, Floor), HistoryError>> {
+fn infer_temporary_floor(
+    rows: &[ReplicatedRow],
+) -> impl Iterator<Item = Result<(PublicKeyBytes, WatermarkFloor), HistoryError>> {
     rows.iter().filter_map(|row| {
         let open = |(share, WatermarksRow { armed, watermarks, .. })| {
-            (!armed).then(|| (share, Floor::now(watermarks.target, watermarks.slot, None)))
+            (!armed)
+                .then(|| (share, WatermarkFloor::at_current_slot(watermarks.target, watermarks.slot, None)))
         };
         decode_watermarks(row.key.strip_prefix(&[WATERMARKS])?, &row.value).map(open).transpose()
     })
@@ -134,32 +143,39 @@ fn decode_watermarks(share: &[u8], value: &[u8]) -> Result<(PublicKeyBytes, Wate
         .ok_or(HistoryError::SharedLayout)
 }
 
-impl Tables<'_, '_> {
+impl SlashingDbTxn<'_, '_> {
     /// Returns the position of the last write to the standby group's etcd database that is merged into the
     /// local database, or `None` if the local database is in no standby group.
-    pub(crate) fn merged_position(&mut self) -> Result<Option<Position>, HistoryError> {
+    pub(crate) fn replication_position(&mut self) -> Result<Option<Position>, HistoryError> {
         self.0.get(HistoryTable::Binding, MEMBERSHIP)?.map(|bytes| Position::decode(&bytes)).transpose()
     }
 
     /// Stores the position of the last write to the standby group's etcd database that the local database
     /// includes.
-    fn set_position(&mut self, Position { group, term, sequence }: Position) -> Result<(), HistoryError> {
+    fn set_replication_position(
+        &mut self,
+        Position { group, term, sequence }: Position,
+    ) -> Result<(), HistoryError> {
         let bytes = [group, term, sequence].map(u64::to_le_bytes).concat();
         Ok(self.0.put(HistoryTable::Binding, MEMBERSHIP, &bytes)?)
     }
 
     /// Replicates this transaction's `rows` to the database that active and standby nodes share, through the
     /// writer `fence`. If that fails, the caller must not commit the local transaction.
-    pub(crate) fn replicate(&mut self, fence: &dyn Fence, rows: Vec<SharedRow>) -> Result<(), HistoryError> {
+    pub(crate) fn replicate(
+        &mut self,
+        fence: &dyn FencedWriter,
+        rows: Vec<ReplicatedRow>,
+    ) -> Result<(), HistoryError> {
         if rows.is_empty() {
             return Ok(());
         }
-        let next = self.merged_position()?.and_then(|position| fence.record(position, rows));
-        self.set_position(next.ok_or(HistoryError::Fenced)?)
+        let next = self.replication_position()?.and_then(|position| fence.record(position, rows));
+        self.set_replication_position(next.ok_or(HistoryError::Fenced)?)
     }
 
     /// Merges one row of the standby group's shared database into the local one. No stored value is lowered.
-    fn merge_shared_row(&mut self, row: &SharedRow) -> Result<(), HistoryError> {
+    fn merge_replicated_row(&mut self, row: &ReplicatedRow) -> Result<(), HistoryError> {
         match row.key.split_first() {
             Some((&WATERMARKS, share)) => {
                 let (share, shared) = decode_watermarks(share, &row.value)?;
@@ -190,7 +206,7 @@ impl Tables<'_, '_> {
 ///
 /// # Errors
 /// The database failed.
-pub fn position(db: &HistoryDb) -> Result<Option<Position>, HistoryError> {
+pub fn replication_position(db: &HistoryDb) -> Result<Option<Position>, HistoryError> {
     db.get(HistoryTable::Binding, MEMBERSHIP)?.map(|bytes| Position::decode(&bytes)).transpose()
 }
 
@@ -199,20 +215,22 @@ pub fn position(db: &HistoryDb) -> Result<Option<Position>, HistoryError> {
 ///
 /// # Errors
 /// The database failed.
-pub fn rows(db: &HistoryDb) -> Result<Vec<SharedRow>, HistoryError> {
-    let mut rows: Vec<_> =
-        history::read_shares(db)?.iter().map(|(share, row)| SharedRow::from_watermarks(share, row)).collect();
+pub fn replicated_rows(db: &HistoryDb) -> Result<Vec<ReplicatedRow>, HistoryError> {
+    let mut rows: Vec<_> = history::read_shares(db)?
+        .iter()
+        .map(|(share, row)| ReplicatedRow::from_watermarks(share, row))
+        .collect();
     db.visit(HistoryTable::Started, &[], |key, value| {
-        decode_last_slot(value).map(|slot| rows.push(SharedRow::from_start(key, slot)))
+        decode_last_slot(value).map(|slot| rows.push(ReplicatedRow::from_consensus_start(key, slot)))
     })?;
-    rows.extend(brake::read_pauses(db)?.iter().map(SlashingPause::encode_shared_row));
+    rows.extend(brake::read_pauses(db)?.iter().map(SlashingPause::to_etcd_row));
     Ok(rows)
 }
 
 /// Returns the latest slot in which any committee started consensus, according to these rows of a standby
 /// group's shared database.
 #[must_use]
-pub fn last_consensus(rows: &[SharedRow]) -> Option<Slot> {
+pub fn last_consensus_slot(rows: &[ReplicatedRow]) -> Option<Slot> {
     rows.iter()
         .filter(|row| row.key.first() == Some(&STARTED))
         .filter_map(|row| decode_last_slot(&row.value).ok())
@@ -225,10 +243,10 @@ pub fn last_consensus(rows: &[SharedRow]) -> Option<Slot> {
 ///
 /// # Errors
 /// The database failed.
-pub fn may_be_incomplete(db: &HistoryDb) -> Result<bool, HistoryError> {
-    let rows = rows(db)?;
+pub fn may_lack_history(db: &HistoryDb) -> Result<bool, HistoryError> {
+    let rows = replicated_rows(db)?;
     Ok(db.get(HistoryTable::Binding, RESTORED)?.is_some()
-        || (!rows.is_empty() && last_consensus(&rows).is_none()))
+        || (!rows.is_empty() && last_consensus_slot(&rows).is_none()))
 }
 
 /// Merges the rows of a standby group's shared etcd database into the local `db`, in one transaction. Also
@@ -237,16 +255,16 @@ pub fn may_be_incomplete(db: &HistoryDb) -> Result<bool, HistoryError> {
 ///
 /// # Errors
 /// The rows belong to another chain or cannot be decoded, or the database failed. Nothing is changed then.
-pub fn merge(
+pub fn merge_replicated_rows(
     db: &HistoryDb,
     chain: Root,
     position: Position,
-    rows: &[SharedRow],
+    rows: &[ReplicatedRow],
 ) -> Result<(), HistoryError> {
-    Tables::transact(db, |tables| {
+    SlashingDbTxn::transact(db, |tables| {
         tables.store_or_check_genesis(chain)?;
-        rows.iter().try_for_each(|row| tables.merge_shared_row(row))?;
-        tables.set_position(position)
+        rows.iter().try_for_each(|row| tables.merge_replicated_row(row))?;
+        tables.set_replication_position(position)
     })
 }
 
@@ -255,19 +273,19 @@ pub fn merge(
 ///
 /// A share is flagged in two cases. Its source watermark is below the minimum source epoch that the group's
 /// active node enforced without storing it. Or its target watermark is below `resumed`, the epoch in which
-/// the group resumed signing after a pause. Call this on a stopped node's database, after [`merge`] with the
-/// same rows.
+/// the group resumed signing after a pause. Call this on a stopped node's database, after
+/// [`merge_replicated_rows`] with the same rows.
 ///
 /// # Errors
 /// The rows cannot be decoded, or the database failed. Nothing is changed then.
-pub fn disarm_shares_below_floor(
+pub fn unload_shares_below_floor(
     db: &HistoryDb,
-    rows: &[SharedRow],
+    rows: &[ReplicatedRow],
     resumed: Option<Epoch>,
 ) -> Result<(), HistoryError> {
-    let open: BTreeMap<_, _> = unstored_min_watermarks(rows).collect::<Result<_, _>>()?;
+    let open: BTreeMap<_, _> = infer_temporary_floor(rows).collect::<Result<_, _>>()?;
     let shares = history::read_shares(db)?;
-    Tables::transact(db, |tables| {
+    SlashingDbTxn::transact(db, |tables| {
         for (share, row) in shares {
             let source_floor = open.get(&share).map(|floor| floor.source);
             if Some(row.watermarks.target) < resumed || Some(row.watermarks.source) < source_floor {
@@ -282,7 +300,7 @@ pub fn disarm_shares_below_floor(
 ///
 /// # Errors
 /// The database failed.
-pub fn leave(db: &HistoryDb) -> Result<(), HistoryError> {
+pub fn leave_group(db: &HistoryDb) -> Result<(), HistoryError> {
     db.transact(|transaction| Ok(transaction.remove(HistoryTable::Binding, MEMBERSHIP)?))
 }
 
@@ -292,7 +310,7 @@ pub fn leave(db: &HistoryDb) -> Result<(), HistoryError> {
 ///
 /// # Errors
 /// The database failed.
-pub fn abandon(db: &HistoryDb) -> Result<(), HistoryError> {
-    HistoryBackup::of(db)?.restore(db)?;
-    leave(db)
+pub fn force_leave_group(db: &HistoryDb) -> Result<(), HistoryError> {
+    HistoryBackup::from_db(db)?.restore(db)?;
+    leave_group(db)
 }

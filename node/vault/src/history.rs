@@ -32,7 +32,7 @@ pub struct Watermarks {
 impl Watermarks {
     /// Returns these watermarks raised to `other`: the source epoch, target epoch and slot are each the
     /// higher of the two.
-    pub(crate) fn raised_to(self, other: Self) -> Self {
+    pub(crate) fn fieldwise_max(self, other: Self) -> Self {
         Self {
             source: self.source.max(other.source),
             target: self.target.max(other.target),
@@ -62,7 +62,7 @@ impl WatermarksRow {
     /// only raised, and a validator that is already recorded is kept.
     pub(crate) fn merged_with(self, validator: PublicKeyBytes, watermarks: Watermarks) -> Self {
         let validator = self.known_validator().unwrap_or(validator);
-        Self { armed: self.armed, validator, watermarks: self.watermarks.raised_to(watermarks) }
+        Self { armed: self.armed, validator, watermarks: self.watermarks.fieldwise_max(watermarks) }
     }
 
     /// Encodes the row for storage: the `armed` (loaded for signing) flag, the validator's public key, then
@@ -153,15 +153,15 @@ pub(crate) fn decode_last_slot(bytes: &[u8]) -> Result<Slot, HistoryError> {
 }
 
 /// Typed access to the slashing protection database within one transaction.
-pub(crate) struct Tables<'a, 't>(pub(crate) &'a mut Transaction<'t, HistoryTable>);
+pub(crate) struct SlashingDbTxn<'a, 't>(pub(crate) &'a mut Transaction<'t, HistoryTable>);
 
-impl Tables<'_, '_> {
+impl SlashingDbTxn<'_, '_> {
     /// Runs `work` in one transaction, which is committed to disk if it returns `Ok`.
     pub(crate) fn transact<R>(
         db: &HistoryDb,
-        work: impl FnOnce(&mut Tables<'_, '_>) -> Result<R, HistoryError>,
+        work: impl FnOnce(&mut SlashingDbTxn<'_, '_>) -> Result<R, HistoryError>,
     ) -> Result<R, HistoryError> {
-        db.transact(|transaction| work(&mut Tables(transaction)))
+        db.transact(|transaction| work(&mut SlashingDbTxn(transaction)))
     }
 
     /// Reads a key share's row of watermarks, if it has one.
@@ -220,7 +220,8 @@ impl Tables<'_, '_> {
         let Some(mut row) = self.watermarks(share)? else { return Ok(None) };
         let key = record_key(share, attestation.target.get(), &attestation.root);
         let recorded = self.0.get(HistoryTable::Attestations, &key)?.is_some();
-        let verdict = rules::attestation(&row.watermarks, attestation.source, attestation.target, recorded);
+        let verdict =
+            rules::check_attestation(&row.watermarks, attestation.source, attestation.target, recorded);
         if verdict == Ok(Safe::New) {
             self.0.put(HistoryTable::Attestations, &key, &attestation.source.get().to_le_bytes())?;
             row.watermarks.source = row.watermarks.source.max(attestation.source);
@@ -246,7 +247,7 @@ impl Tables<'_, '_> {
         let Some(mut row) = self.watermarks(share)? else { return Ok(None) };
         let key = record_key(share, slot.get(), root);
         let recorded = self.0.get(HistoryTable::Proposals, &key)?.is_some();
-        let verdict = rules::block(&row.watermarks, slot, recorded);
+        let verdict = rules::check_block(&row.watermarks, slot, recorded);
         if verdict == Ok(Safe::New) {
             self.0.put(HistoryTable::Proposals, &key, &[])?;
             row.watermarks.slot = row.watermarks.slot.max(slot);
@@ -310,12 +311,12 @@ impl Tables<'_, '_> {
             .transpose()?
         {
             Some(noted) if noted != clock && noted != ChainClock::FASTEST => Err(HistoryError::OtherClock),
-            Some(_) | None => self.set_clock(clock),
+            Some(_) | None => self.set_chain_clock(clock),
         }
     }
 
     /// Stores the chain's genesis time, slot length and epoch length, replacing earlier values.
-    pub(crate) fn set_clock(&mut self, clock: ChainClock) -> Result<(), HistoryError> {
+    pub(crate) fn set_chain_clock(&mut self, clock: ChainClock) -> Result<(), HistoryError> {
         let bytes = clock.encode();
         if self.0.get(HistoryTable::Binding, CLOCK_KEY)?.as_ref() != Some(&bytes) {
             self.0.put(HistoryTable::Binding, CLOCK_KEY, &bytes)?;

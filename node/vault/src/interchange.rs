@@ -13,7 +13,7 @@ use store::HistoryDb;
 use types::{Epoch, PublicKeyBytes, Root, Slot};
 
 use crate::error::HistoryError;
-use crate::history::{self, AttestationRecord, ChainClock, Tables, Watermarks, WatermarksRow};
+use crate::history::{self, AttestationRecord, ChainClock, SlashingDbTxn, Watermarks, WatermarksRow};
 use crate::rules::is_slashable_pair;
 
 /// The supported version of the EIP-3076 interchange format.
@@ -130,7 +130,7 @@ impl From<store::StoreError> for ImportError {
 /// Any [`ImportError`]. The database is unchanged then.
 pub fn import(db: &HistoryDb, document: &Interchange, now: u64) -> Result<usize, ImportError> {
     history::read_genesis_root(db)?.ok_or(ImportError::Unbound)?;
-    import_and_bind(db, document, now)
+    import_and_set_genesis(db, document, now)
 }
 
 /// Imports an EIP-3076 document like [`import`], and binds a new database to the document's chain by storing
@@ -139,7 +139,11 @@ pub fn import(db: &HistoryDb, document: &Interchange, now: u64) -> Result<usize,
 ///
 /// # Errors
 /// As [`import`].
-pub fn import_and_bind(db: &HistoryDb, document: &Interchange, now: u64) -> Result<usize, ImportError> {
+pub fn import_and_set_genesis(
+    db: &HistoryDb,
+    document: &Interchange,
+    now: u64,
+) -> Result<usize, ImportError> {
     let version = &document.metadata.interchange_format_version;
     if version != FORMAT_VERSION {
         return Err(ImportError::Version(version.clone()));
@@ -151,15 +155,15 @@ pub fn import_and_bind(db: &HistoryDb, document: &Interchange, now: u64) -> Resu
     let mut highest: BTreeMap<PublicKeyBytes, Watermarks> = BTreeMap::new();
     for entry in &document.data {
         let watermarks = highest.entry(entry.pubkey).or_default();
-        *watermarks = watermarks.raised_to(highest_watermarks(entry));
+        *watermarks = watermarks.fieldwise_max(highest_watermarks(entry));
     }
     refuse_future_watermarks(&highest, &history::read_chain_clock(db)?, now)?;
-    Tables::transact(db, |tables| {
+    SlashingDbTxn::transact(db, |tables| {
         tables.store_or_check_genesis(found)?;
         for (share, watermarks) in &highest {
             let old = tables.watermarks(share)?;
             let mut row = old.unwrap_or_default();
-            row.watermarks = row.watermarks.raised_to(*watermarks);
+            row.watermarks = row.watermarks.fieldwise_max(*watermarks);
             tables.update_watermarks(share, old, row)?;
         }
         Ok(())
@@ -199,7 +203,7 @@ fn highest_watermarks(entry: &Entry) -> Watermarks {
 /// [`ImportError::Unbound`], or a database failure.
 pub fn export(db: &HistoryDb) -> Result<Interchange, ImportError> {
     let genesis_validators_root = history::read_genesis_root(db)?.ok_or(ImportError::Unbound)?;
-    Ok(Interchange::of_watermarks(
+    Ok(Interchange::from_watermarks(
         genesis_validators_root,
         history::read_shares(db)?.into_iter().map(|(share, row)| (share, row.watermarks)),
     ))
@@ -208,7 +212,7 @@ pub fn export(db: &HistoryDb) -> Result<Interchange, ImportError> {
 impl Interchange {
     /// Builds an EIP-3076 document in the "minimal" format: one block and one attestation per share, at its
     /// watermarks.
-    pub fn of_watermarks(
+    pub fn from_watermarks(
         genesis_validators_root: Root,
         shares: impl IntoIterator<Item = (PublicKeyBytes, Watermarks)>,
     ) -> Self {
@@ -232,7 +236,7 @@ impl Interchange {
 ///
 /// # Errors
 /// The database failed.
-pub fn chain(db: &HistoryDb) -> Result<Option<Root>, HistoryError> {
+pub fn stored_genesis_root(db: &HistoryDb) -> Result<Option<Root>, HistoryError> {
     history::read_genesis_root(db)
 }
 
@@ -263,17 +267,27 @@ pub struct ShareReport {
 #[doc(hidden)]
 pub use ShareReport as ShareAccount;
 
+/// Deprecated aliases of renamed items, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    import_and_set_genesis as import_and_bind, share_reports as show, stored_genesis_root as chain,
+};
+
 /// Returns a report for display on every key share in the slashing protection database: its watermarks and
 /// recent attestations.
 ///
 /// # Errors
 /// The database failed.
-pub fn show(db: &HistoryDb) -> Result<Vec<ShareReport>, HistoryError> {
-    history::read_shares(db)?.into_iter().map(|(share, row)| report(db, share, &row)).collect()
+pub fn share_reports(db: &HistoryDb) -> Result<Vec<ShareReport>, HistoryError> {
+    history::read_shares(db)?.into_iter().map(|(share, row)| share_report(db, share, &row)).collect()
 }
 
 /// Returns a share's watermarks and recorded attestations, and counts the slashable pairs among them.
-fn report(db: &HistoryDb, share: PublicKeyBytes, row: &WatermarksRow) -> Result<ShareReport, HistoryError> {
+fn share_report(
+    db: &HistoryDb,
+    share: PublicKeyBytes,
+    row: &WatermarksRow,
+) -> Result<ShareReport, HistoryError> {
     let records = history::read_attestations(db, &share)?;
     let pair = |record: &AttestationRecord| (record.source, record.target);
     let later = |index: usize| records.iter().skip(index.saturating_add(1));

@@ -6,12 +6,12 @@ use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use crypto::bls::SecretKey;
 use types::PublicKeyBytes;
 
-use crate::error::Refused;
-use crate::floor::Certainty;
+use crate::error::SignRefusal;
+use crate::floor::FloorStatus;
 use crate::open_floors::TemporaryMinWatermarks;
-use crate::permit::Signer;
+use crate::permit::SignerId;
 
-/// A decrypted key share, to be loaded ("armed") for signing by [`crate::Vault::arm`].
+/// A decrypted key share, to be loaded ("armed") for signing by [`crate::Vault::load_shares`].
 pub struct SecretShare {
     /// The public key of the share's validator.
     pub validator: PublicKeyBytes,
@@ -24,8 +24,8 @@ pub struct SecretShare {
 impl SecretShare {
     /// Returns the public keys of the validator and the share.
     #[must_use]
-    pub const fn signer(&self) -> Signer {
-        Signer { validator: self.validator, share: self.share }
+    pub const fn signer(&self) -> SignerId {
+        SignerId { validator: self.validator, share: self.share }
     }
 }
 
@@ -48,7 +48,7 @@ pub(crate) struct KeyRing {
 
 impl KeyRing {
     /// Loads a key share for a validator. If a database failure has disabled the share, it stays disabled.
-    pub(crate) fn load(&self, signer: Signer, secret: Option<SecretKey>) {
+    pub(crate) fn load(&self, signer: SignerId, secret: Option<SecretKey>) {
         let mut held = self.write();
         let entry = held.entry(signer.share).or_insert_with(|| LoadedShare {
             secret: secret.map(Arc::new),
@@ -61,7 +61,7 @@ impl KeyRing {
     /// Unloads a key share for one validator. If no other validator uses the share, drops its secret key and
     /// returns `true`. The key of a share that a failed database write has disabled is dropped only later, by
     /// [`Self::reenable_shares`].
-    pub(crate) fn unload(&self, signer: Signer) -> bool {
+    pub(crate) fn unload(&self, signer: SignerId) -> bool {
         let mut held = self.write();
         let Some(entry) = held.get_mut(&signer.share) else { return true };
         entry.validators.remove(&signer.validator);
@@ -75,31 +75,31 @@ impl KeyRing {
     }
 
     /// Unloads a share for every validator except `signer.validator`.
-    pub(crate) fn unload_for_other_validators(&self, signer: Signer) {
+    pub(crate) fn unload_for_other_validators(&self, signer: SignerId) {
         if let Some(entry) = self.write().get_mut(&signer.share) {
             entry.validators.retain(|validator| *validator == signer.validator);
         }
     }
 
     /// Returns the secret key of a share that may sign, or the reason why it may not.
-    pub(crate) fn secret_key(&self, signer: &Signer) -> Result<Arc<SecretKey>, Refused> {
-        self.secret_key_if_local(signer)?.ok_or(Refused::NotArmed)
+    pub(crate) fn secret_key(&self, signer: &SignerId) -> Result<Arc<SecretKey>, SignRefusal> {
+        self.secret_key_if_local(signer)?.ok_or(SignRefusal::NotArmed)
     }
 
     /// Checks that a share is loaded and may sign, locally or at the remote signer.
-    pub(crate) fn check_can_sign(&self, signer: &Signer) -> Result<(), Refused> {
+    pub(crate) fn check_can_sign(&self, signer: &SignerId) -> Result<(), SignRefusal> {
         self.secret_key_if_local(signer).map(drop)
     }
 
     /// Checks that a share may sign, and returns its secret key unless a remote signer holds it.
-    fn secret_key_if_local(&self, signer: &Signer) -> Result<Option<Arc<SecretKey>>, Refused> {
+    fn secret_key_if_local(&self, signer: &SignerId) -> Result<Option<Arc<SecretKey>>, SignRefusal> {
         let held = self.read();
-        let entry = held.get(&signer.share).ok_or(Refused::NotArmed)?;
+        let entry = held.get(&signer.share).ok_or(SignRefusal::NotArmed)?;
         if entry.stopped {
-            return Err(Refused::Stopped);
+            return Err(SignRefusal::Stopped);
         }
-        if !entry.validators.contains(&signer.validator) || self.floors.needs_current_slot(&signer.share) {
-            return Err(Refused::NotArmed);
+        if !entry.validators.contains(&signer.validator) || self.floors.awaits_clock_check(&signer.share) {
+            return Err(SignRefusal::NotArmed);
         }
         Ok(entry.secret.clone())
     }
@@ -129,9 +129,9 @@ impl KeyRing {
     }
 
     /// Returns the number of shares that can sign.
-    pub(crate) fn ready_count(&self) -> usize {
+    pub(crate) fn ready_share_count(&self) -> usize {
         let held = self.read().values().filter(|held| !held.stopped && !held.validators.is_empty()).count();
-        held.saturating_sub(self.floors.count(Certainty::OpenTime))
+        held.saturating_sub(self.floors.count_with_status(FloorStatus::OpenTime))
     }
 
     /// Locks the map of loaded key shares for reading. Lock poisoning is ignored: no operation under this

@@ -4,19 +4,19 @@ use store::HistoryTable;
 use types::{CommitteeId, RunnerRole, Slot};
 
 use crate::error::HistoryError;
-use crate::history::{Tables, stored_slot};
+use crate::history::{SlashingDbTxn, stored_slot};
 use crate::stopwatch::SigningIo;
 use crate::vault::{ConsensusStart, Vault};
 
 const LAST_SLOT: &[u8] = b"last_slot";
 
 impl Vault {
-    /// Returns the last slot in which this node may have sent an SSV message. [`Vault::record_slot`] stores
-    /// it, so it survives a restart.
+    /// Returns the last slot in which this node may have sent an SSV message. [`Vault::record_send_slot`]
+    /// stores it, so it survives a restart.
     ///
     /// # Errors
     /// The database failed.
-    pub fn last_slot(&self) -> Result<Option<Slot>, HistoryError> {
+    pub fn last_send_slot(&self) -> Result<Option<Slot>, HistoryError> {
         stored_slot(&self.history, HistoryTable::Binding, LAST_SLOT)
     }
 
@@ -26,17 +26,17 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed.
-    pub fn record_slot(&self, slot: Slot, max_slots_ahead: u64) -> Result<(), HistoryError> {
-        self.record_slot_and_starts(slot, max_slots_ahead, &[], slot).map(drop)
+    pub fn record_send_slot(&self, slot: Slot, max_slots_ahead: u64) -> Result<(), HistoryError> {
+        self.record_send_slot_and_consensus(slot, max_slots_ahead, &[], slot).map(drop)
     }
 
     /// Records `slot` as the last one in which this node sends SSV messages, and records that it starts
-    /// consensus for `committees`. This combines [`Vault::record_slot`] and [`Vault::begin_consensus_within`]
-    /// in one transaction, to save a disk sync.
+    /// consensus for `committees`. This combines [`Vault::record_send_slot`] and
+    /// [`Vault::begin_consensus_bounded`] in one transaction, to save a disk sync.
     ///
     /// # Errors
     /// The database failed. The node must not send messages then.
-    pub fn record_slot_and_starts(
+    pub fn record_send_slot_and_consensus(
         &self,
         slot: Slot,
         max_slots_ahead: u64,
@@ -45,11 +45,11 @@ impl Vault {
     ) -> Result<Vec<ConsensusStart>, HistoryError> {
         let _timing = self.start_timing(SigningIo::History);
         self.history.transact(|transaction| {
-            let last = Tables(&mut *transaction).get_slot(HistoryTable::Binding, LAST_SLOT)?;
+            let last = SlashingDbTxn(&mut *transaction).get_slot(HistoryTable::Binding, LAST_SLOT)?;
             if !last.is_some_and(|last| (slot..=slot.saturating_add(max_slots_ahead)).contains(&last)) {
                 transaction.put(HistoryTable::Binding, LAST_SLOT, &slot.get().to_le_bytes())?;
             }
-            self.record_consensus_starts(&mut Tables(transaction), committees, slot, max_slot)
+            self.record_consensus_starts(&mut SlashingDbTxn(transaction), committees, slot, max_slot)
         })
     }
 }

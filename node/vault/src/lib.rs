@@ -6,12 +6,13 @@
 //!   as in the "minimal" strategy of EIP-3076. They are never lowered.
 //! * **Permit** ([`Permit`]): proof that one attestation or block passed the slashing checks and is recorded
 //!   on disk.
-//! * **Armed**: a share is armed for signing once [`Vault::arm`] has stored its watermarks and loaded its
-//!   key.
-//! * **Watermark floor** ([`Floor`]): the values to which arming raises the watermarks, so that no new
-//!   signature conflicts with one that may have been made elsewhere. See [`floor`].
+//! * **Armed**: a share is armed for signing once [`Vault::load_shares`] has stored its watermarks and loaded
+//!   its key.
+//! * **Watermark floor** ([`WatermarkFloor`]): the values to which arming raises the watermarks, so that no
+//!   new signature conflicts with one that may have been made elsewhere. See [`floor`].
 //! * **Open floor**: a watermark floor that is incomplete, because the current slot or the justified epoch is
-//!   not known yet ([`Certainty`]). It is enforced from memory until [`Vault::complete_floors`] stores it.
+//!   not known yet ([`FloorStatus`]). It is enforced from memory until [`Vault::finalize_watermark_floors`]
+//!   stores it.
 //!
 //! In names, `history` is the slashing protection database (`history.redb`).
 //!
@@ -19,9 +20,9 @@
 //!
 //! 1. **No slashable signature without a permit.** [`Vault::permit_attestations`] and
 //!    [`Vault::permit_blocks`] check and record a batch of requests in one database transaction, and return
-//!    only when it is on disk. [`Vault::sign_many`] consumes the permits. A [`Permit`] cannot be constructed,
-//!    copied or deserialised outside this crate. Messages that are not slashable ([`NonSlashable`], sync
-//!    committee messages) need none.
+//!    only when it is on disk. [`Vault::sign_permitted`] consumes the permits. A [`Permit`] cannot be
+//!    constructed, copied or deserialised outside this crate. Messages that are not slashable
+//!    ([`NonSlashable`], sync committee messages) need none.
 //! 2. **The vault computes what it signs.** Requests are typed objects. Their domain and signing root are
 //!    computed here, for the chain to which the database is bound. No function signs bytes or a root that a
 //!    caller supplies.
@@ -29,25 +30,25 @@
 //!    refused with a reason. See [`rules`].
 //! 4. **A share without a record cannot sign.** It must first be armed, which stores its watermarks durably.
 //! 5. **A failed write stops the shares concerned.** They sign nothing, slashable or not, until
-//!    [`Vault::recover`] has verified the database. Requests get [`Refused::Stopped`], and the node is not
-//!    ready while [`Vault::stopped`] lists a share.
+//!    [`Vault::recover`] has verified the database. Requests get [`SignRefusal::Stopped`], and the node is
+//!    not ready while [`Vault::disabled_shares`] lists a share.
 //! 6. **The start of consensus is recorded too.** [`Vault::begin_consensus`] stores the slot before this node
 //!    sends its first message for it, so a restarted node does not take part twice in one consensus instance.
 //! 7. **A voluntary exit needs a request.** An exit is irreversible, so it is signed only while the database
 //!    holds the owner's request for it ([`Vault::put_exit`]), which survives a restart.
-//! 8. **Secret keys are held in memory only,** in one place ([`Vault::arm`] moves them in), and are zeroized
-//!    when dropped.
+//! 8. **Secret keys are held in memory only,** in one place ([`Vault::load_shares`] moves them in), and are
+//!    zeroized when dropped.
 //! 9. **In a standby group the shared database is written first** ([`group`]). If that write is not
 //!    confirmed, nothing is recorded locally and no permit is granted.
-//! 10. **With a [`Remote`] signer two databases must allow a signature:** the node's and the signer's
+//! 10. **With a [`RemoteSigning`] signer two databases must allow a signature:** the node's and the signer's
 //!     ([`SignerVault`]).
 //!
 //! # The records
 //!
 //! The database keeps one row of watermarks per share. It also keeps the recent attestations and blocks with
 //! their signing roots. These distinguish a repeated request from a double vote, and let an auditor check
-//! that no two recorded attestations are slashable ([`interchange::show`]). Rows are keyed by the share's
-//! public key, since the share is what signs (ssv `ssvsigner/ekm`).
+//! that no two recorded attestations are slashable ([`interchange::share_reports`]). Rows are keyed by the
+//! share's public key, since the share is what signs (ssv `ssvsigner/ekm`).
 //!
 //! # Deviations from the Go node
 //!
@@ -82,29 +83,32 @@ mod sign;
 mod stopwatch;
 mod vault;
 
-pub use arming::ArmReason;
+pub use arming::LoadReason;
 pub use backup::HistoryBackup;
 pub use brake::SlashingPause;
-pub use error::{ArmError, HistoryError, Refused};
+pub use error::{HistoryError, LoadError, SignRefusal};
 pub use exits::{ExitError, MAX_PENDING, PendingExit};
-pub use floor::{Certainty, Floor};
+pub use floor::{FloorStatus, WatermarkFloor};
 pub use history::Watermarks;
 pub use keys::SecretShare;
 pub use object::{NonSlashable, NonSlashableRequest};
-pub use permit::{AttestationRequest, BlockRequest, Permit, Signer};
-pub use remote::{EncryptedShare, PendingSignatures, Remote};
-pub use request::{Message, Request, SigningRoots};
+pub use permit::{AttestationRequest, BlockRequest, Permit, SignerId};
+pub use remote::{EncryptedShare, PendingSignatures, RemoteSigning};
+pub use request::{Message, Request, SigningRootCache};
 pub use served::{MAX_SERVED_SHARES, Session, SignerVault};
-pub use sign::Signed;
+pub use sign::ShareSignature;
 pub use stopwatch::{SigningIo, SigningIoTimer};
 pub use vault::{ConsensusStart, HistoryVersion, Vault};
 
 /// Deprecated aliases of renamed types, kept for compatibility with earlier releases.
 #[doc(hidden)]
 pub use self::{
-    ArmReason as Arming, ConsensusStart as Consensus, HistoryVersion as HistoryMark, NonSlashable as Object,
-    NonSlashableRequest as ObjectRequest, PendingSignatures as Answers, SecretShare as ArmShare,
-    SignerVault as ServedVault, Watermarks as Marks,
+    ConsensusStart as Consensus, FloorStatus as Certainty, HistoryVersion as HistoryMark,
+    LoadError as ArmError, LoadReason as Arming, NonSlashable as Object,
+    NonSlashableRequest as ObjectRequest, PendingSignatures as Answers, RemoteSigning as Remote,
+    SecretShare as ArmShare, ShareSignature as Signed, SignRefusal as Refused, SignerId as Signer,
+    SignerVault as ServedVault, SigningRootCache as SigningRoots, WatermarkFloor as Floor,
+    Watermarks as Marks,
 };
 
 #[cfg(test)]

@@ -23,7 +23,7 @@
 //! A signing root cannot be passed instead of an object:
 //!
 //! ```compile_fail
-//! # fn forge(vault: &vault::Vault, signer: vault::Signer, root: types::Root) {
+//! # fn forge(vault: &vault::Vault, signer: vault::SignerId, root: types::Root) {
 //! vault.sign_non_slashable(&[vault::NonSlashableRequest { signer, slot: types::Slot(1), object: root }]);
 //! # }
 //! ```
@@ -31,7 +31,7 @@
 //! The intended use compiles:
 //!
 //! ```
-//! # fn sign(vault: &vault::Vault, signer: vault::Signer) {
+//! # fn sign(vault: &vault::Vault, signer: vault::SignerId) {
 //! let object = vault::NonSlashable::Randao(types::Epoch(0));
 //! vault.sign_non_slashable(&[vault::NonSlashableRequest { signer, slot: types::Slot(1), object }]);
 //! # }
@@ -48,7 +48,7 @@ use types::beacon::{
 use types::rules::ChainRules;
 use types::{BeaconDomainType, Epoch, Root, Slot, TreeHash, signing};
 
-use crate::permit::Signer;
+use crate::permit::SignerId;
 
 /// A message that is signed without a slashing check, such as a RANDAO reveal, a selection
 /// proof or an aggregate. Sync committee messages are handled separately.
@@ -85,7 +85,7 @@ pub enum NonSlashable {
 impl NonSlashable {
     /// Computes the signing root of this non-slashable message, for a duty at `duty_slot`.
     pub(crate) fn signing_root(&self, duty_slot: Slot, chain: &ChainRules) -> Root {
-        let epoch = chain.network.epoch_of(self.slot_for_fork().unwrap_or(duty_slot));
+        let epoch = chain.network.epoch_of(self.signing_domain_slot().unwrap_or(duty_slot));
         signing::signing_root(self.message_root(), chain.beacon.domain(self.domain_type(), epoch))
     }
 
@@ -130,7 +130,7 @@ impl NonSlashable {
     /// Returns the slot inside the message that selects its fork version, or `None` if the slot of the duty
     /// selects it. For example, proposer preferences are signed in advance, but must use the fork version of
     /// the proposal's slot.
-    const fn slot_for_fork(&self) -> Option<Slot> {
+    const fn signing_domain_slot(&self) -> Option<Slot> {
         match self {
             Self::PayloadAttestation(data) => Some(data.slot),
             Self::Preferences(preferences) => Some(preferences.proposal_slot),
@@ -153,7 +153,7 @@ impl NonSlashable {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NonSlashableRequest {
     /// The validator and its share.
-    pub signer: Signer,
+    pub signer: SignerId,
     /// The slot of the duty. Its epoch selects the fork version of the signature domain.
     pub slot: Slot,
     /// The object to sign.

@@ -1,5 +1,5 @@
 //! Minimum watermarks (floors) that are still incomplete, or "open", because the current slot or the
-//! justified epoch is unknown ([`Certainty`]). They are enforced from memory, and stored once they are
+//! justified epoch is unknown ([`FloorStatus`]). They are enforced from memory, and stored once they are
 //! complete.
 //!
 //! **Bound**: one entry for each share that is loaded for signing.
@@ -9,9 +9,9 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use types::{Epoch, PublicKeyBytes, Slot};
 
-use crate::error::{HistoryError, Refused};
-use crate::floor::{Certainty, Floor};
-use crate::history::{Tables, Watermarks, WatermarksRow};
+use crate::error::{HistoryError, SignRefusal};
+use crate::floor::{FloorStatus, WatermarkFloor};
+use crate::history::{SlashingDbTxn, Watermarks, WatermarksRow};
 use crate::rules::RuleViolation;
 use crate::vault::Vault;
 
@@ -19,21 +19,21 @@ use crate::vault::Vault;
 /// node knows the current slot and the justified epoch, and can store final ones. Entries are added and
 /// raised only inside database transactions, so they cannot race with changes to the stored watermarks.
 #[derive(Default)]
-pub(crate) struct TemporaryMinWatermarks(Mutex<BTreeMap<PublicKeyBytes, Floor>>);
+pub(crate) struct TemporaryMinWatermarks(Mutex<BTreeMap<PublicKeyBytes, WatermarkFloor>>);
 
 impl TemporaryMinWatermarks {
     /// Returns a key share's temporary minimum watermarks, or `None` if it is not waiting for final ones.
-    pub(crate) fn get(&self, share: &PublicKeyBytes) -> Option<Floor> {
+    pub(crate) fn get(&self, share: &PublicKeyBytes) -> Option<WatermarkFloor> {
         self.lock().get(share).copied()
     }
 
     /// Inserts a key share's temporary minimum watermarks. If the share already has some, the source epoch,
     /// target epoch and slot are each raised to the higher of the old and the new value.
-    pub(crate) fn insert_or_raise(&self, share: PublicKeyBytes, floor: Floor) {
+    pub(crate) fn insert_or_raise(&self, share: PublicKeyBytes, floor: WatermarkFloor) {
         let mut all = self.lock();
         let old = all.get(&share).copied().unwrap_or(floor);
         let (source, target) = (old.source.max(floor.source), old.target.max(floor.target));
-        all.insert(share, Floor { source, target, slot: old.slot.max(floor.slot), ..floor });
+        all.insert(share, WatermarkFloor { source, target, slot: old.slot.max(floor.slot), ..floor });
     }
 
     /// Removes a key share's temporary minimum watermarks from memory.
@@ -43,7 +43,7 @@ impl TemporaryMinWatermarks {
 
     /// Removes the temporary minimum watermarks of key shares whose final watermarks are now on disk.
     /// `stored` lists the entries as the caller read them; an entry that has changed since then is kept.
-    pub(crate) fn remove_finalised(&self, stored: &[(PublicKeyBytes, Floor)]) {
+    pub(crate) fn remove_finalised(&self, stored: &[(PublicKeyBytes, WatermarkFloor)]) {
         let mut all = self.lock();
         for (share, floor) in stored {
             if all.get(share) == Some(floor) {
@@ -54,14 +54,14 @@ impl TemporaryMinWatermarks {
 
     /// Returns `true` if the share must not sign yet, because its minimum watermarks cannot be set until the
     /// node is sure of the current slot.
-    pub(crate) fn needs_current_slot(&self, share: &PublicKeyBytes) -> bool {
-        self.get(share).is_some_and(|floor| floor.certainty == Certainty::OpenTime)
+    pub(crate) fn awaits_clock_check(&self, share: &PublicKeyBytes) -> bool {
+        self.get(share).is_some_and(|floor| floor.certainty == FloorStatus::OpenTime)
     }
 
     /// Refuses an attestation whose source epoch is below the key share's temporary minimum. That minimum is
     /// set when the share is loaded before the justified epoch is known. It keeps the attestation from
     /// surrounding one that was signed on another host.
-    pub(crate) fn check_min_source(&self, share: &PublicKeyBytes, source: Epoch) -> Result<(), Refused> {
+    pub(crate) fn check_min_source(&self, share: &PublicKeyBytes, source: Epoch) -> Result<(), SignRefusal> {
         match self.get(share) {
             Some(floor) if source < floor.source => {
                 Err(RuleViolation::SourceBelow { source_epoch: source, highest: floor.source }.into())
@@ -81,12 +81,12 @@ impl TemporaryMinWatermarks {
 
     /// Counts the key shares whose minimum watermarks are still temporary. `certainty` selects what they are
     /// waiting for: the justified epoch, or the current slot.
-    pub(crate) fn count(&self, certainty: Certainty) -> usize {
+    pub(crate) fn count_with_status(&self, certainty: FloorStatus) -> usize {
         self.lock().values().filter(|floor| floor.certainty == certainty).count()
     }
 
     /// Locks the map. Lock poisoning is ignored: no operation under this lock can leave the map inconsistent.
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<PublicKeyBytes, Floor>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<PublicKeyBytes, WatermarkFloor>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -95,8 +95,8 @@ impl Vault {
     /// Counts the key shares with an "open floor": minimum slashing protection watermarks that are still
     /// temporary. `certainty` selects what they are waiting for: the justified epoch, or the current slot.
     #[must_use]
-    pub fn count_open_floors(&self, certainty: Certainty) -> usize {
-        self.keys.floors.count(certainty)
+    pub fn count_temporary_floors(&self, certainty: FloorStatus) -> usize {
+        self.keys.floors.count_with_status(certainty)
     }
 
     /// Computes and stores the final minimum watermarks ("floors") of key shares that were loaded before the
@@ -109,7 +109,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed. The floors stay incomplete then.
-    pub fn complete_floors(
+    pub fn finalize_watermark_floors(
         &self,
         present: Option<(Epoch, Slot)>,
         justified: Option<Epoch>,
@@ -119,26 +119,29 @@ impl Vault {
         if shares.is_empty() {
             return Ok(());
         }
-        let settled = Tables::transact(&self.history, |tables| {
+        let settled = SlashingDbTxn::transact(&self.history, |tables| {
             let mut settled = Vec::new();
             for share in &shares {
                 let (Some(open), Some(row)) = (floors.get(share), tables.watermarks(share)?) else {
                     continue;
                 };
                 let mut floor = match (open.certainty, present) {
-                    (Certainty::OpenTime, None) => continue,
-                    (Certainty::OpenTime, Some((epoch, slot))) => {
-                        Floor::now(epoch.max(open.target), slot.max(open.slot), justified)
-                    }
-                    (Certainty::OpenSource | Certainty::Known, _) => {
-                        Floor::now(open.target, open.slot, justified)
+                    (FloorStatus::OpenTime, None) => continue,
+                    (FloorStatus::OpenTime, Some((epoch, slot))) => WatermarkFloor::at_current_slot(
+                        epoch.max(open.target),
+                        slot.max(open.slot),
+                        justified,
+                    ),
+                    (FloorStatus::OpenSource | FloorStatus::Known, _) => {
+                        WatermarkFloor::at_current_slot(open.target, open.slot, justified)
                     }
                 };
                 if row.watermarks.source >= floor.source {
-                    floor.certainty = Certainty::Known;
+                    floor.certainty = FloorStatus::Known;
                 }
-                let armed = floor.certainty == Certainty::Known;
-                let raised = WatermarksRow { armed, watermarks: floor.raise(Some(row.watermarks)), ..row };
+                let armed = floor.certainty == FloorStatus::Known;
+                let raised =
+                    WatermarksRow { armed, watermarks: floor.raise_watermarks(Some(row.watermarks)), ..row };
                 tables.update_watermarks(share, Some(row), raised)?;
                 settled.push((*share, open, floor));
             }
@@ -150,10 +153,10 @@ impl Vault {
         for (share, open, floor) in settled {
             match (all.get(&share) == Some(&open), floor.certainty) {
                 (false, _) => {}
-                (true, Certainty::Known) => {
+                (true, FloorStatus::Known) => {
                     all.remove(&share);
                 }
-                (true, Certainty::OpenSource | Certainty::OpenTime) => {
+                (true, FloorStatus::OpenSource | FloorStatus::OpenTime) => {
                     all.insert(share, floor);
                 }
             }

@@ -5,7 +5,7 @@ use types::{PublicKeyBytes, Root, SignatureBytes};
 
 /// The public keys of a validator and of this operator's share of it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Signer {
+pub struct SignerId {
     /// The validator.
     pub validator: PublicKeyBytes,
     /// The public key of our share.
@@ -16,7 +16,7 @@ pub struct Signer {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AttestationRequest {
     /// The attester.
-    pub signer: Signer,
+    pub signer: SignerId,
     /// The attestation data.
     pub data: types::beacon::AttestationData,
 }
@@ -25,18 +25,18 @@ pub struct AttestationRequest {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BlockRequest {
     /// The proposer.
-    pub signer: Signer,
+    pub signer: SignerId,
     /// The block's header. It has the same root as the full or blinded block.
     pub header: types::beacon::BeaconBlockHeader,
 }
 
 /// Proof that an attestation or block passed the slashing checks and is recorded on disk.
 ///
-/// Only the vault grants permits, and [`crate::Vault::sign_many`] consumes them. A caller cannot construct
-/// one:
+/// Only the vault grants permits, and [`crate::Vault::sign_permitted`] consumes them. A caller cannot
+/// construct one:
 ///
 /// ```compile_fail
-/// # fn forge(signer: vault::Signer, root: types::Root) {
+/// # fn forge(signer: vault::SignerId, root: types::Root) {
 /// let permit = vault::Permit { signer, root, remote: None };
 /// # }
 /// ```
@@ -45,8 +45,8 @@ pub struct BlockRequest {
 ///
 /// ```compile_fail
 /// # fn twice(vault: &vault::Vault, permit: vault::Permit) {
-/// vault.sign_many(vec![permit]);
-/// vault.sign_many(vec![permit]);
+/// vault.sign_permitted(vec![permit]);
+/// vault.sign_permitted(vec![permit]);
 /// # }
 /// ```
 ///
@@ -60,7 +60,7 @@ pub struct BlockRequest {
 ///
 /// ```compile_fail
 /// # fn bytes(vault: &vault::Vault, root: types::Root) {
-/// vault.sign_many(vec![root]);
+/// vault.sign_permitted(vec![root]);
 /// # }
 /// ```
 ///
@@ -69,7 +69,7 @@ pub struct BlockRequest {
 /// ```
 /// # fn sign(vault: &vault::Vault, now: types::Slot, request: vault::AttestationRequest) {
 /// let permits = vault.permit_attestations(now, &[request]).into_iter().flatten().collect();
-/// for signed in vault.sign_many(permits).into_iter().flatten() {
+/// for signed in vault.sign_permitted(permits).into_iter().flatten() {
 ///     println!("{}", signed.signature);
 /// }
 /// # }
@@ -77,7 +77,7 @@ pub struct BlockRequest {
 #[derive(Debug)]
 #[must_use = "the object is recorded as signed: sign it or give the duty up"]
 pub struct Permit {
-    signer: Signer,
+    signer: SignerId,
     root: Root,
     /// The remote signer's signature, if a remote signer is configured. That signer has done its own slashing
     /// check.
@@ -87,7 +87,7 @@ pub struct Permit {
 impl Permit {
     /// Creates the approval to sign `root`. Call it only after the attestation or block is committed to the
     /// slashing protection database.
-    pub(crate) const fn grant(signer: Signer, root: Root) -> Self {
+    pub(crate) const fn grant(signer: SignerId, root: Root) -> Self {
         Self { signer, root, remote: None }
     }
 
@@ -103,13 +103,13 @@ impl Permit {
 
     /// Returns the validator and key share that slashing protection has approved to sign.
     #[must_use]
-    pub const fn signer(&self) -> Signer {
+    pub const fn signer(&self) -> SignerId {
         self.signer
     }
 
     /// Returns the signing root of the attestation or block that slashing protection has approved.
     #[must_use]
-    pub const fn root(&self) -> Root {
+    pub const fn signing_root(&self) -> Root {
         self.root
     }
 }

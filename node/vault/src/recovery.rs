@@ -25,7 +25,7 @@ pub(crate) fn recover(history: &HistoryDb, keys: &KeyRing) -> Result<(), History
 impl Vault {
     /// Returns why the slashing protection database accepts no writes, if it has failed.
     #[must_use]
-    pub fn failure(&self) -> Option<String> {
+    pub fn database_failure(&self) -> Option<String> {
         self.history.failure()
     }
 
@@ -33,7 +33,7 @@ impl Vault {
     /// shares that were disabled because of the failure. Does nothing if no write has failed.
     ///
     /// # Errors
-    /// The database still fails. [`HistoryError::may_pass`] tells whether a retry can help.
+    /// The database still fails. [`HistoryError::is_transient`] tells whether a retry can help.
     pub fn recover(&self) -> Result<(), HistoryError> {
         recover(&self.history, &self.keys)
     }

@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use types::SignatureBytes;
 
-use crate::arming::ArmReason;
-use crate::error::{ArmError, Refused};
-use crate::floor::Floor;
+use crate::arming::LoadReason;
+use crate::error::{LoadError, SignRefusal};
+use crate::floor::WatermarkFloor;
 use crate::history::Watermarks;
 use crate::object::NonSlashable;
-use crate::permit::{Permit, Signer};
+use crate::permit::{Permit, SignerId};
 use crate::request::{Message, Request};
-use crate::sign::Signed;
+use crate::sign::ShareSignature;
 use crate::stopwatch::SigningIo;
 use crate::vault::Vault;
 
@@ -20,23 +20,23 @@ use crate::vault::Vault;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EncryptedShare {
     /// The validator and the share's public key.
-    pub signer: Signer,
+    pub signer: SignerId,
     /// The encrypted secret key.
     pub ciphertext: Vec<u8>,
 }
 
 /// A closure that blocks until the remote signer has responded, and returns its results in the order of the
 /// requests.
-pub type PendingSignatures<'a> = Box<dyn FnOnce() -> Vec<Result<SignatureBytes, Refused>> + 'a>;
+pub type PendingSignatures<'a> = Box<dyn FnOnce() -> Vec<Result<SignatureBytes, SignRefusal>> + 'a>;
 
 /// A remote signer that holds the key shares: `capstan signer` or web3signer.
-pub trait Remote: Send + Sync {
+pub trait RemoteSigning: Send + Sync {
     /// Requests that the remote signer load ("hold") this key share and enforce at least these watermarks.
     /// Does not wait for its response.
     fn hold(&self, share: EncryptedShare, watermarks: Watermarks);
 
     /// Requests that the remote signer unload ("release") this key share. Does not wait for its response.
-    fn release(&self, signer: Signer);
+    fn release(&self, signer: SignerId);
 
     /// Sends signing requests to the remote signer, and returns a closure that waits for the signatures. This
     /// call and the closure each block for a bounded time.
@@ -49,24 +49,24 @@ pub trait Remote: Send + Sync {
 
 impl Vault {
     /// Sets the remote signer that makes all signatures. Shares must then be loaded with
-    /// [`Vault::arm_encrypted`].
+    /// [`Vault::load_encrypted_shares`].
     #[must_use]
-    pub fn with_remote(mut self, remote: Option<Arc<dyn Remote>>) -> Self {
+    pub fn with_remote_signer(mut self, remote: Option<Arc<dyn RemoteSigning>>) -> Self {
         self.remote = remote;
         self
     }
 
     /// "Arms" encrypted key shares: stores their slashing protection watermarks locally as
-    /// [`Vault::arm_each`] does, then has the remote signer load the shares for signing.
+    /// [`Vault::load_shares_with_floors`] does, then has the remote signer load the shares for signing.
     ///
     /// # Errors
     /// No remote signer is configured, or the database failed. No share is loaded then.
-    pub fn arm_encrypted(
+    pub fn load_encrypted_shares(
         &self,
-        shares: Vec<(EncryptedShare, Floor)>,
-        arming: ArmReason,
-    ) -> Result<(), ArmError> {
-        let remote = self.remote.as_ref().ok_or(ArmError::NoRemote)?;
+        shares: Vec<(EncryptedShare, WatermarkFloor)>,
+        arming: LoadReason,
+    ) -> Result<(), LoadError> {
+        let remote = self.remote.as_ref().ok_or(LoadError::NoRemote)?;
         let watermarks =
             self.store_raised_watermarks(shares.iter().map(|(share, floor)| (share.signer, *floor)), arming)?;
         for ((share, _), watermarks) in shares.into_iter().zip(watermarks) {
@@ -80,12 +80,12 @@ impl Vault {
     /// Runs the local slashing check (`record`), and has the remote signer sign, if one is configured.
     /// Returns for each request a refusal, or an approval to sign (permit) with any remote signature
     /// attached. `all_valid` is `true` if all requests passed the checks that need no database.
-    pub(crate) fn permit_and_sign_remotely(
+    pub(crate) fn check_and_sign_remotely(
         &self,
         requests: impl Iterator<Item = Request>,
         all_valid: bool,
-        record: impl FnOnce() -> Vec<Result<Permit, Refused>>,
-    ) -> Vec<Result<Permit, Refused>> {
+        record: impl FnOnce() -> Vec<Result<Permit, SignRefusal>>,
+    ) -> Vec<Result<Permit, SignRefusal>> {
         let Some(remote) = self.remote.as_deref() else { return record() };
         let requests: Vec<_> = requests.collect();
         let is_new = |request: &Request| matches!(self.watermarks_row(&request.signer.share), Ok(Some(row)) if request.message.is_above_watermarks(&row.watermarks));
@@ -116,9 +116,9 @@ impl Vault {
     /// Requests signatures of non-slashable messages from the remote signer.
     pub(crate) fn sign_remotely(
         &self,
-        remote: &dyn Remote,
+        remote: &dyn RemoteSigning,
         requests: &[Request],
-    ) -> Vec<Result<Signed, Refused>> {
+    ) -> Vec<Result<ShareSignature, SignRefusal>> {
         let allowed = |request: &Request| {
             self.keys.check_can_sign(&request.signer)?;
             if let Message::Object(_, NonSlashable::Exit(exit)) = &request.message {
@@ -134,7 +134,7 @@ impl Vault {
         let signatures = request_signatures(remote, requests.iter().map(allowed));
         drop(timing);
         let signed = |(Request { signer, message }, signature): (&Request, Result<_, _>)| {
-            signature.map(|signature| Signed {
+            signature.map(|signature| ShareSignature {
                 signer: *signer,
                 root: message.signing_root(&self.chain),
                 signature,
@@ -147,14 +147,14 @@ impl Vault {
 /// Sends the `Ok` requests to the remote signer and waits for the signatures. Returns one result per input,
 /// in order. An `Err` input is returned unchanged.
 fn request_signatures(
-    remote: &dyn Remote,
-    requests: impl Iterator<Item = Result<Request, Refused>>,
-) -> Vec<Result<SignatureBytes, Refused>> {
+    remote: &dyn RemoteSigning,
+    requests: impl Iterator<Item = Result<Request, SignRefusal>>,
+) -> Vec<Result<SignatureBytes, SignRefusal>> {
     let mut allowed = Vec::new();
     let checks: Vec<_> = requests.map(|request| request.map(|request| allowed.push(request))).collect();
     let mut answers = remote.sign(&allowed)().into_iter();
     checks
         .into_iter()
-        .map(|check| check.and_then(|()| answers.next().unwrap_or(Err(Refused::SignerDown))))
+        .map(|check| check.and_then(|()| answers.next().unwrap_or(Err(SignRefusal::SignerDown))))
         .collect()
 }

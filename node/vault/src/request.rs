@@ -5,7 +5,7 @@ use types::{BeaconDomainType, ChainRules, Root, Slot, TreeHash, signing};
 
 use crate::history::Watermarks;
 use crate::object::NonSlashable;
-use crate::permit::Signer;
+use crate::permit::SignerId;
 use crate::rules;
 
 /// A beacon chain message to sign. There is deliberately no variant for raw bytes or a signing root.
@@ -25,7 +25,7 @@ pub enum Message {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Request {
     /// The validator and its share.
-    pub signer: Signer,
+    pub signer: SignerId,
     /// The message to sign.
     pub message: Message,
 }
@@ -56,7 +56,7 @@ impl Message {
 
     /// Returns the watermarks that a share has after it signs this message.
     #[must_use]
-    pub fn watermarks_after(&self, watermarks: Watermarks) -> Watermarks {
+    pub fn watermarks_after_signing(&self, watermarks: Watermarks) -> Watermarks {
         match self {
             Self::Attestation(data) => Watermarks {
                 source: watermarks.source.max(data.source.epoch),
@@ -73,9 +73,9 @@ impl Message {
     pub(crate) fn is_above_watermarks(&self, watermarks: &Watermarks) -> bool {
         match self {
             Self::Attestation(data) => {
-                rules::attestation(watermarks, data.source.epoch, data.target.epoch, false).is_ok()
+                rules::check_attestation(watermarks, data.source.epoch, data.target.epoch, false).is_ok()
             }
-            Self::Block(header) => rules::block(watermarks, header.slot, false).is_ok(),
+            Self::Block(header) => rules::check_block(watermarks, header.slot, false).is_ok(),
             Self::Sync(..) | Self::Object(..) => true,
         }
     }
@@ -83,12 +83,12 @@ impl Message {
 
 /// Computes the signing roots of a batch of messages. It caches the last root, because consecutive validators
 /// usually sign the same message.
-pub struct SigningRoots<'a> {
+pub struct SigningRootCache<'a> {
     chain: &'a ChainRules,
     last: Option<(Message, Root)>,
 }
 
-impl<'a> SigningRoots<'a> {
+impl<'a> SigningRootCache<'a> {
     /// Creates a signing root calculator for `chain`, with an empty cache.
     #[must_use]
     pub const fn new(chain: &'a ChainRules) -> Self {
@@ -97,7 +97,7 @@ impl<'a> SigningRoots<'a> {
 
     /// Returns the signing root of `message`. The root comes from the cache if the message equals the
     /// previous one.
-    pub fn of(&mut self, message: &Message) -> Root {
+    pub fn root_for(&mut self, message: &Message) -> Root {
         if let Some((last, root)) = &self.last
             && last == message
         {

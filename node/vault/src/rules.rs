@@ -59,12 +59,16 @@ pub enum RuleViolation {
 #[doc(hidden)]
 pub use RuleViolation as Breach;
 
+/// Deprecated aliases of renamed items, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{check_attestation as attestation, check_block as block};
+
 /// Runs the EIP-3076 slashing check of an attestation against a key share's watermarks. `recorded` is `true`
 /// if the database already holds an attestation with the same signing root.
 ///
 /// # Errors
 /// The rule that the attestation violates.
-pub fn attestation(
+pub fn check_attestation(
     watermarks: &Watermarks,
     source: Epoch,
     target: Epoch,
@@ -90,7 +94,7 @@ pub fn attestation(
 ///
 /// # Errors
 /// The rule that the block violates. A new block for slot 0 is always refused.
-pub fn block(watermarks: &Watermarks, slot: Slot, recorded: bool) -> Result<Safe, RuleViolation> {
+pub fn check_block(watermarks: &Watermarks, slot: Slot, recorded: bool) -> Result<Safe, RuleViolation> {
     if recorded {
         return Ok(Safe::SameData);
     }
@@ -118,7 +122,8 @@ mod tests {
 
     #[test]
     fn an_attestation_needs_its_source_at_and_its_target_above_the_watermarks() {
-        let judge = |source, target| attestation(&watermarks(5, 10), Epoch(source), Epoch(target), false);
+        let judge =
+            |source, target| check_attestation(&watermarks(5, 10), Epoch(source), Epoch(target), false);
         assert_eq!(judge(5, 11), Ok(Safe::New));
         assert_eq!(
             judge(4, 11),
@@ -136,18 +141,18 @@ mod tests {
 
     #[test]
     fn the_same_attestation_may_be_signed_again_whatever_the_watermarks() {
-        assert_eq!(attestation(&watermarks(5, 10), Epoch(3), Epoch(4), true), Ok(Safe::SameData));
+        assert_eq!(check_attestation(&watermarks(5, 10), Epoch(3), Epoch(4), true), Ok(Safe::SameData));
     }
 
     #[test]
     fn a_block_needs_a_slot_above_the_watermark() {
-        assert_eq!(block(&watermarks(0, 0), Slot(101), false), Ok(Safe::New));
+        assert_eq!(check_block(&watermarks(0, 0), Slot(101), false), Ok(Safe::New));
         assert_eq!(
-            block(&watermarks(0, 0), Slot(100), false),
+            check_block(&watermarks(0, 0), Slot(100), false),
             Err(RuleViolation::SlotNotAbove { slot: Slot(100), highest: Slot(100) })
         );
-        assert_eq!(block(&watermarks(0, 0), Slot(100), true), Ok(Safe::SameData));
-        assert!(block(&Watermarks::default(), Slot(0), false).is_err());
+        assert_eq!(check_block(&watermarks(0, 0), Slot(100), true), Ok(Safe::SameData));
+        assert!(check_block(&Watermarks::default(), Slot(0), false).is_err());
     }
 
     /// For any requests in any order, the granted attestations contain no slashable pair.
@@ -162,7 +167,7 @@ mod tests {
             let mut watermarks = Watermarks::default();
             let mut granted: Vec<(Epoch, Epoch)> = Vec::new();
             for vote in asked {
-                if attestation(&watermarks, vote.0, vote.1, granted.contains(&vote)) == Ok(Safe::New) {
+                if check_attestation(&watermarks, vote.0, vote.1, granted.contains(&vote)) == Ok(Safe::New) {
                     assert!(
                         !granted.iter().any(|earlier| is_slashable_pair(*earlier, vote)),
                         "{granted:?} {vote:?}"

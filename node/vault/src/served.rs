@@ -8,15 +8,15 @@ use crypto::bls::FastArithmetic;
 use store::HistoryDb;
 use types::{ChainRules, PublicKeyBytes, Slot};
 
-use crate::arming::ArmReason;
-use crate::error::{ArmError, HistoryError, Refused};
-use crate::floor::Floor;
+use crate::arming::LoadReason;
+use crate::error::{HistoryError, LoadError, SignRefusal};
+use crate::floor::WatermarkFloor;
 use crate::group;
-use crate::history::{self, ChainClock, Tables, Watermarks};
+use crate::history::{self, ChainClock, SlashingDbTxn, Watermarks};
 use crate::keys::{KeyRing, SecretShare};
-use crate::permit::{AttestationRequest, BlockRequest, Permit, Signer};
+use crate::permit::{AttestationRequest, BlockRequest, Permit, SignerId};
 use crate::request::{Message, Request};
-use crate::sign::{self, Signed, SigningJob};
+use crate::sign::{self, ShareSignature, SigningJob};
 use crate::vault::Vault;
 
 /// Maximum number of key shares in a remote signer's database. Anyone can make up shares and encrypt them to
@@ -28,12 +28,12 @@ pub struct SignerVault {
     history: Arc<HistoryDb>,
     keys: Arc<KeyRing>,
     /// Locked while shares are being loaded, so that concurrent nodes cannot together exceed the share limit.
-    loads: Arc<Mutex<LoadTracker>>,
+    loads: Arc<Mutex<LoadedShareTracker>>,
     fast: Option<FastArithmetic>,
 }
 
 /// Tracks which shares the remote signer has loaded, and how many new ones it still accepts.
-struct LoadTracker {
+struct LoadedShareTracker {
     /// Number of new key shares that may still be added before the signer's share limit is reached.
     capacity: usize,
     /// Every share that was loaded since the signer started, even if it was unloaded later. The set cannot
@@ -45,7 +45,7 @@ struct LoadTracker {
 /// schedule. The slashing rules do not depend on forks, so connected nodes may have different schedules.
 pub struct Session {
     vault: Vault,
-    loads: Arc<Mutex<LoadTracker>>,
+    loads: Arc<Mutex<LoadedShareTracker>>,
 }
 
 impl SignerVault {
@@ -54,11 +54,11 @@ impl SignerVault {
     /// # Errors
     /// The database belongs to a standby group, or cannot be read.
     pub fn open(history: HistoryDb, limit: usize) -> Result<Self, HistoryError> {
-        if group::position(&history)?.is_some() {
+        if group::replication_position(&history)?.is_some() {
             return Err(HistoryError::InGroup);
         }
         let capacity = limit.saturating_sub(history::read_shares(&history)?.len());
-        let loads = Arc::new(Mutex::new(LoadTracker { capacity, shares: HashSet::new() }));
+        let loads = Arc::new(Mutex::new(LoadedShareTracker { capacity, shares: HashSet::new() }));
         Ok(Self { history: Arc::new(history), keys: Arc::default(), loads, fast: None })
     }
 
@@ -73,8 +73,8 @@ impl SignerVault {
     ///
     /// # Errors
     /// The database is bound to another chain, genesis time or slot length, or it failed.
-    pub fn session(&self, chain: Arc<ChainRules>) -> Result<Session, HistoryError> {
-        Tables::transact(&self.history, |tables| {
+    pub fn open_session(&self, chain: Arc<ChainRules>) -> Result<Session, HistoryError> {
+        SlashingDbTxn::transact(&self.history, |tables| {
             tables.store_or_check_genesis(chain.beacon.genesis.genesis_validators_root)?;
             tables.store_or_check_clock(ChainClock::from_rules(&chain))
         })?;
@@ -96,19 +96,19 @@ impl SignerVault {
 
     /// Returns the number of loaded key shares that can sign.
     #[must_use]
-    pub fn ready(&self) -> usize {
-        self.keys.ready_count()
+    pub fn ready_share_count(&self) -> usize {
+        self.keys.ready_share_count()
     }
 
     /// Returns the number of shares that may not sign because a database write for them has failed.
     #[must_use]
-    pub fn stopped(&self) -> usize {
+    pub fn disabled_share_count(&self) -> usize {
         self.keys.disabled_shares().len()
     }
 
     /// Returns why the database accepts no writes, if it has failed.
     #[must_use]
-    pub fn failure(&self) -> Option<String> {
+    pub fn database_failure(&self) -> Option<String> {
         self.history.failure()
     }
 
@@ -122,7 +122,7 @@ impl SignerVault {
 
     /// Unloads a key share from the remote signer's memory. Its row in the slashing protection database is
     /// unchanged, because another node may still need the share and load it again.
-    pub fn unload(&self, signer: Signer) {
+    pub fn unload(&self, signer: SignerId) {
         self.keys.unload(signer);
     }
 }
@@ -130,7 +130,7 @@ impl SignerVault {
 impl Session {
     /// Returns the chain rules of this session's node.
     #[must_use]
-    pub fn chain(&self) -> &ChainRules {
+    pub fn chain_rules(&self) -> &ChainRules {
         &self.vault.chain
     }
 
@@ -143,9 +143,13 @@ impl Session {
     /// node's duties.
     ///
     /// # Errors
-    /// As [`Vault::arm`].
-    pub fn load(&self, now: Slot, shares: Vec<(SecretShare, Watermarks)>) -> Result<Vec<Signer>, ArmError> {
-        let network = &self.chain().network;
+    /// As [`Vault::load_shares`].
+    pub fn load(
+        &self,
+        now: Slot,
+        shares: Vec<(SecretShare, Watermarks)>,
+    ) -> Result<Vec<SignerId>, LoadError> {
+        let network = &self.chain_rules().network;
         let epoch = network.epoch_of(now);
         let mut loads = self.loads.lock().unwrap_or_else(PoisonError::into_inner);
         let (mut taken, mut capacity) = (Vec::new(), loads.capacity);
@@ -159,7 +163,7 @@ impl Session {
             // Cap the watermarks that the node reported at the next epoch. An honest node never reports
             // higher ones. Watermarks are never lowered, so one far in the future would stop the share from
             // signing.
-            let mut floor = Floor::known(
+            let mut floor = WatermarkFloor::new_final(
                 claimed.source.min(epoch),
                 claimed.target.min(epoch.next()),
                 claimed.slot.min(network.last_slot(epoch.next())),
@@ -169,8 +173,8 @@ impl Session {
             }
             taken.push((share, floor));
         }
-        let loaded: Vec<Signer> = taken.iter().map(|(share, _)| share.signer()).collect();
-        self.vault.arm_each(taken, ArmReason::Anew)?;
+        let loaded: Vec<SignerId> = taken.iter().map(|(share, _)| share.signer()).collect();
+        self.vault.load_shares_with_floors(taken, LoadReason::Anew)?;
         loads.capacity = capacity;
         // Let each key share sign only for the validator that this request names. The remote signer cannot
         // verify that the share belongs to that validator. A wrong validator cannot cause a slashing, because
@@ -185,7 +189,7 @@ impl Session {
     /// Signs the requests, in order. Attestations and blocks must pass the slashing checks. The remote signer
     /// does not check that the owner requested a voluntary exit, because only the node reads the SSV
     /// contract.
-    pub fn sign(&self, now: Slot, requests: &[Request]) -> Vec<Result<Signed, Refused>> {
+    pub fn sign(&self, now: Slot, requests: &[Request]) -> Vec<Result<ShareSignature, SignRefusal>> {
         let (mut attestations, mut blocks) = (Vec::new(), Vec::new());
         for &Request { signer, ref message } in requests {
             match message {
@@ -196,13 +200,14 @@ impl Session {
         }
         let mut attestations = self.vault.permit_attestations(now, &attestations).into_iter();
         let mut blocks = self.vault.permit_blocks(now, &blocks).into_iter();
-        let permitted =
-            |permit: Option<Result<Permit, Refused>>| Ok(permit.ok_or(Refused::NoRecord)??.root());
+        let permitted = |permit: Option<Result<Permit, SignRefusal>>| {
+            Ok(permit.ok_or(SignRefusal::NoRecord)??.signing_root())
+        };
         let job = |&Request { signer, ref message }: &Request| {
             let root = match message {
                 Message::Attestation(_) => permitted(attestations.next()),
                 Message::Block(_) => permitted(blocks.next()),
-                Message::Sync(..) | Message::Object(..) => Ok(message.signing_root(self.chain())),
+                Message::Sync(..) | Message::Object(..) => Ok(message.signing_root(self.chain_rules())),
             };
             SigningJob {
                 signer,

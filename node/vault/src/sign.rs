@@ -6,14 +6,14 @@ use std::sync::Arc;
 use crypto::bls::{self, FastArithmetic, SecretKey};
 use types::{Root, SignatureBytes};
 
-use crate::error::Refused;
-use crate::permit::Signer;
+use crate::error::SignRefusal;
+use crate::permit::SignerId;
 
 /// A key share's partial BLS signature, with the signer and the signing root.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Signed {
+pub struct ShareSignature {
     /// The validator and its share.
-    pub signer: Signer,
+    pub signer: SignerId,
     /// The signing root.
     pub root: Root,
     /// The share's BLS signature.
@@ -23,14 +23,17 @@ pub struct Signed {
 /// One signature to make: the signing root, and either the share's secret key or the reason why it may not
 /// sign.
 pub(crate) struct SigningJob {
-    pub signer: Signer,
+    pub signer: SignerId,
     pub root: Root,
-    pub secret: Result<Arc<SecretKey>, Refused>,
+    pub secret: Result<Arc<SecretKey>, SignRefusal>,
 }
 
 /// Makes the BLS signature for each job, in order, or returns the reason why its key share may not sign. Jobs
 /// with the same signing root are signed in one batch.
-pub(crate) fn sign_jobs(jobs: &[SigningJob], fast: Option<FastArithmetic>) -> Vec<Result<Signed, Refused>> {
+pub(crate) fn sign_jobs(
+    jobs: &[SigningJob],
+    fast: Option<FastArithmetic>,
+) -> Vec<Result<ShareSignature, SignRefusal>> {
     let mut by_root: BTreeMap<Root, Vec<(usize, &SecretKey)>> = BTreeMap::new();
     for (index, job) in jobs.iter().enumerate() {
         if let Ok(secret) = &job.secret {
@@ -52,8 +55,8 @@ pub(crate) fn sign_jobs(jobs: &[SigningJob], fast: Option<FastArithmetic>) -> Ve
     let answer = |(index, job): (usize, &SigningJob)| {
         let SigningJob { signer, root, secret } = job;
         secret.as_ref().map_err(|refused| *refused)?;
-        let signature = made.get(&index).copied().ok_or(Refused::NotArmed)?;
-        Ok(Signed { signer: *signer, root: *root, signature })
+        let signature = made.get(&index).copied().ok_or(SignRefusal::NotArmed)?;
+        Ok(ShareSignature { signer: *signer, root: *root, signature })
     };
     jobs.iter().enumerate().map(answer).collect()
 }

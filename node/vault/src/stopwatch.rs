@@ -28,7 +28,7 @@ pub trait SigningIoTimer: Send + Sync {
 
 impl Vault {
     /// Sets the stopwatch that measures how long signing waits for the disk, etcd and the remote signer.
-    pub fn set_stopwatch(&self, stopwatch: Arc<dyn SigningIoTimer>) {
+    pub fn set_io_timer(&self, stopwatch: Arc<dyn SigningIoTimer>) {
         *self.stopwatch.write().unwrap_or_else(PoisonError::into_inner) = Some(stopwatch);
     }
 

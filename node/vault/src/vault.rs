@@ -12,19 +12,19 @@ use types::rules::ChainRules;
 use types::{CommitteeId, PublicKeyBytes, Root, RunnerRole, Slot};
 
 use crate::brake::SlashingPauses;
-use crate::error::{HistoryError, Refused};
-use crate::group::{Fence, SharedRow};
+use crate::error::{HistoryError, SignRefusal};
+use crate::group::{FencedWriter, ReplicatedRow};
 use crate::history::{
-    self, AttestationRecord, ChainClock, Tables, Watermarks, WatermarksRow, consensus_key, decode_last_slot,
-    read_rows, stored_slot,
+    self, AttestationRecord, ChainClock, SlashingDbTxn, Watermarks, WatermarksRow, consensus_key,
+    decode_last_slot, read_rows, stored_slot,
 };
 use crate::keys::KeyRing;
 use crate::object::{NonSlashable, NonSlashableRequest};
-use crate::permit::{AttestationRequest, BlockRequest, Permit, Signer};
-use crate::remote::Remote;
-use crate::request::{Message, Request, SigningRoots};
+use crate::permit::{AttestationRequest, BlockRequest, Permit, SignerId};
+use crate::remote::RemoteSigning;
+use crate::request::{Message, Request, SigningRootCache};
 use crate::rules::{RuleViolation, Safe};
-use crate::sign::{self, Signed, SigningJob};
+use crate::sign::{self, ShareSignature, SigningJob};
 use crate::stopwatch::{SigningIo, SigningIoTimer};
 
 /// Number of shares at which it becomes faster to scan the whole watermarks table than to read each share's
@@ -62,8 +62,8 @@ pub struct Vault {
     pub(crate) keys: Arc<KeyRing>,
     pub(crate) brakes: SlashingPauses,
     pub(crate) chain: Arc<ChainRules>,
-    pub(crate) fence: Option<Arc<dyn Fence>>,
-    pub(crate) remote: Option<Arc<dyn Remote>>,
+    pub(crate) fence: Option<Arc<dyn FencedWriter>>,
+    pub(crate) remote: Option<Arc<dyn RemoteSigning>>,
     pub(crate) fast: Option<FastArithmetic>,
     pub(crate) stopwatch: RwLock<Option<Arc<dyn SigningIoTimer>>>,
 }
@@ -76,7 +76,7 @@ impl Vault {
     /// [`HistoryError::OtherChain`] if the database belongs to another beacon chain,
     /// [`HistoryError::InGroup`] if it belongs to a standby group, or a database failure.
     pub fn open(history: HistoryDb, chain: Arc<ChainRules>) -> Result<Self, HistoryError> {
-        Self::open_fenced(history, chain, None)
+        Self::open_replicated(history, chain, None)
     }
 
     /// Opens the vault like [`Vault::open`], optionally "fenced" for a group of active and standby nodes.
@@ -85,18 +85,18 @@ impl Vault {
     ///
     /// # Errors
     /// As [`Vault::open`].
-    pub fn open_fenced(
+    pub fn open_replicated(
         history: HistoryDb,
         chain: Arc<ChainRules>,
-        fence: Option<Arc<dyn Fence>>,
+        fence: Option<Arc<dyn FencedWriter>>,
     ) -> Result<Self, HistoryError> {
         let root = chain.beacon.genesis.genesis_validators_root;
-        Tables::transact(&history, |tables| {
+        SlashingDbTxn::transact(&history, |tables| {
             tables.store_or_check_genesis(root)?;
-            if fence.is_none() && tables.merged_position()?.is_some() {
+            if fence.is_none() && tables.replication_position()?.is_some() {
                 return Err(HistoryError::InGroup);
             }
-            tables.set_clock(ChainClock::from_rules(&chain))
+            tables.set_chain_clock(ChainClock::from_rules(&chain))
         })?;
         Ok(Self {
             brakes: SlashingPauses::load(&history)?,
@@ -125,21 +125,24 @@ impl Vault {
         &self,
         now: Slot,
         requests: &[AttestationRequest],
-    ) -> Vec<Result<Permit, Refused>> {
-        let mut roots = SigningRoots::new(&self.chain);
+    ) -> Vec<Result<Permit, SignRefusal>> {
+        let mut roots = SigningRootCache::new(&self.chain);
         let checked = requests.iter().map(|request| {
             let data = &request.data;
             self.keys.check_can_sign(&request.signer)?;
             if data.slot > now {
-                return Err(Refused::Future { slot: data.slot, now });
+                return Err(SignRefusal::Future { slot: data.slot, now });
             }
             if data.target.epoch != self.chain.network.epoch_of(data.slot) {
-                return Err(Refused::TargetNotOfSlot { target: data.target.epoch, slot: data.slot });
+                return Err(SignRefusal::TargetNotOfSlot { target: data.target.epoch, slot: data.slot });
             }
             let (source, target) = (data.source.epoch, data.target.epoch);
             self.keys.floors.check_min_source(&request.signer.share, source)?;
-            let root = roots.of(&Message::Attestation(*data));
-            Ok(Prechecked { signer: request.signer, message: AttestationRecord { source, target, root } })
+            let root = roots.root_for(&Message::Attestation(*data));
+            Ok(PrecheckedRequest {
+                signer: request.signer,
+                message: AttestationRecord { source, target, root },
+            })
         });
         let checked: Vec<_> = checked.collect();
         let record = || {
@@ -151,19 +154,19 @@ impl Vault {
         let typed = requests
             .iter()
             .map(|one| Request { signer: one.signer, message: Message::Attestation(one.data) });
-        self.permit_and_sign_remotely(typed, checked.iter().all(Result::is_ok), record)
+        self.check_and_sign_remotely(typed, checked.iter().all(Result::is_ok), record)
     }
 
     /// Checks blocks against the slashing rules, records the safe ones, and returns an approval to sign
     /// (permit) or a refusal for each. Works like [`Vault::permit_attestations`].
-    pub fn permit_blocks(&self, now: Slot, requests: &[BlockRequest]) -> Vec<Result<Permit, Refused>> {
+    pub fn permit_blocks(&self, now: Slot, requests: &[BlockRequest]) -> Vec<Result<Permit, SignRefusal>> {
         let checked = requests.iter().map(|request| {
             self.keys.check_can_sign(&request.signer)?;
             let slot = request.header.slot;
             if slot > now {
-                return Err(Refused::Future { slot, now });
+                return Err(SignRefusal::Future { slot, now });
             }
-            Ok(Prechecked { signer: request.signer, message: request.header })
+            Ok(PrecheckedRequest { signer: request.signer, message: request.header })
         });
         let checked: Vec<_> = checked.collect();
         let record = || {
@@ -176,22 +179,22 @@ impl Vault {
         };
         let typed =
             requests.iter().map(|one| Request { signer: one.signer, message: Message::Block(one.header) });
-        self.permit_and_sign_remotely(typed, checked.iter().all(Result::is_ok), record)
+        self.check_and_sign_remotely(typed, checked.iter().all(Result::is_ok), record)
     }
 
     /// Signs the attestations and blocks that slashing protection has approved, consuming their permits. The
     /// results are in the same order. A share does not sign if it has since been unloaded, or disabled by a
     /// database failure.
-    pub fn sign_many(&self, permits: Vec<Permit>) -> Vec<Result<Signed, Refused>> {
+    pub fn sign_permitted(&self, permits: Vec<Permit>) -> Vec<Result<ShareSignature, SignRefusal>> {
         if self.remote.is_some() {
             let signed = |permit: Permit| {
                 self.keys.check_can_sign(&permit.signer())?;
-                let signature = permit.remote_signature().ok_or(Refused::NotArmed)?;
-                Ok(Signed { signer: permit.signer(), root: permit.root(), signature })
+                let signature = permit.remote_signature().ok_or(SignRefusal::NotArmed)?;
+                Ok(ShareSignature { signer: permit.signer(), root: permit.signing_root(), signature })
             };
             return permits.into_iter().map(signed).collect();
         }
-        let job = |permit: Permit| self.job(permit.signer(), permit.root());
+        let job = |permit: Permit| self.signing_job(permit.signer(), permit.signing_root());
         sign::sign_jobs(&permits.into_iter().map(job).collect::<Vec<_>>(), self.fast)
     }
 
@@ -202,22 +205,25 @@ impl Vault {
         &self,
         slot: Slot,
         beacon_block_root: Root,
-        signers: &[Signer],
-    ) -> Vec<Result<Signed, Refused>> {
+        signers: &[SignerId],
+    ) -> Vec<Result<ShareSignature, SignRefusal>> {
         let message = Message::Sync(slot, beacon_block_root);
         if let Some(remote) = self.remote.as_deref() {
             let typed = signers.iter().map(|&signer| Request { signer, message: message.clone() });
             return self.sign_remotely(remote, &typed.collect::<Vec<_>>());
         }
         let root = message.signing_root(&self.chain);
-        let jobs: Vec<SigningJob> = signers.iter().map(|signer| self.job(*signer, root)).collect();
+        let jobs: Vec<SigningJob> = signers.iter().map(|signer| self.signing_job(*signer, root)).collect();
         sign::sign_jobs(&jobs, self.fast)
     }
 
     /// Signs non-slashable messages, such as RANDAO reveals and aggregates, in the order
     /// of the requests. Refuses a key share that a failed database write has disabled, and a voluntary exit
     /// that the validator's owner did not request ([`Vault::put_exit`]).
-    pub fn sign_non_slashable(&self, requests: &[NonSlashableRequest]) -> Vec<Result<Signed, Refused>> {
+    pub fn sign_non_slashable(
+        &self,
+        requests: &[NonSlashableRequest],
+    ) -> Vec<Result<ShareSignature, SignRefusal>> {
         if let Some(remote) = self.remote.as_deref() {
             let typed = |one: &NonSlashableRequest| Request {
                 signer: one.signer,
@@ -226,7 +232,8 @@ impl Vault {
             return self.sign_remotely(remote, &requests.iter().map(typed).collect::<Vec<_>>());
         }
         let job = |request: &NonSlashableRequest| {
-            let mut job = self.job(request.signer, request.object.signing_root(request.slot, &self.chain));
+            let mut job =
+                self.signing_job(request.signer, request.object.signing_root(request.slot, &self.chain));
             if let NonSlashable::Exit(exit) = &request.object
                 && job.secret.is_ok()
                 && let Err(refused) = self.check_exit_requested(&request.signer, exit)
@@ -249,7 +256,7 @@ impl Vault {
         committees: &[(CommitteeId, RunnerRole)],
         slot: Slot,
     ) -> Result<Vec<ConsensusStart>, HistoryError> {
-        self.begin_consensus_within(committees, slot, Slot(u64::MAX))
+        self.begin_consensus_bounded(committees, slot, Slot(u64::MAX))
     }
 
     /// Records the start of consensus like [`Vault::begin_consensus`], but only earlier records up to
@@ -258,14 +265,14 @@ impl Vault {
     ///
     /// # Errors
     /// As [`Vault::begin_consensus`].
-    pub fn begin_consensus_within(
+    pub fn begin_consensus_bounded(
         &self,
         committees: &[(CommitteeId, RunnerRole)],
         slot: Slot,
         max_slot: Slot,
     ) -> Result<Vec<ConsensusStart>, HistoryError> {
         let _timing = self.start_timing(SigningIo::History);
-        Tables::transact(&self.history, |tables| {
+        SlashingDbTxn::transact(&self.history, |tables| {
             self.record_consensus_starts(tables, committees, slot, max_slot)
         })
     }
@@ -274,7 +281,7 @@ impl Vault {
     /// transaction, and to the standby group's shared database if there is one.
     pub(crate) fn record_consensus_starts(
         &self,
-        tables: &mut Tables<'_, '_>,
+        tables: &mut SlashingDbTxn<'_, '_>,
         committees: &[(CommitteeId, RunnerRole)],
         slot: Slot,
         max_slot: Slot,
@@ -287,8 +294,9 @@ impl Vault {
         if let Some(fence) = &self.fence {
             let started =
                 committees.iter().zip(&answers).filter(|(_, answer)| **answer == ConsensusStart::Started);
-            let rows = started
-                .map(|((committee, role), _)| SharedRow::from_start(&consensus_key(committee, *role), slot));
+            let rows = started.map(|((committee, role), _)| {
+                ReplicatedRow::from_consensus_start(&consensus_key(committee, *role), slot)
+            });
             let _timing = self.start_timing(SigningIo::Fence);
             tables.replicate(&**fence, rows.collect())?;
         }
@@ -300,15 +308,15 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed.
-    pub fn last_consensus(&self) -> Result<Option<Slot>, HistoryError> {
-        self.last_consensus_within(Slot(u64::MAX))
+    pub fn last_consensus_slot(&self) -> Result<Option<Slot>, HistoryError> {
+        self.last_consensus_slot_up_to(Slot(u64::MAX))
     }
 
     /// Returns the latest slot, up to `max_slot`, for which the start of a consensus instance is recorded.
     ///
     /// # Errors
     /// The database failed.
-    pub fn last_consensus_within(&self, max_slot: Slot) -> Result<Option<Slot>, HistoryError> {
+    pub fn last_consensus_slot_up_to(&self, max_slot: Slot) -> Result<Option<Slot>, HistoryError> {
         let slots = read_rows(&self.history, HistoryTable::Started, &[], |_, value| decode_last_slot(value))?;
         Ok(slots.into_iter().filter(|slot| *slot <= max_slot).max())
     }
@@ -317,7 +325,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed.
-    pub fn last_consensus_of(
+    pub fn last_consensus_slot_of(
         &self,
         committee: CommitteeId,
         role: RunnerRole,
@@ -355,14 +363,14 @@ impl Vault {
     /// Returns the key shares that have stopped signing because a database write for them has failed. They
     /// sign again once [`Vault::recover`] succeeds.
     #[must_use]
-    pub fn stopped(&self) -> Vec<PublicKeyBytes> {
+    pub fn disabled_shares(&self) -> Vec<PublicKeyBytes> {
         self.keys.disabled_shares()
     }
 
     /// Returns the number of loaded key shares that are ready to sign.
     #[must_use]
-    pub fn ready(&self) -> usize {
-        self.keys.ready_count()
+    pub fn ready_share_count(&self) -> usize {
+        self.keys.ready_share_count()
     }
 
     /// Returns the version of the slashing protection database ("history"): its file identifier and last
@@ -374,7 +382,7 @@ impl Vault {
 
     /// Returns the slashing protection database (the signing "history"), for exports while the node runs.
     #[must_use]
-    pub fn history(&self) -> &HistoryDb {
+    pub fn slashing_db(&self) -> &HistoryDb {
         &self.history
     }
 
@@ -382,35 +390,37 @@ impl Vault {
     /// checked and recorded in one transaction, and the permits are created only after it is committed.
     fn grant_permits<W>(
         &self,
-        checked: &[Result<Prechecked<W>, Refused>],
+        checked: &[Result<PrecheckedRequest<W>, SignRefusal>],
         check: impl Fn(
-            &mut Tables<'_, '_>,
-            &Prechecked<W>,
+            &mut SlashingDbTxn<'_, '_>,
+            &PrecheckedRequest<W>,
         ) -> Result<(Option<Result<Safe, RuleViolation>>, Root), HistoryError>,
-    ) -> Vec<Result<Permit, Refused>> {
+    ) -> Vec<Result<Permit, SignRefusal>> {
         // Skip the transaction if there are no requests: even an empty one would wait for any write in
         // progress.
         if checked.is_empty() {
             return Vec::new();
         }
         let _timing = self.start_timing(SigningIo::History);
-        let recorded = Tables::transact(&self.history, |tables| {
-            let mut decide = |asked: &Result<Prechecked<W>, Refused>| match asked {
+        let recorded = SlashingDbTxn::transact(&self.history, |tables| {
+            let mut decide = |asked: &Result<PrecheckedRequest<W>, SignRefusal>| match asked {
                 Err(refused) => Ok(Err(*refused)),
                 Ok(asked) => {
                     let (verdict, root) = check(tables, asked)?;
                     Ok(match verdict {
-                        None => Err(Refused::NoRecord),
+                        None => Err(SignRefusal::NoRecord),
                         Some(Ok(Safe::New | Safe::SameData)) => Ok((asked.signer, root)),
-                        Some(Err(violation)) => Err(Refused::Slashable(violation)),
+                        Some(Err(violation)) => Err(SignRefusal::Slashable(violation)),
                     })
                 }
             };
             let answers = checked.iter().map(&mut decide).collect::<Result<Vec<_>, HistoryError>>()?;
             if let Some(fence) = &self.fence {
                 let mut rows = Vec::new();
-                for (Signer { share, .. }, _) in answers.iter().flatten() {
-                    rows.extend(tables.watermarks(share)?.map(|row| SharedRow::from_watermarks(share, &row)));
+                for (SignerId { share, .. }, _) in answers.iter().flatten() {
+                    rows.extend(
+                        tables.watermarks(share)?.map(|row| ReplicatedRow::from_watermarks(share, &row)),
+                    );
                 }
                 let _timing = self.start_timing(SigningIo::Fence);
                 tables.replicate(&**fence, rows)?;
@@ -425,7 +435,7 @@ impl Vault {
             }
             // The standby group's etcd did not confirm the write, so this node may no longer be the active
             // one. The local database is intact, so refuse the requests without disabling the key shares.
-            Err(HistoryError::Fenced) => refuse_all(checked, Refused::Fenced),
+            Err(HistoryError::Fenced) => refuse_all(checked, SignRefusal::Fenced),
             Err(error) => self.disable_shares_and_refuse(checked, &error),
         }
     }
@@ -434,30 +444,33 @@ impl Vault {
     /// request.
     fn disable_shares_and_refuse<W>(
         &self,
-        checked: &[Result<Prechecked<W>, Refused>],
+        checked: &[Result<PrecheckedRequest<W>, SignRefusal>],
         error: &HistoryError,
-    ) -> Vec<Result<Permit, Refused>> {
+    ) -> Vec<Result<Permit, SignRefusal>> {
         let shares = checked.iter().flatten().map(|asked| asked.signer.share);
         self.keys.disable_shares(shares.clone());
         tracing::error!(%error, shares = shares.count(), "slashing protection database failure: these shares cannot sign until it is writable again");
-        refuse_all(checked, Refused::Stopped)
+        refuse_all(checked, SignRefusal::Stopped)
     }
 
     /// Builds a signing job for `root`. It holds the key share's secret key, or the reason why the share may
     /// not sign.
-    fn job(&self, signer: Signer, root: Root) -> SigningJob {
+    fn signing_job(&self, signer: SignerId, root: Root) -> SigningJob {
         SigningJob { signer, root, secret: self.keys.secret_key(&signer) }
     }
 }
 
 /// Refuses every signing request with the reason `why`. A request that was already refused before the
 /// database check (for a future slot, for example) keeps its own reason.
-fn refuse_all<W>(checked: &[Result<Prechecked<W>, Refused>], why: Refused) -> Vec<Result<Permit, Refused>> {
+fn refuse_all<W>(
+    checked: &[Result<PrecheckedRequest<W>, SignRefusal>],
+    why: SignRefusal,
+) -> Vec<Result<Permit, SignRefusal>> {
     checked.iter().map(|asked| Err(*asked.as_ref().err().unwrap_or(&why))).collect()
 }
 
 /// A signing request that has passed the checks that need no database access.
-struct Prechecked<W> {
-    signer: Signer,
+struct PrecheckedRequest<W> {
+    signer: SignerId,
     message: W,
 }

@@ -159,7 +159,7 @@ async fn open_or_create(folder: &Path, config: Option<Loaded>, out: Output) -> a
     let db = HistoryDb::open(folder)
         .inspect(|db| note_migration(db.was_migrated(), DatabaseFile::History, folder, out))
         .map_err(|error| not_usable(error, folder))?;
-    if interchange::chain(&db)?.is_some() {
+    if interchange::stored_genesis_root(&db)?.is_some() {
         return Ok(db);
     }
     out.note(format_args!("creating a new slashing protection database in {}", folder.display()));
@@ -181,9 +181,9 @@ async fn open_or_create(folder: &Path, config: Option<Loaded>, out: Output) -> a
 
 fn show(args: &ShowArgs, out: Output) -> anyhow::Result<()> {
     let db = open(&args.node.folder()?, out)?;
-    let accounts = interchange::show(&db)?;
+    let accounts = interchange::share_reports(&db)?;
     let shown = Shown {
-        genesis_validators_root: interchange::chain(&db)?.map(|root| root.to_string()),
+        genesis_validators_root: interchange::stored_genesis_root(&db)?.map(|root| root.to_string()),
         slashable_pairs: accounts.iter().map(|account| account.slashable_pairs).sum(),
         shares: accounts.iter().map(ShownShare::of).collect(),
     };
@@ -209,10 +209,10 @@ async fn import(args: &ImportArgs, out: Output) -> anyhow::Result<()> {
         )));
     }
     let db = open_or_create(&folder, config, out).await?;
-    let accounts = interchange::show(&db)?;
+    let accounts = interchange::share_reports(&db)?;
     let unused_history = accounts.iter().all(|account| account.validator.is_none());
     let other_keys = OtherKeys::of(&document, &accounts);
-    let shares = interchange::import_and_bind(&db, &document, now).with_context(|| {
+    let shares = interchange::import_and_set_genesis(&db, &document, now).with_context(|| {
         let nothing = format!("nothing was imported from {}", args.file.display());
         match other_keys.whole_validators {
             0 => nothing,

@@ -143,7 +143,8 @@ impl Account {
         let is_missing = self.missing.iter().any(|missing| Some(missing.operator) == record.own_operator);
         // Any other reason of this node's own has its cause in its name.
         let is_open = reason(record).is_some_and(|reason| {
-            !reason.is_own() || (reason == FailureReason::NoAttestationData && record.beacon_answer.is_none())
+            !reason.is_own_fault()
+                || (reason == FailureReason::NoAttestationData && record.beacon_answer.is_none())
         });
         record.waits.longest(|wait| is_missing && is_open && wait.delay() > SLOW)
     }

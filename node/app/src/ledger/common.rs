@@ -32,7 +32,7 @@ pub(super) fn in_common(records: &[DutyRecord]) -> Vec<String> {
             add(slow.entry(wait.party).or_default());
         }
         // Whoever was absent from a duty that failed here has not caused that.
-        if !account.missing.is_empty() && !reason(record).is_some_and(duty::FailureReason::is_own) {
+        if !account.missing.is_empty() && !reason(record).is_some_and(duty::FailureReason::is_own_fault) {
             if record.is_alone() {
                 add(&mut alone);
             } else {

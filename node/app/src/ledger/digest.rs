@@ -130,12 +130,12 @@ impl Digest {
         let (submitted, failed, running) =
             (count(Outcome::Submitted), count(Outcome::Failed), count(Outcome::Running));
         let reasons = tally(records.iter().filter_map(|record| record.reason.as_deref()), |name| {
-            FailureReason::from_name(name).map(FailureReason::meaning)
+            FailureReason::from_name(name).map(FailureReason::description)
         });
         let common = in_common(&records);
         let warnings =
             tally(records.iter().flat_map(|record| &record.warnings).map(String::as_str), |name| {
-                Warning::from_name(name).map(Warning::meaning)
+                Warning::from_name(name).map(Warning::description)
             });
         let (not_selected, included) =
             (count(Outcome::NotSelected), records.iter().filter(|record| record.included.is_some()).count());

@@ -30,7 +30,7 @@ and the CPU, as this node measured them. Where none explains why the node was la
     );
     // Writing to a string does not fail.
     for phase in DutyPhase::ALL {
-        let _ = writeln!(page, "| `{}` | {} |", phase.name(), phase.meaning());
+        let _ = writeln!(page, "| `{}` | {} |", phase.name(), phase.description());
     }
     page += "
 ## Reasons
@@ -42,7 +42,7 @@ and the CPU, as this node measured them. Where none explains why the node was la
     reasons.sort_by_key(|reason| reason.phase());
     for reason in reasons {
         let (name, phase) = (reason.name(), reason.phase().name());
-        let _ = writeln!(page, "| `{name}` | {phase} | {} | {} |", reason.meaning(), reason.advice());
+        let _ = writeln!(page, "| `{name}` | {phase} | {} | {} |", reason.description(), reason.advice());
     }
     page += "
 ## Warnings
@@ -55,7 +55,7 @@ from `under_observation` on are about this node, and can accompany any outcome.
 |---|---|---|
 ";
     for warning in Warning::ALL {
-        let _ = writeln!(page, "| `{}` | {} | {} |", warning.name(), warning.meaning(), warning.advice());
+        let _ = writeln!(page, "| `{}` | {} | {} |", warning.name(), warning.description(), warning.advice());
     }
     page
 }

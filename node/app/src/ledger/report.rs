@@ -45,7 +45,7 @@ impl ExplainedDuty {
         let reason = reason(&record);
         Self {
             account: Account::of(&record),
-            meaning: reason.map(FailureReason::meaning),
+            meaning: reason.map(FailureReason::description),
             advice: reason.map(FailureReason::advice),
             record,
         }
@@ -189,7 +189,7 @@ fn ending(record: &DutyRecord) -> String {
             let phase = record.room.as_deref().unwrap_or_default();
             let phase = DutyPhase::ALL.into_iter().find(|known| known.name() == phase);
             match phase {
-                Some(phase) => format!("FAILED, {reason}, where {}", phase.meaning()),
+                Some(phase) => format!("FAILED, {reason}, where {}", phase.description()),
                 None => format!("FAILED, {reason}"),
             }
         }
@@ -215,7 +215,7 @@ fn chain(f: &mut fmt::Formatter<'_>, record: &DutyRecord) -> fmt::Result {
     }
     if record.outcome == Outcome::Submitted
         && record.included.is_none()
-        && !record.warnings.iter().filter_map(|name| Warning::from_name(name)).any(Warning::is_of_chain)
+        && !record.warnings.iter().filter_map(|name| Warning::from_name(name)).any(Warning::is_found_on_chain)
         && shows_in_blocks(record.role)
     {
         writeln!(
@@ -224,7 +224,7 @@ fn chain(f: &mut fmt::Formatter<'_>, record: &DutyRecord) -> fmt::Result {
         )?;
     }
     for warning in record.warnings.iter().filter_map(|name| Warning::from_name(name)) {
-        writeln!(f, "  {warning}: {} {}", warning.meaning(), warning.advice())?;
+        writeln!(f, "  {warning}: {} {}", warning.description(), warning.advice())?;
     }
     Ok(())
 }

@@ -9,7 +9,7 @@ use store::{HistoryDb, HistoryTable, StoreError};
 use test_support::rules::{chain_rules, mainnet};
 use types::beacon::AttestationData;
 use types::{ChainRules, Checkpoint, CommitteeIndex, Epoch, PublicKeyBytes, Root, Slot};
-use vault::{ArmReason, AttestationRequest, Floor, SecretShare, Vault};
+use vault::{AttestationRequest, LoadReason, SecretShare, Vault, WatermarkFloor};
 
 use crate::support::Place;
 
@@ -25,7 +25,13 @@ pub fn signed(folder: &Path, root: u8, targets: &[u64]) -> PublicKeyBytes {
     let share =
         SecretShare { validator: PublicKeyBytes([9; 48]), share: secret.public_key().to_bytes(), secret };
     let (signer, key) = (share.signer(), share.share);
-    vault.arm(vec![share], Floor::now(Epoch(10), Slot(320), Some(Epoch(9))), ArmReason::Anew).unwrap();
+    vault
+        .load_shares(
+            vec![share],
+            WatermarkFloor::at_current_slot(Epoch(10), Slot(320), Some(Epoch(9))),
+            LoadReason::Anew,
+        )
+        .unwrap();
     for target in targets {
         let point = |epoch| Checkpoint { epoch, root: Root::repeat_byte(5) };
         let data = AttestationData {

@@ -38,7 +38,13 @@ fn a_machine_of_a_group_does_not_start_alone_and_leaves_without_etcd_only_by_for
     let place = place(&node::start());
     std::fs::create_dir(place.path("data")).unwrap();
     let history = || HistoryDb::open(&place.path("data")).unwrap();
-    group::merge(&history(), types::Root::ZERO, Position { group: 1, term: 1, sequence: 1 }, &[]).unwrap();
+    group::merge_replicated_rows(
+        &history(),
+        types::Root::ZERO,
+        Position { group: 1, term: 1, sequence: 1 },
+        &[],
+    )
+    .unwrap();
     let ended = place.run(&["run", "--config", "capstan.toml"]);
     assert!(ended.code == 3 && ended.stderr.contains("belongs to a standby group"), "{}", ended.stderr);
 
@@ -50,10 +56,13 @@ fn a_machine_of_a_group_does_not_start_alone_and_leaves_without_etcd_only_by_for
     );
     assert_eq!(finding(&check(&place, &[]).1, "standby group")["ok"], false);
     assert_eq!(place.run(&["standby", "dissolve", "--config", "capstan.toml"]).code, 1);
-    assert!(group::position(&history()).unwrap().is_some());
+    assert!(group::replication_position(&history()).unwrap().is_some());
     assert_eq!(
         place.json(&["standby", "dissolve", "--force", "--config", "capstan.toml"])["removed_from_etcd"],
         false
     );
-    assert!(group::position(&history()).unwrap().is_none() && group::may_be_incomplete(&history()).unwrap());
+    assert!(
+        group::replication_position(&history()).unwrap().is_none()
+            && group::may_lack_history(&history()).unwrap()
+    );
 }

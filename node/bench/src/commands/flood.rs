@@ -26,7 +26,7 @@ use bench::measure::Figure;
 use bench::steal::steal_ticks;
 use bench::verdict::Verdict;
 use network::EVENT_QUEUE;
-use operator::{CryptoPool, MessageHandler, ReachedBound, ValidationQueues, validate_signed};
+use operator::{CryptoPool, ExceededLimit, MessageHandler, ValidationQueues, validate_gossip};
 use tokio::sync::{Notify, mpsc};
 use types::{CommitteeId, MessageId, Slot, SubnetId};
 use validation::{Context, Inbound, PeerKey, Refusal, SeenState, Topic};
@@ -249,7 +249,7 @@ impl Flood {
         drop(sender);
         while let Some(delivery) = events.recv().await {
             let (peer, data) = (Arc::clone(&delivery.peer), Arc::clone(&delivery.data));
-            gate.admit(&peer, &data, delivery);
+            gate.enqueue(&peer, &data, delivery);
         }
         for source in sources {
             source.join().map_err(|_| anyhow::anyhow!("a source of messages failed"))?;
@@ -347,7 +347,7 @@ impl MessageHandler for Judge {
             received_at_millis: delivery.received_at_millis,
         };
         let accepted =
-            validate_signed(&context, &self.seen, &*self.loaded, &inbound, delivery.slot).map(drop);
+            validate_gossip(&context, &self.seen, &*self.loaded, &inbound, delivery.slot).map(drop);
         if accepted.is_ok() {
             let latency = delivery.due.elapsed().as_secs_f64() * 1e6;
             let latencies = if delivery.is_duty { &self.tally.latencies } else { &self.tally.relayed };
@@ -356,10 +356,10 @@ impl MessageHandler for Judge {
         self.tally.note(accepted.err().map_or("accepted", Refusal::name));
     }
 
-    fn dropped(&self, _: Delivery, bound: ReachedBound) {
+    fn dropped(&self, _: Delivery, bound: ExceededLimit) {
         self.tally.note(match bound {
-            ReachedBound::Peer => "dropped: the peer's share is full",
-            ReachedBound::All => "dropped: the intake is full",
+            ExceededLimit::Peer => "dropped: the peer's share is full",
+            ExceededLimit::All => "dropped: the intake is full",
         });
     }
 }

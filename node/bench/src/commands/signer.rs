@@ -30,15 +30,15 @@ use types::{
     QbftMessage, QbftMessageType, Root, Round, RunnerRole, Slot, SsvMessage, ValidatorIndex,
 };
 use vault::{
-    ArmReason, AttestationRequest, EncryptedShare, Floor, MAX_SERVED_SHARES, SecretShare, Signer,
-    SignerVault, Vault,
+    AttestationRequest, EncryptedShare, LoadReason, MAX_SERVED_SHARES, SecretShare, SignerId, SignerVault,
+    Vault, WatermarkFloor,
 };
 
 /// Validators of the committee, and their votes in one slot.
 const SIZES: [(u32, u8); 3] = [(100, 3), (1_000, 31), (3_000, 93)];
 const ROUNDS: u64 = 200;
 /// The shares were armed long ago, so that each round can have an epoch of its own.
-const FLOOR: Floor = Floor::known(Epoch(0), Epoch(0), Slot(0));
+const FLOOR: WatermarkFloor = WatermarkFloor::new_final(Epoch(0), Epoch(0), Slot(0));
 
 const SIGNER: Tls<'_> = Tls {
     authorities: include_str!("../../../signer/certificates/ca.pem"),
@@ -60,7 +60,7 @@ struct Node {
 struct Committee {
     chain: Arc<ChainRules>,
     key: Arc<OperatorPrivateKey>,
-    signers: Vec<Signer>,
+    signers: Vec<SignerId>,
 }
 
 fn share(number: u8) -> Result<SecretShare> {
@@ -80,7 +80,7 @@ impl Committee {
 
     fn local(&self, folder: &Path) -> Result<Node> {
         let vault = self.vault(folder)?;
-        vault.arm(self.shares()?, FLOOR, ArmReason::Anew)?;
+        vault.load_shares(self.shares()?, FLOOR, LoadReason::Anew)?;
         Ok(Node { vault, key: Arc::clone(&self.key).into(), _signer: None })
     }
 
@@ -106,7 +106,7 @@ impl Committee {
         let target =
             Target { endpoint, operator: operator.clone(), network, timeout: Duration::from_secs(10) };
         let client = Arc::new(Client::new(target, Arc::clone(&self.chain)));
-        let vault = self.vault(&folder.join("node"))?.with_remote(Some(Arc::clone(&client) as _));
+        let vault = self.vault(&folder.join("node"))?.with_remote_signer(Some(Arc::clone(&client) as _));
         let encrypted = |share: &SecretShare| {
             Ok((
                 EncryptedShare {
@@ -116,7 +116,10 @@ impl Committee {
                 FLOOR,
             ))
         };
-        vault.arm_encrypted(self.shares()?.iter().map(encrypted).collect::<Result<_>>()?, ArmReason::Anew)?;
+        vault.load_encrypted_shares(
+            self.shares()?.iter().map(encrypted).collect::<Result<_>>()?,
+            LoadReason::Anew,
+        )?;
         while client.maintain() {}
         Ok(Node { vault, key: OperatorKey::Remote(client), _signer: Some(stop.drop_guard()) })
     }
@@ -156,8 +159,8 @@ impl Committee {
         }
         let permits = node.vault.permit_attestations(slot, &votes).into_iter().collect::<Result<_, _>>()?;
         let mut messages = List::empty();
-        for (index, signed) in (0..).zip(node.vault.sign_many(permits)) {
-            let vault::Signed { root, signature, .. } = signed?;
+        for (index, signed) in (0..).zip(node.vault.sign_permitted(permits)) {
+            let vault::ShareSignature { root, signature, .. } = signed?;
             messages.push(PartialSignatureMessage {
                 partial_signature: signature,
                 signing_root: root,

@@ -20,7 +20,7 @@ use bench::measure::{Comparison, compare};
 use bench::memory::resident_kib;
 use bench::verdict::Verdict;
 use crypto::rsa::OperatorPublicKey;
-use operator::validate_signed;
+use operator::validate_gossip;
 use types::{Decode, SignedSsvMessage, Slot};
 use validation::{Context, PeerKey, SeenState};
 
@@ -140,7 +140,7 @@ impl Load<'_> {
             let forwarder = PeerKey::new(self.gossip.forwarder(message.committee, number)?);
             let inbound =
                 self.gossip.inbound((message.committee, message.slot), &message.data, &forwarder)?;
-            let accepted = validate_signed(&context, seen, self.loaded, &inbound, message.slot);
+            let accepted = validate_gossip(&context, seen, self.loaded, &inbound, message.slot);
             accepted
                 .map(drop)
                 .with_context(|| format!("a message of the mix is refused: {:?}", message.kind))?;

@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use crypto::rsa::OperatorPublicKey;
-use operator::SignerKeys;
+use operator::OperatorKeyLookup;
 use qbft::CommitteeKeys;
 use types::{CommitteeId, Epoch, MessageId, OperatorId, PublicKeyBytes, Slot, ValidatorIndex};
 use validation::{
@@ -122,7 +122,7 @@ impl DutyView for Loaded {
     }
 }
 
-impl SignerKeys for Loaded {
+impl OperatorKeyLookup for Loaded {
     fn keys_of(&self, committee: CommitteeId, signers: &[OperatorId]) -> Result<Arc<CommitteeKeys>, Refusal> {
         let committee = self.committees.get(&committee).ok_or(Refusal::NonExistentCommittee)?;
         if signers.iter().any(|signer| !self.operators.contains_key(signer)) {

@@ -6,7 +6,9 @@ use std::sync::Arc;
 
 use anyhow::{Result, bail, ensure};
 use crypto::rsa::OperatorPublicKey;
-use qbft::{Committee, CommitteeKeys, Config, Instance, ProcessingMessage, RoundRobin, State, Unsigned};
+use qbft::{
+    Committee, CommitteeKeys, Config, Instance, ProcessingMessage, RoundRobin, State, UnsignedMessage,
+};
 use serde::Deserialize;
 use types::{ByteList, MessageId, OperatorId, Root, Round, Slot, Thresholds};
 
@@ -40,7 +42,7 @@ pub(super) fn run(vector: &Vector<'_>) -> Result<()> {
     Ok(())
 }
 
-fn create(test: &Test, key: &OperatorPublicKey) -> Result<Unsigned> {
+fn create(test: &Test, key: &OperatorPublicKey) -> Result<UnsignedMessage> {
     let decode = |messages: &[SignedJson]| -> Result<Vec<ProcessingMessage>> {
         messages.iter().map(|message| Ok(ProcessingMessage::new(message.require()?)?)).collect()
     };

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use anyhow::Result;
-use qbft::{Config, Container, Instance, ProcessingMessage, State, ValueCheck};
+use qbft::{Config, Instance, MessageContainer, ProcessingMessage, State, ValueCheck};
 use serde::{Deserialize, Serialize};
 use types::{ByteList, CommitteeMember, MessageId, Round, Slot};
 
@@ -22,7 +22,7 @@ struct ProcessingJson {
 
 impl From<&ProcessingMessage> for ProcessingJson {
     fn from(message: &ProcessingMessage) -> Self {
-        Self { signed_message: message.signed().into(), qbft_message: message.qbft().into() }
+        Self { signed_message: message.signed().into(), qbft_message: message.qbft_message().into() }
     }
 }
 
@@ -47,8 +47,8 @@ struct ContainerIn {
 }
 
 impl ContainerIn {
-    fn decode(&self) -> Result<Container> {
-        let mut container = Container::default();
+    fn decode(&self) -> Result<MessageContainer> {
+        let mut container = MessageContainer::default();
         for message in self.msgs.values().flatten() {
             container.add(message.decode()?.into());
         }
@@ -63,8 +63,8 @@ struct ContainerOut {
     msgs: BTreeMap<String, Vec<ProcessingJson>>,
 }
 
-impl From<&Container> for ContainerOut {
-    fn from(container: &Container) -> Self {
+impl From<&MessageContainer> for ContainerOut {
+    fn from(container: &MessageContainer) -> Self {
         let rounds = container.rounds().map(|(round, messages)| {
             (round.to_string(), messages.iter().map(|message| message.as_ref().into()).collect())
         });

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use anyhow::{Context, Result, ensure};
 use crypto::rsa::OperatorPrivateKey;
 use qbft::{
-    Committee, CommitteeKeys, Config, Effect, LeaderSelector, Refusal, Step, ValueCheck, ValueRefusal,
-    VerifySigner,
+    Committee, CommitteeKeys, Config, Effect, LeaderSelector, Refusal, SignatureVerifier, Step, ValueCheck,
+    ValueRefusal,
 };
 use sha2::{Digest, Sha256};
 use types::{ByteList, CommitteeMember, OperatorId, RefusalCode, Round, SignedSsvMessage, Slot, SsvFork};
@@ -145,9 +145,9 @@ pub fn signatures_verify(keys: &CommitteeKeys, message: &SignedSsvMessage) -> bo
 }
 
 /// Signs a message of the local operator.
-pub fn sign(key: &OperatorPrivateKey, unsigned: qbft::Unsigned) -> Result<SignedSsvMessage> {
+pub fn sign(key: &OperatorPrivateKey, unsigned: qbft::UnsignedMessage) -> Result<SignedSsvMessage> {
     let signature = key.sign(&unsigned.message.signed_bytes())?;
-    let signed = unsigned.signed(LOCAL, ByteList::try_from(&signature[..])?);
+    let signed = unsigned.with_signature(LOCAL, ByteList::try_from(&signature[..])?);
     signed.validate().context("an own message is malformed")?;
     Ok(signed)
 }

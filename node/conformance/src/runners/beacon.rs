@@ -138,10 +138,10 @@ pub(super) fn attestation_index(slot: Slot) -> AttestationIndex {
 pub(super) fn root_to_sign(object: &SigningObject) -> Root {
     match object {
         SigningObject::Attestation(data) => {
-            signing_root(data.tree_hash_root(), Domains::default().of(BeaconDomainType::Attester))
+            signing_root(data.tree_hash_root(), Domains::default().domain_for(BeaconDomainType::Attester))
         }
         SigningObject::SyncMessage(root) => {
-            signing_root(*root, Domains::default().of(BeaconDomainType::SyncCommittee))
+            signing_root(*root, Domains::default().domain_for(BeaconDomainType::SyncCommittee))
         }
     }
 }

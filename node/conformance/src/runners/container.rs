@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result, ensure};
 use crypto::threshold::CoefficientCache;
-use duty::collector::{Collector, SignatureId};
+use duty::collector::{PartialsCollector, SignatureId};
 use duty::{CommitteeKeys, RecombineTask, ValidatorKeys, recombine};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
@@ -32,7 +32,7 @@ struct Test {
 pub(super) fn run(vector: &Vector<'_>) -> Result<()> {
     let test: Test = vector.parse()?;
     let per_signer = PartialSignatureMessages::max_messages(vector.archive.fork);
-    let mut collector = Collector::with_limits(test.quorum, per_signer);
+    let mut collector = PartialsCollector::with_limits(test.quorum, per_signer);
     let mut slot = None;
     for entry in &test.entries {
         let entry = entry.decode()?;

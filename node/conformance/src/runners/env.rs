@@ -7,10 +7,12 @@ use std::sync::Arc;
 use anyhow::Result;
 use crypto::bls::sign;
 use duty::runner::{
-    Candidate, Domains, DutySpec, ProposalForm, RunnerSetup, Selection, SelectionScope, ShareRequest,
-    ShareTask, ValueCheckContext,
+    AggregatorCandidate, AggregatorSelector, Domains, DutySpec, ProposalForm, RunnerSetup, SelectionScope,
+    ShareSignRequest, SignTask, ValueCheckContext,
 };
-use duty::{CommonSetup, Setup, SignRequest, Signed, SigningObject, SigningTask, Withheld};
+use duty::{
+    CommitteeSetup, CommonSetup, SignRequest, SigningObject, SigningResult, SigningTask, WithholdReason,
+};
 use qbft::Committee;
 use types::beacon::{ValidatorRegistration, VoluntaryExit};
 use types::signing::BeaconDomainType;
@@ -33,8 +35,8 @@ pub(super) struct Aggregators {
     pub(super) proofs: Option<BTreeMap<SignatureBytes, bool>>,
 }
 
-impl Selection for Aggregators {
-    fn selects(&self, claim: &Candidate) -> bool {
+impl AggregatorSelector for Aggregators {
+    fn selects(&self, claim: &AggregatorCandidate) -> bool {
         match claim.subject {
             SelectionScope::Committee(index) => self.committees.get(&index.get()).copied().unwrap_or(true),
             SelectionScope::Subcommittee(_) => {
@@ -87,11 +89,11 @@ impl<'a> Env<'a> {
     }
 
     /// What the machine of a committee's votes is told.
-    pub(super) fn committee_setup(&self, slot: Slot) -> Setup {
-        Setup {
+    pub(super) fn committee_setup(&self, slot: Slot) -> CommitteeSetup {
+        CommitteeSetup {
             common: self.common_setup(),
-            attester_domain: Domains::default().of(BeaconDomainType::Attester),
-            sync_domain: Domains::default().of(BeaconDomainType::SyncCommittee),
+            attester_domain: Domains::default().domain_for(BeaconDomainType::Attester),
+            sync_domain: Domains::default().domain_for(BeaconDomainType::SyncCommittee),
             attestation_index: beacon::attestation_index(slot),
         }
     }
@@ -148,20 +150,20 @@ impl<'a> Env<'a> {
     }
 
     /// The vault's answer about votes; it refuses an attestation that it would be slashed for.
-    pub(super) fn sign_votes(&self, request: &SignRequest) -> Result<Vec<Signed>> {
+    pub(super) fn sign_votes(&self, request: &SignRequest) -> Result<Vec<SigningResult>> {
         let refuses = self.slashable.contains(&request.slot);
-        let one = |task: &SigningTask| -> Result<Signed> {
+        let one = |task: &SigningTask| -> Result<SigningResult> {
             let (role, refused) = match task.object {
                 SigningObject::Attestation(_) => (BeaconRole::Attester, refuses),
                 SigningObject::SyncMessage(_) => (BeaconRole::SyncCommittee, false),
             };
             let secret = self.shares.secret(&self.archive.keys, task.validator)?;
             let signature = if refused {
-                Err(Withheld::Refused)
+                Err(WithholdReason::Refused)
             } else {
                 Ok(sign(secret, beacon::root_to_sign(&task.object)))
             };
-            Ok(Signed { validator: task.validator, role, signature })
+            Ok(SigningResult { validator: task.validator, role, signature })
         };
         request.tasks.iter().map(one).collect()
     }
@@ -169,9 +171,9 @@ impl<'a> Env<'a> {
     /// The vault's answer about everything else.
     pub(super) fn sign_objects(
         &self,
-        request: &ShareRequest,
-    ) -> Result<Vec<std::result::Result<SignatureBytes, Withheld>>> {
-        let one = |task: &ShareTask| {
+        request: &ShareSignRequest,
+    ) -> Result<Vec<std::result::Result<SignatureBytes, WithholdReason>>> {
+        let one = |task: &SignTask| {
             let secret = self.shares.secret(&self.archive.keys, task.validator)?;
             Ok(Ok(sign(secret, Domains::default().signing_root(&task.object))))
         };

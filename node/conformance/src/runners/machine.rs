@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use anyhow::{Context, Result, ensure};
-use duty::runner::{DutySpec, PreviousDuty, Progress, Runner};
+use duty::runner::{DutySpec, PreviousDuty, Runner, RunnerSnapshot};
 use duty::{BeaconVoteCheck, CommitteeRunner, Refusal, Stage};
 use qbft::{Config, Controller, ValueCheck};
 use serde_json::{Value, json};
@@ -45,7 +45,7 @@ impl RunnerUnderTest {
             Duty::Committee(duty) => {
                 let setup = env.committee_setup(duty.slot);
                 let made = match past.controller {
-                    Some(earlier) => CommitteeRunner::new_reusing(earlier, setup, duty.clone()),
+                    Some(earlier) => CommitteeRunner::with_controller(earlier, setup, duty.clone()),
                     None => CommitteeRunner::new(setup, duty.clone()),
                 };
                 made.map(|runner| Machine::Committee(Box::new(runner)))
@@ -67,7 +67,7 @@ impl RunnerUnderTest {
         let machine = match &duty {
             Duty::Committee(duty) => {
                 let setup = env.committee_setup(duty.slot);
-                let progress = duty::committee::Progress {
+                let progress = duty::committee::RunnerSnapshot {
                     controller: votes_controller(env, runner, duty)?,
                     running: running.is_some(),
                     view: Some(beacon::view(duty.validator_duties.len())),
@@ -80,7 +80,7 @@ impl RunnerUnderTest {
             Duty::Validator(_) | Duty::Aggregators(_) => {
                 let plan = env.plan(&duty)?;
                 let setup = env.runner_setup(plan.slot());
-                let progress = Progress {
+                let progress = RunnerSnapshot {
                     controller: plan_controller(env, runner, &plan)?,
                     running: running.is_some(),
                     pre: state.pre_consensus_container.decode()?,
@@ -107,14 +107,14 @@ impl RunnerUnderTest {
     pub(super) fn slot(&self) -> Slot {
         match &self.machine {
             Machine::Committee(runner) => runner.duty().slot,
-            Machine::Other(runner) => runner.plan().slot(),
+            Machine::Other(runner) => runner.duty_spec().slot(),
         }
     }
 
     pub(super) fn role(&self) -> RunnerRole {
         match &self.machine {
             Machine::Committee(_) => RunnerRole::Committee,
-            Machine::Other(runner) => runner.plan().role(),
+            Machine::Other(runner) => runner.duty_spec().role(),
         }
     }
 
@@ -128,7 +128,7 @@ impl RunnerUnderTest {
     fn entries(&self) -> &[ValidatorDuty] {
         match &self.machine {
             Machine::Committee(runner) => &runner.duty().validator_duties,
-            Machine::Other(runner) => runner.plan().entries(),
+            Machine::Other(runner) => runner.duty_spec().validator_duties(),
         }
     }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context, Result};
-use duty::collector::{Collector, SignatureId};
+use duty::collector::{PartialsCollector, SignatureId};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use types::{
@@ -185,9 +185,9 @@ impl ContainerJson {
 }
 
 /// A collector as the reference writes its container.
-pub(super) fn container_json(collector: Option<&Collector>, quorum: u64) -> Result<Value> {
+pub(super) fn container_json(collector: Option<&PartialsCollector>, quorum: u64) -> Result<Value> {
     let mut signatures: BTreeMap<String, BTreeMap<String, BTreeMap<String, Base64>>> = BTreeMap::new();
-    for (slot, operator, signature) in collector.into_iter().flat_map(Collector::entries) {
+    for (slot, operator, signature) in collector.into_iter().flat_map(PartialsCollector::entries) {
         let of_validator = signatures.entry(slot.validator.to_string()).or_default();
         let of_root = of_validator.entry(hex::encode(slot.root)).or_default();
         of_root.insert(operator.to_string(), Base64::from(&signature.0[..]));

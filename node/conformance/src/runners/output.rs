@@ -36,7 +36,11 @@ impl Output {
     }
 
     /// Signs and keeps what is published.
-    pub(super) fn publish(&mut self, key: &OperatorPrivateKey, unsigned: qbft::Unsigned) -> Result<()> {
+    pub(super) fn publish(
+        &mut self,
+        key: &OperatorPrivateKey,
+        unsigned: qbft::UnsignedMessage,
+    ) -> Result<()> {
         let message = sign(key, unsigned)?;
         self.published_anything = true;
         if message.ssv_message.msg_type == MsgType::PartialSignature {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, bail, ensure};
-use duty::runner::{AggregationCheck, DutyCheck, ValueCheckContext};
+use duty::runner::{AggregationCheck, DutyValueCheck, ValueCheckContext};
 use duty::{BeaconVoteCheck, LocalAttestationData, Watermark};
 use qbft::ValueCheck;
 use serde::Deserialize;
@@ -45,7 +45,7 @@ pub(super) fn run(vector: &Vector<'_>) -> Result<Tests> {
 /// The check of one validator's duty, in the slot that the value names: the reference looks at no other. Blocks are never slashable.
 fn duty_check(vector: &Vector<'_>, test: &Test, role: BeaconRole) -> Box<dyn ValueCheck> {
     let data = ProposerConsensusData::from_ssz_bytes(test.input.bytes());
-    Box::new(DutyCheck {
+    Box::new(DutyValueCheck {
         beacon_fork: BeaconFork::Fulu,
         fork: vector.archive.fork,
         preset: PresetName::Mainnet,

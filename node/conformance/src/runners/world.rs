@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use anyhow::{Context, Result, ensure};
 use crypto::threshold::CoefficientCache;
-use duty::runner::{Fetch, Fetched, PreviousDuty, Submission};
+use duty::runner::{FetchRequest, FetchedData, PreviousDuty, Submission};
 use duty::{Effect, Input, recombine};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
@@ -168,12 +168,14 @@ impl<'a> World<'a> {
         })
     }
 
-    fn fetched(&self, fetch: &Fetch) -> Result<Fetched> {
+    fn fetched(&self, fetch: &FetchRequest) -> Result<FetchedData> {
         Ok(match fetch {
-            Fetch::Block { slot, .. } => Fetched::Block(Box::new(beacon::block(self.env.archive, *slot)?)),
-            Fetch::Aggregates { slot, committees, subcommittees } => {
+            FetchRequest::Block { slot, .. } => {
+                FetchedData::Block(Box::new(beacon::block(self.env.archive, *slot)?))
+            }
+            FetchRequest::Aggregates { slot, committees, subcommittees } => {
                 let aggregate = |index: &types::CommitteeIndex| Ok((*index, beacon::aggregate(*slot)?));
-                Fetched::Aggregates {
+                FetchedData::Aggregates {
                     aggregates: committees.iter().map(aggregate).collect::<Result<_>>()?,
                     contributions: subcommittees.iter().map(|index| beacon::contribution(*index)).collect(),
                 }
@@ -181,7 +183,7 @@ impl<'a> World<'a> {
         })
     }
 
-    fn publish(&mut self, unsigned: qbft::Unsigned) -> Result<()> {
+    fn publish(&mut self, unsigned: qbft::UnsignedMessage) -> Result<()> {
         let key = self.env.archive.keys.local(self.env.member.committee.len())?;
         self.output.publish(key, unsigned)
     }

@@ -14,7 +14,7 @@ use sha2::{Digest, Sha256};
 use store::{HistoryDb, HistoryTable, JournalDb, JournalTable, Row, Table};
 use types::beacon::{AttestationData, BeaconBlockHeader};
 use types::{Checkpoint, CommitteeId, CommitteeIndex, Encode, Epoch, Root, RunnerRole, Slot, ValidatorIndex};
-use vault::{ArmReason, AttestationRequest, BlockRequest, Floor, PendingExit, SecretShare, Vault};
+use vault::{AttestationRequest, BlockRequest, LoadReason, PendingExit, SecretShare, Vault, WatermarkFloor};
 
 use crate::Entry;
 use crate::generate::Generator;
@@ -80,8 +80,8 @@ fn history() -> Vec<(&'static str, Vec<Row>)> {
         let validator = types::PublicKeyBytes([number; 48]);
         SecretShare { validator, share: secret.public_key().to_bytes(), secret }
     };
-    let floor = Floor::known(Epoch(9), Epoch(10), Slot(320));
-    vault.arm((1..=3).map(share).collect(), floor, ArmReason::Anew).unwrap();
+    let floor = WatermarkFloor::new_final(Epoch(9), Epoch(10), Slot(320));
+    vault.load_shares((1..=3).map(share).collect(), floor, LoadReason::Anew).unwrap();
     for number in 1..=2 {
         let signer = share(number).signer();
         let root = Root::repeat_byte(number);
@@ -107,7 +107,7 @@ fn history() -> Vec<(&'static str, Vec<Row>)> {
     vault.begin_consensus(&[(CommitteeId([3; 32]), RunnerRole::Proposer)], Slot(400)).unwrap();
     let exit = PendingExit { slot: Slot(420), validator: types::PublicKeyBytes([1; 48]) };
     assert!(vault.put_exit(exit).unwrap());
-    let rows = |table: &HistoryTable| (table.name(), vault.history().rows(*table, &[]).unwrap());
+    let rows = |table: &HistoryTable| (table.name(), vault.slashing_db().rows(*table, &[]).unwrap());
     HistoryTable::ALL.iter().map(rows).collect()
 }
 

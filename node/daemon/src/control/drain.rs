@@ -57,14 +57,14 @@ pub(super) async fn wait(node: &RunningNode, slots: u64, timeout: Duration) -> a
             return Ok(Drained { last_slot: None });
         };
         let (now, slot_millis) = (known.clock.slot(), known.clock.rules().network.slot_millis());
-        let millis = unix_millis().saturating_sub(known.clock.start_of(now));
+        let millis = unix_millis().saturating_sub(known.clock.slot_start_ms(now));
         let percent = millis.saturating_mul(100) / slot_millis.max(1);
         let duties = if percent < DUTIES_BEGUN { Vec::new() } else { overview.duties(now)? };
         let running: Vec<_> =
             duties.iter().filter(|duty| duty.outcome == Outcome::Running).map(|duty| duty.role).collect();
         // Known proposals count in an outage too: a beacon node may be back in time for them.
         let is_cut_off = outage.lasts(node.beacon.status().is_ready(), now);
-        let proposes = |slot| overview.proposes(slot).or_else(|| is_cut_off.then_some(false));
+        let proposes = |slot| overview.has_own_proposal(slot).or_else(|| is_cut_off.then_some(false));
         match obstacle(now, percent, &running, slots, proposes) {
             None => return Ok(Drained { last_slot: Some(now.get()) }),
             Some(why) if began.elapsed() >= timeout => anyhow::bail!(

@@ -141,7 +141,8 @@ impl Controlled {
             }
             Request::History => match self.vault.get().cloned() {
                 Some(vault) => {
-                    spawn_blocking(move || HistoryBackup::of(vault.history()).map(to_value)).await???
+                    spawn_blocking(move || HistoryBackup::from_db(vault.slashing_db()).map(to_value))
+                        .await???
                 }
                 None => to_value(&self.history_at_start)?,
             },

@@ -10,7 +10,7 @@ use events::sources::{
     ValidatorState,
 };
 use events::{EventLog, EventsError};
-use operator::{AssignedValidator, Cause};
+use operator::{AssignedValidator, ConditionCause};
 use registry::{Activity, Finalized, ValidatorSet};
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;
@@ -115,7 +115,7 @@ impl Watcher {
         // Before the contract's events are read: a validator is then never ready before it is assigned.
         let is_due = std::mem::take(&mut self.is_urgent) || self.polled != Some(now);
         let overview = node.overview.load_full().filter(|_| is_due);
-        let has_waiting = overview.as_ref().is_some_and(|overview| overview.waiting_shares() > 0);
+        let has_waiting = overview.as_ref().is_some_and(|overview| overview.waiting_share_count() > 0);
         let validators = overview.map(|overview| node.slashings.validators(&overview));
         let activity =
             self.activity.get_or_insert_with(|| known.registry.activity()).borrow_and_update().clone();
@@ -173,7 +173,7 @@ impl Watcher {
     }
 
     fn report_committees(&mut self, node: &RunningNode, log: &EventLog) -> Result<(), EventsError> {
-        let judged = node.overview.load().as_ref().map(|overview| overview.committees());
+        let judged = node.overview.load().as_ref().map(|overview| overview.committee_health());
         // Before the first look the slot is 0 and there are none: what was reported of them would be forgotten.
         if let Some((slot, committees)) = judged.filter(|(slot, _)| *slot != self.judged) {
             log.report_committees(slot, &committees)?;
@@ -185,17 +185,17 @@ impl Watcher {
 
 fn own_validator(one: &AssignedValidator, set: &ValidatorSet, has_waiting: bool) -> Option<OwnValidator> {
     let state = match one.cause {
-        Cause::Active if has_waiting => ValidatorState::Idle,
-        Cause::Active => ValidatorState::Ready,
-        Cause::Unusable(_) => ValidatorState::ShareUnusable,
-        Cause::LeavesIn(_) => ValidatorState::Exiting,
-        Cause::Left { .. } => ValidatorState::Exited,
-        Cause::Liquidated
-        | Cause::NotAsked
-        | Cause::UnknownToTheChain
-        | Cause::Pending(_)
-        | Cause::UnknownStatus => ValidatorState::Idle,
-        Cause::Removed | Cause::OperatorRemoved => return None,
+        ConditionCause::Active if has_waiting => ValidatorState::Idle,
+        ConditionCause::Active => ValidatorState::Ready,
+        ConditionCause::Unusable(_) => ValidatorState::ShareUnusable,
+        ConditionCause::LeavesIn(_) => ValidatorState::Exiting,
+        ConditionCause::Left { .. } => ValidatorState::Exited,
+        ConditionCause::Liquidated
+        | ConditionCause::NotAsked
+        | ConditionCause::UnknownToTheChain
+        | ConditionCause::Pending(_)
+        | ConditionCause::UnknownStatus => ValidatorState::Idle,
+        ConditionCause::Removed | ConditionCause::OperatorRemoved => return None,
     };
     let row = set.validator(&one.public_key)?;
     Some(OwnValidator {
@@ -204,7 +204,7 @@ fn own_validator(one: &AssignedValidator, set: &ValidatorSet, has_waiting: bool)
         owner: row.owner,
         operators: row.operators(),
         state,
-        because: one.because(),
+        because: one.explanation(),
         slashed: one.slashed,
     })
 }

@@ -396,7 +396,8 @@ async fn proven_slashings_use_up_no_budget() {
 async fn a_brake_is_stored_at_once_or_when_the_machine_becomes_active() {
     let world = World::start(1, true).await;
     let stored = || {
-        let backup = vault::HistoryBackup::of(world.slashings.vault.get().unwrap().history()).unwrap();
+        let backup =
+            vault::HistoryBackup::from_db(world.slashings.vault.get().unwrap().slashing_db()).unwrap();
         json!(backup)["brakes"].as_array().map_or(0, Vec::len)
     };
     world.judge(world.double_vote(&[0], &[0], NOW)).await;

@@ -11,7 +11,7 @@ use beacon::{BeaconNodes, HeardSlashing, SaidSlashed, Slashing};
 use common::sync::Mutex;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
-use operator::{AssignedValidator, Cause, SlotClock, UnusableShare, ValidatorCondition};
+use operator::{AssignedValidator, ConditionCause, SlotClock, UnusableShare, ValidatorCondition};
 use registry::{ShareFault, ValidatorSet};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout};
@@ -120,7 +120,7 @@ fn own(one: &AssignedValidator, set: &ValidatorSet) -> Option<Own> {
     // Only a checkpoint says whose these are.
     let is_in_doubt = matches!(
         one.cause,
-        Cause::Unusable(UnusableShare::Share(
+        ConditionCause::Unusable(UnusableShare::Share(
             ShareFault::Unproven | ShareFault::UnprovenRemoved | ShareFault::RegisteredTwice
         ))
     );

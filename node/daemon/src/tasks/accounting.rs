@@ -93,7 +93,7 @@ pub struct Accounting {
 impl Accounting {
     /// A node's validators, found without a look at all the others.
     pub(crate) fn rows(&self, set: &ValidatorSet, selection: &ValidatorSelection) -> Vec<Arc<ValidatorRow>> {
-        self.selected.lock().of(selection, set).cloned().collect()
+        self.selected.lock().update_and_get(selection, set).cloned().collect()
     }
 
     /// The clusters of a node's validators.

@@ -7,7 +7,7 @@ use beacon::BeaconNodes;
 use journal::DutyLog;
 use network::{NetworkEvent, NetworkHandle};
 use operator::dry_run::DryRun;
-use operator::{CryptoPool, DirectoryBuilder, Observer, ObserverParts, Overview, ValidatorSelection};
+use operator::{CryptoPool, Observer, ObserverInputs, Overview, SnapshotBuilder, ValidatorSelection};
 use registry::Registry;
 use tokio::sync::{mpsc, watch};
 use tokio::task::spawn_blocking;
@@ -57,14 +57,15 @@ impl Observing {
             return Ok(());
         }
         let set = sets.borrow_and_update().clone();
-        let (mut builder, mut directory) = build_directory(DirectoryBuilder::of(selection), set).await?;
+        let (mut builder, mut directory) =
+            build_directory(SnapshotBuilder::for_selection(selection), set).await?;
         tracing::info!(
             validators = directory.own_validators().count(),
             "running as an observer; this node signs nothing"
         );
         let (surveyed, directories) = watch::channel(directory);
         let (rules, pool) = (Arc::clone(&chain), CryptoPool::start()?);
-        let parts = ObserverParts {
+        let parts = ObserverInputs {
             rules,
             pool,
             beacon: beacon.clone(),
@@ -80,7 +81,7 @@ impl Observing {
         let mut fork = std::pin::pin!(schedule_change::changed(&beacon, &chain, OperatorId(0)));
         loop {
             tokio::select! {
-                task = observer.ended() => return ended(task),
+                task = observer.wait_for_task_exit() => return ended(task),
                 error = &mut fork => return Err(error),
                 changed = sets.changed() => if changed.is_err() { return Ok(()) },
             }

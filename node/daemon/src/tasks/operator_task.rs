@@ -10,8 +10,8 @@ use beacon::BeaconNodes;
 use journal::DutyLog;
 use network::{NetworkConfig, NetworkEvent, NetworkHandle};
 use operator::{
-    Conductor, ConductorInputs, CryptoPool, Directory, DirectoryBuilder, DuplicateInstance, Lease,
-    OperatorIdentity, OperatorKey, Overview, Proposals, SafetyConfig, ShareArmer,
+    CryptoPool, DuplicateInstance, Lease, OperatorIdentity, OperatorInputs, OperatorKey, OperatorService,
+    Overview, ProposalConfig, RegistrySnapshot, SafetyConfig, ShareLoader, SnapshotBuilder,
 };
 use registry::{Registry, RegistryStatus, ValidatorSet};
 use tokio::sync::{mpsc, watch};
@@ -32,7 +32,7 @@ pub(crate) struct OperatorParts {
     pub vault: Arc<Vault>,
     /// The lease of the standby group, if there is one.
     pub lease: Option<Arc<dyn Lease>>,
-    pub armer: Arc<ShareArmer>,
+    pub armer: Arc<ShareLoader>,
     pub network: NetworkHandle,
     pub events: mpsc::Receiver<NetworkEvent>,
     /// The network under a temporary peer id, for the search for a duplicate instance.
@@ -40,7 +40,7 @@ pub(crate) struct OperatorParts {
     pub registry: Registry,
     pub log: DutyLog,
     pub safety: SafetyConfig,
-    pub proposals: Proposals,
+    pub proposals: ProposalConfig,
     pub skips_silent_leaders: bool,
     pub serve_last: watch::Receiver<BTreeSet<Address>>,
 }
@@ -82,7 +82,7 @@ async fn follow_registry(
     parts: OperatorParts,
     sets: &mut watch::Receiver<Arc<ValidatorSet>>,
     place: &ArcSwapOption<Overview>,
-    running: &mut Option<Conductor>,
+    running: &mut Option<OperatorService>,
 ) -> anyhow::Result<()> {
     // From before the blocks are read that were made while the node was away.
     let (exits, recipient_changes) = (parts.registry.exits(), parts.registry.recipient_changes());
@@ -98,10 +98,10 @@ async fn follow_registry(
         Some(_) => None,
     };
     let set = sets.borrow_and_update().clone();
-    let (mut builder, first) = build_directory(DirectoryBuilder::default(), set).await?;
+    let (mut builder, first) = build_directory(SnapshotBuilder::default(), set).await?;
     let (directories, followed) = watch::channel(first);
     let (beacon, chain) = (parts.beacon.clone(), Arc::clone(&parts.chain));
-    let parts = ConductorInputs {
+    let parts = OperatorInputs {
         rules: parts.chain,
         identity: OperatorIdentity::new(id, parts.key).with_lease(parts.lease),
         pool: CryptoPool::start()?,
@@ -140,7 +140,7 @@ async fn follow_registry(
                 }
                 return Err(decide(copy.to_string()));
             }
-            task = conductor.ended() => return ended(task),
+            task = conductor.wait_for_task_exit() => return ended(task),
             failed = &mut taking_over => return failed,
             error = &mut fork => return Err(error),
             changed = sets.changed() => if changed.is_err() { return Ok(()) },
@@ -190,19 +190,19 @@ fn same_operator(running: OperatorId, now: Option<OperatorId>) -> anyhow::Result
 }
 
 /// The journal is read at the start, so this is off the I/O threads; the tasks still belong to the runtime.
-async fn start(parts: ConductorInputs) -> anyhow::Result<Conductor> {
+async fn start(parts: OperatorInputs) -> anyhow::Result<OperatorService> {
     let runtime = tokio::runtime::Handle::current();
     let start = move || {
         let _inside = runtime.enter();
-        Conductor::start(parts)
+        OperatorService::start(parts)
     };
     Ok(spawn_blocking(start).await??)
 }
 
 pub(crate) async fn build_directory(
-    mut builder: DirectoryBuilder,
+    mut builder: SnapshotBuilder,
     set: Arc<ValidatorSet>,
-) -> anyhow::Result<(DirectoryBuilder, Arc<Directory>)> {
+) -> anyhow::Result<(SnapshotBuilder, Arc<RegistrySnapshot>)> {
     let work = move || {
         let directory = builder.build(&set);
         (builder, directory)

@@ -8,7 +8,7 @@ use common::text;
 use crypto::rsa::OperatorPublicKey;
 use health::Reason;
 use journal::Outcome;
-use operator::ShareArmer;
+use operator::ShareLoader;
 use standby::{Etcd, Group, Machine, Member, StandbyError, Tls};
 use types::{NetworkRules, Slot};
 use url::Url;
@@ -25,7 +25,7 @@ const SHORTEST_LEASE_S: u64 = 2;
 /// This node, as the election of its group sees it.
 pub(crate) struct Candidate {
     pub node: Arc<RunningNode>,
-    pub armer: Arc<ShareArmer>,
+    pub armer: Arc<ShareLoader>,
 }
 
 impl Machine for Candidate {
@@ -34,7 +34,7 @@ impl Machine for Candidate {
     }
 
     fn raise_to_present(&self) -> Result<(), String> {
-        self.armer.raise_to_present().map_err(|error| error.to_string())
+        self.armer.raise_watermarks_to_now().map_err(|error| error.to_string())
     }
 
     fn is_busy(&self, slot: Slot) -> bool {

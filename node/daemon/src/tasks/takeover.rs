@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use common::time::{unix_millis, unix_seconds};
-use operator::{Overview, ShareArmer};
+use operator::{Overview, ShareLoader};
 use tokio::task::spawn_blocking;
 use types::ChainRules;
 use vault::{HistoryBackup, Vault, interchange};
@@ -24,9 +24,9 @@ pub(crate) async fn prepare(vault: &Arc<Vault>) -> anyhow::Result<()> {
 
 /// An import before the first start may not have known the chain's time. Importing the same watermarks again checks them and changes nothing.
 fn refuse_future_import(vault: &Vault) -> anyhow::Result<()> {
-    let db = vault.history();
-    if vault.last_consensus()?.is_none()
-        && interchange::show(db)?.iter().all(|share| share.validator.is_none())
+    let db = vault.slashing_db();
+    if vault.last_consensus_slot()?.is_none()
+        && interchange::share_reports(db)?.iter().all(|share| share.validator.is_none())
     {
         interchange::import(db, &interchange::export(db)?, unix_seconds())
             .context("imported slashing protection data is future-dated and would block signing: move history.redb aside and import a valid interchange file")?;
@@ -38,7 +38,7 @@ fn refuse_future_import(vault: &Vault) -> anyhow::Result<()> {
 #[derive(Clone)]
 pub(crate) struct Takeover {
     vault: Arc<Vault>,
-    armer: Arc<ShareArmer>,
+    armer: Arc<ShareLoader>,
     slot: Duration,
 }
 
@@ -46,14 +46,14 @@ impl Takeover {
     /// Raises the watermarks of a provisional or long unused history to the present; `None` for any other. Call before any duty can begin.
     pub(crate) async fn begin(
         vault: Arc<Vault>,
-        armer: Arc<ShareArmer>,
+        armer: Arc<ShareLoader>,
         chain: &ChainRules,
     ) -> anyhow::Result<Option<Self>> {
         let asked = Arc::clone(&vault);
         // A record that a clock far ahead has left says nothing of how long ago that was.
         let reach = chain.slot_at(unix_millis().saturating_add(LONG_ABSENCE_MILLIS)).unwrap_or_default();
         let (is_provisional, spoken) = spawn_blocking(move || {
-            anyhow::Ok((asked.may_have_run_elsewhere()?, asked.last_consensus_within(reach)?))
+            anyhow::Ok((asked.may_have_run_elsewhere()?, asked.last_consensus_slot_up_to(reach)?))
         })
         .await??;
         let silent_for = unix_millis().saturating_sub(chain.slot_start_millis(spoken.unwrap_or_default()));
@@ -81,7 +81,8 @@ impl Takeover {
 
     /// Another copy was heard after all, as other clients do not answer the search. It goes on signing, so this history is marked as restored.
     pub(crate) async fn abandon(self) {
-        let reset = move || HistoryBackup::of(self.vault.history())?.restore(self.vault.history());
+        let reset =
+            move || HistoryBackup::from_db(self.vault.slashing_db())?.restore(self.vault.slashing_db());
         if let Ok(Err(error)) = spawn_blocking(reset).await {
             tracing::error!(%error, "cannot mark the slashing protection database as restored: wait two epochs between stopping the other instance and starting this node");
         }
@@ -89,7 +90,7 @@ impl Takeover {
 
     async fn raise(&self) -> anyhow::Result<()> {
         let armer = Arc::clone(&self.armer);
-        spawn_blocking(move || armer.raise_to_present()).await?.map_err(anyhow::Error::from_boxed)
+        spawn_blocking(move || armer.raise_watermarks_to_now()).await?.map_err(anyhow::Error::from_boxed)
     }
 }
 
@@ -113,11 +114,11 @@ mod tests {
             Arc::new(Vault::open(HistoryDb::open(folder.path()).unwrap(), Arc::clone(&chain)).unwrap());
         let clock = SlotClock::new(Arc::clone(&chain));
         let now = clock.slot();
-        let armer = Arc::new(ShareArmer::new(
+        let armer = Arc::new(ShareLoader::new(
             Arc::clone(&vault),
             clock,
             JustifiedEpoch::default(),
-            operator::TimeEvidence::default,
+            operator::BeaconTimes::default,
         ));
         let start = async || Takeover::begin(Arc::clone(&vault), Arc::clone(&armer), &chain).await.unwrap();
         let speak =

@@ -108,7 +108,7 @@ pub(super) async fn watch(
         _ = select_all(ends.map(|end| Box::pin(end.cancelled()))) => {}
     }
     let Watch { mut seen, reading, .. } = watch;
-    (seen.tally, seen.usage) = (trial.dry_run.tally(), reading.map(|reading| reading.usage_since()));
+    (seen.tally, seen.usage) = (trial.dry_run.results(), reading.map(|reading| reading.usage_since()));
     let Some(view) = trial.view.get() else { return seen };
     (seen.status, seen.counters, seen.peers) =
         (view.status().await, view.counters().await, view.peers().await.peers);
@@ -207,9 +207,9 @@ impl Watch<'_> {
         let per_epoch = clock.rules().network.slots_per_epoch();
         let (first, slots) = (clock.slot().saturating_add(2), epochs.saturating_mul(per_epoch));
         let end = first.saturating_add(slots);
-        dry_run.judge(first..end);
+        dry_run.set_slot_range(first..end);
         self.out.note(format_args!("checking duties for {slots} slots, starting at slot {first}"));
-        clock.sleep_until(clock.start_of(first)).await;
+        clock.sleep_until(clock.slot_start_ms(first)).await;
         (self.seen.first_slot, self.reading) = (Some(first.get()), Some(Reading::now()));
         let mut slot = first;
         while slot < end {
@@ -221,7 +221,7 @@ impl Watch<'_> {
                 self.out.note(format_args!("{done} of {slots} slots done"));
             }
         }
-        while dry_run.tally().slots < slots
+        while dry_run.results().slots < slots
             && clock.slot() <= end.saturating_add(DryRun::DECISION_TIMEOUT_SLOTS)
         {
             sleep(POLL).await;
@@ -245,7 +245,9 @@ async fn start_of(operator: OperatorId, config: &NodeConfig, known: &Known) -> O
 }
 
 async fn middle_of(Known { clock, .. }: &Known, slot: Slot) {
-    clock.sleep_until(clock.start_of(slot).saturating_add(clock.rules().network.slot_millis() / 2)).await;
+    clock
+        .sleep_until(clock.slot_start_ms(slot).saturating_add(clock.rules().network.slot_millis() / 2))
+        .await;
 }
 
 /// Waits until the node is ready and has a mesh on each of its subnets: what any node misses in its first moments says nothing.

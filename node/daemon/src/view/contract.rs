@@ -70,7 +70,7 @@ impl Known {
                 });
             let operators: Vec<_> = state.operators.iter().copied().map(OperatorId::get).collect();
             let committee = CommitteeId::of(&state.operators);
-            let rank = overview.and_then(|overview| overview.rank(committee, owner));
+            let rank = overview.and_then(|overview| overview.cluster_priority(committee, owner));
             Cluster {
                 cluster_id: contracts_abi::cluster_id(owner, &operators).to_string(),
                 owner: hex(owner.as_slice()),
@@ -99,7 +99,7 @@ impl Known {
     }
 
     pub(super) fn operators(&self, overview: Option<&Overview>) -> Vec<Operator> {
-        let (set, gossip) = (self.registry.set(), overview.map(Overview::gossip).unwrap_or_default());
+        let (set, gossip) = (self.registry.set(), overview.map(Overview::gossip_counts).unwrap_or_default());
         let mut validators = BTreeMap::<OperatorId, usize>::new();
         for member in set.validators().values().filter(|row| !row.liquidated).flat_map(|row| &row.committee) {
             let count = validators.entry(member.operator).or_default();

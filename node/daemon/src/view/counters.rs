@@ -16,8 +16,8 @@ pub(super) async fn collect(running: &RunningNode) -> Counters {
         None => Traffic::default(),
     };
     let contract = known.map(|known| known.registry.counts()).unwrap_or_default();
-    let gossip = overview.as_ref().map(|overview| overview.gossip()).unwrap_or_default();
-    let entered = |condition| overview.as_ref().map_or(0, |overview| overview.times_entered(condition));
+    let gossip = overview.as_ref().map(|overview| overview.gossip_counts()).unwrap_or_default();
+    let entered = |condition| overview.as_ref().map_or(0, |overview| overview.transition_count(condition));
     let directions =
         |count: ByDirection| Counts::from([("inbound", count.inbound), ("outbound", count.outbound)]);
     let requests =

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api::Owner;
-use operator::{DutyCost, Overview, Rank};
+use operator::{DutyCost, Overview, PriorityTier};
 use registry::{Action, Activity};
 use types::{Address, CommitteeId, OperatorId, SubnetId};
 
@@ -24,14 +24,14 @@ impl Known {
             count(&mut owner.unusable_shares, set.share_fault(&row.key).is_some());
             let committee = CommitteeId::of(&members);
             if clusters.insert((row.owner, committee)) {
-                let rank = overview.rank(committee, row.owner);
+                let rank = overview.cluster_priority(committee, row.owner);
                 count(&mut owner.clusters, true);
-                count(&mut owner.established_clusters, rank == Some(Rank::Established));
+                count(&mut owner.established_clusters, rank == Some(PriorityTier::Established));
                 count(&mut owner.subnets, subnets.insert(SubnetId::of(fork, &members)));
-                owner.is_served_last |= rank == Some(Rank::Last);
+                owner.is_served_last |= rank == Some(PriorityTier::Last);
             }
         }
-        let since = self.clock.start_of(now.saturating_sub(DutyCost::SLOTS)) / 1_000;
+        let since = self.clock.slot_start_ms(now.saturating_sub(DutyCost::SLOTS)) / 1_000;
         let activity = self.registry.activity().borrow().clone().unwrap_or_default();
         for (owner, events) in contract_events(&activity, since, own, |owner| owners.contains_key(owner)) {
             owners.entry(owner).or_default().0.contract_events = events;

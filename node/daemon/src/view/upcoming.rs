@@ -7,7 +7,7 @@ use types::{Slot, ValidatorIndex};
 use super::hex;
 
 pub(super) fn status(overview: &Overview) -> Upcoming {
-    let all = overview.upcoming();
+    let all = overview.upcoming_duties();
     let proposals = all.proposals.into_iter().map(|(slot, validator, committee)| UpcomingProposal {
         slot: slot.get(),
         validator_index: validator.get(),

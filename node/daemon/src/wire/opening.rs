@@ -125,9 +125,10 @@ impl Databases {
                 .then(|| when_free(&folder, HistoryDb::open))
                 .transpose()
                 .map_err(databases::unopened)?;
-            let chain = history.as_ref().map(interchange::chain).transpose()?.flatten();
-            let history_at_start = history.as_ref().map(HistoryBackup::of).transpose()?;
-            let is_in_group = history.as_ref().map(vault::group::position).transpose()?.flatten().is_some();
+            let chain = history.as_ref().map(interchange::stored_genesis_root).transpose()?.flatten();
+            let history_at_start = history.as_ref().map(HistoryBackup::from_db).transpose()?;
+            let is_in_group =
+                history.as_ref().map(vault::group::replication_position).transpose()?.flatten().is_some();
             Ok(Self {
                 journal: when_free(&folder, JournalDb::open_or_begin_anew)?,
                 history,

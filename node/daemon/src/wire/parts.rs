@@ -8,7 +8,7 @@ use execution::IsBusy;
 use futures::FutureExt;
 use journal::DutyLog;
 use network::{Network, NetworkConfig, NetworkEvent, NetworkHandle};
-use operator::{JustifiedEpoch, OperatorKey, ShareArmer, SlotClock, TimeEvidence};
+use operator::{BeaconTimes, JustifiedEpoch, OperatorKey, ShareLoader, SlotClock};
 use registry::{Armer, Follower, Nobody, Registry, RegistryConfig, ShareOpener, Timing};
 use rustls::ServerConfig;
 use signer::RemoteSigner;
@@ -78,7 +78,7 @@ pub(super) struct Keys {
 pub(super) struct Signing {
     key: OperatorKey,
     vault: Arc<Vault>,
-    armer: Arc<ShareArmer>,
+    armer: Arc<ShareLoader>,
 }
 
 /// The journal of duties, and the export of its records as traces.
@@ -126,7 +126,7 @@ impl<'a> Wiring<'a> {
     ) -> anyhow::Result<Keys> {
         let rules = self.chain();
         let fence = self.node.standby.clone().map(|member| member as _);
-        let open = move || history.map(|history| Vault::open_fenced(history, rules, fence)).transpose();
+        let open = move || history.map(|history| Vault::open_replicated(history, rules, fence)).transpose();
         let vault = spawn_blocking(open).await??;
         let (remote, key) = match signer {
             Some(configured) => {
@@ -136,7 +136,7 @@ impl<'a> Wiring<'a> {
             }
             None => (None, self.setup.operator_key.clone().map(Into::into)),
         };
-        let vault = vault.map(|vault| vault.with_remote(remote.clone().map(|signer| signer as _)));
+        let vault = vault.map(|vault| vault.with_remote_signer(remote.clone().map(|signer| signer as _)));
         // An observer holds no shares, and neither does a node with a remote signer.
         let holds_shares = key.is_some() && remote.is_none();
         let choice = self.setup.config.safety.arithmetic();
@@ -157,8 +157,8 @@ impl<'a> Wiring<'a> {
         let Some((key, vault)) = vault else { return Ok(None) };
         takeover::prepare(&vault).await?;
         let beacon = self.node.beacon.clone();
-        let witness = move || TimeEvidence::of(&beacon.status());
-        let armer = ShareArmer::new(Arc::clone(&vault), self.clock.clone(), justified, witness)
+        let witness = move || BeaconTimes::from_status(&beacon.status());
+        let armer = ShareLoader::new(Arc::clone(&vault), self.clock.clone(), justified, witness)
             .with_registry_max_age(self.setup.safety().registry_max_age);
         Ok(Some(Signing { key, vault, armer: Arc::new(armer) }))
     }
@@ -176,7 +176,7 @@ impl<'a> Wiring<'a> {
             (None, None) => Arc::new(Nobody),
         };
         let armer: Arc<dyn Armer> = match signing {
-            Some(signing) => Arc::<ShareArmer>::clone(&signing.armer),
+            Some(signing) => Arc::<ShareLoader>::clone(&signing.armer),
             None => Arc::new(Nobody),
         };
         let config = RegistryConfig {

@@ -6,7 +6,7 @@ use types::{MessageId, OperatorId, PartialSignatureMessages, PartialSignatureTyp
 use super::CommitteeRunner;
 use crate::acceptance::ConsensusRunner;
 use crate::bundle;
-use crate::consensus::Decided;
+use crate::consensus::QbftDecision;
 use crate::reason::FailureReason;
 use crate::refusal::Refusal;
 use crate::step::{Effect, Milestone};
@@ -55,7 +55,7 @@ impl ConsensusRunner for CommitteeRunner {
         if !self.consensus.is_decided() {
             return Err(RefusalCode::ConsensusInstanceNotDecided.into());
         }
-        bundle::validate(bundle, signer, &self.setup.common.committee, self.duty.slot, None)?;
+        bundle::validate_partials(bundle, signer, &self.setup.common.committee, self.duty.slot, None)?;
         let mut quorate = self.post.insert_partials(signer, bundle, out);
         quorate.retain(|id| decision.expected.contains_key(id));
         self.post.request_recombination(quorate, out);
@@ -66,10 +66,10 @@ impl ConsensusRunner for CommitteeRunner {
     /// our partial signatures. The check is needed because the other operators can decide, without us, a vote
     /// that we must not sign. We do not store such a vote, so partial signatures for it are refused with
     /// [`RefusalCode::NoDecidedValue`], as in ssv-spec.
-    fn on_decided(&mut self, decided: &Decided, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    fn on_decided(&mut self, decided: &QbftDecision, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let vote = self.decode_beacon_vote(&decided.message.full_data)?;
         out.push(Effect::Reached(Milestone::Decided { round: decided.round }));
-        if let Some(Err(refusal)) = self.check.as_ref().map(|check| check.judge(&vote)) {
+        if let Some(Err(refusal)) = self.check.as_ref().map(|check| check.check_vote(&vote)) {
             self.blocked_by = Some(FailureReason::DecidedValueRefused);
             return Err(qbft::Refusal::Value(refusal).into());
         }

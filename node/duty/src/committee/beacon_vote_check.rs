@@ -17,7 +17,7 @@ use types::{CommitteeIndex, RefusalCode, Root};
 
 use super::attestation_data::{LocalAttestationData, Watermark};
 use super::beacon_vote::AnyBeaconVote;
-use crate::refusal::{refuse, refuse_without_code};
+use crate::refusal::{refuse_value, refuse_without_code};
 
 impl LocalAttestationData {
     /// Combines our beacon vote with the slashing protection watermarks of the attesting shares.
@@ -65,7 +65,7 @@ impl BeaconVoteCheck {
     /// the value check with which QBFT started. A vote must not mark that block's payload as present. If we
     /// learned the root only during consensus and applied the rule then, we could refuse to sign a beacon
     /// vote for which we have already sent a prepare.
-    pub(super) fn with_slot_block_from(mut self, started_with: Option<&Self>) -> Self {
+    pub(super) fn inherit_block_root(mut self, started_with: Option<&Self>) -> Self {
         self.slot_block = started_with.and_then(|earlier| earlier.slot_block);
         self
     }
@@ -75,13 +75,13 @@ impl BeaconVoteCheck {
     ///
     /// # Errors
     /// Returns the refusal for the first rule that the value breaks.
-    pub fn judge(&self, vote: &AnyBeaconVote) -> Result<(), ValueRefusal> {
+    pub fn check_vote(&self, vote: &AnyBeaconVote) -> Result<(), ValueRefusal> {
         if vote.index.is_some_and(|index| index > PAYLOAD_PRESENT) {
             return refuse_without_code("invalid payload status in the attestation index");
         }
         let (beacon, own) = (&vote.beacon, &self.own.beacon);
         if beacon.source.epoch >= beacon.target.epoch {
-            return refuse(
+            return refuse_value(
                 RefusalCode::AttestationSourceNotLessThanTarget,
                 "source epoch not before target epoch",
             );
@@ -90,19 +90,19 @@ impl BeaconVoteCheck {
             return refuse_without_code("the payload is marked present for a block from the same slot");
         }
         if beacon.source.epoch != own.source.epoch {
-            return refuse(
+            return refuse_value(
                 RefusalCode::CheckpointMismatch,
                 "source epoch differs from the local beacon node's",
             );
         }
         if beacon.target.epoch != own.target.epoch {
-            return refuse(
+            return refuse_value(
                 RefusalCode::CheckpointMismatch,
                 "target epoch differs from the local beacon node's",
             );
         }
         if self.watermarks.iter().any(|watermark| is_slashable(vote, *watermark)) {
-            return refuse(
+            return refuse_value(
                 RefusalCode::SlashableAttestation,
                 "a local share has already signed an attestation at or beyond these epochs",
             );
@@ -115,8 +115,8 @@ impl ValueCheck for BeaconVoteCheck {
     /// Decodes a proposed QBFT value as a beacon vote, and runs the value check on it.
     fn check(&self, full_data: &[u8]) -> Result<(), ValueRefusal> {
         match AnyBeaconVote::decode(full_data, self.own.index.is_some()) {
-            Some(vote) => self.judge(&vote),
-            None => refuse(RefusalCode::DecodeBeaconVote, "not valid attestation data for this slot"),
+            Some(vote) => self.check_vote(&vote),
+            None => refuse_value(RefusalCode::DecodeBeaconVote, "not valid attestation data for this slot"),
         }
     }
 }
@@ -163,7 +163,7 @@ mod tests {
         let watermark = |source, target| Watermark { source: Epoch(source), target: Epoch(target) };
         let judge = |watermarks: &[Watermark]| {
             BeaconVoteCheck::new(&LocalAttestationData::new(vote(5, 11), watermarks.to_vec()))
-                .judge(&vote(5, 11).into())
+                .check_vote(&vote(5, 11).into())
                 .map_err(|refusal| refusal.code)
         };
         let (able, source_too_high, has_attested) = (watermark(5, 10), watermark(9, 10), watermark(5, 11));
@@ -217,7 +217,7 @@ mod tests {
         let late = LocalAttestationData { slot_block: Some(early.vote.beacon.block_root), ..early.clone() };
         let begun = BeaconVoteCheck::new(&early);
         let full = AnyBeaconVote::from(gloas(4, 5, 1));
-        assert!(BeaconVoteCheck::new(&late).judge(&full).is_err());
-        assert!(BeaconVoteCheck::new(&late).with_slot_block_from(Some(&begun)).judge(&full).is_ok());
+        assert!(BeaconVoteCheck::new(&late).check_vote(&full).is_err());
+        assert!(BeaconVoteCheck::new(&late).inherit_block_root(Some(&begun)).check_vote(&full).is_ok());
     }
 }

@@ -25,7 +25,7 @@ impl CommitteeRunner {
     /// Stores an earlier slot's attestation data, so that we can take part in QBFT even if our beacon node is
     /// slow to return this slot's data. Until it does, we check the source and target epochs of proposed
     /// beacon votes against the earlier data.
-    pub(super) fn on_earlier_attestation_data(
+    pub(super) fn on_fallback_attestation_data(
         &mut self,
         data: LocalAttestationData,
         out: &mut Vec<Effect>,
@@ -56,7 +56,7 @@ impl CommitteeRunner {
         out.push(Effect::Reached(Milestone::Value));
         let mut check = BeaconVoteCheck::new(&data);
         if self.consensus.is_started() {
-            check = check.with_slot_block_from(self.check.as_deref());
+            check = check.inherit_block_root(self.check.as_deref());
         }
         self.check = Some(Arc::new(check));
         let value = value_from_bytes(data.vote.as_ssz_bytes())?;
@@ -72,7 +72,7 @@ impl CommitteeRunner {
     /// Checks that our beacon vote has the form of the slot's fork: with a payload status `index` from Gloas
     /// on, and without one before Gloas.
     fn check_vote_matches_fork(&self, data: &LocalAttestationData) -> Result<(), Refusal> {
-        let is_gloas = self.setup.attestation_index.is_in_vote();
+        let is_gloas = self.setup.attestation_index.is_in_beacon_vote();
         if data.vote.index.is_some() == is_gloas { Ok(()) } else { Err(Refusal::Undecodable) }
     }
 
@@ -86,22 +86,22 @@ impl CommitteeRunner {
         let (Some(data), Some(check), true) = (data, &self.check, self.consensus.may_start()) else {
             return Ok(());
         };
-        if check.judge(&data.vote).is_err() {
+        if check.check_vote(&data.vote).is_err() {
             self.blocked_by = Some(FailureReason::OwnValueRefused);
         }
         let check: Arc<dyn ValueCheck> = Arc::<BeaconVoteCheck>::clone(check);
-        let may_propose = self.local_data.is_some() || !self.setup.attestation_index.is_in_vote();
+        let may_propose = self.local_data.is_some() || !self.setup.attestation_index.is_in_beacon_vote();
         let step = if may_propose {
             self.consensus.start(value_from_bytes(data.vote.as_ssz_bytes())?, check)
         } else {
-            self.consensus.join(check)
+            self.consensus.join_without_value(check)
         };
         self.apply_qbft_step(step, out)
     }
 
     /// Returns `true` if this operator is the QBFT leader of round 1.
     fn leads_first_round(&self) -> bool {
-        self.setup.common.leader.leader(self.duty.slot, Round::FIRST) == self.setup.common.committee.own()
+        self.setup.common.leader.leader(self.duty.slot, Round::FIRST) == self.setup.common.committee.own_id()
     }
 
     /// Handles the expiry of the QBFT timer of `round`.
@@ -112,7 +112,8 @@ impl CommitteeRunner {
 
     /// Decodes a QBFT value as a beacon vote, in the SSZ layout of the duty's beacon fork.
     pub(super) fn decode_beacon_vote(&self, bytes: &[u8]) -> Result<AnyBeaconVote, Refusal> {
-        AnyBeaconVote::decode(bytes, self.setup.attestation_index.is_in_vote()).ok_or(Refusal::Undecodable)
+        AnyBeaconVote::decode(bytes, self.setup.attestation_index.is_in_beacon_vote())
+            .ok_or(Refusal::Undecodable)
     }
 
     /// Stores the decided beacon vote, and the signing root for which we expect each validator's partial
@@ -139,7 +140,7 @@ impl CommitteeRunner {
         if entry.role == BeaconRole::SyncCommittee {
             return SigningObject::SyncMessage(vote.beacon.block_root);
         }
-        let index = self.setup.attestation_index.of(entry, vote);
+        let index = self.setup.attestation_index.index_for(entry, vote);
         SigningObject::Attestation(AttestationData::of_vote(&vote.beacon, self.duty.slot, index))
     }
 

@@ -21,8 +21,8 @@
 //! * Messages that arrive too early are buffered (see [`crate::waiting`]).
 //! * An invalid partial signature is dropped and reported, and the next valid one completes the quorum.
 //! * Each validator duty ends with exactly one [`Outcome`](crate::Outcome).
-//! * A runner may be given the QBFT controller of earlier slots ([`CommitteeRunner::new_reusing`]). A slot
-//!   that the controller has already reached is refused with `DutyAlreadyPassed`.
+//! * A runner may be given the QBFT controller of earlier slots ([`CommitteeRunner::with_controller`]). A
+//!   slot that the controller has already reached is refused with `DutyAlreadyPassed`.
 //!
 //! Sources: ssv-spec `ssv/committee.go`, `ssv/committee_runner.go`, `ssv/runner.go`,
 //! `ssv/runner_validations.go`. Refusal codes and the order of checks are those of ssv-spec.
@@ -53,8 +53,8 @@ use qbft::Controller;
 use types::{BeaconRole, CommitteeDuty, ValidatorIndex};
 
 use crate::acceptance::ConsensusRunner;
-use crate::answer::Withheld;
-use crate::collector::{Collector, SignatureId};
+use crate::answer::WithholdReason;
+use crate::collector::{PartialsCollector, SignatureId};
 use crate::consensus::Consensus;
 use crate::reason::FailureReason;
 use crate::refusal::Refusal;
@@ -65,20 +65,29 @@ use crate::waiting::EarlyMessages;
 pub use attestation_data::{LocalAttestationData, Watermark};
 pub use beacon_vote::AnyBeaconVote;
 pub use beacon_vote_check::BeaconVoteCheck;
-pub use request::{CommitteeSubmission, SignRequest, Signed, SignedObject, SigningObject, SigningTask};
+pub use request::{
+    CommitteeSubmission, SignRequest, SignedObject, SigningObject, SigningResult, SigningTask,
+};
 #[cfg(feature = "restore")]
-pub use restore::Progress;
-pub use setup::{AttestationIndex, Setup};
+pub use restore::RunnerSnapshot;
+pub use setup::{AttestationIndex, CommitteeSetup};
 
+#[cfg(feature = "restore")]
 #[doc(hidden)]
-pub use crate::earlier_names::committee::*;
+pub use self::RunnerSnapshot as Progress;
+/// Deprecated aliases of renamed items, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    AnyBeaconVote as Vote, BeaconVoteCheck as VoteCheck, CommitteeSetup as Setup,
+    CommitteeSubmission as VoteSubmission, LocalAttestationData as OwnView, SigningResult as Signed,
+};
 
 /// The progress of one validator's unfinished attestation or sync committee duty. It determines the failure
 /// reason if the duty expires.
 #[derive(Debug, Clone, Copy, Default)]
 struct PendingDuty {
     /// The reason why this node did not create its partial signature for the validator, if it did not.
-    withheld: Option<Withheld>,
+    withheld: Option<WithholdReason>,
     /// Whether a quorum of partial signatures was recombined into a signature that failed verification.
     saw_invalid: bool,
     /// Whether the attestation or sync committee message was submitted and the beacon nodes have not answered
@@ -97,7 +106,7 @@ struct DecidedBeaconVote {
 /// The runner of a committee duty: the attestations and sync committee messages of one committee and slot.
 #[derive(Debug)]
 pub struct CommitteeRunner {
-    setup: Setup,
+    setup: CommitteeSetup,
     duty: CommitteeDuty,
     consensus: Consensus,
     begun: bool,
@@ -117,9 +126,9 @@ impl CommitteeRunner {
     /// # Errors
     /// `NoBeaconDuties` for an empty duty, `NoValidatorShares` if none of its validators is ours, and the
     /// errors of [`CommitteeDuty::validate`].
-    pub fn new(setup: Setup, duty: CommitteeDuty) -> Result<Self, Refusal> {
+    pub fn new(setup: CommitteeSetup, duty: CommitteeDuty) -> Result<Self, Refusal> {
         let earlier = Controller::new(setup.common.qbft_config(), setup.message_id());
-        Self::new_reusing(earlier, setup, duty)
+        Self::with_controller(earlier, setup, duty)
     }
 
     /// Creates a runner that reuses `earlier`, the QBFT controller from the committee's earlier slots. If
@@ -128,7 +137,11 @@ impl CommitteeRunner {
     ///
     /// # Errors
     /// Returns the same errors as [`CommitteeRunner::new`].
-    pub fn new_reusing(earlier: Controller, setup: Setup, mut duty: CommitteeDuty) -> Result<Self, Refusal> {
+    pub fn with_controller(
+        earlier: Controller,
+        setup: CommitteeSetup,
+        mut duty: CommitteeDuty,
+    ) -> Result<Self, Refusal> {
         setup.common.retain_known_validators(&mut duty.validator_duties)?;
         duty.validate(setup.common.fork)?;
         let pending =
@@ -167,8 +180,8 @@ impl CommitteeRunner {
         self.consensus.controller()
     }
 
-    /// Consumes the runner and returns its QBFT controller, to pass to [`CommitteeRunner::new_reusing`] for a
-    /// later slot.
+    /// Consumes the runner and returns its QBFT controller, to pass to [`CommitteeRunner::with_controller`]
+    /// for a later slot.
     #[cfg(feature = "restore")]
     #[must_use]
     pub fn into_controller(self) -> Controller {
@@ -177,7 +190,7 @@ impl CommitteeRunner {
 
     /// Returns the post-consensus partial signatures received so far.
     #[must_use]
-    pub const fn signatures(&self) -> &Collector {
+    pub const fn signatures(&self) -> &PartialsCollector {
         self.post.collector()
     }
 
@@ -203,12 +216,12 @@ impl CommitteeRunner {
     /// Passes the input to its handler. Inputs that apply only to other duty types are ignored.
     fn dispatch(&mut self, input: Input, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         match input {
-            Input::Begin => self.begin(out)?,
+            Input::Begin => self.start_duty(out)?,
             Input::ConsensusPermitted(permitted) => {
-                self.consensus.on_start_recorded(permitted);
+                self.consensus.on_start_persisted(permitted);
                 self.start_consensus_if_ready(out)?;
             }
-            Input::EarlierAttestationData(data) => self.on_earlier_attestation_data(data, out)?,
+            Input::EarlierAttestationData(data) => self.on_fallback_attestation_data(data, out)?,
             Input::AttestationData(data) => self.on_attestation_data(data, out)?,
             Input::Message(message) => self.on_message(message, out)?,
             Input::Timeout { round } => self.on_timeout(round, out)?,
@@ -229,7 +242,7 @@ impl CommitteeRunner {
 
     /// Begins the duty. Asks the caller to record on disk that we take part in this slot's consensus, and to
     /// fetch attestation data.
-    fn begin(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    fn start_duty(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         if self.begun || self.consensus.has_reached_duty_slot() {
             return Err(types::RefusalCode::DutyAlreadyPassed.into());
         }

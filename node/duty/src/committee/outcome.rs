@@ -3,9 +3,9 @@
 use types::{BeaconRole, ValidatorIndex};
 
 use super::{CommitteeRunner, PendingDuty};
-use crate::answer::{SubmitError, Withheld};
+use crate::answer::{SubmitError, WithholdReason};
 use crate::reason::FailureReason;
-use crate::step::{Effect, End, Outcome};
+use crate::step::{DutyEnd, Effect, Outcome};
 
 impl CommitteeRunner {
     /// Returns, for each unfinished validator duty, the failure reason that it would get if it expired now.
@@ -21,7 +21,8 @@ impl CommitteeRunner {
         result: Result<(), SubmitError>,
         out: &mut Vec<Effect>,
     ) {
-        let end = result.map_or_else(|error| End::Failed(error.reason()), |()| End::Submitted);
+        let end =
+            result.map_or_else(|error| DutyEnd::Failed(error.failure_reason()), |()| DutyEnd::Submitted);
         for (validator, role) in objects {
             if self.pending.remove(&(*validator, *role)).is_some() {
                 out.push(Effect::Ended(Outcome { validator: *validator, role: *role, end }));
@@ -32,7 +33,7 @@ impl CommitteeRunner {
     /// Ends every unfinished validator duty as failed, each with the reason why it did not complete.
     pub(super) fn fail_pending_duties(&mut self, out: &mut Vec<Effect>) {
         for ((validator, role), state) in std::mem::take(&mut self.pending) {
-            let end = End::Failed(self.failure_reason(state));
+            let end = DutyEnd::Failed(self.failure_reason(state));
             out.push(Effect::Ended(Outcome { validator, role, end }));
         }
     }
@@ -55,7 +56,9 @@ impl CommitteeRunner {
             (_, None) if self.consensus.saw_proposal() => FailureReason::NotDecided,
             (_, None) => FailureReason::NoProposal,
             (_, Some(_)) if state.saw_invalid => FailureReason::PartialSignaturesInvalid,
-            (_, Some(_)) => state.withheld.map_or(FailureReason::PartialSignaturesMissing, Withheld::reason),
+            (_, Some(_)) => {
+                state.withheld.map_or(FailureReason::PartialSignaturesMissing, WithholdReason::failure_reason)
+            }
         }
     }
 }

@@ -4,11 +4,11 @@
 use types::{BeaconRole, PartialSignatureType, RefusalCode};
 
 use super::CommitteeRunner;
-use super::request::{CommitteeSubmission, Signed, SignedObject};
-use crate::answer::Withheld;
+use super::request::{CommitteeSubmission, SignedObject, SigningResult};
+use crate::answer::WithholdReason;
 use crate::bundle;
 use crate::collector::SignatureId;
-use crate::recombine::Recombined;
+use crate::recombine::RecombineResult;
 use crate::refusal::Refusal;
 use crate::signature_exchange::BatchResults;
 use crate::step::{Effect, Milestone, Stage};
@@ -16,13 +16,17 @@ use crate::step::{Effect, Milestone, Stage};
 impl CommitteeRunner {
     /// Called when our key shares have signed the decided beacon vote. Broadcasts their partial signatures in
     /// one message, in the order of the validator duties.
-    pub(super) fn on_signed(&mut self, signed: &[Signed], out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    pub(super) fn on_signed(
+        &mut self,
+        signed: &[SigningResult],
+        out: &mut Vec<Effect>,
+    ) -> Result<(), Refusal> {
         let Some(decision) = &self.decision else { return Err(RefusalCode::NoDecidedValue.into()) };
-        let signer = self.setup.common.committee.own();
+        let signer = self.setup.common.committee.own_id();
         let mut messages = Vec::with_capacity(signed.len());
         for entry in &self.duty.validator_duties {
             let answer = signed.iter().find(|s| s.validator == entry.validator_index && s.role == entry.role);
-            let partial_signature = match answer.map_or(Err(Withheld::Refused), |s| s.signature) {
+            let partial_signature = match answer.map_or(Err(WithholdReason::Refused), |s| s.signature) {
                 Ok(signature) => signature,
                 Err(withheld) => {
                     if let Some(state) = self.pending.get_mut(&super::duty_key(entry)) {
@@ -33,14 +37,19 @@ impl CommitteeRunner {
             };
             let root = self.signing_root_for(&self.signing_object(entry, &decision.vote));
             let id = SignatureId { validator: entry.validator_index, root };
-            messages.push(bundle::new_entry(signer, id, partial_signature));
+            messages.push(bundle::new_partial(signer, id, partial_signature));
         }
         if messages.is_empty() {
             return Ok(());
         }
         let kind = PartialSignatureType::PostConsensus;
-        let message =
-            bundle::encode(self.setup.common.fork, self.setup.message_id(), kind, self.duty.slot, messages)?;
+        let message = bundle::encode_partials(
+            self.setup.common.fork,
+            self.setup.message_id(),
+            kind,
+            self.duty.slot,
+            messages,
+        )?;
         out.push(Effect::Broadcast(message));
         Ok(())
     }
@@ -54,7 +63,7 @@ impl CommitteeRunner {
     /// still submitted.
     pub(super) fn on_recombined(
         &mut self,
-        results: Vec<Recombined>,
+        results: Vec<RecombineResult>,
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
         let BatchResults { verified, failed, retry } = self.post.split_results(results, out);

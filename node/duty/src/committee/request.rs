@@ -3,7 +3,7 @@
 use types::beacon::AttestationData;
 use types::{BeaconRole, PublicKeyBytes, Root, SignatureBytes, Slot, ValidatorDuty, ValidatorIndex};
 
-use crate::answer::Withheld;
+use crate::answer::WithholdReason;
 
 /// A request for all of our partial signatures for one decided beacon vote.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -58,11 +58,11 @@ pub struct SignedObject {
 /// The result of asking a key share to sign one [`SigningTask`]: our partial signature, or the reason why
 /// this node did not sign.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Signed {
+pub struct SigningResult {
     /// The validator.
     pub validator: ValidatorIndex,
     /// The role: attester or sync committee member.
     pub role: BeaconRole,
     /// The partial signature.
-    pub signature: Result<SignatureBytes, Withheld>,
+    pub signature: Result<SignatureBytes, WithholdReason>,
 }

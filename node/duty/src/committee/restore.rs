@@ -8,7 +8,7 @@ use types::{CommitteeDuty, OperatorId, SignatureBytes};
 use super::CommitteeRunner;
 use super::attestation_data::LocalAttestationData;
 use super::beacon_vote_check::BeaconVoteCheck;
-use super::setup::Setup;
+use super::setup::CommitteeSetup;
 use crate::collector::SignatureId;
 use crate::consensus::Consensus;
 use crate::refusal::Refusal;
@@ -16,7 +16,7 @@ use crate::refusal::Refusal;
 /// A snapshot of a committee duty's progress (QBFT state, partial signatures, decided value), from which
 /// tests restore a runner (ssv-spec `ssv/runner_state.go`).
 #[derive(Debug)]
-pub struct Progress {
+pub struct RunnerSnapshot {
     /// The QBFT controller.
     pub controller: Controller,
     /// Whether this node has started the duty's QBFT instance.
@@ -39,7 +39,11 @@ impl CommitteeRunner {
     /// # Errors
     /// The errors of [`CommitteeRunner::new`], and [`Refusal::Undecodable`] if the decided value is not a
     /// beacon vote.
-    pub fn restore(setup: Setup, duty: CommitteeDuty, progress: Progress) -> Result<Self, Refusal> {
+    pub fn restore(
+        setup: CommitteeSetup,
+        duty: CommitteeDuty,
+        progress: RunnerSnapshot,
+    ) -> Result<Self, Refusal> {
         let mut runner = Self::new(setup, duty)?;
         runner.begun = true;
         runner.consensus = Consensus::restore(progress.controller, runner.duty.slot, progress.running);

@@ -21,7 +21,7 @@ impl AttestationIndex {
     /// Returns the `index` field of the attestation data that the validator of `duty` signs: its beacon
     /// committee index, zero, or the payload status in `vote`, depending on the fork.
     #[must_use]
-    pub fn of(self, duty: &ValidatorDuty, vote: &AnyBeaconVote) -> CommitteeIndex {
+    pub fn index_for(self, duty: &ValidatorDuty, vote: &AnyBeaconVote) -> CommitteeIndex {
         match self {
             Self::OfDuty => duty.committee_index,
             Self::Zero => CommitteeIndex(0),
@@ -30,14 +30,14 @@ impl AttestationIndex {
     }
 
     /// Returns `true` if the attestation data `index` is part of the decided beacon vote (from Gloas on).
-    pub(super) const fn is_in_vote(self) -> bool {
+    pub(super) const fn is_in_beacon_vote(self) -> bool {
         matches!(self, Self::Decided)
     }
 }
 
 /// The fixed parameters of a committee duty: forks, operators, keys and signing domains.
 #[derive(Debug, Clone)]
-pub struct Setup {
+pub struct CommitteeSetup {
     /// The SSV fork, the operator committee and the validators' keys.
     pub common: CommonSetup,
     /// The beacon domain of attestations at the duty's epoch.
@@ -48,7 +48,7 @@ pub struct Setup {
     pub attestation_index: AttestationIndex,
 }
 
-impl Setup {
+impl CommitteeSetup {
     /// Returns the SSV message id of this committee's attestation and sync committee duties.
     #[must_use]
     pub fn message_id(&self) -> MessageId {

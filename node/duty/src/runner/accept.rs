@@ -8,7 +8,7 @@ use types::{
 
 use super::{DutySpec, Runner, decided};
 use crate::acceptance::ConsensusRunner;
-use crate::consensus::{Decided, value_from_bytes};
+use crate::consensus::{QbftDecision, value_from_bytes};
 use crate::reason::FailureReason;
 use crate::refusal::Refusal;
 use crate::step::{Effect, Milestone};
@@ -72,7 +72,7 @@ impl ConsensusRunner for Runner {
     /// Handles the decided value: runs our QBFT value check on it and, if it passes, requests our partial
     /// signatures. The other operators can decide, without our vote, a value that we must not sign. We
     /// discard such a value, and refuse their partial signatures for it with [`RefusalCode::NoDecidedValue`].
-    fn on_decided(&mut self, decided: &Decided, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    fn on_decided(&mut self, decided: &QbftDecision, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         if !self.is_running() {
             return Ok(());
         }
@@ -88,7 +88,7 @@ impl ConsensusRunner for Runner {
         self.setup.value_check(&self.plan).check(bytes).map_err(qbft::Refusal::Value)?;
         let decision = decided::decode_decision(&self.plan, &self.setup, bytes)?;
         self.blocked_by = None;
-        self.sign_decided(decision, out);
+        self.sign_decided_value(decision, out);
         Ok(())
     }
 }
@@ -96,7 +96,7 @@ impl ConsensusRunner for Runner {
 impl Runner {
     /// Joins the QBFT instance without an input value of our own.
     fn join_without_value(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
-        let step = self.consensus.join(self.setup.value_check(&self.plan));
+        let step = self.consensus.join_without_value(self.setup.value_check(&self.plan));
         self.fetching = true;
         self.blocked_by = None;
         self.apply_qbft_step(step, out)
@@ -124,12 +124,12 @@ impl Runner {
     fn proves_consensus_started(&mut self, message: &ProcessingMessage) -> bool {
         let &[signer] = message.signers() else { return false };
         let committee = &self.setup.common.committee;
-        if message.qbft().height != self.plan.slot() || !committee.contains(signer) {
+        if message.qbft_message().height != self.plan.slot() || !committee.contains(signer) {
             return false;
         }
         match message.kind() {
             QbftMessageType::Proposal => {
-                self.consensus.would_accept(message.signed(), self.setup.value_check(&self.plan))
+                self.consensus.would_accept_proposal(message.signed(), self.setup.value_check(&self.plan))
             }
             QbftMessageType::RoundChange => {
                 self.round_change_senders.insert(signer);

@@ -37,11 +37,11 @@ use types::{
 
 use super::proposal_check;
 use super::setup::ValueCheckContext;
-use crate::refusal::{refuse, refuse_without_code};
+use crate::refusal::{refuse_value, refuse_without_code};
 
 /// The QBFT value check of a single-validator duty: a block proposal, an aggregate or sync contributions.
 #[derive(Debug, Clone)]
-pub struct DutyCheck {
+pub struct DutyValueCheck {
     /// Alan or Boole.
     pub fork: SsvFork,
     /// The beacon fork of the duty's slot.
@@ -60,19 +60,19 @@ pub struct DutyCheck {
     pub facts: ValueCheckContext,
 }
 
-impl DutyCheck {
+impl DutyValueCheck {
     /// Judges whether we may accept a proposed QBFT value: runs ssv-spec's value check on the decoded
     /// consensus data.
     ///
     /// # Errors
     /// Returns the refusal for the first rule that the value breaks.
-    pub fn judge(&self, data: &ProposerConsensusData) -> Result<(), ValueRefusal> {
+    pub fn check_consensus_data(&self, data: &ProposerConsensusData) -> Result<(), ValueRefusal> {
         let valid = match self.fork {
             SsvFork::Alan => data.validate_alan(self.preset).is_ok(),
             SsvFork::Boole => data.validate(self.preset).is_ok(),
         };
         if !valid {
-            return refuse(RefusalCode::QbftValueInvalid, "invalid duty data");
+            return refuse_value(RefusalCode::QbftValueInvalid, "invalid duty data");
         }
         // Sync contributions skip the check of the data's `version` field, because that field always names
         // Altair for them, whatever the current fork is.
@@ -93,7 +93,7 @@ impl DutyCheck {
     pub(super) fn check_epoch(&self, duty: &ValidatorDuty) -> Result<(), ValueRefusal> {
         let epoch = duty.slot.get().checked_div(self.preset.slots_per_epoch()).unwrap_or(0);
         if epoch > self.facts.current_epoch.get().saturating_add(1) {
-            return refuse(RefusalCode::DutyEpochTooFarFuture, "the duty is too far in the future");
+            return refuse_value(RefusalCode::DutyEpochTooFarFuture, "the duty is too far in the future");
         }
         Ok(())
     }
@@ -101,7 +101,7 @@ impl DutyCheck {
     /// Refuses a proposed value whose duty has a different beacon role from our duty.
     pub(super) fn check_role(&self, duty: &ValidatorDuty) -> Result<(), ValueRefusal> {
         if duty.role != self.role {
-            return refuse(RefusalCode::WrongBeaconRoleType, "the duty has a different role");
+            return refuse_value(RefusalCode::WrongBeaconRoleType, "the duty has a different role");
         }
         Ok(())
     }
@@ -109,10 +109,13 @@ impl DutyCheck {
     /// Refuses a proposed value whose duty has a different validator public key or index from our duty.
     pub(super) fn check_validator(&self, duty: &ValidatorDuty) -> Result<(), ValueRefusal> {
         if duty.public_key != self.public_key {
-            return refuse(RefusalCode::WrongValidatorPubkey, "the duty is for a different validator");
+            return refuse_value(RefusalCode::WrongValidatorPubkey, "the duty is for a different validator");
         }
         if duty.validator_index != self.validator {
-            return refuse(RefusalCode::WrongValidatorIndex, "the duty has a different validator index");
+            return refuse_value(
+                RefusalCode::WrongValidatorIndex,
+                "the duty has a different validator index",
+            );
         }
         Ok(())
     }
@@ -142,7 +145,7 @@ impl DutyCheck {
                 refuse_without_code("the local share has already signed a block at or beyond this slot")
             }
             (Ok(_), _) => Ok(()),
-            (Err(code), _) => refuse(code, "the block does not decode"),
+            (Err(code), _) => refuse_value(code, "the block does not decode"),
         }
     }
 }
@@ -153,21 +156,21 @@ impl DutyCheck {
 fn check_data_version(fork: BeaconFork, version: DataVersion) -> Result<(), ValueRefusal> {
     let is_of_gloas = version == DataVersion::Gloas;
     if fork.is_gloas() != is_of_gloas {
-        return refuse(RefusalCode::QbftValueInvalid, "the data's fork does not match the slot");
+        return refuse_value(RefusalCode::QbftValueInvalid, "the data's fork does not match the slot");
     }
     Ok(())
 }
 
-impl ValueCheck for DutyCheck {
+impl ValueCheck for DutyValueCheck {
     /// Decodes a proposed QBFT value as the duty's consensus data, and runs the value check on it.
     fn check(&self, full_data: &[u8]) -> Result<(), ValueRefusal> {
         if self.beacon_fork.is_gloas() && self.role == BeaconRole::Proposer {
             return proposal_check::check_proposal(self, full_data);
         }
         match (ProposerConsensusData::from_ssz_bytes(full_data), self.fork) {
-            (Ok(data), _) => self.judge(&data),
+            (Ok(data), _) => self.check_consensus_data(&data),
             (Err(_), SsvFork::Boole) => {
-                refuse(RefusalCode::ProposerConsensusDataDecode, "not proposer consensus data")
+                refuse_value(RefusalCode::ProposerConsensusDataDecode, "not proposer consensus data")
             }
             (Err(_), SsvFork::Alan) => refuse_without_code("not validator consensus data"),
         }
@@ -212,7 +215,7 @@ fn check_aggregation<P: Preset>(fork: BeaconFork, full_data: &[u8]) -> Result<()
             .validate()
             .map_err(|code| ValueRefusal::rule(code, "invalid committee aggregation data"))
             .and_then(|()| check_data_version(fork, data.version)),
-        Err(_) => refuse(RefusalCode::AggCommConsensusDataDecode, "not committee aggregation data"),
+        Err(_) => refuse_value(RefusalCode::AggCommConsensusDataDecode, "not committee aggregation data"),
     }
 }
 
@@ -243,8 +246,8 @@ mod tests {
         data.as_ssz_bytes()
     }
 
-    fn check(fork: SsvFork, highest_block: Option<Slot>) -> DutyCheck {
-        DutyCheck {
+    fn check(fork: SsvFork, highest_block: Option<Slot>) -> DutyValueCheck {
+        DutyValueCheck {
             fork,
             beacon_fork: BeaconFork::Fulu,
             preset: PresetName::Mainnet,
@@ -311,7 +314,8 @@ mod tests {
                 data.version = version;
                 data.data_ssz = ByteList::new(aggregate.as_ssz_bytes()).unwrap();
             });
-            let check = DutyCheck { role: BeaconRole::Aggregator, beacon_fork, ..check(SsvFork::Alan, None) };
+            let check =
+                DutyValueCheck { role: BeaconRole::Aggregator, beacon_fork, ..check(SsvFork::Alan, None) };
             check.check(&bytes).err().and_then(|refusal| refusal.code)
         };
         let other = Some(RefusalCode::QbftValueInvalid);
@@ -333,7 +337,8 @@ mod tests {
                 signature: SignatureBytes([3; 96]),
             },
         };
-        let check = DutyCheck { role: BeaconRole::SyncCommitteeContribution, ..check(SsvFork::Alan, None) };
+        let check =
+            DutyValueCheck { role: BeaconRole::SyncCommitteeContribution, ..check(SsvFork::Alan, None) };
         let refused = |entries: Vec<Contribution<Mainnet>>| {
             let bytes = data(|data| {
                 data.duty.role = BeaconRole::SyncCommitteeContribution;

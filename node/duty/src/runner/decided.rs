@@ -16,8 +16,8 @@ use types::{
     RefusalCode, Slot, ValidatorDuty, ValidatorIndex,
 };
 
-use super::object::{AggregateObject, Signable};
-use super::request::ShareTask;
+use super::object::{Signable, VersionedAggregate};
+use super::request::SignTask;
 use super::setup::{DutySpec, RunnerSetup};
 use crate::refusal::Refusal;
 
@@ -32,7 +32,7 @@ pub(super) struct Decision {
     /// The decided block, if the duty is a block proposal.
     pub block: Option<AnyProposedBlock>,
     /// The signing tasks from the decided value, each with the beacon role of the duty that it belongs to.
-    pub items: Vec<(ShareTask, BeaconRole)>,
+    pub items: Vec<(SignTask, BeaconRole)>,
 }
 
 /// Decodes the value that QBFT decided, and extracts the block, aggregates or sync contributions to sign.
@@ -67,8 +67,8 @@ fn decode_block(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Resu
     let block = data.block(setup.preset)?;
     // The block must be the first item: the runner treats the first item's signature as required, and the
     // payload envelope's as optional.
-    let mut items = vec![(ShareTask::new(duty, Signable::Block(block.header())), BeaconRole::Proposer)];
-    let envelope = block.envelope().map(|envelope| ShareTask::new(duty, Signable::Envelope(envelope)));
+    let mut items = vec![(SignTask::new(duty, Signable::Block(block.header())), BeaconRole::Proposer)];
+    let envelope = block.envelope().map(|envelope| SignTask::new(duty, Signable::Envelope(envelope)));
     items.extend(envelope.map(|task| (task, BeaconRole::Proposer)));
     Ok(Decision { slot: data.duty.slot, bytes: bytes.to_vec(), block: Some(block), items })
 }
@@ -82,21 +82,25 @@ fn decode_aggregate(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> 
         parse_aggregate(fork, setup.preset, &data.data_ssz)?
     } else {
         let aggregate = AggregateAndProof::from_ssz_bytes(&data.data_ssz);
-        AggregateObject::Phase0(Box::new(aggregate.map_err(|_| Refusal::Undecodable)?))
+        VersionedAggregate::Phase0(Box::new(aggregate.map_err(|_| Refusal::Undecodable)?))
     };
-    let items = vec![(ShareTask::new(duty, Signable::Aggregate(object)), BeaconRole::Aggregator)];
+    let items = vec![(SignTask::new(duty, Signable::Aggregate(object)), BeaconRole::Aggregator)];
     Ok(Decision { slot: data.duty.slot, bytes: bytes.to_vec(), block: None, items })
 }
 
 /// Parses the SSZ bytes of an `AggregateAndProof` of Electra or later. Electra and Gloas encode it
 /// identically but compute different hash tree roots, so `fork` determines the type that is returned.
-fn parse_aggregate(fork: BeaconFork, preset: PresetName, bytes: &[u8]) -> Result<AggregateObject, Refusal> {
+fn parse_aggregate(
+    fork: BeaconFork,
+    preset: PresetName,
+    bytes: &[u8],
+) -> Result<VersionedAggregate, Refusal> {
     let aggregate = if fork.is_gloas() {
         let aggregate = AnyAggregateAndProofGloas::from_ssz_bytes(preset, bytes);
-        aggregate.map(|aggregate| AggregateObject::Gloas(Box::new(aggregate)))
+        aggregate.map(|aggregate| VersionedAggregate::Gloas(Box::new(aggregate)))
     } else {
         let aggregate = AnyAggregateAndProof::from_ssz_bytes(preset, bytes);
-        aggregate.map(|aggregate| AggregateObject::Electra(Box::new(aggregate)))
+        aggregate.map(|aggregate| VersionedAggregate::Electra(Box::new(aggregate)))
     };
     aggregate.map_err(|_| Refusal::Undecodable)
 }
@@ -118,15 +122,15 @@ fn decode_contributions<P: Preset>(
             contribution: entry.contribution,
             selection_proof: entry.selection_proof,
         };
-        let object = wrap_contribution(setup.preset, &signed)?;
-        items.push((ShareTask::new(duty, object), BeaconRole::SyncCommitteeContribution));
+        let object = contribution_to_signable(setup.preset, &signed)?;
+        items.push((SignTask::new(duty, object), BeaconRole::SyncCommitteeContribution));
     }
     Ok(Decision { slot: data.duty.slot, bytes: bytes.to_vec(), block: None, items })
 }
 
 /// Wraps a `ContributionAndProof` in a [`Signable`], the type that our key shares sign. It is re-encoded
 /// because `Signable` is not generic over the preset.
-fn wrap_contribution<P: Preset>(
+fn contribution_to_signable<P: Preset>(
     preset: PresetName,
     signed: &ContributionAndProof<P>,
 ) -> Result<Signable, Refusal> {
@@ -148,7 +152,7 @@ fn decode_aggregators<P: Preset>(slot: Slot, setup: &RunnerSetup, bytes: &[u8]) 
             let validator = aggregator.validator_index;
             push_unless_conflicting(
                 &mut items,
-                ShareTask { public_key, validator, object },
+                SignTask { public_key, validator, object },
                 BeaconRole::Aggregator,
             );
         }
@@ -157,11 +161,11 @@ fn decode_aggregators<P: Preset>(slot: Slot, setup: &RunnerSetup, bytes: &[u8]) 
         if let Some(public_key) = validator_public_key(setup, contributor.validator_index) {
             let object = build_contribution_and_proof(&data, contributor, setup.preset)?;
             let validator = contributor.validator_index;
-            let task = ShareTask { public_key, validator, object };
+            let task = SignTask { public_key, validator, object };
             push_unless_conflicting(&mut items, task, BeaconRole::SyncCommitteeContribution);
         }
     }
-    Ok(Decision { slot, bytes: bytes.to_vec(), block: None, items: deduplicate_above_gossip_limit(items) })
+    Ok(Decision { slot, bytes: bytes.to_vec(), block: None, items: dedup_excess_tasks(items) })
 }
 
 /// Maximum number of partial signatures per validator in one message: one aggregate and four sync
@@ -171,14 +175,14 @@ const MAX_SIGNATURES_PER_VALIDATOR: usize = 5;
 /// Removes a validator's duplicate signing tasks if it has more tasks than the gossip limit of signatures per
 /// validator and message ([`MAX_SIGNATURES_PER_VALIDATOR`]). Duplicates arise if a validator holds several
 /// positions in one sync subcommittee, or if a faulty QBFT leader lists it repeatedly.
-fn deduplicate_above_gossip_limit(items: Vec<(ShareTask, BeaconRole)>) -> Vec<(ShareTask, BeaconRole)> {
+fn dedup_excess_tasks(items: Vec<(SignTask, BeaconRole)>) -> Vec<(SignTask, BeaconRole)> {
     let mut counts = BTreeMap::<ValidatorIndex, usize>::new();
     for (task, _) in &items {
         let count = counts.entry(task.validator).or_default();
         *count = count.saturating_add(1);
     }
     let mut seen = BTreeSet::new();
-    let is_kept = |(task, _): &(ShareTask, BeaconRole)| {
+    let is_kept = |(task, _): &(SignTask, BeaconRole)| {
         seen.insert((task.validator, task.object.subcommittee()))
             || counts.get(&task.validator).is_some_and(|count| *count <= MAX_SIGNATURES_PER_VALIDATOR)
     };
@@ -188,8 +192,8 @@ fn deduplicate_above_gossip_limit(items: Vec<(ShareTask, BeaconRole)>) -> Vec<(S
 /// Adds a signing task unless it conflicts with one in `items`: a different aggregate of the same validator,
 /// or a different sync contribution of the same validator and subcommittee. An identical task is added again,
 /// as in ssv-spec, because a validator may hold two positions in one subcommittee.
-fn push_unless_conflicting(items: &mut Vec<(ShareTask, BeaconRole)>, task: ShareTask, role: BeaconRole) {
-    let contradicts = |(other, other_role): &(ShareTask, BeaconRole)| {
+fn push_unless_conflicting(items: &mut Vec<(SignTask, BeaconRole)>, task: SignTask, role: BeaconRole) {
+    let contradicts = |(other, other_role): &(SignTask, BeaconRole)| {
         other.validator == task.validator
             && *other_role == role
             && other.object.subcommittee() == task.object.subcommittee()
@@ -210,7 +214,7 @@ fn build_aggregate_and_proof<P: Preset>(
     data: &AggregatorCommitteeConsensusData<P>,
     aggregator: &AssignedAggregator,
     preset: PresetName,
-) -> Result<AggregateObject, Refusal> {
+) -> Result<VersionedAggregate, Refusal> {
     let position = data
         .aggregators_committee_indexes
         .iter()
@@ -228,7 +232,7 @@ fn build_aggregate_and_proof<P: Preset>(
     }
     let aggregate = Attestation::from_ssz_bytes(bytes).map_err(|_| RefusalCode::UnmarshalSsz)?;
     let signed = AggregateAndProof { aggregator_index, aggregate, selection_proof };
-    Ok(AggregateObject::Phase0(Box::new(signed)))
+    Ok(VersionedAggregate::Phase0(Box::new(signed)))
 }
 
 /// Builds one sync aggregator's `ContributionAndProof` from decided aggregator committee data.
@@ -247,5 +251,5 @@ fn build_contribution_and_proof<P: Preset>(
         contribution: contribution.clone(),
         selection_proof: contributor.selection_proof,
     };
-    wrap_contribution(preset, &signed)
+    contribution_to_signable(preset, &signed)
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use types::{PartialSignatureMessage, RefusalCode, Root};
 
 use super::object::Domains;
-use super::request::ShareTask;
+use super::request::SignTask;
 use crate::collector::SignatureId;
 
 /// The signatures that a duty expects before or after consensus, in the order in which we sign them. A
@@ -14,14 +14,14 @@ use crate::collector::SignatureId;
 /// subcommittee.
 #[derive(Debug, Default)]
 pub(super) struct ExpectedSignatures {
-    tasks: Vec<ShareTask>,
+    tasks: Vec<SignTask>,
     ids: Vec<SignatureId>,
 }
 
 impl ExpectedSignatures {
     /// Creates the list of expected signatures, and computes the signing root of each task.
-    pub(super) fn new(tasks: Vec<ShareTask>, domains: &Domains) -> Self {
-        let id = |task: &ShareTask| SignatureId {
+    pub(super) fn new(tasks: Vec<SignTask>, domains: &Domains) -> Self {
+        let id = |task: &SignTask| SignatureId {
             validator: task.validator,
             root: domains.signing_root(&task.object),
         };
@@ -31,12 +31,12 @@ impl ExpectedSignatures {
 
     /// Returns the signing task of each expected signature, in order: the validator and the message that it
     /// signs.
-    pub(super) fn tasks(&self) -> &[ShareTask] {
+    pub(super) fn tasks(&self) -> &[SignTask] {
         &self.tasks
     }
 
     /// Iterates over the signing tasks, each with the id of its signature.
-    pub(super) fn iter(&self) -> impl Iterator<Item = (&ShareTask, SignatureId)> {
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&SignTask, SignatureId)> {
         self.tasks.iter().zip(self.ids.iter().copied())
     }
 
@@ -46,7 +46,7 @@ impl ExpectedSignatures {
     }
 
     /// Returns the first signing task for this validator and signing root.
-    pub(super) fn task(&self, id: SignatureId) -> Option<&ShareTask> {
+    pub(super) fn task(&self, id: SignatureId) -> Option<&SignTask> {
         self.iter().find_map(|(task, other)| (other == id).then_some(task))
     }
 

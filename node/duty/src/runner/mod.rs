@@ -79,7 +79,7 @@ use types::beacon::gloas::proposal::OwnPayload;
 use types::{BeaconRole, CommitteeIndex, MessageId, OperatorId, RefusalCode, SignatureBytes, ValidatorIndex};
 
 use crate::acceptance::ConsensusRunner;
-use crate::collector::{Collector, SignatureId};
+use crate::collector::{PartialsCollector, SignatureId};
 use crate::consensus::Consensus;
 use crate::reason::FailureReason;
 use crate::refusal::Refusal;
@@ -87,12 +87,14 @@ use crate::signature_exchange::SignatureExchange;
 use crate::step::{Effect, Input, Stage, Step, duty_key};
 use crate::waiting::EarlyMessages;
 
-pub use check::{AggregationCheck, DutyCheck};
-pub use object::{AggregateObject, Domains, Signable};
-pub use request::{Aggregate, Fetch, Fetched, ShareRequest, ShareTask, SignedDutyMessage, Submission};
+pub use check::{AggregationCheck, DutyValueCheck};
+pub use object::{Domains, Signable, VersionedAggregate};
+pub use request::{
+    Aggregate, FetchRequest, FetchedData, ShareSignRequest, SignTask, SignedDutyMessage, Submission,
+};
 #[cfg(feature = "restore")]
-pub use restore::{Progress, StoredSignature};
-pub use selection::{Candidate, Selection, SelectionScope, SpecSelection};
+pub use restore::{RunnerSnapshot, StoredSignature};
+pub use selection::{AggregatorCandidate, AggregatorSelector, SelectionScope, SpecAggregatorSelector};
 pub use setup::{DutySpec, PreviousDuty, ProposalForm, RunnerSetup, ValueCheckContext};
 
 use decided::Decision;
@@ -101,8 +103,18 @@ use outcome::PendingDuty;
 use own_block::OwnBlock;
 use value::SelectedAggregator;
 
+/// Deprecated aliases of renamed items, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use crate::earlier_names::runner::*;
+pub use self::{
+    AggregatorCandidate as Claim, AggregatorSelector as Selection, DutySpec as Plan,
+    DutyValueCheck as DutyCheck, FetchRequest as Fetch, FetchedData as Fetched, PreviousDuty as Past,
+    SelectionScope as Subject, ShareSignRequest as ShareRequest, SignTask as ShareTask,
+    Signable as ShareObject, SignedDutyMessage as SignedShareObject, SpecAggregatorSelector as ByProof,
+    ValueCheckContext as Facts, VersionedAggregate as AggregateObject,
+};
+#[cfg(feature = "restore")]
+#[doc(hidden)]
+pub use self::{RunnerSnapshot as Progress, StoredSignature as Held};
 
 /// The runner of one block proposal, aggregation, sync contribution, builder registration or voluntary exit.
 #[derive(Debug)]
@@ -168,7 +180,8 @@ impl Runner {
         let plan = validate_duty_spec(&setup, plan)?;
         let id = setup.message_id(&plan);
         let controller = past.controller.unwrap_or_else(|| Controller::new(setup.common.qbft_config(), id));
-        let pending = plan.entries().iter().map(|duty| (duty_key(duty), PendingDuty::default())).collect();
+        let pending =
+            plan.validator_duties().iter().map(|duty| (duty_key(duty), PendingDuty::default())).collect();
         Ok(Self {
             pre: setup.common.signature_exchange(Stage::Pre),
             pre_expected: ExpectedSignatures::default(),
@@ -199,13 +212,13 @@ impl Runner {
             unfinished_in_spec: false,
             blocked_by: None,
             saw_own_value: false,
-            waiting: EarlyMessages::for_other_duty(),
+            waiting: EarlyMessages::for_non_committee_duty(),
         })
     }
 
     /// Returns the kind of duty that this runner performs, with the duty's data.
     #[must_use]
-    pub const fn plan(&self) -> &DutySpec {
+    pub const fn duty_spec(&self) -> &DutySpec {
         &self.plan
     }
 
@@ -232,7 +245,7 @@ impl Runner {
 
     /// Returns the pre-consensus or post-consensus partial signatures received so far.
     #[must_use]
-    pub const fn signatures(&self, stage: Stage) -> &Collector {
+    pub const fn signatures(&self, stage: Stage) -> &PartialsCollector {
         match stage {
             Stage::Pre => self.pre.collector(),
             Stage::Post => self.post.collector(),
@@ -275,21 +288,25 @@ impl Runner {
     /// attestation data of a committee duty.
     fn dispatch(&mut self, input: Input, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         match input {
-            Input::Begin => self.begin(out)?,
+            Input::Begin => self.start_duty(out)?,
             Input::ConsensusPermitted(may_send) => {
-                self.consensus.on_start_recorded(may_send);
+                self.consensus.on_start_persisted(may_send);
                 self.start_consensus_if_ready(out)?;
             }
             Input::Signed { stage, signatures } => self.on_signed(stage, &signatures, out)?,
-            Input::Fetched(fetched) => self.on_fetched(fetched, out)?,
+            Input::Fetched(fetched) => self.on_duty_data(fetched, out)?,
             Input::Message(message) => self.on_message(message, out)?,
             Input::Timeout { round } => {
                 let step = self.consensus.on_timeout(round);
                 self.apply_qbft_step(step, out)?;
             }
             Input::SkipFirstRound => self.skip_first_round(out)?,
-            Input::Recombined { stage: Stage::Pre, results } => self.on_pre_recombined(results, out)?,
-            Input::Recombined { stage: Stage::Post, results } => self.on_post_recombined(results, out)?,
+            Input::Recombined { stage: Stage::Pre, results } => {
+                self.on_pre_consensus_recombined(results, out)?
+            }
+            Input::Recombined { stage: Stage::Post, results } => {
+                self.on_post_consensus_recombined(results, out)?
+            }
             Input::Submitted { ids, result } => self.on_submitted(&ids, result, out),
             Input::GiveUp => self.fail_pending_duties(out),
             Input::EarlierAttestationData(_)
@@ -304,7 +321,7 @@ impl Runner {
 
     /// Begins the duty by requesting our pre-consensus partial signatures. Fails if this runner has already
     /// begun, or if a previous duty of this role was for the same or a later slot.
-    fn begin(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    fn start_duty(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let slot = self.plan.slot();
         let passed = if self.plan.uses_consensus() {
             self.consensus.has_reached_duty_slot()
@@ -327,7 +344,7 @@ impl Runner {
             out.push(Effect::BeginConsensus);
         }
         let tasks = self.pre_expected.tasks().to_vec();
-        out.push(Effect::Sign(ShareRequest { stage: Stage::Pre, slot, tasks }));
+        out.push(Effect::Sign(ShareSignRequest { stage: Stage::Pre, slot, tasks }));
         Ok(())
     }
 
@@ -355,7 +372,7 @@ fn validate_duty_spec(setup: &RunnerSetup, plan: DutySpec) -> Result<DutySpec, R
         if held != 1 {
             return Err(Refusal::NotOneShare { held });
         }
-        for entry in plan.entries() {
+        for entry in plan.validator_duties() {
             entry.validate(setup.common.fork)?;
             if entry.role != plan.beacon_role() {
                 return Err(RefusalCode::WrongBeaconRoleType.into());

@@ -14,7 +14,7 @@ use types::{BeaconDomain, BeaconDomainType, BeaconRole, Epoch, ForkVersion, Root
 
 /// The object that an attestation aggregator signs: an `AggregateAndProof` in the SSZ layout of its fork.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum AggregateObject {
+pub enum VersionedAggregate {
     /// Before Electra.
     Phase0(Box<AggregateAndProof>),
     /// Electra and Fulu.
@@ -23,7 +23,7 @@ pub enum AggregateObject {
     Gloas(Box<AnyAggregateAndProofGloas>),
 }
 
-impl AggregateObject {
+impl VersionedAggregate {
     /// Returns the hash tree root of the `AggregateAndProof`.
     fn root(&self) -> Root {
         match self {
@@ -47,7 +47,7 @@ pub enum Signable {
     /// A slot and sync subcommittee, signed to produce a sync aggregator's selection proof.
     SyncSelection(SyncAggregatorSelectionData),
     /// An aggregate.
-    Aggregate(AggregateObject),
+    Aggregate(VersionedAggregate),
     /// A sync committee contribution.
     Contribution(Box<AnyContributionAndProof>),
     /// A builder registration.
@@ -69,16 +69,16 @@ impl Signable {
     /// aggregate or sync contribution, or a block's parent root. Returns `None` for other messages. We do not
     /// sign the message if our beacon nodes have imported that block only optimistically.
     #[must_use]
-    pub fn head(&self) -> Option<Root> {
+    pub fn head_block_root(&self) -> Option<Root> {
         use types::preset::ByPreset::{Mainnet, Minimal};
         Some(match self {
             Self::Block(header) => header.parent_root,
-            Self::Aggregate(AggregateObject::Phase0(one)) => one.aggregate.data.beacon_block_root,
-            Self::Aggregate(AggregateObject::Electra(any)) => match &**any {
+            Self::Aggregate(VersionedAggregate::Phase0(one)) => one.aggregate.data.beacon_block_root,
+            Self::Aggregate(VersionedAggregate::Electra(any)) => match &**any {
                 Mainnet(one) => one.aggregate.data.beacon_block_root,
                 Minimal(one) => one.aggregate.data.beacon_block_root,
             },
-            Self::Aggregate(AggregateObject::Gloas(any)) => match &**any {
+            Self::Aggregate(VersionedAggregate::Gloas(any)) => match &**any {
                 Mainnet(one) => one.aggregate.data.beacon_block_root,
                 Minimal(one) => one.aggregate.data.beacon_block_root,
             },
@@ -123,7 +123,7 @@ impl Signable {
 
     /// If the signature over this message is a selection proof, returns the role that it selects for:
     /// attestation aggregator or sync committee aggregator.
-    pub(super) const fn selection_role(&self) -> Option<BeaconRole> {
+    pub(super) const fn selection_proof_role(&self) -> Option<BeaconRole> {
         match self {
             Self::SlotSelection(_) => Some(BeaconRole::Aggregator),
             Self::SyncSelection(_) => Some(BeaconRole::SyncCommitteeContribution),
@@ -198,7 +198,7 @@ impl Domains {
     /// Returns the beacon signing domain of the domain type `kind`, computed with the fork version that
     /// applies to that type (ssv-spec `types/beacon_types.go`, EIP-7044, builder-specs).
     #[must_use]
-    pub fn of(&self, kind: BeaconDomainType) -> BeaconDomain {
+    pub fn domain_for(&self, kind: BeaconDomainType) -> BeaconDomain {
         match kind {
             BeaconDomainType::VoluntaryExit => {
                 compute_domain(kind, self.capella, self.genesis_validators_root)
@@ -226,6 +226,6 @@ impl Domains {
     /// Computes the signing root of a message from its hash tree root and its beacon signing domain.
     #[must_use]
     pub fn signing_root(&self, object: &Signable) -> Root {
-        signing_root(object.root(), self.of(object.domain()))
+        signing_root(object.root(), self.domain_for(object.domain()))
     }
 }

@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use types::{BeaconRole, ValidatorIndex};
 
 use super::Runner;
-use crate::answer::{SubmitError, Withheld};
+use crate::answer::{SubmitError, WithholdReason};
 use crate::collector::SignatureId;
 use crate::reason::{DutyPhase, FailureReason};
 use crate::signature_exchange::quorum_size;
-use crate::step::{Effect, End, Outcome, Stage};
+use crate::step::{DutyEnd, Effect, Outcome, Stage};
 
 /// One validator's unfinished duty: tracks which of its signed messages (such as a block or an aggregate) we
 /// have submitted, and which submissions the beacon nodes have answered.
@@ -26,7 +26,7 @@ pub(super) struct PendingDuty {
 impl PendingDuty {
     /// Requires the message with signature `id` to be submitted before this validator's duty counts as
     /// complete.
-    pub(super) fn require_submission(&mut self, id: SignatureId) {
+    pub(super) fn expect_submission(&mut self, id: SignatureId) {
         self.outstanding.insert(id);
     }
 
@@ -47,7 +47,7 @@ impl Runner {
         result: Result<(), SubmitError>,
         out: &mut Vec<Effect>,
     ) {
-        let failed = result.err().map(SubmitError::reason);
+        let failed = result.err().map(SubmitError::failure_reason);
         let mut ended = Vec::new();
         for (key, state) in &mut self.pending {
             let mut touched = false;
@@ -58,7 +58,7 @@ impl Runner {
                 }
             }
             if touched && state.outstanding.is_empty() {
-                ended.push((*key, state.failed.map_or(End::Submitted, End::Failed)));
+                ended.push((*key, state.failed.map_or(DutyEnd::Submitted, DutyEnd::Failed)));
             }
         }
         for (key, end) in ended {
@@ -67,10 +67,10 @@ impl Runner {
     }
 
     /// Emits the outcome of a validator duty, unless it has already ended.
-    fn end_duty(&mut self, key: (ValidatorIndex, BeaconRole), end: End, out: &mut Vec<Effect>) {
+    fn end_duty(&mut self, key: (ValidatorIndex, BeaconRole), end: DutyEnd, out: &mut Vec<Effect>) {
         if self.pending.remove(&key).is_some() {
             out.push(Effect::Ended(Outcome { validator: key.0, role: key.1, end }));
-            self.unfinished_in_spec |= matches!(end, End::Failed(_));
+            self.unfinished_in_spec |= matches!(end, DutyEnd::Failed(_));
         }
     }
 
@@ -88,15 +88,15 @@ impl Runner {
 
     /// Returns the outcome of a validator duty that ends before consensus: not selected, or failed for lack
     /// of a selection proof.
-    fn outcome_without_consensus(&self, key: (ValidatorIndex, BeaconRole)) -> End {
+    fn outcome_without_consensus(&self, key: (ValidatorIndex, BeaconRole)) -> DutyEnd {
         let mut proofs = self
             .pre_expected
             .iter()
-            .filter(|(task, _)| task.validator == key.0 && task.object.selection_role() == Some(key.1));
+            .filter(|(task, _)| task.validator == key.0 && task.object.selection_proof_role() == Some(key.1));
         if proofs.all(|(_, id)| self.unselected.contains(&id)) {
-            return End::NotSelected;
+            return DutyEnd::NotSelected;
         }
-        End::Failed(if self.pre.saw_invalid {
+        DutyEnd::Failed(if self.pre.saw_invalid {
             FailureReason::PreSignaturesInvalid
         } else {
             FailureReason::PreSignaturesMissing
@@ -104,7 +104,7 @@ impl Runner {
     }
 
     /// Returns `true` if a selection proof made this validator an aggregator for this role.
-    fn was_selected(&self, key: (ValidatorIndex, BeaconRole)) -> bool {
+    fn is_aggregator(&self, key: (ValidatorIndex, BeaconRole)) -> bool {
         self.selected.iter().any(|selected| selected.duty_key() == key)
     }
 
@@ -112,10 +112,10 @@ impl Runner {
     pub(super) fn end_duties_missing_from_decision(&mut self, out: &mut Vec<Effect>) {
         let left_out = self.pending.iter().filter(|(_, state)| state.outstanding.is_empty());
         for key in left_out.map(|(key, _)| *key).collect::<Vec<_>>() {
-            let end = if self.was_selected(key) {
-                End::Failed(FailureReason::NotInDecidedValue)
+            let end = if self.is_aggregator(key) {
+                DutyEnd::Failed(FailureReason::NotInDecidedValue)
             } else {
-                End::NotSelected
+                DutyEnd::NotSelected
             };
             self.end_duty(key, end, out);
             self.unfinished_in_spec = true;
@@ -127,7 +127,7 @@ impl Runner {
         let reasons: Vec<_> =
             self.pending.iter().map(|(key, state)| (*key, self.failure_reason(state))).collect();
         for (key, reason) in reasons {
-            self.end_duty(key, End::Failed(reason), out);
+            self.end_duty(key, DutyEnd::Failed(reason), out);
         }
         self.unfinished_in_spec = false;
     }
@@ -135,7 +135,7 @@ impl Runner {
     /// Returns `true` if disagreement prevented a pre-consensus quorum: some operators signed a different
     /// root from ours, and with their partial signatures our root would have had a quorum.
     fn disagreement_prevented_quorum(&self) -> bool {
-        let agreeing = |id: SignatureId| self.pre.collector().count(id);
+        let agreeing = |id: SignatureId| self.pre.collector().signer_count(id);
         let fewest = self.pre_expected.distinct_ids().into_iter().map(agreeing).min().unwrap_or(0);
         !self.disagreeing.is_empty()
             && fewest.saturating_add(self.disagreeing.len()) >= quorum_size(&self.setup.common.committee)
@@ -174,7 +174,7 @@ impl Runner {
                 FailureReason::PreSignaturesDisagree
             }
             (DutyPhase::PreConsensus, None) => {
-                self.pre.withheld.map_or(FailureReason::PreSignaturesMissing, Withheld::reason)
+                self.pre.withheld.map_or(FailureReason::PreSignaturesMissing, WithholdReason::failure_reason)
             }
             (DutyPhase::Beacon, None) => FailureReason::NoOwnValue,
             (DutyPhase::Consensus, None) if self.consensus.saw_proposal() => FailureReason::NotDecided,
@@ -182,9 +182,10 @@ impl Runner {
             (DutyPhase::Vault | DutyPhase::PostConsensus, None) if self.post.saw_invalid => {
                 FailureReason::PartialSignaturesInvalid
             }
-            (DutyPhase::Vault | DutyPhase::PostConsensus, None) => {
-                self.post.withheld.map_or(FailureReason::PartialSignaturesMissing, Withheld::reason)
-            }
+            (DutyPhase::Vault | DutyPhase::PostConsensus, None) => self
+                .post
+                .withheld
+                .map_or(FailureReason::PartialSignaturesMissing, WithholdReason::failure_reason),
         }
     }
 }

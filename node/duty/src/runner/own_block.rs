@@ -20,13 +20,13 @@ impl OwnBlock {
 
     /// Returns the block to propose in QBFT: its blinded form if we blinded it, otherwise the block as our
     /// beacon node returned it.
-    pub(super) fn for_qbft(&self) -> &AnyProposedBlock {
+    pub(super) fn block_to_propose(&self) -> &AnyProposedBlock {
         self.blinded.as_ref().unwrap_or(&self.full)
     }
 
     /// Returns the block as fetched from our beacon node, before we blinded it. We submit this form if QBFT
     /// decides on our block.
-    pub(super) const fn as_fetched(&self) -> &AnyProposedBlock {
+    pub(super) const fn fetched_block(&self) -> &AnyProposedBlock {
         &self.full
     }
 }

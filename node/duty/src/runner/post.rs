@@ -11,11 +11,11 @@ use super::decided::Decision;
 use super::expected::ExpectedSignatures;
 use super::object::Signable;
 use super::own_block::OwnBlock;
-use super::request::{ShareRequest, ShareTask, SignedDutyMessage, Submission};
+use super::request::{ShareSignRequest, SignTask, SignedDutyMessage, Submission};
 use super::{DutySpec, Runner, duty_key};
 use crate::bundle;
 use crate::collector::SignatureId;
-use crate::recombine::Recombined;
+use crate::recombine::RecombineResult;
 use crate::refusal::Refusal;
 use crate::step::{Effect, Stage};
 
@@ -37,13 +37,13 @@ impl Runner {
     /// Requests our partial signatures over the contents of the decided value, and stores that value. We sign
     /// only for the validators in our own duty. The leader may have included others: for those we only
     /// collect the other operators' partial signatures.
-    pub(super) fn sign_decided(&mut self, decision: Decision, out: &mut Vec<Effect>) {
-        self.own_block.take_if(|own| decision.block.as_ref() != Some(own.for_qbft()));
+    pub(super) fn sign_decided_value(&mut self, decision: Decision, out: &mut Vec<Effect>) {
+        self.own_block.take_if(|own| decision.block.as_ref() != Some(own.block_to_propose()));
         self.store_decision(decision);
         let own = self.own_post_consensus_tasks();
         if !own.is_empty() {
             let tasks = own.into_iter().map(|(task, _)| task).collect();
-            out.push(Effect::Sign(ShareRequest { stage: Stage::Post, slot: self.plan.slot(), tasks }));
+            out.push(Effect::Sign(ShareSignRequest { stage: Stage::Post, slot: self.plan.slot(), tasks }));
         }
         self.end_duties_missing_from_decision(out);
     }
@@ -57,7 +57,7 @@ impl Runner {
         let (post, payload) = (&self.post_expected, self.own_payload.as_ref());
         for ((task, id), role) in post.iter().zip(roles).filter(|((task, _), _)| can_submit(task, payload)) {
             if let Some(state) = self.pending.get_mut(&(task.validator, role)) {
-                state.require_submission(id);
+                state.expect_submission(id);
             }
         }
         self.decision = Some(decision);
@@ -65,11 +65,11 @@ impl Runner {
 
     /// Returns the tasks that this node signs after consensus: the entries of the decided value whose
     /// validator and role are in our own duty, in their decided order.
-    pub(super) fn own_post_consensus_tasks(&self) -> Vec<(ShareTask, SignatureId)> {
+    pub(super) fn own_post_consensus_tasks(&self) -> Vec<(SignTask, SignatureId)> {
         let Some(decision) = &self.decision else { return Vec::new() };
         let roles = decision.items.iter().map(|(_, role)| *role);
-        let is_own = |task: &ShareTask, role: BeaconRole| {
-            self.plan.entries().iter().any(|duty| duty_key(duty) == (task.validator, role))
+        let is_own = |task: &SignTask, role: BeaconRole| {
+            self.plan.validator_duties().iter().any(|duty| duty_key(duty) == (task.validator, role))
         };
         self.post_expected
             .iter()
@@ -110,7 +110,7 @@ impl Runner {
             return Err(RefusalCode::ConsensusInstanceNotDecided.into());
         }
         let validator = self.plan.single_duty().map(|duty| duty.validator_index);
-        bundle::validate(bundle, signer, &self.setup.common.committee, decision.slot, validator)?;
+        bundle::validate_partials(bundle, signer, &self.setup.common.committee, decision.slot, validator)?;
         if self.is_proposal_post_consensus(Stage::Post) {
             self.post_expected.check_block_signatures(&bundle.messages)?;
         } else if validator.is_some() {
@@ -130,9 +130,9 @@ impl Runner {
     /// If any signature failed verification, [`RefusalCode::PostConsensusQuorumWithInvalidSignatures`] in an
     /// aggregator committee duty and [`RefusalCode::ReconstructSignature`] otherwise. The objects with valid
     /// signatures are still submitted.
-    pub(super) fn on_post_recombined(
+    pub(super) fn on_post_consensus_recombined(
         &mut self,
-        results: Vec<Recombined>,
+        results: Vec<RecombineResult>,
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
         let (verified, all_verified) = self.process_recombination_results(Stage::Post, results, out);
@@ -175,8 +175,8 @@ impl Runner {
                 continue;
             }
             if let Some(block) = &decision.block {
-                let own = self.own_block.as_ref().filter(|own| own.for_qbft() == block);
-                let proposal = Box::new(own.map_or(block, OwnBlock::as_fetched).clone().sign(signature));
+                let own = self.own_block.as_ref().filter(|own| own.block_to_propose() == block);
+                let proposal = Box::new(own.map_or(block, OwnBlock::fetched_block).clone().sign(signature));
                 let decided = Box::new(block.clone());
                 out.push(Effect::Submit(Submission::Block { id, proposal, decided }));
                 continue;
@@ -194,7 +194,7 @@ impl Runner {
 
 /// Returns `true` if we have all the data needed to submit the message that `task` signs. We lack it only for
 /// a payload envelope whose execution payload was built by another operator's beacon node.
-fn can_submit(task: &ShareTask, payload: Option<&OwnPayload>) -> bool {
+fn can_submit(task: &SignTask, payload: Option<&OwnPayload>) -> bool {
     match &task.object {
         Signable::Envelope(envelope) => payload.is_some_and(|own| {
             own.envelope.beacon_block_root == envelope.beacon_block_root

@@ -7,15 +7,17 @@ use types::{Mainnet, Minimal, OperatorId, PartialSignatureMessages, PresetName, 
 
 use super::object::Signable;
 use super::own_block::OwnBlock;
-use super::request::{Fetch, Fetched, SignedDutyMessage, Submission};
-use super::selection::{Candidate, SelectionScope, aggregator_modulo, sync_modulo, to_subcommittee};
+use super::request::{FetchRequest, FetchedData, SignedDutyMessage, Submission};
+use super::selection::{
+    AggregatorCandidate, SelectionScope, aggregator_modulo, subcommittee_index, sync_aggregator_modulo,
+};
 use super::setup::DutySpec;
 use super::value::{self, SelectedAggregator};
 use super::{Runner, duty_key};
 use crate::bundle;
 use crate::collector::SignatureId;
 use crate::reason::FailureReason;
-use crate::recombine::Recombined;
+use crate::recombine::RecombineResult;
 use crate::refusal::Refusal;
 use crate::step::{Effect, Milestone, Stage};
 
@@ -38,7 +40,7 @@ impl Runner {
             return Err(RefusalCode::NoRunningDuty.into());
         }
         let validator = self.plan.single_duty().map(|duty| duty.validator_index);
-        bundle::validate(bundle, signer, &self.setup.common.committee, self.plan.slot(), validator)?;
+        bundle::validate_partials(bundle, signer, &self.setup.common.committee, self.plan.slot(), validator)?;
         if validator.is_some()
             && let Err(code) = self.pre_expected.check_roots_match(&bundle.messages)
         {
@@ -69,9 +71,9 @@ impl Runner {
     /// # Errors
     /// [`RefusalCode::ReconstructSignature`] if any signature failed verification. The valid signatures are
     /// still used.
-    pub(super) fn on_pre_recombined(
+    pub(super) fn on_pre_consensus_recombined(
         &mut self,
-        results: Vec<Recombined>,
+        results: Vec<RecombineResult>,
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
         let (verified, all_verified) = self.process_recombination_results(Stage::Pre, results, out);
@@ -95,7 +97,7 @@ impl Runner {
                 if let (Some(randao_reveal), false) = (proof, self.fetch_started) {
                     self.fetching = true;
                     self.fetch_started = true;
-                    out.push(Effect::Fetch(Fetch::Block { slot, randao_reveal }));
+                    out.push(Effect::Fetch(FetchRequest::Block { slot, randao_reveal }));
                 }
             }
             DutySpec::Aggregation(_) | DutySpec::AggregatorCommittee(_) => {
@@ -150,7 +152,7 @@ impl Runner {
         }
         let selected: Vec<_> = order.iter().flat_map(|id| self.evaluate_selection_proof(*id)).collect();
         if selected.is_empty() {
-            self.end_if_nobody_is_selected(out);
+            self.end_if_no_aggregator(out);
             return;
         }
         if self.fetching && selected == self.selected {
@@ -167,7 +169,7 @@ impl Runner {
             };
         }
         self.selected = selected;
-        out.push(Effect::Fetch(Fetch::Aggregates {
+        out.push(Effect::Fetch(FetchRequest::Aggregates {
             slot: self.plan.slot(),
             committees: committees.into_iter().collect(),
             subcommittees: subcommittees.into_iter().collect(),
@@ -182,15 +184,19 @@ impl Runner {
             return Vec::new();
         };
         let validator = id.validator;
-        let selects = |subject, modulo| self.setup.selection.selects(&Candidate { subject, proof, modulo });
+        let selects =
+            |subject, modulo| self.setup.selection.selects(&AggregatorCandidate { subject, proof, modulo });
         let mut selected = Vec::new();
         let is_meant = |duty: &&ValidatorDuty| {
-            duty.validator_index == validator && task.object.selection_role() == Some(duty.role)
+            duty.validator_index == validator && task.object.selection_proof_role() == Some(duty.role)
         };
-        for duty in self.plan.entries().iter().filter(is_meant) {
+        for duty in self.plan.validator_duties().iter().filter(is_meant) {
             if let Signable::SyncSelection(data) = &task.object {
                 let subcommittee = data.subcommittee_index;
-                if selects(SelectionScope::Subcommittee(subcommittee), sync_modulo(self.setup.preset)) {
+                if selects(
+                    SelectionScope::Subcommittee(subcommittee),
+                    sync_aggregator_modulo(self.setup.preset),
+                ) {
                     let one = SelectedAggregator::Contributor { validator, subcommittee, proof };
                     selected
                         .extend(std::iter::repeat_n(one, self.positions_in_subcommittee(duty, subcommittee)));
@@ -215,12 +221,12 @@ impl Runner {
             return 1;
         }
         let preset = self.setup.preset;
-        let inside = |position: &&u64| to_subcommittee(preset, **position) == subcommittee;
+        let inside = |position: &&u64| subcommittee_index(preset, **position) == subcommittee;
         duty.validator_sync_committee_indices.iter().filter(inside).count()
     }
 
     /// Ends the duty if no validator was selected as aggregator, and no more selection proofs are expected.
-    fn end_if_nobody_is_selected(&mut self, out: &mut Vec<Effect>) {
+    fn end_if_no_aggregator(&mut self, out: &mut Vec<Effect>) {
         if self.pre_expected.distinct_ids().is_subset(&self.unselected) {
             self.end_before_consensus(out);
         } else {
@@ -242,9 +248,9 @@ impl Runner {
 
     /// Handles the block or aggregates fetched from our beacon node: builds our QBFT input value from them,
     /// and starts QBFT or updates the running instance's value.
-    pub(super) fn on_fetched(
+    pub(super) fn on_duty_data(
         &mut self,
-        fetched: Option<Fetched>,
+        fetched: Option<FetchedData>,
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
         self.pending_fetches = self.pending_fetches.saturating_sub(1);
@@ -256,17 +262,17 @@ impl Runner {
             return Ok(());
         }
         let value = match (&self.plan, fetched) {
-            (DutySpec::Proposal(duty), Some(Fetched::Block(block))) => {
+            (DutySpec::Proposal(duty), Some(FetchedData::Block(block))) => {
                 let own = OwnBlock::new(*block, self.setup.proposal_form);
                 self.own_payload = None;
-                value::encode_block_value(duty, self.own_block.insert(own).for_qbft())
+                value::encode_block_value(duty, self.own_block.insert(own).block_to_propose())
             }
-            (DutySpec::Proposal(duty), Some(Fetched::SelfBuilt(block, payload))) => {
+            (DutySpec::Proposal(duty), Some(FetchedData::SelfBuilt(block, payload))) => {
                 let own = OwnBlock::new(*block, self.setup.proposal_form);
                 self.own_payload = Some(*payload);
-                value::encode_block_value(duty, self.own_block.insert(own).for_qbft())
+                value::encode_block_value(duty, self.own_block.insert(own).block_to_propose())
             }
-            (_, Some(Fetched::Aggregates { aggregates, contributions })) => {
+            (_, Some(FetchedData::Aggregates { aggregates, contributions })) => {
                 self.aggregates.splice(..0, aggregates);
                 self.contributions.splice(..0, contributions);
                 match self.setup.preset {
@@ -274,7 +280,7 @@ impl Runner {
                     PresetName::Minimal => self.encode_aggregation_value::<Minimal>(),
                 }
             }
-            (_, Some(Fetched::Block(_) | Fetched::SelfBuilt(..)) | None) => None,
+            (_, Some(FetchedData::Block(_) | FetchedData::SelfBuilt(..)) | None) => None,
         };
         let Some(value) = value else {
             if self.own_value.is_some() {

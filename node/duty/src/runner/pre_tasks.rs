@@ -6,14 +6,14 @@ use types::beacon::SyncAggregatorSelectionData;
 use types::{BeaconRole, ValidatorDuty};
 
 use super::object::Signable;
-use super::request::ShareTask;
-use super::selection::to_subcommittee;
+use super::request::SignTask;
+use super::selection::subcommittee_index;
 use super::setup::{DutySpec, RunnerSetup};
 
 /// Returns a duty's pre-consensus signing tasks: the RANDAO epoch, selection proof data, a builder
 /// registration or a voluntary exit.
-pub(super) fn pre_consensus_tasks(plan: &DutySpec, setup: &RunnerSetup) -> Vec<ShareTask> {
-    let one = |duty: &ValidatorDuty, object| vec![ShareTask::new(duty, object)];
+pub(super) fn pre_consensus_tasks(plan: &DutySpec, setup: &RunnerSetup) -> Vec<SignTask> {
+    let one = |duty: &ValidatorDuty, object| vec![SignTask::new(duty, object)];
     match plan {
         DutySpec::Proposal(duty) => one(duty, Signable::Randao(setup.epoch_at(duty.slot))),
         DutySpec::Aggregation(duty) => one(duty, Signable::SlotSelection(duty.slot)),
@@ -21,7 +21,7 @@ pub(super) fn pre_consensus_tasks(plan: &DutySpec, setup: &RunnerSetup) -> Vec<S
         // the same subcommittee. The other operators expect one signature per position, and refuse a message
         // with fewer.
         DutySpec::Contribution(duty) => sync_selection_data(duty, setup)
-            .map(|object| ShareTask::new(duty, Signable::SyncSelection(object)))
+            .map(|object| SignTask::new(duty, Signable::SyncSelection(object)))
             .collect(),
         DutySpec::AggregatorCommittee(duty) => {
             duty.validator_duties.iter().flat_map(|entry| selection_proof_tasks(entry, setup)).collect()
@@ -38,19 +38,19 @@ fn sync_selection_data<'a>(
 ) -> impl Iterator<Item = SyncAggregatorSelectionData> + 'a {
     duty.validator_sync_committee_indices.iter().map(|position| SyncAggregatorSelectionData {
         slot: duty.slot,
-        subcommittee_index: to_subcommittee(setup.preset, *position),
+        subcommittee_index: subcommittee_index(setup.preset, *position),
     })
 }
 
 /// Returns the selection proofs that a validator must sign in an aggregator committee duty. An attester signs
 /// one, over the slot. A sync committee member signs one for each of its subcommittees.
-fn selection_proof_tasks(duty: &ValidatorDuty, setup: &RunnerSetup) -> Vec<ShareTask> {
+fn selection_proof_tasks(duty: &ValidatorDuty, setup: &RunnerSetup) -> Vec<SignTask> {
     if duty.role != BeaconRole::SyncCommitteeContribution {
-        return vec![ShareTask::new(duty, Signable::SlotSelection(duty.slot))];
+        return vec![SignTask::new(duty, Signable::SlotSelection(duty.slot))];
     }
     let mut seen = BTreeSet::new();
     sync_selection_data(duty, setup)
         .filter(|data| seen.insert(data.subcommittee_index))
-        .map(|data| ShareTask::new(duty, Signable::SyncSelection(data)))
+        .map(|data| SignTask::new(duty, Signable::SyncSelection(data)))
         .collect()
 }

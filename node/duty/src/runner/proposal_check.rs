@@ -19,19 +19,19 @@ use types::beacon::gloas::proposal::GloasProposalData;
 use types::consensus_data::ProposerConsensusData;
 use types::{Decode, Mainnet, Minimal, Preset, PresetName, RefusalCode};
 
-use super::check::DutyCheck;
-use crate::refusal::{refuse, refuse_without_code};
+use super::check::DutyValueCheck;
+use crate::refusal::{refuse_value, refuse_without_code};
 
 /// Runs the value check on the encoded block proposal of a Gloas or later slot.
-pub(super) fn check_proposal(duty: &DutyCheck, full_data: &[u8]) -> Result<(), ValueRefusal> {
+pub(super) fn check_proposal(duty: &DutyValueCheck, full_data: &[u8]) -> Result<(), ValueRefusal> {
     let Ok(data) = ProposerConsensusData::from_ssz_bytes(full_data) else {
-        return refuse(RefusalCode::UnmarshalSsz, "not proposer consensus data");
+        return refuse_value(RefusalCode::UnmarshalSsz, "not proposer consensus data");
     };
     if data.duty.slot != duty.slot {
         return refuse_without_code("the duty is for a different slot");
     }
     if data.version != duty.beacon_fork.data_version() {
-        return refuse(RefusalCode::QbftValueInvalid, "the block's fork does not match the slot");
+        return refuse_value(RefusalCode::QbftValueInvalid, "the block's fork does not match the slot");
     }
     match duty.preset {
         PresetName::Mainnet => check_block::<Mainnet>(&data)?,
@@ -51,11 +51,11 @@ pub(super) fn check_proposal(duty: &DutyCheck, full_data: &[u8]) -> Result<(), V
 /// payload is self-built.
 fn check_block<P: Preset>(data: &ProposerConsensusData) -> Result<(), ValueRefusal> {
     let Ok(proposal) = GloasProposalData::<P>::from_ssz_bytes(&data.data_ssz) else {
-        return refuse(RefusalCode::UnmarshalSsz, "not a block with a payload root");
+        return refuse_value(RefusalCode::UnmarshalSsz, "not a block with a payload root");
     };
     let (block, duty) = (&proposal.block, &data.duty);
     if block.body.check_lengths().is_err() {
-        return refuse(RefusalCode::QbftValueInvalid, "a list in the block is too long");
+        return refuse_value(RefusalCode::QbftValueInvalid, "a list in the block is too long");
     }
     if block.slot != duty.slot {
         return refuse_without_code("the block is for a different slot");
@@ -71,7 +71,7 @@ fn check_block<P: Preset>(data: &ProposerConsensusData) -> Result<(), ValueRefus
         return refuse_without_code("the bid is for another parent");
     }
     if proposal.is_self_built() == proposal.payload_root.is_zero() {
-        return refuse(
+        return refuse_value(
             RefusalCode::QbftValueInvalid,
             "the payload root does not match the payload's builder",
         );
@@ -118,9 +118,9 @@ mod tests {
         )
     }
 
-    fn judge(fork: SsvFork, bytes: &[u8], change: impl FnOnce(&mut DutyCheck)) -> Option<u64> {
+    fn judge(fork: SsvFork, bytes: &[u8], change: impl FnOnce(&mut DutyValueCheck)) -> Option<u64> {
         let duty = proposal_duty();
-        let mut check = DutyCheck {
+        let mut check = DutyValueCheck {
             fork,
             beacon_fork: BeaconFork::Gloas,
             preset: PresetName::Mainnet,

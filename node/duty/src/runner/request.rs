@@ -11,18 +11,18 @@ use crate::step::Stage;
 
 /// A request to sign with our key shares, for the pre-consensus or post-consensus stage of a duty.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ShareRequest {
+pub struct ShareSignRequest {
     /// Pre-consensus or post-consensus. The caller passes it back with the signatures.
     pub stage: Stage,
     /// The slot of the duty.
     pub slot: Slot,
     /// What to sign.
-    pub tasks: Vec<ShareTask>,
+    pub tasks: Vec<SignTask>,
 }
 
 /// A task for one key share: the validator whose share is to sign, and the message to sign.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ShareTask {
+pub struct SignTask {
     /// The validator's public key.
     pub public_key: PublicKeyBytes,
     /// The validator's index.
@@ -31,7 +31,7 @@ pub struct ShareTask {
     pub object: Signable,
 }
 
-impl ShareTask {
+impl SignTask {
     /// Creates a signing task for the validator of `duty`.
     pub(crate) const fn new(duty: &ValidatorDuty, object: Signable) -> Self {
         Self { public_key: duty.public_key, validator: duty.validator_index, object }
@@ -41,7 +41,7 @@ impl ShareTask {
 /// A request to our beacon node for a block, or for aggregates and sync contributions, to use as our QBFT
 /// input value.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Fetch {
+pub enum FetchRequest {
     /// Fetch a block, at once or after the operator's configured proposer delay.
     Block {
         /// The slot of the block.
@@ -60,10 +60,10 @@ pub enum Fetch {
     },
 }
 
-/// The block, or the aggregates and sync contributions, that our beacon node returned for a [`Fetch`]
+/// The block, or the aggregates and sync contributions, that our beacon node returned for a [`FetchRequest`]
 /// request.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Fetched {
+pub enum FetchedData {
     /// A block to propose.
     Block(Box<AnyProposedBlock>),
     /// A block to propose, with the execution payload that our beacon node built for it (from Gloas on).

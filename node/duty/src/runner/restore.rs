@@ -16,7 +16,7 @@ pub type StoredSignature = (SignatureId, OperatorId, SignatureBytes);
 /// A snapshot of a running duty's progress, from which tests restore a runner (ssv-spec
 /// `ssv/runner_state.go`).
 #[derive(Debug)]
-pub struct Progress {
+pub struct RunnerSnapshot {
     /// The QBFT controller.
     pub controller: Controller,
     /// Whether this node has started the duty's QBFT instance.
@@ -37,7 +37,7 @@ impl Runner {
     ///
     /// # Errors
     /// The errors of [`Runner::new`], and a refusal if the decided value does not decode.
-    pub fn restore(setup: RunnerSetup, plan: DutySpec, progress: Progress) -> Result<Self, Refusal> {
+    pub fn restore(setup: RunnerSetup, plan: DutySpec, progress: RunnerSnapshot) -> Result<Self, Refusal> {
         let mut runner = Self::new(setup, plan, PreviousDuty::default())?;
         let slot = runner.plan.slot();
         runner.begun = true;

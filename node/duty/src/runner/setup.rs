@@ -9,11 +9,11 @@ use types::{
     PublicKeyBytes, RunnerRole, Slot, ValidatorDuty,
 };
 
-use super::check::{AggregationCheck, DutyCheck};
+use super::check::{AggregationCheck, DutyValueCheck};
 use super::decided;
 use super::object::Domains;
-use super::request::ShareTask;
-use super::selection::Selection;
+use super::request::SignTask;
+use super::selection::AggregatorSelector;
 use crate::refusal::Refusal;
 use crate::setup::CommonSetup;
 
@@ -78,7 +78,7 @@ impl DutySpec {
     /// Returns the `ValidatorDuty` entries of this duty: any number for an aggregator committee duty,
     /// otherwise exactly one.
     #[must_use]
-    pub fn entries(&self) -> &[ValidatorDuty] {
+    pub fn validator_duties(&self) -> &[ValidatorDuty] {
         match self {
             Self::AggregatorCommittee(duty) => &duty.validator_duties,
             Self::Proposal(duty)
@@ -158,7 +158,7 @@ pub struct RunnerSetup {
     /// Whether we always propose our blocks blinded.
     pub proposal_form: ProposalForm,
     /// The rule that selects aggregators.
-    pub selection: Arc<dyn Selection>,
+    pub selection: Arc<dyn AggregatorSelector>,
     /// The current epoch and the highest slot for which our share has signed a block, for the QBFT value
     /// check.
     pub facts: ValueCheckContext,
@@ -180,7 +180,7 @@ impl RunnerSetup {
     pub fn value_check(&self, plan: &DutySpec) -> Arc<dyn ValueCheck> {
         match plan.single_duty() {
             None => Arc::new(AggregationCheck { preset: self.preset, beacon_fork: self.beacon_fork }),
-            Some(duty) => Arc::new(DutyCheck {
+            Some(duty) => Arc::new(DutyValueCheck {
                 fork: self.common.fork,
                 beacon_fork: self.beacon_fork,
                 preset: self.preset,
@@ -198,7 +198,11 @@ impl RunnerSetup {
     ///
     /// # Errors
     /// Fails if the value does not decode as the consensus data of this kind of duty.
-    pub fn tasks_of(&self, plan: &DutySpec, value: &[u8]) -> Result<Vec<(ShareTask, BeaconRole)>, Refusal> {
+    pub fn signing_tasks(
+        &self,
+        plan: &DutySpec,
+        value: &[u8],
+    ) -> Result<Vec<(SignTask, BeaconRole)>, Refusal> {
         Ok(decided::decode_decision(plan, self, value)?.items)
     }
 

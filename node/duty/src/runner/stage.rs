@@ -4,10 +4,10 @@ use types::{PartialSignatureType, RefusalCode, SignatureBytes};
 
 use super::Runner;
 use super::setup::DutySpec;
-use crate::answer::Withheld;
+use crate::answer::WithholdReason;
 use crate::bundle;
 use crate::collector::SignatureId;
-use crate::recombine::Recombined;
+use crate::recombine::RecombineResult;
 use crate::refusal::Refusal;
 use crate::signature_exchange::{BatchResults, SignatureExchange};
 use crate::step::{Effect, Milestone, Stage};
@@ -20,21 +20,21 @@ impl Runner {
     pub(super) fn on_signed(
         &mut self,
         stage: Stage,
-        signatures: &[Result<SignatureBytes, Withheld>],
+        signatures: &[Result<SignatureBytes, WithholdReason>],
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
-        let signer = self.setup.common.committee.own();
+        let signer = self.setup.common.committee.own_id();
         let tasks: Vec<SignatureId> = match stage {
             Stage::Pre => self.pre_expected.iter().map(|(_, id)| id).collect(),
             Stage::Post => self.own_post_consensus_tasks().into_iter().map(|(_, id)| id).collect(),
         };
-        let entry = |(id, signature): (&SignatureId, &Result<SignatureBytes, Withheld>)| {
-            Some(bundle::new_entry(signer, *id, signature.ok()?))
+        let entry = |(id, signature): (&SignatureId, &Result<SignatureBytes, WithholdReason>)| {
+            Some(bundle::new_partial(signer, *id, signature.ok()?))
         };
         let messages: Vec<_> = tasks.iter().zip(signatures).filter_map(entry).collect();
         let is_complete = messages.len() == tasks.len();
         let withheld = signatures.iter().find_map(|signature| signature.err());
-        self.exchange_mut(stage).withheld = withheld.or((!is_complete).then_some(Withheld::Refused));
+        self.signatures_mut(stage).withheld = withheld.or((!is_complete).then_some(WithholdReason::Refused));
         // The block's signature is sent even if its payload envelope could not be signed.
         let has_first = tasks.first().is_some_and(|id| messages.iter().any(|m| m.signing_root == id.root));
         let may_be_partial =
@@ -47,7 +47,13 @@ impl Runner {
             (Stage::Post, Some(decision)) => (PartialSignatureType::PostConsensus, decision.slot),
             (Stage::Post, None) => return Err(RefusalCode::NoDecidedValue.into()),
         };
-        out.push(Effect::Broadcast(bundle::encode(self.setup.common.fork, self.id, kind, slot, messages)?));
+        out.push(Effect::Broadcast(bundle::encode_partials(
+            self.setup.common.fork,
+            self.id,
+            kind,
+            slot,
+            messages,
+        )?));
         Ok(())
     }
 
@@ -56,10 +62,10 @@ impl Runner {
     pub(super) fn process_recombination_results(
         &mut self,
         stage: Stage,
-        results: Vec<Recombined>,
+        results: Vec<RecombineResult>,
         out: &mut Vec<Effect>,
     ) -> (Vec<(SignatureId, SignatureBytes)>, bool) {
-        let exchange = self.exchange_mut(stage);
+        let exchange = self.signatures_mut(stage);
         let BatchResults { verified, failed, retry } = exchange.split_results(results, out);
         if !verified.is_empty() {
             out.push(Effect::Reached(Milestone::Recombined(stage)));
@@ -76,7 +82,7 @@ impl Runner {
 
     /// Returns the `SignatureExchange` of a stage: the store of the partial signatures that operators
     /// exchange before or after consensus.
-    const fn exchange_mut(&mut self, stage: Stage) -> &mut SignatureExchange {
+    const fn signatures_mut(&mut self, stage: Stage) -> &mut SignatureExchange {
         match stage {
             Stage::Pre => &mut self.pre,
             Stage::Post => &mut self.post,

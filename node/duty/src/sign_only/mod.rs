@@ -41,8 +41,12 @@ use crate::runner::{Domains, Signable};
 use crate::signature_exchange::SignatureExchange;
 use crate::step::Stage;
 
+/// Deprecated aliases of renamed items, kept for compatibility with earlier releases.
 #[doc(hidden)]
-pub use crate::earlier_names::sign_only::*;
+pub use self::{
+    MAX_AUTHORISATIONS as MOST_AUTHORISATIONS, MAX_PREFERENCES as MOST_PREFERENCES,
+    SignOnlyRunner as SignOnly, SignOnlySetup as Setup,
+};
 
 /// Maximum number of different proposer preferences messages that gossip validation accepts from one operator
 /// for one block proposal.
@@ -53,7 +57,7 @@ pub const MAX_AUTHORISATIONS: usize = 8;
 
 /// The fixed parameters of a payload attestation or proposer preferences duty.
 #[derive(Debug, Clone)]
-pub struct Setup {
+pub struct SignOnlySetup {
     /// The SSV fork of the duty's epoch.
     pub fork: SsvFork,
     /// The domain type of the duty's SSV fork, which is part of every SSV message id.
@@ -81,7 +85,7 @@ struct MessageToSign {
 /// proposer preferences.
 #[derive(Debug)]
 pub struct SignOnlyRunner {
-    setup: Setup,
+    setup: SignOnlySetup,
     duty: ValidatorDuty,
     id: MessageId,
     /// The proposer preferences and builder request authorisations to sign when the duty next begins. Empty
@@ -112,7 +116,7 @@ impl SignOnlyRunner {
     /// # Errors
     /// [`RefusalCode::WrongBeaconRoleType`] for any other role, and [`RefusalCode::NoValidatorShares`] if the
     /// validator's keys are not in `setup`.
-    pub fn new(setup: Setup, duty: ValidatorDuty, objects: Vec<Signable>) -> Result<Self, Refusal> {
+    pub fn new(setup: SignOnlySetup, duty: ValidatorDuty, objects: Vec<Signable>) -> Result<Self, Refusal> {
         let (role, per_signer) = match duty.role {
             BeaconRole::PayloadAttester => (RunnerRole::PayloadAttester, 1),
             BeaconRole::ProposerPreferences => {
@@ -170,7 +174,7 @@ impl SignOnlyRunner {
     /// Renews this runner's proposer preferences after a reorg, by copying them from `newer`, a new runner
     /// for the same duty. They are signed when the duty restarts. The caller keeps this runner and discards
     /// `newer`, because only this runner knows which partial signatures we have created and received so far.
-    pub fn renew(&mut self, newer: &Self) {
+    pub fn update_preferences(&mut self, newer: &Self) {
         if !newer.objects.is_empty() {
             self.objects.clone_from(&newer.objects);
         }

@@ -4,15 +4,15 @@ use types::{BeaconRole, MsgType, PartialSignatureType, RefusalCode, SignatureByt
 
 use super::{MAX_PREFERENCES, MessageToSign, SignOnlyRunner};
 use crate::acceptance::validate_message;
-use crate::answer::{SubmitError, Withheld};
+use crate::answer::{SubmitError, WithholdReason};
 use crate::bundle;
 use crate::collector::SignatureId;
 use crate::reason::FailureReason;
-use crate::recombine::Recombined;
+use crate::recombine::RecombineResult;
 use crate::refusal::Refusal;
-use crate::runner::{ShareRequest, ShareTask, Signable, SignedDutyMessage, Submission};
+use crate::runner::{ShareSignRequest, SignTask, Signable, SignedDutyMessage, Submission};
 use crate::signature_exchange::{BatchResults, quorum_size};
-use crate::step::{Effect, End, Input, Outcome, Stage, Step};
+use crate::step::{DutyEnd, Effect, Input, Outcome, Stage, Step};
 
 /// The partial signature types of payload attestation and proposer preferences duties, in the order in which
 /// their messages are sent.
@@ -38,11 +38,11 @@ impl SignOnlyRunner {
                 self.fetching = true;
                 out.push(Effect::FetchPayloadAttestationData);
             }
-            Input::Begin => self.begin(self.objects.clone(), out)?,
+            Input::Begin => self.start_duty(self.objects.clone(), out)?,
             Input::PayloadAttestationData(Some(data)) => {
-                self.begin(vec![Signable::PayloadAttestation(data)], out)?;
+                self.start_duty(vec![Signable::PayloadAttestation(data)], out)?;
             }
-            Input::PayloadAttestationData(None) => self.end_duty(End::NotSelected, out),
+            Input::PayloadAttestationData(None) => self.end_duty(DutyEnd::NotSelected, out),
             Input::ObjectsSigned(results) => self.on_signed(&results, out)?,
             Input::Message(message) => self.on_message(&message, out)?,
             Input::Recombined { results, .. } => self.on_recombined(results, out)?,
@@ -51,7 +51,7 @@ impl SignOnlyRunner {
                 if !std::mem::replace(&mut self.is_over, true) {
                     self.report_disagreements(out);
                 }
-                self.end_duty(End::Failed(self.failure_reason()), out);
+                self.end_duty(DutyEnd::Failed(self.failure_reason()), out);
             }
             Input::ConsensusPermitted(_)
             | Input::Timeout { .. }
@@ -69,7 +69,7 @@ impl SignOnlyRunner {
     /// Begins or restarts the duty with the messages to sign (`objects`), and requests our partial signature
     /// for each one that we have not signed yet. At most [`MAX_PREFERENCES`] different proposer preferences
     /// are signed.
-    fn begin(&mut self, objects: Vec<Signable>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    fn start_duty(&mut self, objects: Vec<Signable>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let is_payload_attestation = self.duty.role == BeaconRole::PayloadAttester;
         if is_payload_attestation && (self.begun || self.ended) {
             return Err(RefusalCode::DutyAlreadyPassed.into());
@@ -88,12 +88,12 @@ impl SignOnlyRunner {
             self.signed.contains_key(&asked.id) || (is_at_limit && is_preferences(&asked.kind))
         };
         let fresh: Vec<_> = self.asked.iter().filter(|asked| !is_left_out(asked)).collect();
-        let task = |asked: &&MessageToSign| ShareTask::new(&self.duty, asked.object.clone());
+        let task = |asked: &&MessageToSign| SignTask::new(&self.duty, asked.object.clone());
         let tasks: Vec<_> = fresh.iter().map(task).collect();
         let ids: Vec<_> = fresh.iter().map(|asked| (asked.id, asked.kind)).collect();
         self.signed.extend(ids);
         if !tasks.is_empty() {
-            out.push(Effect::Sign(ShareRequest { stage: Stage::Pre, slot: self.duty.slot, tasks }));
+            out.push(Effect::Sign(ShareSignRequest { stage: Stage::Pre, slot: self.duty.slot, tasks }));
         }
         let quorate = self.asked.iter().map(|asked| asked.id).collect::<Vec<_>>();
         self.request_recombination(quorate, out);
@@ -104,10 +104,10 @@ impl SignOnlyRunner {
     /// signature type.
     fn on_signed(
         &mut self,
-        results: &[(Signable, Result<SignatureBytes, Withheld>)],
+        results: &[(Signable, Result<SignatureBytes, WithholdReason>)],
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
-        let signer = self.setup.committee.own();
+        let signer = self.setup.committee.own_id();
         let mut entries = Vec::new();
         for (object, signature) in results {
             let Some(asked) = self.asked.iter().find(|asked| asked.object == *object) else {
@@ -119,7 +119,9 @@ impl SignOnlyRunner {
                 continue;
             };
             match signature {
-                Ok(signature) => entries.push((asked.kind, bundle::new_entry(signer, asked.id, *signature))),
+                Ok(signature) => {
+                    entries.push((asked.kind, bundle::new_partial(signer, asked.id, *signature)))
+                }
                 Err(withheld) => self.parts.withheld = Some(*withheld),
             }
         }
@@ -127,7 +129,8 @@ impl SignOnlyRunner {
             let of_kind: Vec<_> =
                 entries.iter().filter(|(other, _)| *other == kind).map(|(_, entry)| *entry).collect();
             if !of_kind.is_empty() {
-                let message = bundle::encode(self.setup.fork, self.id, kind, self.duty.slot, of_kind)?;
+                let message =
+                    bundle::encode_partials(self.setup.fork, self.id, kind, self.duty.slot, of_kind)?;
                 out.push(Effect::Broadcast(message));
             }
         }
@@ -141,7 +144,7 @@ impl SignOnlyRunner {
         if message.ssv_message.msg_type != MsgType::PartialSignature {
             return Err(Refusal::UnknownType);
         }
-        let (signer, bundle) = bundle::decode(message)?;
+        let (signer, bundle) = bundle::decode_partials(message)?;
         let is_attester = self.duty.role == BeaconRole::PayloadAttester;
         let is_known = match bundle.msg_type {
             PartialSignatureType::PayloadAttestation => is_attester,
@@ -161,7 +164,7 @@ impl SignOnlyRunner {
             return Err(Refusal::WrongPhase);
         }
         let validator = Some(self.duty.validator_index);
-        bundle::validate(&bundle, signer, &self.setup.committee, self.duty.slot, validator)?;
+        bundle::validate_partials(&bundle, signer, &self.setup.committee, self.duty.slot, validator)?;
         if bundle.msg_type != PartialSignatureType::BuilderRequestAuth {
             self.last_signed
                 .extend(bundle.messages.last().map(|entry| (signer, bundle::signature_id(entry))));
@@ -191,7 +194,7 @@ impl SignOnlyRunner {
     /// # Errors
     /// [`RefusalCode::ReconstructSignature`] if any signature failed verification. The valid signatures are
     /// still submitted.
-    fn on_recombined(&mut self, results: Vec<Recombined>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    fn on_recombined(&mut self, results: Vec<RecombineResult>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let BatchResults { verified, failed, retry } = self.parts.split_results(results, out);
 
         for kind in SIGNATURE_TYPES {
@@ -234,12 +237,13 @@ impl SignOnlyRunner {
         if answered.iter().all(|id| is_builder_auth(id)) {
             return;
         }
-        let end = result.map_or_else(|error| End::Failed(error.reason()), |()| End::Submitted);
+        let end =
+            result.map_or_else(|error| DutyEnd::Failed(error.failure_reason()), |()| DutyEnd::Submitted);
         self.end_duty(end, out);
     }
 
     /// Ends the duty and emits its outcome. Does nothing if the duty has already ended.
-    fn end_duty(&mut self, end: End, out: &mut Vec<Effect>) {
+    fn end_duty(&mut self, end: DutyEnd, out: &mut Vec<Effect>) {
         if !std::mem::replace(&mut self.ended, true) {
             let (validator, role) = (self.duty.validator_index, self.duty.role);
             out.push(Effect::Ended(Outcome { validator, role, end }));
@@ -278,7 +282,7 @@ impl SignOnlyRunner {
         } else if self.last_signed.len() >= quorum_size(&self.setup.committee) {
             FailureReason::PreSignaturesDisagree
         } else {
-            self.parts.withheld.map_or(FailureReason::PreSignaturesMissing, Withheld::reason)
+            self.parts.withheld.map_or(FailureReason::PreSignaturesMissing, WithholdReason::failure_reason)
         }
     }
 }

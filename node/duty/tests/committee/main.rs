@@ -8,7 +8,7 @@ mod gloas;
 mod one_bad;
 
 use common::{Bundle, Conduct, SLOT, Sim, vote};
-use duty::{End, FailureReason, Input, LocalAttestationData, SubmitError, Watermark};
+use duty::{DutyEnd, FailureReason, Input, LocalAttestationData, SubmitError, Watermark};
 use qbft::Controller;
 use types::{
     BeaconRole, CommitteeId, Epoch, List, MsgType, PartialSignatureType, RefusalCode, RunnerRole,
@@ -26,7 +26,7 @@ fn run(seed: u64, conducts: &[Conduct], rounds: usize) -> Sim {
 fn assert_all_submitted(sim: &Sim, place: usize) {
     let node = &sim.nodes[place];
     assert_eq!(node.outcomes.len(), ENTRIES, "operator {}", node.id);
-    assert!(node.outcomes.iter().all(|outcome| outcome.end == End::Submitted), "{:?}", node.outcomes);
+    assert!(node.outcomes.iter().all(|outcome| outcome.end == DutyEnd::Submitted), "{:?}", node.outcomes);
     assert_eq!(node.submitted.len(), ENTRIES);
     assert_eq!(node.submitted.iter().filter(|o| o.duty.role == BeaconRole::SyncCommittee).count(), 1);
     assert!(node.machine.is_finished());
@@ -123,7 +123,7 @@ fn without_attestation_data_a_node_does_not_sign_and_reports_why() {
     sim.feed(2, Input::GiveUp);
     let outcomes = &sim.nodes[2].outcomes;
     assert_eq!(outcomes.len(), ENTRIES);
-    assert!(outcomes.iter().all(|outcome| outcome.end == End::Failed(FailureReason::NoAttestationData)));
+    assert!(outcomes.iter().all(|outcome| outcome.end == DutyEnd::Failed(FailureReason::NoAttestationData)));
 }
 
 #[test]
@@ -134,7 +134,7 @@ fn half_a_committee_ends_every_entry_once_with_the_reason() {
         sim.feed(place, Input::GiveUp);
         let outcomes = &sim.nodes[place].outcomes;
         assert_eq!(outcomes.len(), ENTRIES);
-        let consensus = [FailureReason::NotDecided, FailureReason::NoProposal].map(End::Failed);
+        let consensus = [FailureReason::NotDecided, FailureReason::NoProposal].map(DutyEnd::Failed);
         assert!(outcomes.iter().all(|o| consensus.contains(&o.end)), "{outcomes:?}");
         sim.feed(place, Input::GiveUp);
         assert_eq!(sim.nodes[place].outcomes.len(), ENTRIES);
@@ -240,7 +240,7 @@ fn a_decision_of_another_epoch_is_not_signed() {
     let node = &sim.nodes[1];
     assert!(node.refused.contains(&RefusalCode::CheckpointMismatch));
     assert!(node.submitted.is_empty());
-    assert!(node.outcomes.iter().all(|o| o.end == End::Failed(FailureReason::DecidedValueRefused)));
+    assert!(node.outcomes.iter().all(|o| o.end == DutyEnd::Failed(FailureReason::DecidedValueRefused)));
 }
 
 #[test]
@@ -259,11 +259,12 @@ fn what_one_vault_refuses_the_others_still_sign() {
         (3, FailureReason::Doppelganger),
     ] {
         sim.feed(place, Input::GiveUp);
-        let failed: Vec<_> = sim.nodes[place].outcomes.iter().filter(|o| o.end != End::Submitted).collect();
+        let failed: Vec<_> =
+            sim.nodes[place].outcomes.iter().filter(|o| o.end != DutyEnd::Submitted).collect();
         assert_eq!(sim.nodes[place].outcomes.len(), ENTRIES);
         assert_eq!(failed.len(), 1);
         assert_eq!((failed[0].validator, failed[0].role), (ValidatorIndex(100), BeaconRole::Attester));
-        assert_eq!(failed[0].end, End::Failed(reason));
+        assert_eq!(failed[0].end, DutyEnd::Failed(reason));
     }
 }
 
@@ -275,7 +276,7 @@ fn two_operators_with_bad_shares_are_the_reason_why_nothing_is_submitted() {
         sim.feed(place, Input::GiveUp);
         let outcomes = &sim.nodes[place].outcomes;
         assert_eq!(outcomes.len(), ENTRIES);
-        let invalid = End::Failed(FailureReason::PartialSignaturesInvalid);
+        let invalid = DutyEnd::Failed(FailureReason::PartialSignaturesInvalid);
         assert!(outcomes.iter().all(|outcome| outcome.end == invalid), "{outcomes:?}");
         assert_eq!(sim.nodes[place].blamed, [1, 2].map(|liar| sim.nodes[liar].id).into());
     }
@@ -288,7 +289,7 @@ fn a_slashable_local_beacon_vote_is_the_reason_if_nobody_proposes_another() {
     sim.feed(0, Input::GiveUp);
     let outcomes = &sim.nodes[0].outcomes;
     assert_eq!(outcomes.len(), ENTRIES);
-    assert!(outcomes.iter().all(|outcome| outcome.end == End::Failed(FailureReason::OwnValueRefused)));
+    assert!(outcomes.iter().all(|outcome| outcome.end == DutyEnd::Failed(FailureReason::OwnValueRefused)));
 }
 
 #[test]
@@ -302,7 +303,7 @@ fn a_submission_that_fails_says_how() {
         sim.begin_all();
         sim.deliver_all();
         assert_eq!(sim.nodes[0].outcomes.len(), ENTRIES);
-        assert!(sim.nodes[0].outcomes.iter().all(|outcome| outcome.end == End::Failed(reason)));
+        assert!(sim.nodes[0].outcomes.iter().all(|outcome| outcome.end == DutyEnd::Failed(reason)));
     }
 }
 

@@ -11,11 +11,11 @@ use std::sync::Arc;
 
 use crypto::bls::{SecretKey, sign};
 use crypto::threshold::CoefficientCache;
-use duty::committee::Progress;
+use duty::committee::RunnerSnapshot;
 use duty::{
-    AnyBeaconVote, AttestationIndex, CommitteeKeys, CommitteeRunner, CommonSetup, Effect, Input,
-    LocalAttestationData, Outcome, Setup, SignRequest, Signed, SignedObject, SigningObject, SubmitError,
-    Watermark, Withheld, recombine,
+    AnyBeaconVote, AttestationIndex, CommitteeKeys, CommitteeRunner, CommitteeSetup, CommonSetup, Effect,
+    Input, LocalAttestationData, Outcome, SignRequest, SignedObject, SigningObject, SigningResult,
+    SubmitError, Watermark, WithholdReason, recombine,
 };
 use qbft::{CUT_OFF_ROUND, Committee, Controller, RoundRobin};
 use rand_chacha::ChaCha20Rng;
@@ -81,7 +81,7 @@ pub struct Node {
 pub struct Sim {
     pub nodes: Vec<Node>,
     pub keys: Arc<CommitteeKeys>,
-    setups: Vec<Setup>,
+    setups: Vec<CommitteeSetup>,
     duty: CommitteeDuty,
     /// How beacon nodes answer a submission.
     pub beacon: Result<(), SubmitError>,
@@ -139,7 +139,7 @@ impl Sim {
         }
         let keys: Arc<CommitteeKeys> = Arc::new(keys.into_iter().collect());
         let (attester_domain, sync_domain) = (BeaconDomain([1; 32]), BeaconDomain([7; 32]));
-        let setup = |own| Setup {
+        let setup = |own| CommitteeSetup {
             common: CommonSetup {
                 fork: SsvFork::Alan,
                 domain: DomainType([0, 0, 4, 2]),
@@ -318,14 +318,14 @@ impl Sim {
     pub fn after(&self, place: usize, earlier: Controller, slot: Slot) -> CommitteeRunner {
         let mut duty = CommitteeDuty { slot, ..self.duty.clone() };
         duty.validator_duties.iter_mut().for_each(|entry| entry.slot = slot);
-        CommitteeRunner::new_reusing(earlier, self.setups[place].clone(), duty).unwrap()
+        CommitteeRunner::with_controller(earlier, self.setups[place].clone(), duty).unwrap()
     }
 
     /// Replaces a node's runner by one with the same progress.
     pub fn put_together(&mut self, place: usize) {
         let machine = &self.nodes[place].machine;
         let watermarks = vec![Watermark { source: Epoch(3), target: Epoch(4) }];
-        let progress = Progress {
+        let progress = RunnerSnapshot {
             controller: machine.controller().clone(),
             running: machine.controller().instance(SLOT).is_some(),
             view: Some(LocalAttestationData::with_all_watermarks(vote(), watermarks)),
@@ -351,7 +351,7 @@ impl Sim {
 
     /// A message of this operator, with its tag.
     pub fn message(&self, place: usize, message: SsvMessage) -> SignedSsvMessage {
-        signed_by(self.nodes[place].id, qbft::Unsigned { message, full_data: ByteList::empty() })
+        signed_by(self.nodes[place].id, qbft::UnsignedMessage { message, full_data: ByteList::empty() })
     }
 
     /// The message id of the committee's duties.
@@ -359,7 +359,7 @@ impl Sim {
         self.setups[0].message_id()
     }
 
-    fn sign(&self, place: usize, request: &SignRequest, lies: bool) -> Vec<Signed> {
+    fn sign(&self, place: usize, request: &SignRequest, lies: bool) -> Vec<SigningResult> {
         let node = &self.nodes[place];
         let one = |task: &duty::SigningTask| {
             let (role, root) = match &task.object {
@@ -373,11 +373,11 @@ impl Sim {
             let root = if lies { Root::repeat_byte(0xee) } else { root };
             let key = &node.shares[&task.validator];
             let of = |conduct, withheld| (node.conduct == conduct).then_some(withheld);
-            let withheld = of(Conduct::Refusing, Withheld::Refused)
-                .or_else(|| of(Conduct::Watching, Withheld::Doppelganger));
+            let withheld = of(Conduct::Refusing, WithholdReason::Refused)
+                .or_else(|| of(Conduct::Watching, WithholdReason::Doppelganger));
             let withheld =
                 withheld.filter(|_| role == BeaconRole::Attester && task.validator == ValidatorIndex(100));
-            Signed {
+            SigningResult {
                 validator: task.validator,
                 role,
                 signature: withheld.map_or_else(|| Ok(sign(key, root)), Err),

@@ -1,6 +1,6 @@
 //! A stand-in for RSA.
 
-use qbft::{Unsigned, VerifySigner};
+use qbft::{SignatureVerifier, UnsignedMessage};
 use sha2::{Digest, Sha256};
 use types::{ByteList, OperatorId, RsaSignature, SignedSsvMessage};
 
@@ -15,14 +15,14 @@ impl Tag {
     }
 }
 
-impl VerifySigner for Tag {
+impl SignatureVerifier for Tag {
     fn verify(&self, signer: OperatorId, digest: &[u8; 32], signature: &[u8]) -> bool {
         Self::of(signer, digest).as_slice() == signature
     }
 }
 
 /// A message of this operator, with its tag.
-pub fn signed_by(operator: OperatorId, unsigned: Unsigned) -> SignedSsvMessage {
+pub fn signed_by(operator: OperatorId, unsigned: UnsignedMessage) -> SignedSsvMessage {
     let tag = Tag::of(operator, &Sha256::digest(unsigned.message.signed_bytes()).into());
-    unsigned.signed(operator, tag)
+    unsigned.with_signature(operator, tag)
 }

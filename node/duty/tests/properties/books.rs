@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use qbft::container::MAX_MESSAGES;
-use qbft::{CUT_OFF_ROUND, Container, Controller, INSTANCE_CAPACITY};
+use qbft::{CUT_OFF_ROUND, Controller, INSTANCE_CAPACITY, MessageContainer};
 use types::{BeaconRole, OperatorId, PartialSignatureMessages, Root, SsvFork, ValidatorIndex};
 
 use super::machine::{Claim, Machine};
@@ -70,7 +70,7 @@ fn check_consensus(controller: &Controller) {
     assert!(controller.instances().len() <= INSTANCE_CAPACITY);
     let rounds = usize::try_from(CUT_OFF_ROUND.get()).unwrap() + 1;
     for state in controller.instances().iter().map(|instance| instance.state()) {
-        let one_each = |container: &Container| container.len() <= MEMBERS * rounds;
+        let one_each = |container: &MessageContainer| container.len() <= MEMBERS * rounds;
         assert!(one_each(&state.proposals) && one_each(&state.prepares) && one_each(&state.round_changes));
         assert!(state.commits.len() <= MAX_MESSAGES);
         assert!(state.round <= CUT_OFF_ROUND.next());

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use duty::collector::Collector;
-use duty::committee::Progress;
+use duty::collector::PartialsCollector;
+use duty::committee::RunnerSnapshot;
 use duty::{
-    AttestationIndex, CommitteeRunner, CommonSetup, Effect, Input, LocalAttestationData, Milestone, Setup,
-    SignRequest, Signed, SigningObject, Watermark,
+    AttestationIndex, CommitteeRunner, CommitteeSetup, CommonSetup, Effect, Input, LocalAttestationData,
+    Milestone, SignRequest, SigningObject, SigningResult, Watermark,
 };
 use qbft::{CUT_OFF_ROUND, Committee, Controller};
 use types::signing::{BeaconDomain, signing_root};
@@ -26,8 +26,8 @@ pub struct Attesting {
     view: Option<LocalAttestationData>,
 }
 
-fn setup(fork: SsvFork, own: Own) -> Setup {
-    Setup {
+fn setup(fork: SsvFork, own: Own) -> CommitteeSetup {
+    CommitteeSetup {
         common: CommonSetup {
             fork,
             domain: DomainType([0, 0, 4, 2]),
@@ -88,7 +88,7 @@ fn sign(request: &SignRequest, own: Own, rng: &mut Rng) -> Done {
             Claim { validator: task.validator, subject: (kind, 0), root: root_of(&task.object) }
         })
         .collect();
-    let answer = |claim: &Claim| Signed {
+    let answer = |claim: &Claim| SigningResult {
         validator: claim.validator,
         role: if claim.subject.0 == "attestation" { BeaconRole::Attester } else { BeaconRole::SyncCommittee },
         signature: vault(own, claim, rng),
@@ -107,7 +107,7 @@ impl Machine for Attesting {
     fn put_together(&self, fork: &SsvFork, own: Own) -> Self {
         let controller = self.runner.controller().clone();
         let instance = controller.instance(SLOT);
-        let progress = Progress {
+        let progress = RunnerSnapshot {
             running: instance.is_some_and(|instance| instance.start_value().is_some()),
             controller,
             view: self.view.clone(),
@@ -175,7 +175,7 @@ impl Machine for Attesting {
     fn controller(&self) -> &Controller {
         self.runner.controller()
     }
-    fn collectors(&self) -> Vec<&Collector> {
+    fn collectors(&self) -> Vec<&PartialsCollector> {
         vec![self.runner.signatures()]
     }
 }

@@ -1,6 +1,6 @@
 //! Decided data that say two different things of one validator's duty, as a traitor that leads can make them.
 
-use duty::runner::{DutySpec, PreviousDuty, Runner, ShareRequest};
+use duty::runner::{DutySpec, PreviousDuty, Runner, ShareSignRequest};
 use duty::{Effect, Input, Stage};
 use types::beacon::AttestationElectra;
 use types::consensus_data::{AggregatorCommitteeConsensusData, AssignedAggregator};
@@ -69,7 +69,7 @@ fn decided(recipe: &Recipe, value: Vec<u8>) -> SignedSsvMessage {
 }
 
 /// What is to be signed of a decided value.
-fn signed(data: &Data) -> ShareRequest {
+fn signed(data: &Data) -> ShareSignRequest {
     let plan: DutySpec = aggregator_committee_plan();
     let recipe = Recipe { plan, fork: SsvFork::Boole, beacon_fork: BeaconFork::Fulu, selects: Selects::All };
     let mut runner =

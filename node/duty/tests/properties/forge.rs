@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use qbft::Unsigned;
+use qbft::UnsignedMessage;
 use types::consensus_data::{AggregatorCommitteeConsensusData, Contributions, ProposerConsensusData};
 use types::message::full_data_root;
 use types::{
@@ -25,7 +25,7 @@ pub struct Forger {
 }
 
 /// Replaces the value in the traitor's proposal with another one.
-pub fn bend_proposal(rng: &mut Rng, unsigned: &mut Unsigned) {
+pub fn bend_proposal(rng: &mut Rng, unsigned: &mut UnsignedMessage) {
     let Ok(mut inner) = QbftMessage::from_ssz_bytes(&unsigned.message.data) else { return };
     if inner.msg_type != QbftMessageType::Proposal || unsigned.message.msg_type != MsgType::Consensus {
         return;
@@ -81,7 +81,7 @@ impl Forger {
     ) -> Option<SignedSsvMessage> {
         let message = SsvMessage { data: ByteList::new(data).ok()?, ..base.ssv_message.clone() };
         let full_data = ByteList::new(full_data.into_bytes()).ok()?;
-        Some(signed_by(self.own, Unsigned { message, full_data }))
+        Some(signed_by(self.own, UnsignedMessage { message, full_data }))
     }
 
     /// A proposal for the first round with a value that no honest operator made.

@@ -1,8 +1,8 @@
 //! What the harness asks of a runner, whichever role it has.
 
-use duty::collector::Collector;
-use duty::{End, Input, SubmitError, Withheld};
-use qbft::{Controller, Unsigned};
+use duty::collector::PartialsCollector;
+use duty::{DutyEnd, Input, SubmitError, WithholdReason};
+use qbft::{Controller, UnsignedMessage};
 use types::{BeaconRole, OperatorId, Root, Round, SignatureBytes, SignedSsvMessage, ValidatorIndex};
 
 use super::seeded::Rng;
@@ -32,11 +32,11 @@ pub enum Done {
     BeginConsensus,
     Owed(Input),
     Sign(Vec<Claim>, Input),
-    Send(Unsigned),
+    Send(UnsignedMessage),
     Publish(SignedSsvMessage),
     Timer(Round),
     Decided,
-    Ended { entry: (ValidatorIndex, BeaconRole), end: End },
+    Ended { entry: (ValidatorIndex, BeaconRole), end: DutyEnd },
 }
 
 pub struct Turn {
@@ -57,13 +57,13 @@ pub trait Machine: Sized {
     fn entries(&self) -> usize;
     fn has_ended(&self) -> bool;
     fn controller(&self) -> &Controller;
-    fn collectors(&self) -> Vec<&Collector>;
+    fn collectors(&self) -> Vec<&PartialsCollector>;
 }
 
 /// The vault's answer: a liar's is bad now and then, and any vault may refuse.
-pub fn vault(own: Own, claim: &Claim, rng: &mut Rng) -> Result<SignatureBytes, Withheld> {
+pub fn vault(own: Own, claim: &Claim, rng: &mut Rng) -> Result<SignatureBytes, WithholdReason> {
     if rng.one_in(60) {
-        return Err(Withheld::Refused);
+        return Err(WithholdReason::Refused);
     }
     let operator = if own.lies && rng.one_in(3) { OperatorId(9) } else { own.operator };
     Ok(part(claim.validator, operator, claim.root))

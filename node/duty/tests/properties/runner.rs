@@ -2,10 +2,11 @@
 
 use std::sync::{Arc, LazyLock};
 
-use duty::collector::Collector;
+use duty::collector::PartialsCollector;
 use duty::runner::{
-    Candidate as Selected, Domains, DutySpec, Fetch, Fetched, PreviousDuty, Progress, ProposalForm, Runner,
-    RunnerSetup, Selection, ShareRequest, Signable, Submission, ValueCheckContext,
+    AggregatorCandidate as Selected, AggregatorSelector, Domains, DutySpec, FetchRequest, FetchedData,
+    PreviousDuty, ProposalForm, Runner, RunnerSetup, RunnerSnapshot, ShareSignRequest, Signable, Submission,
+    ValueCheckContext,
 };
 use duty::{CommonSetup, Effect, Input, Milestone, Stage};
 use qbft::{CUT_OFF_ROUND, Committee, Controller};
@@ -35,7 +36,7 @@ pub enum Selects {
     Some,
 }
 
-impl Selection for Selects {
+impl AggregatorSelector for Selects {
     fn selects(&self, claim: &Selected) -> bool {
         match self {
             Self::All => true,
@@ -60,23 +61,23 @@ static BLOCKS: LazyLock<[Vec<AnyProposedBlock>; 2]> = LazyLock::new(|| {
     [blinded.collect(), full.collect()]
 });
 
-fn answer(fetch: &Fetch, fork: BeaconFork, own: Own, rng: &mut Rng) -> Option<Fetched> {
+fn answer(fetch: &FetchRequest, fork: BeaconFork, own: Own, rng: &mut Rng) -> Option<FetchedData> {
     if rng.one_in(40) {
         return None;
     }
     Some(match fetch {
-        Fetch::Block { .. } => {
+        FetchRequest::Block { .. } => {
             let blocks = &BLOCKS[usize::from(fork == BeaconFork::Capella)];
-            Fetched::Block(Box::new(blocks[usize::from(own.head)].clone()))
+            FetchedData::Block(Box::new(blocks[usize::from(own.head)].clone()))
         }
-        Fetch::Aggregates { committees, subcommittees, .. } => {
+        FetchRequest::Aggregates { committees, subcommittees, .. } => {
             let aggregates =
                 committees.iter().map(|index| (*index, aggregate(*index, fork, own.head, own.head)));
             let contributions = subcommittees.iter().map(|subcommittee| {
                 AnyContribution::Mainnet(contribution(*subcommittee, own.head, own.head))
             });
             let missing = rng.one_in(20);
-            Fetched::Aggregates {
+            FetchedData::Aggregates {
                 aggregates: aggregates.skip(usize::from(missing)).collect(),
                 contributions: contributions.collect(),
             }
@@ -108,8 +109,8 @@ fn subject(object: &Signable) -> (&'static str, u64) {
     }
 }
 
-fn sign(request: &ShareRequest, own: Own, rng: &mut Rng) -> Done {
-    let claim = |task: &duty::runner::ShareTask| Claim {
+fn sign(request: &ShareSignRequest, own: Own, rng: &mut Rng) -> Done {
+    let claim = |task: &duty::runner::SignTask| Claim {
         validator: task.validator,
         subject: subject(&task.object),
         root: Domains::default().signing_root(&task.object),
@@ -183,7 +184,7 @@ impl Machine for Walking {
     fn put_together(&self, recipe: &Recipe, own: Own) -> Self {
         let controller = self.runner.controller().clone();
         let instance = controller.instance(SLOT);
-        let progress = Progress {
+        let progress = RunnerSnapshot {
             running: instance.is_some_and(|instance| instance.start_value().is_some()),
             controller,
             pre: self.runner.signatures(Stage::Pre).entries().collect(),
@@ -229,10 +230,10 @@ impl Machine for Walking {
     }
 
     fn decides(&self) -> bool {
-        !matches!(self.runner.plan(), DutySpec::Registration(..) | DutySpec::Exit(..))
+        !matches!(self.runner.duty_spec(), DutySpec::Registration(..) | DutySpec::Exit(..))
     }
     fn entries(&self) -> usize {
-        self.runner.plan().entries().len()
+        self.runner.duty_spec().validator_duties().len()
     }
     fn has_ended(&self) -> bool {
         self.runner.has_ended()
@@ -240,7 +241,7 @@ impl Machine for Walking {
     fn controller(&self) -> &Controller {
         self.runner.controller()
     }
-    fn collectors(&self) -> Vec<&Collector> {
+    fn collectors(&self) -> Vec<&PartialsCollector> {
         [Stage::Pre, Stage::Post].map(|stage| self.runner.signatures(stage)).to_vec()
     }
 }

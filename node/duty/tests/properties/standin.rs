@@ -5,7 +5,7 @@ use std::sync::{Arc, LazyLock};
 
 use crypto::bls::SecretKey;
 use crypto::field::Scalar;
-use duty::{CommitteeKeys, RecombineTask, Recombined, ValidatorKeys};
+use duty::{CommitteeKeys, RecombineResult, RecombineTask, ValidatorKeys};
 use qbft::{LeaderSelector, RoundRobin};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
@@ -83,7 +83,7 @@ pub fn whole(validator: ValidatorIndex, root: Root) -> SignatureBytes {
 
 /// Imitates recombination: succeeds if the first quorum of partial signatures is valid, and otherwise names
 /// the operators of the invalid ones.
-pub fn recombine(tasks: &[RecombineTask]) -> Vec<Recombined> {
+pub fn recombine(tasks: &[RecombineTask]) -> Vec<RecombineResult> {
     let one = |task: &RecombineTask| {
         let slot = task.id;
         assert!(task.parts.len() >= QUORUM, "recombination of less than a quorum");
@@ -95,7 +95,7 @@ pub fn recombine(tasks: &[RecombineTask]) -> Vec<Recombined> {
         } else {
             Ok(whole(slot.validator, slot.root))
         };
-        Recombined { id: slot, result }
+        RecombineResult { id: slot, result }
     };
     tasks.iter().map(one).collect()
 }

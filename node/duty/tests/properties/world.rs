@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use duty::{End, Input};
+use duty::{DutyEnd, Input};
 use types::{OperatorId, Round, SignedSsvMessage};
 
 use super::books::{Ends, Roots, Seen, check_bounds};
@@ -231,9 +231,9 @@ impl<M: Machine> World<'_, M> {
             Done::Ended { entry, end } => {
                 self.nodes[place].ends.end(entry);
                 match end {
-                    End::Submitted => self.seen.submitted += 1,
-                    End::NotSelected => self.seen.unselected += 1,
-                    End::Failed(_) => self.seen.failed += 1,
+                    DutyEnd::Submitted => self.seen.submitted += 1,
+                    DutyEnd::NotSelected => self.seen.unselected += 1,
+                    DutyEnd::Failed(_) => self.seen.failed += 1,
                 }
             }
         }

@@ -1,7 +1,7 @@
 //! Proposals and aggregates at a slot of Gloas.
 
-use duty::runner::{AggregateObject, Signable, Submission};
-use duty::{End, FailureReason, Input, Stage};
+use duty::runner::{Signable, Submission, VersionedAggregate};
+use duty::{DutyEnd, FailureReason, Input, Stage};
 use types::beacon::{ProposedBlock, SignedProposal};
 use types::preset::ByPreset;
 use types::{BeaconFork, Decode, Encode, MsgType, PartialSignatureMessages, RefusalCode, Root};
@@ -64,7 +64,7 @@ fn an_envelope_that_is_not_signed_costs_no_block() {
                 };
                 assert_failed(&mut world, place, reason);
             } else {
-                assert_eq!(world.nodes[place].outcomes[0].end, End::Submitted);
+                assert_eq!(world.nodes[place].outcomes[0].end, DutyEnd::Submitted);
             }
         }
         assert_eq!(waiting, 1);
@@ -129,7 +129,7 @@ fn aggregates_are_signed_under_their_progressive_root() {
             let Submission::Objects(objects) = submission else { panic!() };
             for object in objects {
                 if let Signable::Aggregate(aggregate) = &object.object {
-                    let AggregateObject::Gloas(gloas) = aggregate else { panic!("{aggregate:?}") };
+                    let VersionedAggregate::Gloas(gloas) = aggregate else { panic!("{aggregate:?}") };
                     let bytes = gloas.as_ssz_bytes();
                     let electra = types::beacon::AnyAggregateAndProof::from_ssz_bytes(
                         types::PresetName::Mainnet,
@@ -165,11 +165,11 @@ fn a_block_on_a_builders_bid_has_one_signature() {
     world.run(1);
     for place in 0..4 {
         let built = crate::world::self_built(place);
-        let duty::runner::Fetched::SelfBuilt(mut block, _) = built else { panic!() };
+        let duty::runner::FetchedData::SelfBuilt(mut block, _) = built else { panic!() };
         let ByPreset::Mainnet(ProposedBlock::Gloas(data)) = block.as_mut() else { panic!() };
         data.block.body.signed_execution_payload_bid.message.builder_index = 42;
         data.payload_root = Root::ZERO;
-        world.feed(place, Input::Fetched(Some(duty::runner::Fetched::Block(block))));
+        world.feed(place, Input::Fetched(Some(duty::runner::FetchedData::Block(block))));
     }
     world.deliver_all();
     for place in 0..4 {

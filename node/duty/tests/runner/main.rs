@@ -16,7 +16,7 @@ mod refusals;
 mod world;
 
 use duty::runner::{DutySpec, PreviousDuty, Runner, Submission};
-use duty::{End, FailureReason, Input, SubmitError};
+use duty::{DutyEnd, FailureReason, Input, SubmitError};
 use types::beacon::{ValidatorRegistration, VoluntaryExit};
 use types::message::full_data_root;
 use types::{
@@ -98,9 +98,9 @@ fn run(seed: u64, recipe: &Recipe, conducts: &[Conduct], rounds: usize) -> World
 
 fn assert_submitted(world: &World, place: usize) {
     let node = &world.nodes[place];
-    let entries = world.plan.entries().len();
+    let entries = world.plan.validator_duties().len();
     assert_eq!(node.outcomes.len(), entries, "{:?} {:?} {:?}", node.id, node.outcomes, node.refused);
-    assert!(node.outcomes.iter().all(|outcome| outcome.end == End::Submitted), "{:?}", node.outcomes);
+    assert!(node.outcomes.iter().all(|outcome| outcome.end == DutyEnd::Submitted), "{:?}", node.outcomes);
     assert!(node.machine.is_finished() && node.machine.has_ended());
     world.check_submitted(place);
 }
@@ -109,8 +109,8 @@ fn assert_failed(world: &mut World, place: usize, reason: FailureReason) {
     world.feed(place, Input::GiveUp);
     world.feed(place, Input::GiveUp);
     let node = &world.nodes[place];
-    assert_eq!(node.outcomes.len(), world.plan.entries().len());
-    assert!(node.outcomes.iter().all(|o| o.end == End::Failed(reason)), "{:?}", node.outcomes);
+    assert_eq!(node.outcomes.len(), world.plan.validator_duties().len());
+    assert!(node.outcomes.iter().all(|o| o.end == DutyEnd::Failed(reason)), "{:?}", node.outcomes);
 }
 
 #[test]
@@ -327,8 +327,8 @@ fn who_is_not_selected_has_nothing_to_do() {
         let recipe = Recipe { selected: false, ..*recipe };
         let world = run(9, &recipe, &[Conduct::Honest; 4], 1);
         for node in &world.nodes {
-            assert_eq!(node.outcomes.len(), world.plan.entries().len());
-            assert!(node.outcomes.iter().all(|outcome| outcome.end == End::NotSelected));
+            assert_eq!(node.outcomes.len(), world.plan.validator_duties().len());
+            assert!(node.outcomes.iter().all(|outcome| outcome.end == DutyEnd::NotSelected));
             assert!(node.objects.is_empty() && node.machine.is_finished());
         }
     }
@@ -354,9 +354,9 @@ fn who_was_selected_and_is_not_in_the_decided_data_ends_with_that_reason() {
             node.outcomes.iter().find(is_meant).unwrap().end
         };
         assert_eq!(node.outcomes.len(), 3);
-        assert_eq!(end_of(100, BeaconRole::Aggregator), End::Submitted);
-        assert_eq!(end_of(100, BeaconRole::SyncCommitteeContribution), End::Submitted);
-        assert_eq!(end_of(101, BeaconRole::Aggregator), End::Failed(FailureReason::NotInDecidedValue));
+        assert_eq!(end_of(100, BeaconRole::Aggregator), DutyEnd::Submitted);
+        assert_eq!(end_of(100, BeaconRole::SyncCommitteeContribution), DutyEnd::Submitted);
+        assert_eq!(end_of(101, BeaconRole::Aggregator), DutyEnd::Failed(FailureReason::NotInDecidedValue));
     }
 }
 
@@ -371,8 +371,8 @@ fn a_submission_that_fails_says_how() {
             world.beacon = Err(answer);
             world.run(1);
             let node = &world.nodes[0];
-            assert_eq!(node.outcomes.len(), world.plan.entries().len());
-            assert!(node.outcomes.iter().all(|outcome| outcome.end == End::Failed(reason)));
+            assert_eq!(node.outcomes.len(), world.plan.validator_duties().len());
+            assert!(node.outcomes.iter().all(|outcome| outcome.end == DutyEnd::Failed(reason)));
             assert!(!node.machine.is_finished());
         }
     }
@@ -471,10 +471,10 @@ fn a_duty_can_be_taken_apart_and_put_together() {
             while world.deliver(usize::try_from(every).unwrap()) {
                 world.put_together(0);
             }
-            let (node, entries) = (&world.nodes[0], world.plan.entries().len());
+            let (node, entries) = (&world.nodes[0], world.plan.validator_duties().len());
             assert!(node.machine.is_finished(), "{:?} {every}", node.refused);
             assert_eq!(node.outcomes.len(), entries);
-            assert!(node.outcomes.iter().all(|outcome| outcome.end == End::Submitted));
+            assert!(node.outcomes.iter().all(|outcome| outcome.end == DutyEnd::Submitted));
             world.check_submitted(0);
         }
     }
@@ -496,7 +496,7 @@ fn loss_and_repetition_never_make_two_decisions() {
                 world.feed(place, Input::GiveUp);
                 let node = &world.nodes[place];
                 assert!(node.post_requests.len() <= 1, "seed {seed}");
-                assert_eq!(node.outcomes.len(), world.plan.entries().len(), "seed {seed}");
+                assert_eq!(node.outcomes.len(), world.plan.validator_duties().len(), "seed {seed}");
                 world.check_submitted(place);
             }
             let decisions = world.nodes.iter().filter_map(|node| node.machine.decided_value());

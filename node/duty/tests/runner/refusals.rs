@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use duty::runner::{PreviousDuty, Progress, Runner};
+use duty::runner::{PreviousDuty, Runner, RunnerSnapshot};
 use duty::{CommitteeKeys, Input, Refusal};
 use qbft::Committee;
 use types::{
@@ -96,7 +96,8 @@ fn after_its_end_and_before_its_start_a_duty_does_not_run() {
         world.run(1);
         assert!(world.nodes[0].machine.is_finished());
         // A committee that has begun to decide does not look at selection proofs any more.
-        let late = if *world.plan.entries() == world.plan.entries()[..1] { Some(4) } else { None };
+        let late =
+            if *world.plan.validator_duties() == world.plan.validator_duties()[..1] { Some(4) } else { None };
         assert_eq!(world.refusal(0, message), late);
     }
 }
@@ -128,7 +129,7 @@ fn a_decided_value_without_its_consensus() {
     honest.run(1);
     let value = honest.nodes[0].machine.decided_value().unwrap().to_vec();
     for (running, code) in [(false, 44), (true, 45)] {
-        let progress = Progress {
+        let progress = RunnerSnapshot {
             controller: world.nodes[0].machine.controller().clone(),
             running,
             pre: Vec::new(),

@@ -7,10 +7,13 @@ use std::sync::Arc;
 use crypto::bls::{SecretKey, Signature, sign, verify};
 use crypto::threshold::CoefficientCache;
 use duty::runner::{
-    Candidate, Domains, DutySpec, Fetch, Fetched, PreviousDuty, Progress, ProposalForm, Runner, RunnerSetup,
-    Selection, ShareRequest, Signable, Submission, ValueCheckContext,
+    AggregatorCandidate, AggregatorSelector, Domains, DutySpec, FetchRequest, FetchedData, PreviousDuty,
+    ProposalForm, Runner, RunnerSetup, RunnerSnapshot, ShareSignRequest, Signable, Submission,
+    ValueCheckContext,
 };
-use duty::{CommitteeKeys, CommonSetup, Effect, Input, Outcome, Stage, SubmitError, Withheld, recombine};
+use duty::{
+    CommitteeKeys, CommonSetup, Effect, Input, Outcome, Stage, SubmitError, WithholdReason, recombine,
+};
 use qbft::{CUT_OFF_ROUND, Committee, RoundRobin};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::{RngCore, SeedableRng};
@@ -40,8 +43,8 @@ const GLOAS_ENVELOPE: &[u8] = include_bytes!("../../../types/src/beacon/gloas/fi
 #[derive(Debug, Clone)]
 pub struct Chosen(pub bool);
 
-impl Selection for Chosen {
-    fn selects(&self, _: &Candidate) -> bool {
+impl AggregatorSelector for Chosen {
+    fn selects(&self, _: &AggregatorCandidate) -> bool {
         self.0
     }
 }
@@ -93,9 +96,9 @@ pub struct Node {
     pub disagreed: Vec<(OperatorId, Root)>,
     pub objects: Vec<Submission>,
     /// What it was asked to sign after consensus.
-    pub post_requests: Vec<ShareRequest>,
+    pub post_requests: Vec<ShareSignRequest>,
     /// What its late beacon node has not answered yet.
-    pub asked: Vec<Fetch>,
+    pub asked: Vec<FetchRequest>,
     timers: BTreeSet<u64>,
     shares: BTreeMap<ValidatorIndex, SecretKey>,
 }
@@ -135,7 +138,7 @@ impl World {
         let thresholds = Thresholds::of_size(operators.len());
         let Dealt { keys, public_keys, shares } = deal([100, 101], &operators, &mut rng);
         let plan = (recipe.plan)(&public_keys);
-        let in_duty = |index| plan.entries().iter().any(|entry| entry.validator_index == index);
+        let in_duty = |index| plan.validator_duties().iter().any(|entry| entry.validator_index == index);
         let keys: Arc<CommitteeKeys> =
             Arc::new(keys.into_iter().filter(|(index, _)| in_duty(*index)).collect());
         let setup = |own| RunnerSetup {
@@ -158,7 +161,7 @@ impl World {
         };
         let setups: Vec<_> = operators.iter().map(|id| setup(*id)).collect();
         let nodes = setups.iter().zip(conducts).zip(shares).map(|((setup, conduct), shares)| Node {
-            id: setup.common.committee.own(),
+            id: setup.common.committee.own_id(),
             conduct: *conduct,
             machine: Runner::new(setup.clone(), plan_of(*conduct, &plan), PreviousDuty::default()).unwrap(),
             refused: Vec::new(),
@@ -221,7 +224,7 @@ impl World {
     /// Replaces a node's runner by one with the same progress.
     pub fn put_together(&mut self, place: usize) {
         let machine = &self.nodes[place].machine;
-        let progress = Progress {
+        let progress = RunnerSnapshot {
             controller: machine.controller().clone(),
             running: machine.controller().instance(SLOT).is_some(),
             pre: machine.signatures(Stage::Pre).entries().collect(),
@@ -274,7 +277,7 @@ impl World {
             Effect::Fetch(_) if node.conduct == Conduct::Blind => inputs.push_back(Input::Fetched(None)),
             Effect::Fetch(fetch) => {
                 let mut fetched = answer(&fetch, self.setups[place].beacon_fork, place);
-                if let (Conduct::Partial, Fetched::Aggregates { aggregates, .. }) =
+                if let (Conduct::Partial, FetchedData::Aggregates { aggregates, .. }) =
                     (node.conduct, &mut fetched)
                 {
                     aggregates.truncate(1);
@@ -307,19 +310,19 @@ impl World {
         }
     }
 
-    fn sign(node: &Node, request: &ShareRequest) -> Vec<Result<SignatureBytes, Withheld>> {
+    fn sign(node: &Node, request: &ShareSignRequest) -> Vec<Result<SignatureBytes, WithholdReason>> {
         let refuses = node.conduct == Conduct::Refusing && request.stage == Stage::Post;
-        let one = |task: &duty::runner::ShareTask| {
+        let one = |task: &duty::runner::SignTask| {
             let is_last = node.shares.last_key_value().is_some_and(|(last, _)| *last == task.validator);
             let lies = node.conduct == Conduct::BadShares || (node.conduct == Conduct::BadForOne && is_last);
             let root = Domains::default().signing_root(&task.object);
             let root = if lies { Root::repeat_byte(0xee) } else { root };
             if node.conduct == Conduct::Watching {
-                return Err(Withheld::Doppelganger);
+                return Err(WithholdReason::Doppelganger);
             }
             let is_envelope = matches!(task.object, Signable::Envelope(_));
             let refuses = refuses || (is_envelope && node.conduct == Conduct::NoEnvelopes);
-            if refuses { Err(Withheld::Refused) } else { Ok(sign(&node.shares[&task.validator], root)) }
+            if refuses { Err(WithholdReason::Refused) } else { Ok(sign(&node.shares[&task.validator], root)) }
         };
         request.tasks.iter().map(one).collect()
     }
@@ -357,7 +360,7 @@ impl World {
     pub fn message(&self, place: usize, msg_type: MsgType, data: Vec<u8>) -> SignedSsvMessage {
         let msg_id = self.setups[0].message_id(&self.plan);
         let message = SsvMessage { msg_type, msg_id, data: ByteList::new(data).unwrap() };
-        signed_by(self.nodes[place].id, qbft::Unsigned { message, full_data: ByteList::empty() })
+        signed_by(self.nodes[place].id, qbft::UnsignedMessage { message, full_data: ByteList::empty() })
     }
 
     /// The first refusal of this message.
@@ -412,7 +415,7 @@ fn signature_of(proposal: &AnySignedProposal) -> SignatureBytes {
 }
 
 /// A block whose payload this operator's beacon node built; every operator has another one.
-pub fn self_built(place: usize) -> Fetched {
+pub fn self_built(place: usize) -> FetchedData {
     let mut block: BeaconBlock<BodyGloas<Mainnet>> = BeaconBlock::from_ssz_bytes(GLOAS_BLOCK).unwrap();
     (block.slot, block.proposer_index) = (SLOT, ValidatorIndex(100));
     block.body.graffiti = Root::repeat_byte(u8::try_from(place).unwrap());
@@ -428,17 +431,17 @@ pub fn self_built(place: usize) -> Fetched {
     };
     let (data, payload) = contents.split();
     let block = AnyProposedBlock::Mainnet(ProposedBlock::Gloas(Box::new(data)));
-    Fetched::SelfBuilt(Box::new(block), Box::new(payload))
+    FetchedData::SelfBuilt(Box::new(block), Box::new(payload))
 }
 
-fn answer(fetch: &Fetch, fork: BeaconFork, place: usize) -> Fetched {
+fn answer(fetch: &FetchRequest, fork: BeaconFork, place: usize) -> FetchedData {
     match fetch {
-        Fetch::Block { .. } if fork.is_gloas() => self_built(place),
-        Fetch::Block { .. } => {
+        FetchRequest::Block { .. } if fork.is_gloas() => self_built(place),
+        FetchRequest::Block { .. } => {
             let block = AnyProposedBlock::decode(PresetName::Mainnet, DataVersion::Capella, BLOCK).unwrap();
-            Fetched::Block(Box::new(block))
+            FetchedData::Block(Box::new(block))
         }
-        Fetch::Aggregates { committees, subcommittees, .. } => Fetched::Aggregates {
+        FetchRequest::Aggregates { committees, subcommittees, .. } => FetchedData::Aggregates {
             aggregates: committees.iter().map(|index| (*index, aggregate(*index, fork, 0, 3))).collect(),
             contributions: subcommittees
                 .iter()

@@ -4,7 +4,7 @@
 #[path = "../../../qbft/tests/committee/world.rs"]
 mod world;
 
-use qbft::{Unsigned, Value};
+use qbft::{UnsignedMessage, Value};
 use types::message::full_data_root;
 use types::{
     ByteList, Decode, Encode, List, OperatorId, QbftMessage, QbftMessageType as Step, Round,
@@ -54,7 +54,7 @@ fn forge(tape: &mut Tape, traitor: OperatorId, heard: &[SignedSsvMessage]) -> Op
     };
     let message = SsvMessage { data: ByteList::new(step.as_ssz_bytes()).ok()?, ..like.clone() };
     let full_data = if tape.one_in(4) { Value::empty() } else { value };
-    Some(world::sign(traitor, Unsigned { message, full_data }))
+    Some(world::sign(traitor, UnsignedMessage { message, full_data }))
 }
 
 fn some_of<const N: usize>(

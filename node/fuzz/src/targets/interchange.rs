@@ -17,7 +17,7 @@ static RULES: LazyLock<Arc<ChainRules>> = LazyLock::new(|| Arc::new(crate::seeds
 pub fn run(bytes: &[u8]) {
     let Ok(given) = serde_json::from_slice::<Interchange>(bytes) else { return };
     let (vault, _) = Vault::on_faulty_disk(Arc::clone(&RULES)).expect("a history in memory");
-    let (history, old) = (vault.history(), document(&[(1, 500)]));
+    let (history, old) = (vault.slashing_db(), document(&[(1, 500)]));
     let exported = || export(history).expect("the history is readable");
     import(history, &old, NOW).expect("a valid document");
     if import(history, &given, NOW).is_err() {
@@ -31,7 +31,10 @@ pub fn run(bytes: &[u8]) {
             assert!(watermarks.source >= vote.source_epoch && watermarks.target >= vote.target_epoch);
         }
         assert!(
-            entry.signed_blocks.iter().all(|block| rules::block(&watermarks, block.slot, false).is_err())
+            entry
+                .signed_blocks
+                .iter()
+                .all(|block| rules::check_block(&watermarks, block.slot, false).is_err())
         );
     }
     let once = exported();

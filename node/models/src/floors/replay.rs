@@ -10,9 +10,9 @@ use store::HistoryDb;
 use test_support::rules::{chain_rules, mainnet};
 use types::beacon::{AttestationData, BeaconBlockHeader};
 use types::{ChainRules, Checkpoint, CommitteeIndex, PublicKeyBytes, Root, Slot, ValidatorIndex};
-use vault::group::{self, Fence, Position, SharedRow};
+use vault::group::{self, FencedWriter, Position, ReplicatedRow};
 use vault::{
-    AttestationRequest, BlockRequest, Certainty, HistoryBackup, SecretShare, Signer, Vault, interchange,
+    AttestationRequest, BlockRequest, FloorStatus, HistoryBackup, SecretShare, SignerId, Vault, interchange,
 };
 
 use super::share::{Commit, Key, Open, Row, epoch, number};
@@ -99,19 +99,19 @@ struct Etcd(Mutex<Shared>);
 #[derive(Default)]
 struct Shared {
     term: u64,
-    rows: Vec<SharedRow>,
+    rows: Vec<ReplicatedRow>,
     loses_answer: bool,
 }
 
 impl Etcd {
-    fn read(&self) -> (Position, Vec<SharedRow>) {
+    fn read(&self) -> (Position, Vec<ReplicatedRow>) {
         let shared = self.0.lock().unwrap();
         (Position { group: 1, term: shared.term, sequence: 0 }, shared.rows.clone())
     }
 }
 
-impl Fence for Etcd {
-    fn record(&self, position: Position, rows: Vec<SharedRow>) -> Option<Position> {
+impl FencedWriter for Etcd {
+    fn record(&self, position: Position, rows: Vec<ReplicatedRow>) -> Option<Position> {
         let mut shared = self.0.lock().unwrap();
         if position.term != shared.term {
             return None;
@@ -127,7 +127,7 @@ struct Process {
     vault: Option<Vault>,
     /// The term that it began last, and the rows that it read then.
     term: Option<Position>,
-    read: Vec<SharedRow>,
+    read: Vec<ReplicatedRow>,
 }
 
 struct Group {
@@ -135,7 +135,7 @@ struct Group {
     /// `None` once the group is dissolved.
     etcd: Option<Arc<Etcd>>,
     processes: [Process; 2],
-    signer: Signer,
+    signer: SignerId,
     /// Requests so far, which makes each differ from all others.
     requests: u64,
 }
@@ -161,8 +161,8 @@ impl Group {
         process.vault = None;
         let history = process.disk.history();
         meanwhile(&history);
-        let fence = self.etcd.clone().map(|etcd| etcd as Arc<dyn Fence>);
-        process.vault = Some(Vault::open_fenced(history, Arc::clone(&self.chain), fence).unwrap());
+        let fence = self.etcd.clone().map(|etcd| etcd as Arc<dyn FencedWriter>);
+        process.vault = Some(Vault::open_replicated(history, Arc::clone(&self.chain), fence).unwrap());
     }
 
     /// Takes a step from the model's state `old`. True if a vote is permitted. Failures show in the vault's state.
@@ -179,19 +179,20 @@ impl Group {
             Step::NextEpoch { .. } | Step::CopyVotes | Step::Claim(_) | Step::Resign(_) => {}
             Step::Arm(_, knows, _) => {
                 let (floor, arming) = old.arming(name, knows);
-                let _ = vault.arm(vec![share()], floor, arming);
+                let _ = vault.load_shares(vec![share()], floor, arming);
             }
             Step::Settle(_, knows, _) => {
-                let _ = vault.complete_floors(Some((epoch(old.epoch), Slot(0))), old.justified(knows));
+                let _ =
+                    vault.finalize_watermark_floors(Some((epoch(old.epoch), Slot(0))), old.justified(knows));
             }
             Step::Raise(_, knows, _) | Step::Prepare { before: Before::Raises(knows), .. } => {
-                let _ = vault.raise_all(old.present(knows));
+                let _ = vault.raise_all_watermarks(old.present(knows));
             }
             Step::Prepare { .. } => {}
             Step::Recover(_) => vault.recover().unwrap(),
             Step::Follow(..) => {
                 let (position, rows) = shared.unwrap();
-                let _ = group::merge(vault.history(), CHAIN, position, &rows);
+                let _ = group::merge_replicated_rows(vault.slashing_db(), CHAIN, position, &rows);
             }
             Step::BeginTerm(_) => {
                 let etcd = self.etcd.as_ref().unwrap();
@@ -200,13 +201,18 @@ impl Group {
             }
             Step::Merge(..) => {
                 process.read = shared.unwrap().1;
-                let _ = group::merge(vault.history(), CHAIN, process.term.unwrap(), &process.read);
+                let _ = group::merge_replicated_rows(
+                    vault.slashing_db(),
+                    CHAIN,
+                    process.term.unwrap(),
+                    &process.read,
+                );
             }
             Step::Inherit(..) => {
-                let _ = vault.inherit_open_floors(&process.read);
+                let _ = vault.inherit_temporary_floors(&process.read);
             }
             Step::ShareAll(_) => {
-                let rows = group::rows(vault.history()).unwrap();
+                let rows = group::replicated_rows(vault.slashing_db()).unwrap();
                 if !rows.is_empty() {
                     self.etcd.as_ref().unwrap().record(process.term.unwrap(), rows);
                 }
@@ -240,12 +246,14 @@ impl Group {
             }
             Step::Crash(_) => self.restart(name, |_| ()),
             Step::Restore(_) => {
-                self.restart(name, |history| HistoryBackup::of(history).unwrap().restore(history).unwrap());
+                self.restart(name, |history| {
+                    HistoryBackup::from_db(history).unwrap().restore(history).unwrap()
+                });
             }
             Step::Replace(_) => {
                 let early = Vault::open(Disk::default().history(), Arc::clone(&self.chain)).unwrap();
                 early.bind_shares(&[signer]).unwrap();
-                let backup = HistoryBackup::of(early.history()).unwrap();
+                let backup = HistoryBackup::from_db(early.slashing_db()).unwrap();
                 *process = Process::default();
                 self.restart(name, |history| backup.restore(history).unwrap());
             }
@@ -253,9 +261,9 @@ impl Group {
                 let ((position, rows), resumed) = (shared.unwrap(), old.etcd.unwrap().resumed.map(epoch));
                 self.etcd = None;
                 self.restart(name, |history| {
-                    group::merge(history, CHAIN, position, &rows).unwrap();
-                    group::disarm_shares_below_floor(history, &rows, resumed).unwrap();
-                    group::leave(history).unwrap();
+                    group::merge_replicated_rows(history, CHAIN, position, &rows).unwrap();
+                    group::unload_shares_below_floor(history, &rows, resumed).unwrap();
+                    group::leave_group(history).unwrap();
                 });
             }
         }
@@ -274,7 +282,7 @@ impl Group {
         }
         if let Some((etcd, model)) = self.etcd.as_ref().zip(state.etcd) {
             // A flag, the validator's key, and the watermarks as little-endian numbers.
-            let row = |row: &SharedRow| Row {
+            let row = |row: &ReplicatedRow| Row {
                 armed: row.value[0] == 1,
                 source: row.value[49],
                 target: row.value[57],
@@ -286,18 +294,18 @@ impl Group {
             if machine.stage == Stage::Gone {
                 continue;
             }
-            same("the failure", &vault.failure().is_some(), &share.has_failed)?;
-            same("being ready", &(vault.ready() == 1), &share.is_ready())?;
-            same("being stopped", &!vault.stopped().is_empty(), &(share.key == Key::Stopped))?;
-            let open = [Certainty::OpenTime, Certainty::OpenSource]
+            same("the failure", &vault.database_failure().is_some(), &share.has_failed)?;
+            same("being ready", &(vault.ready_share_count() == 1), &share.is_ready())?;
+            same("being stopped", &!vault.disabled_shares().is_empty(), &(share.key == Key::Stopped))?;
+            let open = [FloorStatus::OpenTime, FloorStatus::OpenSource]
                 .into_iter()
-                .find(|kind| vault.count_open_floors(*kind) > 0);
+                .find(|kind| vault.count_temporary_floors(*kind) > 0);
             same("the open floor", &open, &share.open.map(Open::certainty))?;
             // Only a recovery or a restart shows whether a failed commit has landed.
             if share.has_failed {
                 continue;
             }
-            let row = interchange::show(vault.history()).unwrap().pop();
+            let row = interchange::share_reports(vault.slashing_db()).unwrap().pop();
             let row = row.map(|row| Row {
                 armed: row.armed,
                 source: number(row.source),
@@ -308,7 +316,7 @@ impl Group {
                 .map(|watermarks| number(watermarks.source));
             let open_source = share.open.map_or(0, |open| open.source);
             same("the source in force", &source, &share.disk.map(|row| row.source.max(open_source)))?;
-            let is_below = vault.has_target_below(epoch(state.epoch)).unwrap();
+            let is_below = vault.has_target_watermark_below(epoch(state.epoch)).unwrap();
             same("being below the present", &is_below, &share.is_below(state.epoch))?;
         }
         Ok(())

@@ -6,7 +6,7 @@
 use std::fmt;
 
 use types::{Epoch, Slot};
-use vault::{ArmReason, Certainty, Floor, Watermarks, rules};
+use vault::{FloorStatus, LoadReason, WatermarkFloor, Watermarks, rules};
 
 use super::{Floors, Rule};
 
@@ -40,8 +40,8 @@ impl Row {
         Watermarks { source: epoch(self.source), target: epoch(self.target), slot: Slot(0) }
     }
 
-    fn open_floor(self) -> Floor {
-        Floor::now(epoch(self.target), Slot(0), None)
+    fn open_floor(self) -> WatermarkFloor {
+        WatermarkFloor::at_current_slot(epoch(self.target), Slot(0), None)
     }
 }
 
@@ -54,13 +54,13 @@ pub struct Open {
 }
 
 impl Open {
-    fn of(floor: Floor) -> Self {
-        let is_waiting = floor.certainty == Certainty::OpenTime;
+    fn of(floor: WatermarkFloor) -> Self {
+        let is_waiting = floor.certainty == FloorStatus::OpenTime;
         Self { is_waiting, source: number(floor.source), target: number(floor.target) }
     }
 
-    pub const fn certainty(self) -> Certainty {
-        if self.is_waiting { Certainty::OpenTime } else { Certainty::OpenSource }
+    pub const fn certainty(self) -> FloorStatus {
+        if self.is_waiting { FloorStatus::OpenTime } else { FloorStatus::OpenSource }
     }
 }
 
@@ -84,10 +84,13 @@ pub struct Share {
 }
 
 /// The row that is stored for a floor.
-fn raised(model: &Floors, old: Option<Row>, floor: Floor, is_closed: bool) -> Row {
-    let floor =
-        if model.has(Rule::OpenIsNotStored) { floor } else { Floor { certainty: Certainty::Known, ..floor } };
-    let watermarks = floor.raise(old.map(Row::watermarks));
+fn raised(model: &Floors, old: Option<Row>, floor: WatermarkFloor, is_closed: bool) -> Row {
+    let floor = if model.has(Rule::OpenIsNotStored) {
+        floor
+    } else {
+        WatermarkFloor { certainty: FloorStatus::Known, ..floor }
+    };
+    let watermarks = floor.raise_watermarks(old.map(Row::watermarks));
     let armed = is_closed || !model.has(Rule::OpenIsDisarmed);
     Row { armed, source: number(watermarks.source), target: number(watermarks.target) }
 }
@@ -107,7 +110,7 @@ impl Share {
         self.read().filter(|row| row.armed || self.open.is_some())
     }
 
-    /// `Vault::has_target_below`.
+    /// `Vault::has_target_watermark_below`.
     pub fn is_below(self, target: u8) -> bool {
         self.in_use().is_some_and(|row| row.target < target)
     }
@@ -128,20 +131,26 @@ impl Share {
     }
 
     /// `TemporaryMinWatermarks::insert_or_raise`.
-    fn open(&mut self, floor: Floor) {
+    fn open(&mut self, floor: WatermarkFloor) {
         let new = Open::of(floor);
         let old = self.open.unwrap_or(new);
         self.open =
             Some(Open { source: old.source.max(new.source), target: old.target.max(new.target), ..new });
     }
 
-    /// `Vault::arm`.
-    pub fn arm(&mut self, model: &Floors, floor: Floor, arming: ArmReason, commit: Commit) -> Option<()> {
-        let kept = self.disk.filter(|row| row.armed && arming == ArmReason::Resume);
-        let is_closed = kept.is_some() || floor.certainty == Certainty::Known;
+    /// `Vault::load_shares`.
+    pub fn arm(
+        &mut self,
+        model: &Floors,
+        floor: WatermarkFloor,
+        arming: LoadReason,
+        commit: Commit,
+    ) -> Option<()> {
+        let kept = self.disk.filter(|row| row.armed && arming == LoadReason::Resume);
+        let is_closed = kept.is_some() || floor.certainty == FloorStatus::Known;
         let row = kept.unwrap_or_else(|| raised(model, self.disk, floor, is_closed));
         if !is_closed {
-            self.open(floor.raised_to_target(epoch(row.target)));
+            self.open(floor.with_min_target(epoch(row.target)));
         }
         if self.commit_change(Some(row), commit)? {
             self.open = self.open.filter(|_| !is_closed);
@@ -150,7 +159,7 @@ impl Share {
         Some(())
     }
 
-    /// `Vault::complete_floors`, in epoch `now`.
+    /// `Vault::finalize_watermark_floors`, in epoch `now`.
     pub fn settle(
         &mut self,
         model: &Floors,
@@ -160,26 +169,26 @@ impl Share {
     ) -> Option<()> {
         let (open, row) = self.open.zip(self.disk)?;
         let target = if open.is_waiting { open.target.max(now) } else { open.target };
-        let mut floor = Floor::now(epoch(target), Slot(0), justified);
+        let mut floor = WatermarkFloor::at_current_slot(epoch(target), Slot(0), justified);
         if epoch(row.source) >= floor.source {
-            floor.certainty = Certainty::Known;
+            floor.certainty = FloorStatus::Known;
         }
-        let is_closed = floor.certainty == Certainty::Known;
+        let is_closed = floor.certainty == FloorStatus::Known;
         if self.commit_change(Some(raised(model, self.disk, floor, is_closed)), commit)? {
             self.open = (!is_closed).then(|| Open::of(floor));
         }
         Some(())
     }
 
-    /// `Vault::raise_all`.
-    pub fn raise_all(&mut self, model: &Floors, floor: Floor, commit: Commit) -> Option<()> {
+    /// `Vault::raise_all_watermarks`.
+    pub fn raise_all(&mut self, model: &Floors, floor: WatermarkFloor, commit: Commit) -> Option<()> {
         let mut row = self.disk;
         if self.in_use().is_some() {
             let certainty = self.open.map_or(floor.certainty, Open::certainty);
-            if certainty != Certainty::Known {
-                self.open(Floor { certainty, ..floor });
+            if certainty != FloorStatus::Known {
+                self.open(WatermarkFloor { certainty, ..floor });
             }
-            row = Some(raised(model, row, floor, certainty == Certainty::Known));
+            row = Some(raised(model, row, floor, certainty == FloorStatus::Known));
         }
         self.commit_change(row, commit).map(drop)
     }
@@ -189,18 +198,21 @@ impl Share {
         Some(Row { source: own.source.max(shared.source), target: own.target.max(shared.target), ..own })
     }
 
-    /// `group::merge`, which always writes its position.
+    /// `group::merge_replicated_rows`, which always writes its position.
     pub fn merge(&mut self, shared: Option<Row>, commit: Commit) -> Option<()> {
         (!self.has_failed).then(|| self.commit(self.merged(shared), commit)).map(drop)
     }
 
-    /// `Vault::inherit_open_floors`, for a shared row that is disarmed.
+    /// `Vault::inherit_temporary_floors`, for a shared row that is disarmed.
     pub fn inherit(&mut self, shared: Option<Row>, commit: Commit) -> Option<()> {
         let below = shared.map(Row::open_floor).zip(self.in_use());
         match below.filter(|(floor, own)| epoch(own.source) < floor.source) {
             Some(_) if self.has_failed => None,
             Some((floor, own)) => {
-                self.open(Floor { certainty: self.open.map_or(floor.certainty, Open::certainty), ..floor });
+                self.open(WatermarkFloor {
+                    certainty: self.open.map_or(floor.certainty, Open::certainty),
+                    ..floor
+                });
                 self.commit(Some(Row { armed: false, ..own }), commit);
                 Some(())
             }
@@ -208,7 +220,7 @@ impl Share {
         }
     }
 
-    /// `group::disarm_shares_below_floor`.
+    /// `group::unload_shares_below_floor`.
     pub fn disarm_shares_below_floor(&mut self, shared: Option<Row>, resumed: Option<u8>) {
         let open = shared.filter(|row| !row.armed).map(|row| number(row.open_floor().source));
         if let Some(row) = &mut self.disk {
@@ -228,7 +240,7 @@ impl Share {
             return None;
         }
         let row = self.disk?;
-        rules::attestation(&row.watermarks(), epoch(source), epoch(target), false).ok()?;
+        rules::check_attestation(&row.watermarks(), epoch(source), epoch(target), false).ok()?;
         Some(Row { source, target, ..row })
     }
 

@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, LazyLock};
 
-use operator::{BlockAt, SlotClock};
+use operator::{BlockPosition, SlotClock};
 use test_support::rules::chain_rules;
 use types::{Epoch, NetworkRules, Root, Slot};
 
@@ -94,11 +94,11 @@ impl Chain {
     }
 
     /// The block that lies `depth` blocks below the head of `slot`.
-    pub fn block(self, branch: Branch, slot: u64, depth: u64) -> BlockAt {
+    pub fn block(self, branch: Branch, slot: u64, depth: u64) -> BlockPosition {
         let blocks = (0..=slot).rev().filter(|slot| self.has_block(branch, *slot));
         let slot = blocks.take(usize::try_from(depth).unwrap() + 1).last().unwrap();
         let empty: u64 = (START..=slot).map(|slot| u64::from(!self.has_block(branch, slot))).sum();
-        BlockAt { number: slot - empty, slot: Slot(slot) }
+        BlockPosition { number: slot - empty, slot: Slot(slot) }
     }
 
     /// The source of attestations in this slot.

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use operator::{BlockAt, Handover, RegistryFreshness};
+use operator::{BlockPosition, Handover, RegistryFreshness};
 use registry::{RegistryStatus, Tip};
 use tokio::sync::watch;
 use types::{Epoch, PublicKeyBytes, Slot};
-use vault::{Certainty, Floor, Watermarks, rules};
+use vault::{FloorStatus, WatermarkFloor, Watermarks, rules};
 
 use super::chain::{Branch, CLOCK, Chain, epoch, network, time};
 use super::{Client, Handovers, Rule, World};
@@ -44,9 +44,9 @@ pub struct Share {
 }
 
 impl Share {
-    fn under(floor: Floor, before: Option<Vote>) -> Self {
-        let watermarks = floor.raise(before.map(watermarks));
-        let open = (floor.certainty != Certainty::Known).then_some(floor.source);
+    fn under(floor: WatermarkFloor, before: Option<Vote>) -> Self {
+        let watermarks = floor.raise_watermarks(before.map(watermarks));
+        let open = (floor.certainty != FloorStatus::Known).then_some(floor.source);
         Self { watermarks: (watermarks.source, watermarks.target), open, handover: None }
     }
 }
@@ -58,8 +58,8 @@ const fn watermarks((source, target): Vote) -> Watermarks {
 /// What an operator has read of a branch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Reading {
-    cursor: BlockAt,
-    tip: BlockAt,
+    cursor: BlockPosition,
+    tip: BlockPosition,
 }
 
 impl Reading {
@@ -77,13 +77,14 @@ impl Reading {
             tip: Some(Arc::new(Tip { block_time: time(self.tip.slot.get()), leaving, ..Tip::default() })),
             ..RegistryStatus::default()
         });
-        RegistryFreshness::new(Arc::clone(&CLOCK), status, None).covers_validator(Slot(slot), &VALIDATOR)
+        RegistryFreshness::new(Arc::clone(&CLOCK), status, None)
+            .is_fresh_for_validator(Slot(slot), &VALIDATOR)
     }
 }
 
 impl World {
     /// Whether an event of the owner's is in a branch by this block.
-    fn has(&self, event: Option<u64>, branch: Branch, block: BlockAt) -> bool {
+    fn has(&self, event: Option<u64>, branch: Branch, block: BlockPosition) -> bool {
         event.is_some_and(|slot| self.chain.includes(branch, slot) && slot <= block.slot.get())
     }
 
@@ -117,27 +118,31 @@ impl World {
     pub fn arm(&mut self, model: &Handovers, knows_justified: bool) {
         let (now, since) = (Slot(self.slot), Epoch(epoch(self.registered.unwrap())));
         let floor = match model.new {
-            Client::Capstan => {
-                Floor::assigned(network(), since, now, knows_justified.then(|| self.new_source()))
-            }
-            Client::Other => {
-                Floor { certainty: Certainty::Known, ..Floor::now(Epoch(epoch(self.slot)), now, None) }
-            }
+            Client::Capstan => WatermarkFloor::for_new_share(
+                network(),
+                since,
+                now,
+                knows_justified.then(|| self.new_source()),
+            ),
+            Client::Other => WatermarkFloor {
+                certainty: FloorStatus::Known,
+                ..WatermarkFloor::at_current_slot(Epoch(epoch(self.slot)), now, None)
+            },
         };
         self.share = Some(Share::under(floor, self.new.votes.last().copied()));
     }
 
     pub fn settle(&mut self) {
         let share = self.share.take().unwrap();
-        let floor = Floor::now(share.watermarks.1, Slot(0), Some(self.new_source()));
+        let floor = WatermarkFloor::at_current_slot(share.watermarks.1, Slot(0), Some(self.new_source()));
         self.share = Some(Share { handover: share.handover, ..Share::under(floor, Some(share.watermarks)) });
     }
 
     /// A share whose floor was open gets that of this moment.
     pub fn restart(&mut self) {
         let share = self.share.take().unwrap();
-        let floor =
-            Floor::now(Epoch(epoch(self.slot)), Slot(self.slot), None).raised_to_target(share.watermarks.1);
+        let floor = WatermarkFloor::at_current_slot(Epoch(epoch(self.slot)), Slot(self.slot), None)
+            .with_min_target(share.watermarks.1);
         self.share = Some(match share.open {
             Some(_) => Share::under(floor, Some(share.watermarks)),
             None => Share { handover: None, ..share },
@@ -149,22 +154,24 @@ impl World {
         let share = self.share.as_mut()?;
         // The value check comes first.
         let floor = watermarks((share.watermarks.0.max(share.open.unwrap_or_default()), share.watermarks.1));
-        rules::attestation(&floor, vote.0, vote.1, false).ok()?;
+        rules::check_attestation(&floor, vote.0, vote.1, false).ok()?;
         if model.new == Client::Capstan && !read.covers(self.slot, false) {
             return None;
         }
         if model.new == Client::Capstan && self.new.votes.is_empty() {
             // A rule is taken out by telling it that all is well.
             let counts = model.keeps(Rule::BlocksCounted);
-            let told =
-                |block: BlockAt| if counts { block } else { BlockAt { number: block.slot.get(), ..block } };
+            let told = |block: BlockPosition| {
+                if counts { block } else { BlockPosition { number: block.slot.get(), ..block } }
+            };
             let removed = told(self.chain.block(Branch::Owners, self.removed?, 0));
-            let newest = if counts { read.tip } else { BlockAt { number: self.slot, slot: Slot(self.slot) } };
+            let newest =
+                if counts { read.tip } else { BlockPosition { number: self.slot, slot: Slot(self.slot) } };
             let source = model.keeps(Rule::RecentSource).then_some(vote.0);
             let registered = Slot(self.registered?);
             let handover =
                 share.handover.get_or_insert_with(|| Handover::new(network(), removed, registered));
-            if !handover.allows(network(), Slot(self.slot), source, newest) {
+            if !handover.may_sign(network(), Slot(self.slot), source, newest) {
                 self.was_held = true;
                 return None;
             }

@@ -1,12 +1,13 @@
 //! One operator around its machine: clock, intake, round timer, and for a Capstan the watch over the first round and the skip of a silent leader.
 //!
 //! The verdict on the first round, its deadlines, the length and number of rounds and the margin for early messages are the product's. What
-//! connects them restates `BlockWatch`, `SlotLeaders::skip` and `Committee::handle_timeout`.
+//! connects them restates `BlockWatch`, `SlotLeaders::round_to_skip` and `Committee::handle_timeout`.
 
 use std::sync::LazyLock;
 
 use operator::block_rounds::{
-    FirstRound, Objection, OwnBlock, RoundTimes, SeenOperators, Verdict, WithheldBlock, cut_off,
+    BlockObjection, FirstRoundState, OwnBlockStatus, RoundAction, RoundDeadlines, SeenOperators,
+    WithheldBlock, cutoff_round,
 };
 use test_support::rules::{chain_rules, mainnet};
 use types::{ChainRules, OperatorId, Root, Round, RunnerRole, Slot};
@@ -125,16 +126,16 @@ impl Turn<'_> {
         !is_go && self.model.has(Rule::Watch) && machine.round <= 1 && machine.decided.is_none()
     }
 
-    fn flaw(&self) -> Option<Objection> {
+    fn flaw(&self) -> Option<BlockObjection> {
         match self.fault {
-            Fault::OldParent { .. } => Some(Objection::OldParent),
-            Fault::PaysStranger { .. } => Some(Objection::Payee),
+            Fault::OldParent { .. } => Some(BlockObjection::OldParent),
+            Fault::PaysStranger { .. } => Some(BlockObjection::Payee),
             Fault::None | Fault::Dead(_) | Fault::Dies(_) => None,
         }
     }
 
     /// What this operator has against its own block.
-    fn own_flaw(&self) -> Option<Objection> {
+    fn own_flaw(&self) -> Option<BlockObjection> {
         let is_noticed = matches!(
             self.fault,
             Fault::OldParent { is_noticed: true } | Fault::PaysStranger { is_noticed: true }
@@ -177,7 +178,7 @@ impl Turn<'_> {
         if node.machine.round != round {
             let length = if node.is_go { GO_ROUND } else { ticks(CHAIN.network.timeouts.proposer_ms) };
             let is_last =
-                Round(node.machine.round.into()).next() >= cut_off(&CHAIN, RunnerRole::Proposer, SLOT);
+                Round(node.machine.round.into()).next() >= cutoff_round(&CHAIN, RunnerRole::Proposer, SLOT);
             let stays = is_last && !node.is_go && self.model.has(Rule::LastRoundHasNoTimer);
             node.timer = (!stays).then_some(self.now + length);
         }
@@ -208,7 +209,7 @@ impl Turn<'_> {
         self.node.suspects.map(usize::from) == Some(operator)
     }
 
-    /// `EffectInterpreter::next_input`, until nothing follows.
+    /// `EffectExecutor::next_input`, until nothing follows.
     fn steer(&mut self) {
         while let Some(input) = self.skip().or_else(|| self.watch()) {
             self.feed(input);
@@ -257,13 +258,13 @@ impl Turn<'_> {
             left: who(Said::RoundChange).collect(),
         };
         let own_block = match self.own_flaw() {
-            _ if block != Block::There => OwnBlock::Missing,
-            None => OwnBlock::Sound,
-            Some(Objection::Payee) => OwnBlock::Unpaid,
-            Some(Objection::OldParent | Objection::UnknownParent) => OwnBlock::Stale,
+            _ if block != Block::There => OwnBlockStatus::Missing,
+            None => OwnBlockStatus::Sound,
+            Some(BlockObjection::Payee) => OwnBlockStatus::Unpaid,
+            Some(BlockObjection::OldParent | BlockObjection::UnknownParent) => OwnBlockStatus::Stale,
         };
         let silent = suspects.map(|suspect| MEMBERS[usize::from(suspect)]);
-        let first = FirstRound {
+        let first = FirstRoundState {
             members: &MEMBERS,
             own: MEMBERS[self.own],
             leader: MEMBERS[LEADER],
@@ -277,13 +278,17 @@ impl Turn<'_> {
                 .map(|(objection, since)| WithheldBlock { objection, since: millis(since) }),
             is_overdue: watch.is_overdue,
             now: millis(self.clock()),
-            times: RoundTimes::of(&CHAIN.network, self.model.fork, watch.quorum_heard.map_or(0, millis)),
+            times: RoundDeadlines::for_proposal(
+                &CHAIN.network,
+                self.model.fork,
+                watch.quorum_heard.map_or(0, millis),
+            ),
         };
-        self.node.watch.looks_again = first.depends_on_time();
-        match first.verdict() {
-            Verdict::Stay => None,
-            Verdict::Release => self.release(),
-            Verdict::Leave => Some(Input::SkipFirstRound),
+        self.node.watch.looks_again = first.needs_recheck_timer();
+        match first.next_action() {
+            RoundAction::Stay => None,
+            RoundAction::Release => self.release(),
+            RoundAction::Leave => Some(Input::SkipFirstRound),
         }
     }
 }

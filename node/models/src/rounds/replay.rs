@@ -13,11 +13,11 @@ use std::sync::{Arc, LazyLock};
 
 use crypto::threshold::CoefficientCache;
 use duty::runner::{
-    Candidate, Domains, DutySpec, Fetched, PreviousDuty, ProposalForm, RunnerSetup, Selection, Submission,
-    ValueCheckContext,
+    AggregatorCandidate, AggregatorSelector, Domains, DutySpec, FetchedData, PreviousDuty, ProposalForm,
+    RunnerSetup, Submission, ValueCheckContext,
 };
 use duty::{CommitteeKeys, CommonSetup, Effect, Runner, recombine};
-use operator::block_rounds::cut_off;
+use operator::block_rounds::cutoff_round;
 use qbft::{Committee, ProcessingMessage, RoundRobin};
 use rand::SeedableRng;
 use rand_chacha::ChaCha20Rng;
@@ -80,7 +80,7 @@ impl Operators {
                     committee: Committee::new(own, members.clone(), Thresholds::of_size(4)),
                     leader: Arc::new(RoundRobin::new(members.clone(), None)),
                     verifier: Arc::new(Tag),
-                    cut_off: cut_off(&CHAIN, RunnerRole::Proposer, SLOT),
+                    cut_off: cutoff_round(&CHAIN, RunnerRole::Proposer, SLOT),
                     keys: Arc::clone(&keys),
                 },
                 domains: Domains::default(),
@@ -135,7 +135,7 @@ impl Operators {
     fn feed(&mut self, own: usize, input: Input) {
         let mut inputs = VecDeque::from([match input {
             Input::Begin => duty::Input::Begin,
-            Input::Fetched => duty::Input::Fetched(Some(Fetched::Block(Box::new(block(own))))),
+            Input::Fetched => duty::Input::Fetched(Some(FetchedData::Block(Box::new(block(own))))),
             Input::Message { from, said } => duty::Input::Message(self.messages[&(from, said)].clone()),
             Input::Timeout { round } => duty::Input::Timeout { round: Round(round.into()) },
             Input::SkipFirstRound => duty::Input::SkipFirstRound,
@@ -193,8 +193,8 @@ impl Operators {
 #[derive(Debug)]
 struct NoSelection;
 
-impl Selection for NoSelection {
-    fn selects(&self, _: &Candidate) -> bool {
+impl AggregatorSelector for NoSelection {
+    fn selects(&self, _: &AggregatorCandidate) -> bool {
         false
     }
 }

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot};
 
-use super::slot_batcher::answer_in_order;
+use super::slot_batcher::run_batch_and_reply;
 use super::{QUEUE_CAPACITY, collect_batch};
 
 /// A handle to a task that batches requests of type `Q`, and answers each with an `A`.
@@ -28,7 +28,7 @@ impl<Q: Send + 'static, A: Send + 'static> Batcher<Q, A> {
         let (sender, mut asked) = mpsc::channel::<(Q, oneshot::Sender<A>)>(QUEUE_CAPACITY);
         tokio::spawn(async move {
             while let Some(batch) = collect_batch(&mut asked, window).await {
-                tokio::spawn(answer_in_order(batch, work.clone()));
+                tokio::spawn(run_batch_and_reply(batch, work.clone()));
             }
         });
         Self(sender)
@@ -36,7 +36,7 @@ impl<Q: Send + 'static, A: Send + 'static> Batcher<Q, A> {
 
     /// Adds a request to the next batch and awaits its answer. Returns `None` during shutdown, or if the
     /// batch produced no answer for it.
-    pub(crate) async fn call(&self, request: Q) -> Option<A> {
+    pub(crate) async fn request(&self, request: Q) -> Option<A> {
         let (responder, answered) = oneshot::channel();
         self.0.send((request, responder)).await.ok()?;
         answered.await.ok()
@@ -59,14 +59,14 @@ mod tests {
     #[tokio::test]
     async fn what_is_asked_together_is_answered_together() {
         let gathered = start();
-        let answers = tokio::join!(gathered.call(1), gathered.call(2), gathered.call(3));
+        let answers = tokio::join!(gathered.request(1), gathered.request(2), gathered.request(3));
         assert_eq!(answers, (Some((1, 3)), Some((2, 3)), Some((3, 3))));
-        assert_eq!(gathered.call(4).await, Some((4, 1)));
+        assert_eq!(gathered.request(4).await, Some((4, 1)));
     }
 
     #[tokio::test]
     async fn who_gets_no_answer_does_not_wait_for_ever() {
         let silent: Batcher<u8, u8> = Batcher::start(Duration::ZERO, |_| async { Vec::new() });
-        assert_eq!(silent.call(1).await, None);
+        assert_eq!(silent.request(1).await, None);
     }
 }

@@ -35,21 +35,25 @@ impl<K: PartialEq, V: Clone, E: Clone> SingleFlight<K, V, E> {
     ///
     /// # Errors
     /// The error of `fetch`, which all callers that waited for it receive.
-    pub(crate) async fn get(&self, key: K, fetch: impl Future<Output = Result<V, E>>) -> Result<V, E> {
-        self.get_since(key, None, fetch).await
+    pub(crate) async fn get_or_fetch(
+        &self,
+        key: K,
+        fetch: impl Future<Output = Result<V, E>>,
+    ) -> Result<V, E> {
+        self.get_fresh_or_fetch(key, None, fetch).await
     }
 
-    /// Like [`Self::get`], but does not reuse a response that was requested before `since`.
+    /// Like [`Self::get_or_fetch`], but does not reuse a response that was requested before `since`.
     ///
     /// # Errors
     /// The error of `fetch`, which all callers that waited for it receive.
-    pub(crate) async fn get_since(
+    pub(crate) async fn get_fresh_or_fetch(
         &self,
         key: K,
         since: Option<Instant>,
         fetch: impl Future<Output = Result<V, E>>,
     ) -> Result<V, E> {
-        let cell = self.shared_result(key, since);
+        let cell = self.result_cell(key, since);
         let answer = cell.get_or_init(|| fetch).await.clone();
         if answer.is_err() {
             self.0.lock().retain(|(_, _, other)| !Arc::ptr_eq(other, &cell));
@@ -59,7 +63,7 @@ impl<K: PartialEq, V: Clone, E: Clone> SingleFlight<K, V, E> {
 
     /// Returns the `OnceCell` in which all callers with this key receive the result. Creates a new cell if
     /// there is none, or if the cached request was made before `since`.
-    fn shared_result(&self, key: K, since: Option<Instant>) -> SharedResult<V, E> {
+    fn result_cell(&self, key: K, since: Option<Instant>) -> SharedResult<V, E> {
         let mut kept = self.0.lock();
         let newest = kept.iter().rfind(|(known, ..)| *known == key);
         if let Some((.., cell)) = newest.filter(|(_, asked, _)| Some(*asked) >= since) {
@@ -90,14 +94,14 @@ mod tests {
                 answer
             }
         };
-        let (a, b) = tokio::join!(memo.get(1, ask(Err("no"))), memo.get(1, ask(Ok(7))));
+        let (a, b) = tokio::join!(memo.get_or_fetch(1, ask(Err("no"))), memo.get_or_fetch(1, ask(Ok(7))));
         assert_eq!((a, b, asked.load(Ordering::Relaxed)), (Err("no"), Err("no"), 1));
-        assert_eq!(memo.get(1, ask(Ok(7))).await, Ok(7));
-        assert_eq!(memo.get(1, ask(Ok(8))).await, Ok(7));
+        assert_eq!(memo.get_or_fetch(1, ask(Ok(7))).await, Ok(7));
+        assert_eq!(memo.get_or_fetch(1, ask(Ok(8))).await, Ok(7));
         assert_eq!(asked.load(Ordering::Relaxed), 2);
         for other in 2..2 + CAPACITY as u64 {
-            assert_eq!(memo.get(other, ask(Ok(other))).await, Ok(other));
+            assert_eq!(memo.get_or_fetch(other, ask(Ok(other))).await, Ok(other));
         }
-        assert_eq!((memo.get(1, ask(Ok(9))).await, memo.0.lock().len()), (Ok(9), CAPACITY));
+        assert_eq!((memo.get_or_fetch(1, ask(Ok(9))).await, memo.0.lock().len()), (Ok(9), CAPACITY));
     }
 }

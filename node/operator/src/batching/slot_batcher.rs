@@ -1,8 +1,8 @@
 //! Batches the requests of one slot that arrive spread over some time.
 //!
 //! A caller that will send a request soon makes a reservation ([`Reservations::reserve`]). A batch waits only
-//! while reservations are outstanding, and for a bounded time ([`MaxWait`]). Requests also accumulate while
-//! the previous batch is processed, for a bounded time too.
+//! while reservations are outstanding, and for a bounded time ([`MaxBatchDelay`]). Requests also accumulate
+//! while the previous batch is processed, for a bounded time too.
 //!
 //! **Bound**: at most [`QUEUE_CAPACITY`] requests are queued; further callers wait for room. A batch of
 //! [`MAX_BATCH_SIZE`] requests waits for no more.
@@ -21,7 +21,7 @@ use super::{MAX_BATCH_SIZE, QUEUE_CAPACITY};
 /// Limits how long a batch is delayed for missing requests. A request is missing if a caller has made a
 /// [`Reservation`] for it, but has not sent it yet.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct MaxWait {
+pub(crate) struct MaxBatchDelay {
     /// How long to wait for each missing request. With `n` requests missing, the batch starts once no request
     /// has arrived for `n` times this duration.
     pub per_missing: Duration,
@@ -106,7 +106,7 @@ impl<Q: Send + 'static, A: Send + 'static> SlotBatcher<Q, A> {
     /// Starts the batching task, which passes each slot's batch to `work`. The task ends when the handle is
     /// dropped.
     pub(crate) fn start<F>(
-        max_wait: MaxWait,
+        max_wait: MaxBatchDelay,
         work: impl Fn(Vec<PendingRequest<Q, A>>) -> F + Send + 'static,
     ) -> Self
     where
@@ -124,7 +124,12 @@ impl<Q: Send + 'static, A: Send + 'static> SlotBatcher<Q, A> {
 
     /// Adds a request to its slot's batch, releases its `reservation`, and awaits the answer. Returns `None`
     /// during shutdown, or if the batch produced no answer for it.
-    pub(crate) async fn call(&self, slot: Slot, request: Q, reservation: Option<Reservation>) -> Option<A> {
+    pub(crate) async fn request(
+        &self,
+        slot: Slot,
+        request: Q,
+        reservation: Option<Reservation>,
+    ) -> Option<A> {
         let (responder, answered) = oneshot::channel();
         self.requests.send((slot, (request, responder))).await.ok()?;
         // Release the reservation only after queueing the request, or the batch could start without it.
@@ -134,7 +139,7 @@ impl<Q: Send + 'static, A: Send + 'static> SlotBatcher<Q, A> {
 }
 
 /// Runs `work` on a batch, and answers each request with the result at the same index.
-pub(crate) async fn answer_in_order<Q, A, F: Future<Output = Vec<A>>>(
+pub(crate) async fn run_batch_and_reply<Q, A, F: Future<Output = Vec<A>>>(
     batch: Vec<PendingRequest<Q, A>>,
     work: impl FnOnce(Vec<Q>) -> F,
 ) {
@@ -146,15 +151,15 @@ pub(crate) async fn answer_in_order<Q, A, F: Future<Output = Vec<A>>>(
 }
 
 /// The requests of one slot that wait for their batch to start.
-struct OpenBatch<T> {
+struct PendingBatch<T> {
     requests: Vec<T>,
     oldest: Instant,
     newest: Instant,
 }
 
-impl<T> OpenBatch<T> {
+impl<T> PendingBatch<T> {
     /// Returns when this batch should be processed, given the requests that it is still waiting for.
-    fn due_at(&self, outstanding: Option<&SlotReservations>, max_wait: MaxWait) -> Instant {
+    fn flush_deadline(&self, outstanding: Option<&SlotReservations>, max_wait: MaxBatchDelay) -> Instant {
         let Some(outstanding) = outstanding.filter(|_| self.requests.len() < MAX_BATCH_SIZE) else {
             return self.oldest;
         };
@@ -167,10 +172,10 @@ impl<T> OpenBatch<T> {
 async fn run_batches<T, F: Future<Output = ()> + Send + 'static>(
     mut asked: mpsc::Receiver<(Slot, T)>,
     list: Reservations,
-    max_wait: MaxWait,
+    max_wait: MaxBatchDelay,
     work: impl Fn(Vec<T>) -> F,
 ) {
-    let (mut slots, mut first) = (BTreeMap::<Slot, OpenBatch<T>>::new(), None);
+    let (mut slots, mut first) = (BTreeMap::<Slot, PendingBatch<T>>::new(), None);
     loop {
         // Read the reservations first, then the request queue. A caller queues its request before it releases
         // its reservation. So if we see a reservation as released, its request is already in the queue.
@@ -178,12 +183,14 @@ async fn run_batches<T, F: Future<Output = ()> + Send + 'static>(
         let more = std::iter::from_fn(|| asked.try_recv().ok()).take(QUEUE_CAPACITY);
         for (slot, request) in first.take().into_iter().chain(more) {
             let waiting =
-                slots.entry(slot).or_insert(OpenBatch { requests: Vec::new(), oldest: now, newest: now });
+                slots.entry(slot).or_insert(PendingBatch { requests: Vec::new(), oldest: now, newest: now });
             waiting.requests.push(request);
             waiting.newest = now;
         }
-        let next =
-            slots.iter().map(|(slot, open)| (open.due_at(outstanding.get(slot), max_wait), *slot)).min();
+        let next = slots
+            .iter()
+            .map(|(slot, open)| (open.flush_deadline(outstanding.get(slot), max_wait), *slot))
+            .min();
         match next {
             Some((due, slot)) if due <= now => {
                 let batch = slots.remove(&slot).map(|waiting| waiting.requests).unwrap_or_default();
@@ -212,7 +219,7 @@ mod tests {
     use super::*;
 
     const SLOT: Slot = Slot(9);
-    const MAX_WAIT: MaxWait = MaxWait { per_missing: millis(40), total: millis(250) };
+    const MAX_WAIT: MaxBatchDelay = MaxBatchDelay { per_missing: millis(40), total: millis(250) };
     const FAR: u64 = 60_000;
 
     const fn millis(count: u64) -> Duration {
@@ -226,7 +233,7 @@ mod tests {
         let noted = Arc::clone(&begun);
         let batcher = SlotBatcher::start(MAX_WAIT, move |batch: Vec<PendingRequest<u64, u64>>| {
             noted.lock().push((start.elapsed().as_millis(), batch.len()));
-            answer_in_order(batch, move |requests| async move {
+            run_batch_and_reply(batch, move |requests| async move {
                 sleep(millis(work)).await;
                 requests
             })
@@ -237,7 +244,7 @@ mod tests {
             let (batcher, expected, time) = (&batcher, expect(), *time);
             async move {
                 sleep(millis(time)).await;
-                assert_eq!(batcher.call(SLOT, time, Some(expected)).await, Some(time));
+                assert_eq!(batcher.request(SLOT, time, Some(expected)).await, Some(time));
             }
         };
         join_all(times.iter().map(ask)).await;
@@ -276,15 +283,15 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn nobody_waits_for_another_slot_or_for_one_who_has_left() {
         let batcher =
-            SlotBatcher::start(MAX_WAIT, |batch| answer_in_order(batch, std::future::ready::<Vec<u8>>));
+            SlotBatcher::start(MAX_WAIT, |batch| run_batch_and_reply(batch, std::future::ready::<Vec<u8>>));
         let start = Instant::now();
         let expected = batcher.reservations().reserve(SLOT, start + millis(FAR));
-        assert_eq!((batcher.call(SLOT.next(), 1, None).await, start.elapsed()), (Some(1), millis(0)));
+        assert_eq!((batcher.request(SLOT.next(), 1, None).await, start.elapsed()), (Some(1), millis(0)));
         let leave = async {
             sleep(millis(5)).await;
             drop(expected);
         };
-        let (answer, ()) = tokio::join!(batcher.call(SLOT, 2, None), leave);
+        let (answer, ()) = tokio::join!(batcher.request(SLOT, 2, None), leave);
         assert_eq!((answer, start.elapsed()), (Some(2), millis(5)));
         assert!(batcher.reservations().0.by_slot.lock().is_empty());
     }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use duty::Input;
-use duty::runner::{Aggregate, Fetched};
+use duty::runner::{Aggregate, FetchedData};
 use futures::future::join_all;
 use tokio::time::{Instant, timeout};
 use types::beacon::AttestationData;
@@ -19,7 +19,7 @@ use crate::clock::unix_millis;
 use crate::committee::attestations::data::ErrorRecorder;
 use crate::committee::attestations::decided::DecidedAttestation;
 use crate::committee::duties::deadlines;
-use crate::committee::{Context, EffectInterpreter, Run};
+use crate::committee::{Context, DutyRun, EffectExecutor};
 
 /// Before it fetches aggregates, a duty waits at most 1/4 of a slot (3 s of 12 s) for the SSV committee's own
 /// attestations to be submitted.
@@ -29,22 +29,25 @@ const MAX_WAIT_SLOT_DIVISOR: u64 = 4;
 const MAX_SYNC_WAIT_SLOT_DIVISOR: u64 = 12;
 
 /// The beacon committees and sync subcommittees for which a duty's validators aggregate in a slot.
-pub(crate) struct WantedAggregates {
+pub(crate) struct AggregatesToFetch {
     pub slot: Slot,
     pub committees: Vec<CommitteeIndex>,
     pub subcommittees: Vec<u64>,
 }
 
-impl EffectInterpreter {
+impl EffectExecutor {
     /// Fetches aggregates and contributions in the background when they are due, and sends them to the
     /// runner.
-    pub(crate) fn fetch_aggregates(&self, run: &Run, wanted: WantedAggregates) {
-        let Run { id, scope, .. } = *run;
+    pub(crate) fn fetch_aggregates(&self, run: &DutyRun, wanted: AggregatesToFetch) {
+        let DutyRun { id, scope, .. } = *run;
         let decided = Arc::clone(&self.decided);
         self.spawn_input_task(id, |context| async move {
             let (clock, slot) = (&context.clock, wanted.slot);
-            let due =
-                clock.start_of(slot).saturating_add(deadlines::due_millis(clock.rules(), id.role(), slot));
+            let due = clock.slot_start_ms(slot).saturating_add(deadlines::due_offset_millis(
+                clock.rules(),
+                id.role(),
+                slot,
+            ));
             clock.sleep_until(due).await;
             if !wanted.committees.is_empty() {
                 let has_sync = !wanted.subcommittees.is_empty();
@@ -55,53 +58,55 @@ impl EffectInterpreter {
                 // contain only other validators' attestations.
                 let _ = timeout(max_wait, decided.wait_until_finished(slot)).await;
             }
-            let note = |error: &str| context.note_beacon_error(scope, error);
-            let request = Box::pin(wanted.fetch(&context, decided.get(slot), &note));
+            let note = |error: &str| context.record_beacon_error(scope, error);
+            let request = Box::pin(wanted.fetch_for_decided_vote(&context, decided.get(slot), &note));
             Some(Input::Fetched(context.time_beacon_request(scope, request).await))
         });
     }
 }
 
-impl WantedAggregates {
+impl AggregatesToFetch {
     /// Fetches aggregates for the attestation data that QBFT decided. If QBFT has not decided, or no
     /// aggregate exists for the decided data, it uses our beacon node's attestation data instead.
-    pub(crate) async fn fetch(
+    pub(crate) async fn fetch_for_decided_vote(
         &self,
         context: &Context,
         decided: Option<DecidedAttestation>,
         note: &ErrorRecorder<'_>,
-    ) -> Option<Fetched> {
+    ) -> Option<FetchedData> {
         // A duty with only sync committee contributions needs the head block root, but no attestation data.
         if let Some(DecidedAttestation { attestation, head, ended }) = decided
             && let Some(data) =
                 attestation.or_else(|| self.committees.is_empty().then(AttestationData::default))
-            && let Some(found) = self.fetch_for_data(context, (&data, head), ended, note).await
+            && let Some(found) = self.fetch_for_attestation_data(context, (&data, head), ended, note).await
         {
             return Some(found);
         }
         // Fall back to our beacon node's attestation data. The committee may not have decided, or may have
         // decided on a head for which no aggregate exists.
-        let data = context.attestation_data.get(self.slot, None, note).await?;
-        self.fetch_for_data(context, (&data, data.beacon_block_root), None, note).await
+        let data = context.attestation_data.get_or_fetch(self.slot, None, note).await?;
+        self.fetch_for_attestation_data(context, (&data, data.beacon_block_root), None, note).await
     }
 
     /// Fetches the aggregates of the attestation `data` and the sync committee contributions for the block
     /// `head`. Returns `None` if there are none. A response that another SSV committee has fetched is reused,
     /// unless it was requested before `since`.
-    async fn fetch_for_data(
+    async fn fetch_for_attestation_data(
         &self,
         context: &Context,
         (data, head): (&AttestationData, Root),
         since: Option<Instant>,
         note: &ErrorRecorder<'_>,
-    ) -> Option<Fetched> {
+    ) -> Option<FetchedData> {
         let aggregates =
             self.committees.iter().map(|index| fetch_aggregate(context, data, *index, since, note));
         let contributions = self.subcommittees.iter().copied().map(|subcommittee| async move {
             let slot = self.slot;
             let request = context.beacon.contribution(slot, subcommittee, head);
-            let result =
-                context.contribution_requests.get_since((slot, head, subcommittee), since, request).await;
+            let result = context
+                .contribution_requests
+                .get_fresh_or_fetch((slot, head, subcommittee), since, request)
+                .await;
             result.inspect_err(|error| {
                 note(&error.to_string());
                 tracing::warn!(%slot, subcommittee, %error, "no contribution");
@@ -111,7 +116,7 @@ impl WantedAggregates {
         let aggregates: Vec<_> = aggregates.into_iter().flatten().collect();
         let contributions: Vec<_> = contributions.into_iter().flatten().collect();
         let is_empty = aggregates.is_empty() && contributions.is_empty();
-        (!is_empty).then_some(Fetched::Aggregates { aggregates, contributions })
+        (!is_empty).then_some(FetchedData::Aggregates { aggregates, contributions })
     }
 }
 
@@ -132,7 +137,7 @@ async fn fetch_aggregate(
     };
     let root = AttestationData { index, ..*data }.tree_hash_root();
     let ask = context.beacon.aggregate(data.slot, fork, root, committee);
-    match context.aggregate_requests.get_since((root, committee), since, ask).await {
+    match context.aggregate_requests.get_fresh_or_fetch((root, committee), since, ask).await {
         Ok(beacon::Aggregate::Phase0(aggregate)) => Some((committee, Aggregate::Phase0(aggregate))),
         Ok(beacon::Aggregate::Electra(aggregate)) => Some((committee, Aggregate::Electra(aggregate))),
         Err(error) => {

@@ -15,27 +15,27 @@ use crate::batching::batcher::Batcher;
 use crate::batching::single_flight::SingleFlight;
 use crate::batching::submissions::{BatchSubmitter, with_retries};
 use crate::clock::{SlotClock, unix_millis};
-use crate::committee::attestations::batches::AttestationBatches;
+use crate::committee::attestations::batches::AttestationBatchers;
 use crate::committee::attestations::data::AttestationDataCache;
 use crate::committee::blocks::direct_builders::BuilderAuthorisations;
-use crate::committee::blocks::settings::Proposals;
+use crate::committee::blocks::settings::ProposalConfig;
 use crate::committee::consensus::starts::ConsensusStartRecorder;
-use crate::committee::duties::precedence::SigningPrecedence;
+use crate::committee::duties::precedence::SigningThrottle;
 use crate::committee::signing::recombiner::Recombiner;
-use crate::committee::signing::signer::{SignJob, SignResult, Signer};
+use crate::committee::signing::signer::{DutySigner, SignJob, SignResult};
 use crate::drops::DropCounters;
 use crate::ledger::Ledger;
 use crate::ledger::journal_writer::JournalWriter;
 use crate::pool::{CryptoPool, Priority};
 use crate::safety::freshness::RegistryFreshness;
-use crate::safety::guards::Guards;
+use crate::safety::guards::SafetyState;
 use crate::safety::identity::OperatorIdentity;
-use crate::safety::used_slots::UsedSlots;
+use crate::safety::used_slots::SentSlots;
 use crate::state::costs::ClusterCosts;
-use crate::state::directory::Directory;
+use crate::state::directory::RegistrySnapshot;
 use crate::state::exits::ExitTracker;
 use crate::state::preferences::PreferencesCache;
-use crate::state::ranks::{ClusterPriorities, Rank};
+use crate::state::ranks::{ClusterPriorities, PriorityTier};
 use crate::state::registrations::RegistrationCache;
 use crate::state::validator_statuses::ValidatorStatuses;
 
@@ -47,18 +47,18 @@ pub(crate) struct Context {
     pub pool: CryptoPool,
     pub network: NetworkHandle,
     pub beacon: BeaconNodes,
-    pub signer: Signer,
+    pub signer: DutySigner,
     /// Signs selection proofs and validator registrations in batches.
     pub signing: Batcher<SignJob, Vec<SignResult>>,
     /// The batchers in which all committees sign, recombine and submit their attestations and sync committee
     /// messages together.
-    pub batches: AttestationBatches,
+    pub batches: AttestationBatchers,
     pub attestation_data: AttestationDataCache,
     pub ledger: Arc<Ledger>,
     pub journal: JournalWriter,
-    pub directory: Arc<ArcSwap<Directory>>,
+    pub directory: Arc<ArcSwap<RegistrySnapshot>>,
     pub ranks: ClusterPriorities,
-    pub precedence: SigningPrecedence,
+    pub precedence: SigningThrottle,
     pub costs: ClusterCosts,
     pub recombiner: Recombiner,
     pub drops: DropCounters,
@@ -76,9 +76,9 @@ pub(crate) struct Context {
     pub payload_data_requests: SingleFlight<Slot, Option<PayloadAttestationData>, BeaconError>,
     pub exits: Arc<ExitTracker>,
     pub statuses: ValidatorStatuses,
-    pub proposals: Proposals,
+    pub proposals: ProposalConfig,
     pub skips_silent_leaders: bool,
-    pub guards: Arc<Guards>,
+    pub guards: Arc<SafetyState>,
     pub freshness: RegistryFreshness,
     /// The Tokio runtime on which committee tasks are spawned. A message may start a task from a crypto pool
     /// thread, which is outside any runtime.
@@ -97,8 +97,10 @@ impl Context {
     /// Returns the milliseconds since the start of `slot`, corrected by the measured offset between our clock
     /// and the beacon nodes' clocks.
     pub(crate) fn millis_into_slot(&self, slot: Slot) -> u64 {
-        let ahead = self.guards.clock().known_ahead_millis();
-        unix_millis().saturating_add_signed(ahead.saturating_neg()).saturating_sub(self.clock.start_of(slot))
+        let ahead = self.guards.clock_state().min_clock_lead_ms();
+        unix_millis()
+            .saturating_add_signed(ahead.saturating_neg())
+            .saturating_sub(self.clock.slot_start_ms(slot))
     }
 
     /// Makes the partial signatures of one duty, and returns them in the order requested. If `can_wait`, they
@@ -106,14 +108,23 @@ impl Context {
     ///
     /// Low-priority validators (of new or failing clusters, for example) are always signed for separately. A
     /// running batch cannot be interrupted, so their signatures in it could delay an attestation.
-    pub(crate) async fn sign(&self, job: SignJob, can_wait: bool, rank: Rank) -> Vec<SignResult> {
-        if rank != Rank::Established {
-            let _turn = self.precedence.acquire(rank).await;
-            self.signer.sign_batch(vec![job], rank.priority(Priority::Later)).await.pop().unwrap_or_default()
+    pub(crate) async fn sign_partials(
+        &self,
+        job: SignJob,
+        can_wait: bool,
+        rank: PriorityTier,
+    ) -> Vec<SignResult> {
+        if rank != PriorityTier::Established {
+            let _turn = self.precedence.acquire_permit(rank).await;
+            self.signer
+                .sign_batch(vec![job], rank.pool_priority(Priority::Later))
+                .await
+                .pop()
+                .unwrap_or_default()
         } else if can_wait {
-            self.signing.call(job).await.unwrap_or_default()
+            self.signing.request(job).await.unwrap_or_default()
         } else {
-            self.signer.sign_objects(job).await
+            self.signer.sign_urgent_job(job).await
         }
     }
 
@@ -122,15 +133,15 @@ impl Context {
     ///
     /// A node in a standby (failover) group skips the write, because the group records which node uses each
     /// slot.
-    pub(crate) async fn record_slot(&self, slot: Slot, used: &UsedSlots) -> bool {
-        self.identity.claimed_slots().is_some() || self.signer.record_slot(slot, used.reach).await
+    pub(crate) async fn persist_send_slot(&self, slot: Slot, used: &SentSlots) -> bool {
+        self.identity.claimed_slots().is_some() || self.signer.persist_send_slot(slot, used.reach).await
     }
 
     /// Records all unfinished duties of a committee as failed, and writes their records to disk. Called when
     /// the committee's task ends.
     pub(crate) fn fail_all_duties(&self, committee: CommitteeId, reason: FailureReason) {
         for slot in self.ledger.fail_duties(committee, reason) {
-            self.journal.write(slot, committee);
+            self.journal.queue_write(slot, committee);
         }
     }
 }
@@ -174,7 +185,10 @@ pub(crate) fn start_submission_batchers(
 }
 
 /// Starts the task that signs selection proofs and registrations in batches.
-pub(crate) fn start_signing_batcher(signer: &Signer, window: Duration) -> Batcher<SignJob, Vec<SignResult>> {
+pub(crate) fn start_signing_batcher(
+    signer: &DutySigner,
+    window: Duration,
+) -> Batcher<SignJob, Vec<SignResult>> {
     let signer = signer.clone();
     Batcher::start(window, move |requests| {
         let signer = signer.clone();

@@ -1,6 +1,6 @@
 //! Carries out the effects of the duty runners, in the order in which a runner emitted them.
 //!
-//! [`EffectInterpreter::run_effect`] is the only place that matches on an [`Effect`]. The methods that it
+//! [`EffectExecutor::run_effect`] is the only place that matches on an [`Effect`]. The methods that it
 //! calls are in the modules for blocks, attestations, signing and so on.
 //!
 //! Messages of attestations, payload attestations and blocks are signed with the operator key and published
@@ -12,24 +12,24 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use beacon::NodeId;
-use duty::runner::Fetch;
+use duty::runner::FetchRequest;
 use duty::{Effect, Input, Milestone};
 use types::{CommitteeId, RunnerRole, Slot};
 
 use crate::batching::slot_batcher::Reservation;
-use crate::committee::aggregates::WantedAggregates;
+use crate::committee::aggregates::AggregatesToFetch;
 use crate::committee::attestations::decided::DecidedAttestations;
 use crate::committee::duties::outcomes::FailedDuties;
-use crate::committee::duties::run::DataStatus;
+use crate::committee::duties::run::DataArrival;
 use crate::committee::messages::broadcast::{Broadcaster, OutgoingMsg};
 use crate::committee::messages::outbox::Outbox;
 use crate::committee::messages::unfinished_exits::UnfinishedExits;
-use crate::committee::{Context, Run, RunId, WeakMailbox};
+use crate::committee::{Context, DutyId, DutyRun, WeakMailbox};
 use crate::pool::Priority;
 
 /// The interpreter of one committee's effects: it performs the I/O (sign, publish, set a timer, submit) that
 /// the duty runners request.
-pub(crate) struct EffectInterpreter {
+pub(crate) struct EffectExecutor {
     pub committee: CommitteeId,
     pub context: Arc<Context>,
     pub mailbox: WeakMailbox,
@@ -46,7 +46,7 @@ pub(crate) struct EffectInterpreter {
 /// The origin of a runner's step: details of the event that triggered it, such as which beacon node sent the
 /// head event. They are needed to execute the step's effects.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Origin<'a> {
+pub(crate) struct InputOrigin<'a> {
     /// The beacon node whose head event started the duty. It has that head, so it is asked for data first.
     pub head_source: Option<NodeId>,
     /// A reservation that makes the next batch of beacon node submissions wait for this duty. Present if the
@@ -55,11 +55,11 @@ pub(crate) struct Origin<'a> {
     /// Whether the runner's input contains partial signatures whose broadcast is not urgent.
     pub is_deferrable: bool,
     /// Whether the duty's attestation data have arrived in time, have arrived late, or are still missing.
-    pub data: DataStatus,
+    pub data: DataArrival,
 }
 
-/// What the caller of [`EffectInterpreter::run_effect`] has to handle after an effect.
-pub(crate) enum Followup {
+/// What the caller of [`EffectExecutor::run_effect`] has to handle after an effect.
+pub(crate) enum EffectResult {
     Nothing,
     /// The effect has an immediate result, to be fed to the runner.
     Input(Input),
@@ -67,7 +67,7 @@ pub(crate) enum Followup {
     Outcome,
 }
 
-impl EffectInterpreter {
+impl EffectExecutor {
     pub(crate) fn new(committee: CommitteeId, context: Arc<Context>, mailbox: WeakMailbox) -> Self {
         let decided = Arc::default();
         let broadcaster = Broadcaster::new(committee, Arc::clone(&context));
@@ -86,7 +86,12 @@ impl EffectInterpreter {
 
     /// Executes one effect that a duty's runner has requested, such as signing or publishing, and updates the
     /// duty's records.
-    pub(crate) async fn run_effect(&mut self, run: &mut Run, effect: Effect, origin: Origin<'_>) -> Followup {
+    pub(crate) async fn run_effect(
+        &mut self,
+        run: &mut DutyRun,
+        effect: Effect,
+        origin: InputOrigin<'_>,
+    ) -> EffectResult {
         let id = run.id;
         match effect {
             Effect::BeginConsensus => {
@@ -94,15 +99,17 @@ impl EffectInterpreter {
                     self.mark_attestations_in_progress(run);
                 }
                 if std::mem::take(&mut run.duty.is_start_recorded) {
-                    return Followup::Input(Input::ConsensusPermitted(true));
+                    return EffectResult::Input(Input::ConsensusPermitted(true));
                 }
                 self.record_consensus_start(run);
             }
             Effect::FetchAttestationData => self.fetch_attestation_data(run, origin.head_source),
             Effect::FetchPayloadAttestationData => self.fetch_payload_attestation_data(run),
-            Effect::Fetch(Fetch::Block { slot, randao_reveal }) => self.fetch_block(run, slot, randao_reveal),
-            Effect::Fetch(Fetch::Aggregates { slot, committees, subcommittees }) => {
-                self.fetch_aggregates(run, WantedAggregates { slot, committees, subcommittees });
+            Effect::Fetch(FetchRequest::Block { slot, randao_reveal }) => {
+                self.fetch_block(run, slot, randao_reveal)
+            }
+            Effect::Fetch(FetchRequest::Aggregates { slot, committees, subcommittees }) => {
+                self.fetch_aggregates(run, AggregatesToFetch { slot, committees, subcommittees });
             }
             Effect::ArmTimer { round } => {
                 self.outbox.drop_rounds_before(id, round);
@@ -110,14 +117,16 @@ impl EffectInterpreter {
             }
             Effect::Broadcast(message) => {
                 if id.role() == RunnerRole::VoluntaryExit {
-                    self.exits.note_sent(id, message.clone());
+                    self.exits.on_partial_sent(id, message.clone());
                 }
                 let message = OutgoingMsg::new(run, message, origin.is_deferrable);
                 if origin.is_deferrable || Priority::for_role(id.role()) == Priority::Later {
                     self.outbox.push(message);
                 } else {
                     let sent = self.broadcaster.broadcast(vec![message], Priority::First).await.pop();
-                    return sent.map_or(Followup::Nothing, |(_, sent)| Followup::Input(Input::Message(sent)));
+                    return sent.map_or(EffectResult::Nothing, |(_, sent)| {
+                        EffectResult::Input(Input::Message(sent))
+                    });
                 }
             }
             Effect::PublishDecided(message) => {
@@ -126,38 +135,38 @@ impl EffectInterpreter {
                 let _is_published = self.broadcaster.publish(vec![(id.slot, &message)], false).await;
             }
             Effect::SignCommitteeDuty(request) => self.sign_committee_duty(run, request),
-            Effect::Sign(request) => self.sign_objects(run, request),
+            Effect::Sign(request) => self.request_partials(run, request),
             Effect::Recombine { stage, tasks } => self.recombine(run, stage, tasks),
             Effect::SubmitCommitteeDuty(submission) => {
                 self.submit_committee_duty(id, submission, origin.submit_reservation.cloned());
             }
             Effect::Submit(submission) => {
-                self.exits.note_finished(&id);
+                self.exits.on_exit_signed(&id);
                 self.submit(run, submission);
             }
             Effect::Reached(milestone) => {
-                self.context.note_milestone(run.scope, milestone);
+                self.context.record_milestone(run.scope, milestone);
                 if let Milestone::Decided { round } = milestone {
                     run.is_decided.store(true, Ordering::Relaxed);
                     run.record_proposed_blocks();
-                    self.note_decided_round(run, round);
+                    self.record_decided_round(run, round);
                 }
             }
             Effect::BadPartialSignature { operator, validator } => {
-                self.context.note_bad_partial_signature(run.scope, operator, validator);
+                self.context.record_invalid_partial(run.scope, operator, validator);
             }
-            Effect::Disagrees { operator, id } => self.context.note_root_mismatch(run, operator, id),
+            Effect::Disagrees { operator, id } => self.context.record_root_mismatch(run, operator, id),
             Effect::Ended(outcome) => {
-                self.note_outcome(run, outcome, origin.data);
-                return Followup::Outcome;
+                self.record_outcome(run, outcome, origin.data);
+                return EffectResult::Outcome;
             }
         }
-        Followup::Nothing
+        EffectResult::Nothing
     }
 
     /// Spawns a background task that runs `work`, and sends its result, if any, as an input to the runner of
     /// duty `id`.
-    pub(crate) fn spawn_input_task<F>(&self, id: RunId, work: impl FnOnce(Arc<Context>) -> F)
+    pub(crate) fn spawn_input_task<F>(&self, id: DutyId, work: impl FnOnce(Arc<Context>) -> F)
     where
         F: Future<Output = Option<Input>> + Send + 'static,
     {

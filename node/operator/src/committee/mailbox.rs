@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use common::sync::Mutex;
-use duty::{Input, Quota, Quotas};
+use duty::{BufferQuotas, Input, Quota};
 use journal::StartCause;
 use tokio::sync::mpsc;
 
@@ -16,7 +16,7 @@ use types::{Round, SignedSsvMessage, Slot};
 use crate::batching::slot_batcher::Reservation;
 use crate::committee::gas_limit::follow::GasLimitEvent;
 use crate::committee::messages::early::MAX_VALIDATORS;
-use crate::committee::{RunId, ScheduledDuty};
+use crate::committee::{DutyId, ScheduledDuty};
 
 /// Maximum number of events in a committee's mailbox. It is enough for four operators to send one message per
 /// validator of the largest allowed committee.
@@ -36,32 +36,32 @@ pub(crate) enum CommitteeEvent {
     /// Creates the state of a slot's duties, without starting them.
     Prepare { slot: Slot, duties: Vec<ScheduledDuty> },
     /// Starts these prepared duties.
-    Begin(Vec<RunId>, StartTrigger),
+    Begin(Vec<DutyId>, StartTrigger),
     /// An SSV message that has passed gossip validation.
-    Message { id: RunId, message: SignedSsvMessage },
+    Message { id: DutyId, message: SignedSsvMessage },
     /// The timer of a QBFT round has expired.
-    Timeout { id: RunId, round: Round },
+    Timeout { id: DutyId, round: Round },
     /// This QBFT round may be skipped now, if its leader still appears to be offline.
-    MaySkip { id: RunId, round: Round },
+    MaySkip { id: DutyId, round: Round },
     /// A timer has fired for a block proposal duty, which must check again whether to skip its first QBFT
     /// round.
-    RecheckBlock(RunId),
+    RecheckBlock(DutyId),
     /// The block that our beacon node produced pays the wrong fee recipient, so we are requesting another
     /// block.
-    BlockRequestedAgain(RunId),
+    BlockRequestedAgain(DutyId),
     /// The result of an effect that ran in the background, as an input for the duty's runner.
-    Answer { id: RunId, input: Input },
+    Answer { id: DutyId, input: Input },
     /// The recombined signatures of a committee duty. The reservation makes the next batch of beacon node
     /// submissions wait for them.
-    BatchRecombined { id: RunId, input: Input, reservation: Reservation },
+    BatchRecombined { id: DutyId, input: Input, reservation: Reservation },
     /// This node has found out which gas limit the other operators signed for a registration or proposer
     /// preferences, or has given up waiting for it.
-    GasLimit { id: RunId, event: GasLimitEvent },
+    GasLimit { id: DutyId, event: GasLimitEvent },
     /// A new slot has begun, so the committee's task gives up its expired duties.
     Tick { slot: Slot },
     /// Removes a duty whose result is already on chain, or that was cancelled. Its outcome is already
     /// recorded.
-    Done(RunId),
+    Done(DutyId),
     /// The committee is no longer in the registry: all its duties end.
     Leave,
 }
@@ -86,23 +86,23 @@ impl StartTrigger {
 pub(crate) struct Mailbox {
     pub(super) events: mpsc::Sender<CommitteeEvent>,
     /// Counts each operator's queued messages, to enforce the limit [`QUOTA`].
-    pub(super) quotas: Arc<Mutex<Quotas>>,
+    pub(super) quotas: Arc<Mutex<BufferQuotas>>,
 }
 
 impl Mailbox {
     pub(crate) fn new(events: mpsc::Sender<CommitteeEvent>) -> Self {
-        Self { events, quotas: Arc::new(Mutex::new(Quotas::of(QUOTA))) }
+        Self { events, quotas: Arc::new(Mutex::new(BufferQuotas::per_operator(QUOTA))) }
     }
 
     /// Queues an SSV message for the committee's task without waiting. Returns `false` if the mailbox or the
     /// sending operator's quota is full. Any `full_data` that the message does not need is removed first.
-    pub(crate) fn try_send_message(&self, id: RunId, message: SignedSsvMessage) -> bool {
+    pub(crate) fn try_send_message(&self, id: DutyId, message: SignedSsvMessage) -> bool {
         let message = qbft::without_unused_full_data(message);
         if self.events.capacity() <= RESERVED {
             return false;
         }
         let Ok(permit) = self.events.try_reserve() else { return false };
-        let is_within_quota = self.quotas.lock().take(&message);
+        let is_within_quota = self.quotas.lock().try_reserve(&message);
         if is_within_quota {
             permit.send(CommitteeEvent::Message { id, message });
         }
@@ -146,7 +146,7 @@ impl WeakMailbox {
     }
 
     /// Queues the result of background work as an input for the runner of duty `id`.
-    pub(crate) async fn send_input(&self, id: RunId, input: Input) {
+    pub(crate) async fn send_input(&self, id: DutyId, input: Input) {
         self.send(CommitteeEvent::Answer { id, input }).await;
     }
 

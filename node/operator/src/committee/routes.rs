@@ -8,14 +8,14 @@ use common::sync::Mutex;
 use types::{CommitteeId, Slot};
 
 use crate::committee::{CommitteeEvent, Context, Mailbox, spawn};
-use crate::state::directory::Directory;
+use crate::state::directory::RegistrySnapshot;
 
 /// Routes events to committees: maps each committee that has a running task to that task's mailbox. Bounded
 /// by this operator's committees in the registry.
 #[derive(Default)]
-pub(crate) struct Routes(Mutex<HashMap<CommitteeId, Mailbox>>);
+pub(crate) struct Mailboxes(Mutex<HashMap<CommitteeId, Mailbox>>);
 
-impl Routes {
+impl Mailboxes {
     /// Returns the mailbox of a committee's task. Spawns the task first if it is not running yet, or has
     /// panicked.
     pub(crate) fn get_or_spawn(&self, id: CommitteeId, context: &Arc<Context>) -> Mailbox {
@@ -49,7 +49,7 @@ impl Routes {
 
     /// Ends the tasks and duties of the committees that are no longer in `directory`, the node's current view
     /// of the SSV registry.
-    pub(crate) async fn stop_removed_committees(&self, directory: &Directory) {
+    pub(crate) async fn stop_removed_committees(&self, directory: &RegistrySnapshot) {
         let gone: Vec<_> = self.0.lock().extract_if(|id, _| !directory.committees.contains_key(id)).collect();
         for (_, mailbox) in gone {
             mailbox.send(CommitteeEvent::Leave).await;

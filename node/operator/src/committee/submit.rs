@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use beacon::{BeaconError, Call, PayloadFacts};
 use duty::collector::SignatureId;
-use duty::runner::{AggregateObject, Signable, SignedDutyMessage, Submission};
+use duty::runner::{Signable, SignedDutyMessage, Submission, VersionedAggregate};
 use duty::{Input, SubmitError};
 use types::beacon::SignedVoluntaryExit;
 use types::beacon::gloas::payload_attestation::PayloadAttestationMessage;
@@ -12,9 +12,9 @@ use types::{BeaconRole, Slot};
 
 use crate::batching::submissions::Refused;
 use crate::committee::blocks::publish::{publish_block, publish_payload};
-use crate::committee::blocks::record::note_signed_block;
-use crate::committee::{Context, EffectInterpreter, Run};
-use crate::ledger::scope::Scope;
+use crate::committee::blocks::record::record_signed_block;
+use crate::committee::{Context, DutyRun, EffectExecutor};
+use crate::ledger::scope::DutyScope;
 
 /// The note in a registration's record when no beacon node can forward the registration.
 const NO_RELAY: &str = "none of this operator's beacon nodes has an MEV relay";
@@ -22,14 +22,14 @@ const NO_RELAY: &str = "none of this operator's beacon nodes has an MEV relay";
 /// The IDs of the items in a beacon node submission that all had the same result, and that result.
 pub(crate) type SubmitResult<K> = (Vec<K>, Result<(), SubmitError>);
 
-impl EffectInterpreter {
+impl EffectExecutor {
     /// Submits a duty's signed block, execution payload or other result (such as aggregates or an exit) to
     /// the beacon nodes in the background, and sends their response to the runner.
-    pub(crate) fn submit(&self, run: &Run, submission: Submission) {
-        let Run { id, scope, .. } = *run;
-        let now = Some(self.context.micros_since(id.slot));
+    pub(crate) fn submit(&self, run: &DutyRun, submission: Submission) {
+        let DutyRun { id, scope, .. } = *run;
+        let now = Some(self.context.micros_into_slot(id.slot));
         let note_start = |signed: &SignatureId| {
-            let scope = Scope { validator: Some(signed.validator), ..scope };
+            let scope = DutyScope { validator: Some(signed.validator), ..scope };
             self.context.ledger.update_records(scope, |record| record.micros.submit_start = now);
         };
         match &submission {
@@ -50,16 +50,16 @@ impl EffectInterpreter {
 /// Returns the result for each object.
 pub(crate) async fn submit(
     context: &Context,
-    scope: Scope,
+    scope: DutyScope,
     submission: Submission,
 ) -> Vec<SubmitResult<SignatureId>> {
     let note = |id: SignatureId, error: &str| {
-        context.note_beacon_error(Scope { validator: Some(id.validator), ..scope }, error);
+        context.record_beacon_error(DutyScope { validator: Some(id.validator), ..scope }, error);
     };
     let (ids, result) = match submission {
         Submission::Block { id, proposal, decided } => {
             let (root, facts) = (decided.block_root(), PayloadFacts::of(&decided));
-            context.ledger.update_records(scope, |record| note_signed_block(record, root, facts));
+            context.ledger.update_records(scope, |record| record_signed_block(record, root, facts));
             (vec![id], publish_block(context, (scope.slot, id.validator), root, &proposal).await)
         }
         Submission::Envelope { id, contents } => {
@@ -77,7 +77,7 @@ pub(crate) async fn submit(
             (ids, result)
         }
     };
-    group_results(ids, result, note)
+    group_ids_by_result(ids, result, note)
 }
 
 /// Submits signed objects of one kind (such as aggregates, registrations or an exit) to the beacon API
@@ -95,9 +95,9 @@ async fn submit_objects(
     for SignedDutyMessage { id: SignatureId { validator, .. }, object, signature } in objects {
         match object {
             Signable::Aggregate(aggregate) => aggregates.push(match aggregate {
-                AggregateObject::Phase0(message) => message.sign(signature),
-                AggregateObject::Electra(message) => message.sign(signature),
-                AggregateObject::Gloas(message) => message.sign(signature),
+                VersionedAggregate::Phase0(message) => message.sign(signature),
+                VersionedAggregate::Electra(message) => message.sign(signature),
+                VersionedAggregate::Gloas(message) => message.sign(signature),
             }),
             Signable::Contribution(message) => contributions.push(message.sign(signature)),
             Signable::Registration(message) => {
@@ -120,7 +120,7 @@ async fn submit_objects(
                 }
                 preferences.push(signed);
             }
-            Signable::RequestAuth(message) => context.store_auth(validator, &message.sign(signature)),
+            Signable::RequestAuth(message) => context.store_builder_auth(validator, &message.sign(signature)),
             Signable::Exit(message) => submit_exit(context, slot, &message.sign(signature)).await?,
             // These signatures are never submitted on their own. They only become part of a block, an
             // execution payload or an aggregate.
@@ -190,18 +190,18 @@ async fn submit_exit(context: &Context, slot: Slot, exit: &SignedVoluntaryExit) 
                 tracing::warn!(%validator, %error, "voluntary exit not accepted; retrying in the next slot");
                 // Retry some time into the next slot, so as not to compete with blocks and attestations at
                 // its start.
-                context.clock.sleep_into_next_slot().await;
+                context.clock.sleep_to_mid_next_slot().await;
                 continue;
             }
         }
-        context.exits.complete(request).await;
+        context.exits.complete_exit(request).await;
         return Ok(());
     }
 }
 
 /// Groups the results of a beacon node submission into the IDs of accepted items and those of failed items.
 /// Calls `note` with the error message for each item that failed.
-pub(crate) fn group_results<K: Copy + PartialEq>(
+pub(crate) fn group_ids_by_result<K: Copy + PartialEq>(
     all: Vec<K>,
     result: Result<Refused, BeaconError>,
     note: impl Fn(K, &str),
@@ -232,6 +232,6 @@ pub(crate) fn group_results<K: Copy + PartialEq>(
 }
 
 /// Returns `true` if no beacon node answered, so that the same request may succeed later.
-pub(crate) fn is_unanswered(error: &BeaconError) -> bool {
+pub(crate) fn is_no_response(error: &BeaconError) -> bool {
     !error.is_refused() && !matches!(error, BeaconError::Unsendable { .. })
 }

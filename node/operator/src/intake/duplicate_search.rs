@@ -20,10 +20,10 @@ use types::rules::ForkLifecycle;
 use types::{CommitteeId, Round, SignedSsvMessage, Slot, Wire};
 
 use crate::committee::context::Context;
-use crate::intake::GossipIntake;
-use crate::intake::probe::{Probe, ProbeKind};
+use crate::intake::GossipProcessor;
+use crate::intake::probe::{DuplicateProbe, ProbeKind};
 use crate::safety::duplicate_instance::SearchStage;
-use crate::safety::used_slots::UsedSlots;
+use crate::safety::used_slots::SentSlots;
 use crate::state::subscriptions::GossipSubscriptions;
 
 /// The duplicate instance search measures time in twelfths of a slot. On public networks, a twelfth is one
@@ -55,13 +55,13 @@ const OWN_PEER_ID_AT_TWELFTHS: u64 = 9;
 pub(crate) struct DuplicateSearcher {
     pub context: Arc<Context>,
     /// Validates the gossip received under the temporary peer id, with its own record of seen messages.
-    pub intake: GossipIntake,
+    pub intake: GossipProcessor,
     /// The network configuration for searching for a duplicate instance under a temporary peer id. If `None`,
     /// the node searches under its own peer id.
     pub stranger: Option<NetworkConfig>,
     /// The latest slot in which this node took part in consensus before it restarted.
     pub spoken: Slot,
-    pub used: UsedSlots,
+    pub used: SentSlots,
 }
 
 /// The result of searching for a duplicate instance during one slot.
@@ -135,7 +135,7 @@ impl DuplicateSearcher {
         let (clock, own) = (&self.context.clock, self.context.identity.id);
         let sizes = clock.rules().forks_at(clock.slot()).sizes();
         let Ok(signed) = SignedSsvMessage::from_wire(&message.data, sizes) else { return Verdict::Ignore };
-        let is_probe = Probe::parse(&signed.ssv_message).is_some();
+        let is_probe = DuplicateProbe::parse(&signed.ssv_message).is_some();
         if !is_probe && signed.operator_ids.as_slice() != [own] {
             return Verdict::Ignore;
         }
@@ -182,25 +182,26 @@ impl DuplicateSearch<'_> {
     pub(crate) async fn search_next_slot(&mut self) -> (Slot, SearchOutcome) {
         let searcher = self.searcher;
         let (context, clock) = (&searcher.context, &searcher.context.clock);
-        let used = searcher.used.last(clock.slot()).unwrap_or_default();
+        let used = searcher.used.last_sent_slot(clock.slot()).unwrap_or_default();
         let spoken = Some(searcher.spoken).filter(|spoken| *spoken <= context.signer.latest_plausible_slot());
         context
             .identity
             .duplicate_detector()
-            .detect_after(clock.slot().max(spoken.unwrap_or_default().max(used)));
+            .enable_after_slot(clock.slot().max(spoken.unwrap_or_default().max(used)));
         let next = clock.slot().next();
-        let is_due = self.listen_until(clock.start_of(next)).await;
+        let is_due = self.listen_until(clock.slot_start_ms(next)).await;
         let slot = clock.slot();
         self.slots = self.slots.saturating_add(1);
         let detector = context.identity.duplicate_detector();
         // The search for a duplicate instance is inconclusive if we have already sent messages for this slot,
         // or if our clock has jumped forward. In both cases, we could not tell a duplicate's reply from a
         // replay of one of our own old messages.
-        let is_deaf = || context.identity.claimed_slots().is_none() && detector.clock_jump(clock.rules()) > 0;
-        let counts = is_due && !searcher.used.contains(slot) && !is_deaf();
+        let is_deaf =
+            || context.identity.claimed_slots().is_none() && detector.clock_jump_slots(clock.rules()) > 0;
+        let counts = is_due && !searcher.used.may_have_sent_in(slot) && !is_deaf();
         let found = if counts { self.search_slot(slot).await } else { SearchOutcome::Inconclusive };
         let found = if is_deaf() { SearchOutcome::Inconclusive } else { found };
-        if detector.has_detected() {
+        if detector.has_found_duplicate() {
             std::future::pending::<()>().await;
         }
         if found != SearchOutcome::Inconclusive {
@@ -214,22 +215,22 @@ impl DuplicateSearch<'_> {
     async fn search_slot(&mut self, slot: Slot) -> SearchOutcome {
         let searcher = self.searcher;
         self.join_topics().await;
-        if !self.listen_until_twelfth(slot, PEERS_DEADLINE_TWELFTHS, 0).await {
+        if !self.listen_until_slot_offset(slot, PEERS_DEADLINE_TWELFTHS, 0).await {
             return SearchOutcome::Inconclusive;
         }
         if !self.has_forwarding_peer().await {
-            self.share_known_peers().await;
+            self.copy_known_peers().await;
             return SearchOutcome::Inconclusive;
         }
         let has_committee = !searcher.committees_by_size().is_empty();
         if has_committee && !self.send_probes(slot).await {
             return SearchOutcome::Inconclusive;
         }
-        if !self.listen_until_twelfth(slot, OWN_PEER_ID_AT_TWELFTHS, 0).await {
+        if !self.listen_until_slot_offset(slot, OWN_PEER_ID_AT_TWELFTHS, 0).await {
             return SearchOutcome::Inconclusive;
         }
         self.switch_to_own_peer_id().await;
-        if !self.listen_until_twelfth(slot, TWELFTHS_PER_SLOT, 0).await {
+        if !self.listen_until_slot_offset(slot, TWELFTHS_PER_SLOT, 0).await {
             return SearchOutcome::Inconclusive;
         }
         if has_committee { SearchOutcome::NoDuplicate } else { SearchOutcome::NoCommittee }
@@ -245,20 +246,20 @@ impl DuplicateSearch<'_> {
             return false;
         }
         let Some(committee) = searcher.committee_to_probe(slot).await else { return false };
-        searcher.used.add(slot);
+        searcher.used.mark_sent(slot);
         // Before sending the probe, store on disk that we sent a message in this slot. Otherwise, after a
         // restart, we would mistake a replay of our probe for a duplicate instance.
-        if !searcher.context.record_slot(slot, &searcher.used).await {
+        if !searcher.context.persist_send_slot(slot, &searcher.used).await {
             return false;
         }
         let mut is_out = false;
         for (from, to, round) in PROBE_WINDOWS_TWELFTHS {
             let twelfth = searcher.context.clock.slot_millis() / TWELFTHS_PER_SLOT;
             let delay = rand::random_range(0..=to.saturating_sub(from).saturating_mul(twelfth));
-            if !self.listen_until_twelfth(slot, from, delay).await {
+            if !self.listen_until_slot_offset(slot, from, delay).await {
                 return false;
             }
-            let probe = Probe { kind: ProbeKind::Question, slot, round };
+            let probe = DuplicateProbe { kind: ProbeKind::Question, slot, round };
             is_out |= probe.publish(&searcher.context, &self.network, committee).await;
         }
         is_out
@@ -300,7 +301,7 @@ impl DuplicateSearch<'_> {
     /// Shares the peers known to our main network service with the temporary service that searches for a
     /// duplicate instance. The main service may have gained peers since the search began, because other nodes
     /// dial it. They never dial the temporary one.
-    async fn share_known_peers(&self) {
+    async fn copy_known_peers(&self) {
         if self.events.is_some()
             && let Ok(known) = self.searcher.context.network.known().await
             && let Err(error) = self.network.meet(known).await
@@ -324,10 +325,10 @@ impl DuplicateSearch<'_> {
 
     /// Listens for a duplicate instance until `twelfths` twelfths of `slot` and `extra_ms` milliseconds have
     /// passed. Returns `false` if the clock was set back.
-    async fn listen_until_twelfth(&mut self, slot: Slot, twelfths: u64, extra_ms: u64) -> bool {
+    async fn listen_until_slot_offset(&mut self, slot: Slot, twelfths: u64, extra_ms: u64) -> bool {
         let clock = &self.searcher.context.clock;
         let since = clock.slot_millis().saturating_mul(twelfths) / TWELFTHS_PER_SLOT;
-        self.listen_until(clock.start_of(slot).saturating_add(since).saturating_add(extra_ms)).await
+        self.listen_until(clock.slot_start_ms(slot).saturating_add(since).saturating_add(extra_ms)).await
     }
 
     /// Listens for a duplicate instance until `unix_millis`. Returns `false` if the clock was set back.

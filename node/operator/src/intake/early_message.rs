@@ -1,7 +1,7 @@
 //! Gossip messages that arrive before their slot are ignored. If they belong to a committee duty of ours,
 //! they are still evidence that the other operators' clocks are ahead of ours.
 
-use qbft::VerifySigner;
+use qbft::SignatureVerifier;
 use types::{
     CommitteeId, Decode, MsgType, OperatorId, QbftMessage, RunnerRole, SignedSsvMessage, Slot, Wire,
 };
@@ -15,15 +15,15 @@ const MAX_MESSAGE_BYTES: usize = 2_048;
 /// Records the signer of an early message (one that arrived before its slot) as evidence that our clock is
 /// behind. If other messages of that operator arrive on time, the message is skipped before its signature is
 /// verified.
-pub(super) fn record_early_signer(context: &Context, data: &[u8]) {
-    if let Some((committee, operator, slot)) = verify_early_message(context, data) {
-        context.guards.quorums.record_early_message(committee, operator, slot);
+pub(super) fn record_future_slot_sender(context: &Context, data: &[u8]) {
+    if let Some((committee, operator, slot)) = verify_future_slot_message(context, data) {
+        context.guards.quorums.record_future_slot(committee, operator, slot);
     }
 }
 
 /// Verifies a QBFT message that arrived before its slot. Returns its committee, signer and slot if it is
 /// validly signed and is new evidence that our clock is behind.
-fn verify_early_message(context: &Context, data: &[u8]) -> Option<(CommitteeId, OperatorId, Slot)> {
+fn verify_future_slot_message(context: &Context, data: &[u8]) -> Option<(CommitteeId, OperatorId, Slot)> {
     let id = validation::claimed_id(data)
         .filter(|id| id.role() == RunnerRole::Committee && data.len() <= MAX_MESSAGE_BYTES)?;
     let directory = context.directory.load();
@@ -37,7 +37,7 @@ fn verify_early_message(context: &Context, data: &[u8]) -> Option<(CommitteeId, 
     }
     let slot = QbftMessage::from_ssz_bytes(&signed.data).ok()?.height;
     let is_evidence =
-        context.guards.quorums.is_new_early_msg(committee.id, *signer, slot, context.clock.slot())
+        context.guards.quorums.is_new_future_slot(committee.id, *signer, slot, context.clock.slot())
             && committee.keys.verify(*signer, &signed.signed_digest(), signature);
     is_evidence.then_some((committee.id, *signer, slot))
 }

@@ -4,7 +4,7 @@
 //! There are four main lanes, each with a [`FairQueue`]: our attestations and blocks, our other duties, and
 //! the same two kinds for messages that we only relay. Attestations and blocks have priority. Relaying has
 //! its own threads, so a flood of relayed messages never stalls our duties, nor the reverse. Two more lanes,
-//! served after our other duties, hold the messages of clusters with a lower [`Rank`].
+//! served after our other duties, hold the messages of clusters with a lower [`PriorityTier`].
 //!
 //! The lane is chosen from unverified bytes. A peer that forges them only gets its fair share of that lane.
 //!
@@ -16,9 +16,9 @@ use common::sync::Mutex;
 use types::{MessageId, RunnerRole};
 use validation::claimed_id;
 
-use super::queue::{BOUNDS, FairQueue, RELAY_BOUNDS, ReachedBound};
+use super::queue::{BOUNDS, ExceededLimit, FairQueue, RELAY_BOUNDS};
 use crate::pool::{CryptoPool, Priority, PriorityThreads};
-use crate::state::ranks::Rank;
+use crate::state::ranks::PriorityTier;
 
 /// Maximum number of messages for our duties that one validation job handles before it yields its thread.
 /// This is about a millisecond of work.
@@ -35,8 +35,8 @@ pub trait MessageHandler: Send + Sync + 'static {
 
     /// Returns the rank (scheduling priority) of the cluster that a message for one of our duties belongs to.
     /// Called for every such message, so it must be cheap.
-    fn rank(&self, _id: &MessageId) -> Rank {
-        Rank::Established
+    fn priority_tier(&self, _id: &MessageId) -> PriorityTier {
+        PriorityTier::Established
     }
 
     /// Validates and processes a gossip message. Runs on the crypto pool.
@@ -44,7 +44,7 @@ pub trait MessageHandler: Send + Sync + 'static {
 
     /// Called when a full validation queue has dropped `message`. `bound` is the limit that was reached. Must
     /// not block.
-    fn dropped(&self, message: Self::Message, bound: ReachedBound);
+    fn dropped(&self, message: Self::Message, bound: ExceededLimit);
 }
 
 /// The priority queues in which incoming gossip messages wait for a thread to validate them.
@@ -84,12 +84,12 @@ impl<P: MessageHandler> ValidationQueues<P> {
 
     /// Queues a gossip message for validation. `peer` is the id of the forwarding peer, and `data` is the
     /// message's raw bytes. Never blocks.
-    pub fn admit(&self, peer: &[u8], data: &[u8], message: P::Message) {
+    pub fn enqueue(&self, peer: &[u8], data: &[u8], message: P::Message) {
         let id = claimed_id(data);
         let is_own = id.as_ref().is_some_and(|id| self.handler.is_own(id));
-        let rank = id.filter(|_| is_own).map(|id| self.handler.rank(&id)).unwrap_or_default();
+        let rank = id.filter(|_| is_own).map(|id| self.handler.priority_tier(&id)).unwrap_or_default();
         let usual = id.map_or(Priority::Later, |id| Priority::for_role(id.role()));
-        let lane = match (is_own, rank.priority(usual)) {
+        let lane = match (is_own, rank.pool_priority(usual)) {
             (_, Priority::Unproven) => &self.unproven,
             (_, Priority::Last) => &self.last,
             (true, Priority::First) => &self.own,
@@ -156,7 +156,7 @@ impl<P: MessageHandler> ValidationQueue<P> {
     /// Starts a validation job for this queue, if a message is waiting and a thread is free.
     fn start_job(self: &Arc<Self>) {
         let mut state = self.state.lock();
-        if state.queue.is_empty() || state.jobs >= self.threads.count() {
+        if state.queue.is_empty() || state.jobs >= self.threads.thread_count() {
             return;
         }
         state.jobs = state.jobs.saturating_add(1);
@@ -201,7 +201,7 @@ impl<P: MessageHandler> ValidationJob<P> {
                 // that validates messages for our own duties may be waiting for it. We do not lower this
                 // thread's OS priority instead, because a busy host could then suspend it while it holds a
                 // lock.
-                let keeps_up = lane.state.lock().queue.is_short();
+                let keeps_up = lane.state.lock().queue.has_small_backlog();
                 if keeps_up {
                     std::thread::yield_now();
                     lane.serve_urgent_queues();

@@ -7,7 +7,7 @@
 //! they have no effect on a decided consensus instance.
 
 use network::{NetworkHandle, PublishError};
-use qbft::Unsigned;
+use qbft::UnsignedMessage;
 use types::{
     ByteList, CommitteeId, Decode, Encode, List, MessageId, MsgType, QbftMessage, QbftMessageType, Root,
     Round, RunnerRole, Slot, SsvMessage, Wire,
@@ -34,13 +34,13 @@ pub(crate) enum ProbeKind {
 
 /// A gossip message by which two instances of the same operator detect each other: a request or its answer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Probe {
+pub(crate) struct DuplicateProbe {
     pub kind: ProbeKind,
     pub slot: Slot,
     pub round: Round,
 }
 
-impl Probe {
+impl DuplicateProbe {
     /// Returns the duplicate instance probe that `message` carries, or `None` for any other message.
     pub(crate) fn parse(message: &SsvMessage) -> Option<Self> {
         if message.msg_type != MsgType::Consensus {
@@ -59,13 +59,13 @@ impl Probe {
     /// Returns the answer to this probe for a duplicate instance. The answer uses the next QBFT round,
     /// because probe and answer are both round changes signed by our operator, and peers accept only one
     /// round change per operator and round.
-    pub(crate) const fn answer(self) -> Self {
+    pub(crate) const fn to_reply(self) -> Self {
         Self { kind: ProbeKind::Answer, round: self.round.next(), ..self }
     }
 
     /// Encodes the probe as a QBFT round change with message id `id`. Never returns `None`, since all fields
     /// fit their limits.
-    fn to_message(self, id: MessageId) -> Option<Unsigned> {
+    fn to_message(self, id: MessageId) -> Option<UnsignedMessage> {
         let mut root = Root::from(rand::random::<[u8; 32]>());
         let tag = match self.kind {
             ProbeKind::Question => REQUEST_TAG,
@@ -84,7 +84,7 @@ impl Probe {
         };
         let data = ByteList::try_from(inner.as_ssz_bytes()).ok()?;
         let message = SsvMessage { msg_type: MsgType::Consensus, msg_id: id, data };
-        Some(Unsigned { message, full_data: ByteList::empty() })
+        Some(UnsignedMessage { message, full_data: ByteList::empty() })
     }
 
     /// Signs this duplicate instance probe and publishes it on the committee's topic. Returns `true` if it
@@ -101,8 +101,10 @@ impl Probe {
             return false;
         };
         let (identity, sizes) = (context.identity.clone(), rules.forks_at(self.slot).sizes());
-        let Ok(Ok(signed)) =
-            context.identity.run(&context.pool, Priority::First, move || identity.sign(message)).await
+        let Ok(Ok(signed)) = context
+            .identity
+            .run_signing_job(&context.pool, Priority::First, move || identity.sign(message))
+            .await
         else {
             return false;
         };
@@ -128,13 +130,13 @@ pub(crate) mod tests {
     }
 
     /// Builds the probe that a starting instance of this operator would send under this message id.
-    pub(crate) fn probe_request(id: MessageId, slot: Slot, round: Round) -> Unsigned {
-        Probe { kind: ProbeKind::Question, slot, round }.to_message(id).unwrap()
+    pub(crate) fn probe_request(id: MessageId, slot: Slot, round: Round) -> UnsignedMessage {
+        DuplicateProbe { kind: ProbeKind::Question, slot, round }.to_message(id).unwrap()
     }
 
-    impl Probe {
+    impl DuplicateProbe {
         /// Builds this probe again with a new nonce, as another process would send it.
-        pub(crate) fn with_new_nonce(self, id: MessageId) -> Unsigned {
+        pub(crate) fn with_new_nonce(self, id: MessageId) -> UnsignedMessage {
             self.to_message(id).unwrap()
         }
     }
@@ -143,10 +145,10 @@ pub(crate) mod tests {
     fn probes_of_two_processes_differ() {
         let [one, other] = [(); 2].map(|()| probe_request(id(), Slot(9), Round(1)).message);
         assert_ne!(one, other);
-        assert_eq!(Probe::parse(&one), Probe::parse(&other));
-        let answer = Probe::parse(&one).unwrap().answer();
-        assert_eq!(answer, Probe { kind: ProbeKind::Answer, slot: Slot(9), round: Round(2) });
-        assert_eq!(Probe::parse(&answer.to_message(id()).unwrap().message), Some(answer));
+        assert_eq!(DuplicateProbe::parse(&one), DuplicateProbe::parse(&other));
+        let answer = DuplicateProbe::parse(&one).unwrap().to_reply();
+        assert_eq!(answer, DuplicateProbe { kind: ProbeKind::Answer, slot: Slot(9), round: Round(2) });
+        assert_eq!(DuplicateProbe::parse(&answer.to_message(id()).unwrap().message), Some(answer));
     }
 
     #[test]
@@ -158,9 +160,9 @@ pub(crate) mod tests {
             message.data = ByteList::new(inner.as_ssz_bytes()).unwrap();
             message
         };
-        assert!(Probe::parse(&change(|_| ())).is_some());
-        assert_eq!(Probe::parse(&change(|inner| inner.root = Root::ZERO)), None);
-        assert_eq!(Probe::parse(&change(|inner| inner.data_round = Round(1))), None);
-        assert_eq!(Probe::parse(&change(|inner| inner.msg_type = QbftMessageType::Prepare)), None);
+        assert!(DuplicateProbe::parse(&change(|_| ())).is_some());
+        assert_eq!(DuplicateProbe::parse(&change(|inner| inner.root = Root::ZERO)), None);
+        assert_eq!(DuplicateProbe::parse(&change(|inner| inner.data_round = Round(1))), None);
+        assert_eq!(DuplicateProbe::parse(&change(|inner| inner.msg_type = QbftMessageType::Prepare)), None);
     }
 }

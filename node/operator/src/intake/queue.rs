@@ -5,10 +5,10 @@
 //! message's unverified bytes: a peer that forges it only changes the order of its own messages, and which of
 //! them are dropped.
 //!
-//! **Bound**: a message weighs its length plus [`Bounds::base`]. The total weight is at most
-//! [`Bounds::total`], and one peer's at most [`Bounds::per_peer`]. At a limit, the newest message of the
-//! heaviest duty is dropped, from the peer that exceeds its limit or else from the heaviest peer. So a flood
-//! loses its own messages.
+//! **Bound**: a message weighs its length plus [`QueueLimits::base`]. The total weight is at most
+//! [`QueueLimits::total`], and one peer's at most [`QueueLimits::per_peer`]. At a limit, the newest message
+//! of the heaviest duty is dropped, from the peer that exceeds its limit or else from the heaviest peer. So a
+//! flood loses its own messages.
 
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
@@ -20,7 +20,7 @@ const SHORT_QUEUE_MESSAGES: usize = 16;
 
 /// Capacity limits of a [`FairQueue`], in bytes. Each message counts as its length plus a fixed overhead.
 #[derive(Debug, Clone, Copy)]
-pub struct Bounds {
+pub struct QueueLimits {
     /// Maximum size of all queued messages, in bytes including overhead.
     pub total: usize,
     /// Maximum size of one peer's queued messages, in bytes including overhead.
@@ -32,16 +32,18 @@ pub struct Bounds {
 
 /// Limits of a validation queue for our own duties: about 2,000 typical messages, 1,000 per peer. The largest
 /// gossip message still fits.
-pub const BOUNDS: Bounds = Bounds { total: 32 * 1024 * 1024, per_peer: 16 * 1024 * 1024, base: 16 * 1024 };
+pub const BOUNDS: QueueLimits =
+    QueueLimits { total: 32 * 1024 * 1024, per_peer: 16 * 1024 * 1024, base: 16 * 1024 };
 
 /// Size limits of a validation queue for messages that we only relay: about 60,000 messages, and 15,000 per
 /// peer. Such messages come in bursts, so the queue can hold all selection proofs of a mainnet slot four
 /// times over.
-pub const RELAY_BOUNDS: Bounds = Bounds { total: 64 * 1024 * 1024, per_peer: 16 * 1024 * 1024, base: 512 };
+pub const RELAY_BOUNDS: QueueLimits =
+    QueueLimits { total: 64 * 1024 * 1024, per_peer: 16 * 1024 * 1024, base: 512 };
 
 /// The queue limit that caused a message to be dropped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ReachedBound {
+pub enum ExceededLimit {
     /// The limit on the queued messages of one peer.
     Peer,
     /// The limit on the queued messages of all peers together.
@@ -49,12 +51,12 @@ pub enum ReachedBound {
 }
 
 /// A set of queues, one per key, that are served in round-robin order.
-struct RoundRobin<K, L> {
+struct RoundRobinQueues<K, L> {
     lanes: HashMap<K, L>,
     order: VecDeque<K>,
 }
 
-impl<K: Eq + Hash + Clone, L: Default> RoundRobin<K, L> {
+impl<K: Eq + Hash + Clone, L: Default> RoundRobinQueues<K, L> {
     fn new() -> Self {
         Self { lanes: HashMap::new(), order: VecDeque::new() }
     }
@@ -108,13 +110,13 @@ impl<T> Default for DutyQueue<T> {
 
 /// One peer's queued messages, grouped by duty.
 struct PeerQueue<D, T> {
-    duties: RoundRobin<D, DutyQueue<T>>,
+    duties: RoundRobinQueues<D, DutyQueue<T>>,
     weight: usize,
 }
 
 impl<D: Eq + Hash + Clone, T> Default for PeerQueue<D, T> {
     fn default() -> Self {
-        Self { duties: RoundRobin::new(), weight: 0 }
+        Self { duties: RoundRobinQueues::new(), weight: 0 }
     }
 }
 
@@ -147,21 +149,21 @@ impl<D: Eq + Hash + Clone, T> PeerQueue<D, T> {
 
 /// A bounded queue that serves peers round-robin, and each peer's duties round-robin.
 pub struct FairQueue<P, D, T> {
-    bounds: Bounds,
-    peers: RoundRobin<P, PeerQueue<D, T>>,
+    bounds: QueueLimits,
+    peers: RoundRobinQueues<P, PeerQueue<D, T>>,
     weight: usize,
 }
 
 impl<P: Eq + Hash + Clone, D: Eq + Hash + Clone, T> FairQueue<P, D, T> {
     /// An empty queue.
     #[must_use]
-    pub fn new(bounds: Bounds) -> Self {
-        Self { bounds, peers: RoundRobin::new(), weight: 0 }
+    pub fn new(bounds: QueueLimits) -> Self {
+        Self { bounds, peers: RoundRobinQueues::new(), weight: 0 }
     }
 
     /// Queues a message of `len` bytes. Returns the messages evicted to make room, which may include this
     /// one.
-    pub fn push(&mut self, peer: &P, duty: &D, len: usize, item: T) -> Vec<(T, ReachedBound)> {
+    pub fn push(&mut self, peer: &P, duty: &D, len: usize, item: T) -> Vec<(T, ExceededLimit)> {
         let weight = len.saturating_add(self.bounds.base);
         let lane = self.peers.queue_for(peer);
         let of_duty = lane.duties.queue_for(duty);
@@ -172,12 +174,12 @@ impl<P: Eq + Hash + Clone, D: Eq + Hash + Clone, T> FairQueue<P, D, T> {
         let mut gone = Vec::new();
         while self.peers.lanes.get(peer).is_some_and(|lane| lane.weight > self.bounds.per_peer) {
             let Some(item) = self.evict_newest(peer) else { break };
-            gone.push((item, ReachedBound::Peer));
+            gone.push((item, ExceededLimit::Peer));
         }
         while self.weight > self.bounds.total {
             let Some(heaviest) = self.peers.largest_queue_key(|lane| lane.weight) else { break };
             let Some(item) = self.evict_newest(&heaviest) else { break };
-            gone.push((item, ReachedBound::All));
+            gone.push((item, ExceededLimit::All));
         }
         gone
     }
@@ -198,7 +200,7 @@ impl<P: Eq + Hash + Clone, D: Eq + Hash + Clone, T> FairQueue<P, D, T> {
     /// Returns `true` if the queue is short, meaning that it holds fewer than about `SHORT_QUEUE_MESSAGES`
     /// messages.
     #[must_use]
-    pub fn is_short(&self) -> bool {
+    pub fn has_small_backlog(&self) -> bool {
         self.weight < SHORT_QUEUE_MESSAGES * self.bounds.base
     }
 
@@ -224,7 +226,7 @@ mod tests {
 
     /// Room for so many empty messages.
     fn queue(total: usize, per_peer: usize) -> Queue {
-        FairQueue::new(Bounds { total: total * BASE, per_peer: per_peer * BASE, base: BASE })
+        FairQueue::new(QueueLimits { total: total * BASE, per_peer: per_peer * BASE, base: BASE })
     }
 
     fn drain(queue: &mut Queue) -> Vec<u32> {
@@ -287,8 +289,8 @@ mod tests {
         queue.push(&"peer", &8, 0, 80);
         (0..3).for_each(|n| assert!(queue.push(&"peer", &7, 0, n).is_empty()));
         // The share is full: the flood about duty 7 pays for what comes, whatever it is about.
-        assert_eq!(queue.push(&"peer", &7, 0, 3), [(3, ReachedBound::Peer)]);
-        assert_eq!(queue.push(&"peer", &8, 0, 81), [(2, ReachedBound::Peer)]);
+        assert_eq!(queue.push(&"peer", &7, 0, 3), [(3, ExceededLimit::Peer)]);
+        assert_eq!(queue.push(&"peer", &8, 0, 81), [(2, ExceededLimit::Peer)]);
         assert!(queue.push(&"other", &7, 0, 200).is_empty(), "another peer's share is untouched");
         assert_eq!(drain(&mut queue), [80, 200, 0, 81, 1]);
     }
@@ -299,10 +301,10 @@ mod tests {
         (0..4).for_each(|n| drop(queue.push(&"flood", &7, 0, n)));
         queue.push(&"honest", &7, 0, 100);
         queue.push(&"honest", &8, 0, 101);
-        assert_eq!(queue.push(&"honest", &9, 0, 102), [(3, ReachedBound::All)]);
+        assert_eq!(queue.push(&"honest", &9, 0, 102), [(3, ExceededLimit::All)]);
         assert_eq!(
             queue.push(&"third", &9, 0, 103),
-            [(102, ReachedBound::All)],
+            [(102, ExceededLimit::All)],
             "among equals, whose turn is latest"
         );
         assert_eq!(drain(&mut queue).len(), 6);
@@ -312,12 +314,12 @@ mod tests {
     fn many_messages_or_a_large_one_are_no_short_queue() {
         let mut queue = queue(100, 50);
         (0..15).for_each(|n| drop(queue.push(&"peer", &n, 0, n)));
-        assert!(queue.is_short());
+        assert!(queue.has_small_backlog());
         queue.push(&"other", &0, 0, 15);
-        assert!(!queue.is_short());
+        assert!(!queue.has_small_backlog());
         drain(&mut queue);
         queue.push(&"peer", &0, SHORT_QUEUE_MESSAGES * BASE, 0);
-        assert!(!queue.is_short());
+        assert!(!queue.has_small_backlog());
     }
 
     #[test]
@@ -325,8 +327,8 @@ mod tests {
         let mut queue = queue(4, 3);
         assert!(queue.push(&"peer", &1, BASE, 0).is_empty());
         assert!(queue.push(&"peer", &2, 0, 1).is_empty());
-        assert_eq!(queue.push(&"peer", &3, 0, 2), [(0, ReachedBound::Peer)]);
-        assert_eq!(queue.push(&"peer", &3, 4 * BASE, 3), [(3, ReachedBound::Peer)], "larger than any share");
+        assert_eq!(queue.push(&"peer", &3, 0, 2), [(0, ExceededLimit::Peer)]);
+        assert_eq!(queue.push(&"peer", &3, 4 * BASE, 3), [(3, ExceededLimit::Peer)], "larger than any share");
         assert_eq!(drain(&mut queue), [1, 2]);
         assert!(queue.is_empty());
         assert!(

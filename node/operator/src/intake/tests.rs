@@ -9,12 +9,12 @@ use crate::state::directory::Committee;
 use types::{DomainType, PublicKeyBytes, RunnerRole};
 
 /// Operators 1 to 4 run a validator together; those of `registered` are still there.
-fn directory(registered: &[u64]) -> (Directory, CommitteeId) {
+fn directory(registered: &[u64]) -> (RegistrySnapshot, CommitteeId) {
     let members: Vec<_> = (1..=4).map(OperatorId).collect();
     let id = CommitteeId::of(&members);
     let keys = Arc::new(CommitteeKeys::new(Vec::new()));
     let committee = Committee { id, members, keys, validators: 1, ours: true };
-    let mut directory = Directory::default();
+    let mut directory = RegistrySnapshot::default();
     directory.committees.insert(id, Arc::new(committee));
     directory.operators = registered.iter().copied().map(OperatorId).collect();
     (directory, id)
@@ -27,7 +27,7 @@ fn who_left_the_registry_a_moment_ago_costs_no_peer_its_standing() {
     let refusal = |answer: Result<_, Refusal>| answer.map(|_: Arc<CommitteeKeys>| ()).unwrap_err();
     let removed = refusal(directory.keys_of(id, &signer));
     assert_eq!((removed, gossip_verdict(removed, None)), (Refusal::UnknownOperator, Verdict::Ignore));
-    let gone = refusal(Directory::default().keys_of(id, &signer));
+    let gone = refusal(RegistrySnapshot::default().keys_of(id, &signer));
     assert_eq!((gone, gossip_verdict(gone, None)), (Refusal::NonExistentCommittee, Verdict::Ignore));
     assert!(directory.keys_of(id, &[OperatorId(3)]).is_ok());
 }
@@ -63,7 +63,7 @@ impl MessageHandler for Starter {
         tokio::spawn(async move { told.send(message).await.unwrap() });
     }
 
-    fn dropped(&self, message: u32, _: ReachedBound) {
+    fn dropped(&self, message: u32, _: ExceededLimit) {
         panic!("{message} finds a place");
     }
 }
@@ -72,7 +72,7 @@ impl MessageHandler for Starter {
 async fn what_takes_messages_in_may_start_tasks() {
     let (told, mut started) = tokio::sync::mpsc::channel(1);
     let gate = ValidationQueues::new(Starter(told), CryptoPool::start().unwrap());
-    gate.admit(b"peer", &[], 7);
+    gate.enqueue(b"peer", &[], 7);
     assert_eq!(started.recv().await, Some(7));
 }
 
@@ -93,7 +93,7 @@ impl MessageHandler for Notes {
         self.taken.blocking_send(number).unwrap();
     }
 
-    fn dropped(&self, message: Option<u32>, _: ReachedBound) {
+    fn dropped(&self, message: Option<u32>, _: ExceededLimit) {
         panic!("{message:?} finds a place");
     }
 }
@@ -104,9 +104,9 @@ async fn everything_that_is_let_in_is_taken_once_though_some_of_it_fails() {
     let gate = ValidationQueues::new(Notes { taken }, CryptoPool::start().unwrap());
     for number in 0..1_000 {
         if number % 100 == 0 {
-            gate.admit(b"liar", &[], None);
+            gate.enqueue(b"liar", &[], None);
         }
-        gate.admit(&[u8::try_from(number % 7).unwrap()], &[0; 80], Some(number));
+        gate.enqueue(&[u8::try_from(number % 7).unwrap()], &[0; 80], Some(number));
     }
     let mut all = Vec::new();
     while all.len() < 1_000 {

@@ -3,12 +3,12 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use qbft::{CommitteeKeys, VerifySigner};
+use qbft::{CommitteeKeys, SignatureVerifier};
 use types::{CommitteeId, OperatorId, Slot};
 use validation::{Candidate, Context, Inbound, Refusal, SeenState};
 
 /// Looks up the parsed operator keys of a committee.
-pub trait SignerKeys {
+pub trait OperatorKeyLookup {
     /// Returns the committee's operator keys, provided that all `signers` are still registered.
     ///
     /// # Errors
@@ -26,10 +26,10 @@ pub trait SignerKeys {
 /// # Errors
 /// The first rule that the message breaks; `seen` is then unchanged. Duplicates are refused before any
 /// signature is verified.
-pub fn validate_signed(
+pub fn validate_gossip(
     context: &Context<'_>,
     seen: &Mutex<SeenState>,
-    keys: &impl SignerKeys,
+    keys: &impl OperatorKeyLookup,
     inbound: &Inbound<'_>,
     now: Slot,
 ) -> Result<Candidate, Refusal> {

@@ -47,7 +47,7 @@ impl CanonicalChain {
     }
 
     /// Forgets all known canonical blocks, and keeps only this block.
-    pub(crate) fn restart_from(&mut self, slot: Slot, root: Root) {
+    pub(crate) fn reset_to_block(&mut self, slot: Slot, root: Root) {
         self.blocks = BTreeMap::from([(slot, root)]);
     }
 
@@ -69,7 +69,7 @@ impl CanonicalChain {
 
     /// Returns `true` if every canonical block from `slot` on is known, because the oldest stored block is at
     /// or before `slot`.
-    pub(crate) fn reaches_back_to(&self, slot: Slot) -> bool {
+    pub(crate) fn is_known_since(&self, slot: Slot) -> bool {
         self.blocks.first_key_value().is_some_and(|(first, _)| *first <= slot)
     }
 
@@ -89,7 +89,7 @@ mod tests {
 
     fn window() -> CanonicalChain {
         let mut window = CanonicalChain::default();
-        window.restart_from(Slot(10), root(10));
+        window.reset_to_block(Slot(10), root(10));
         assert_eq!(window.add_block(Slot(11), root(11), root(10)), InsertOutcome::Extended);
         assert_eq!(window.add_block(Slot(13), root(13), root(11)), InsertOutcome::Extended);
         window
@@ -101,7 +101,7 @@ mod tests {
         assert_eq!(window.block_at(Slot(12)), Some(root(11)));
         assert_eq!(window.block_at(Slot(99)), Some(root(13)));
         assert_eq!(window.block_at(Slot(9)), None);
-        assert!(window.reaches_back_to(Slot(10)) && !window.reaches_back_to(Slot(9)));
+        assert!(window.is_known_since(Slot(10)) && !window.is_known_since(Slot(9)));
         assert!(
             window.has_block_between(Slot(11), Slot(12)) && !window.has_block_between(Slot(12), Slot(13))
         );
@@ -126,15 +126,15 @@ mod tests {
     #[test]
     fn the_oldest_blocks_leave() {
         let mut window = CanonicalChain::default();
-        window.restart_from(Slot(1), root(0));
+        window.reset_to_block(Slot(1), root(0));
         for slot in 2..=300_u64 {
             let of = |slot: u64| Root::left_padding_from(&slot.to_be_bytes());
             let parent = if slot == 2 { root(0) } else { of(slot - 1) };
             assert_eq!(window.add_block(Slot(slot), of(slot), parent), InsertOutcome::Extended);
         }
         assert!(
-            window.reaches_back_to(Slot(300 - CanonicalChain::KEPT_SLOTS))
-                && !window.reaches_back_to(Slot(299 - CanonicalChain::KEPT_SLOTS))
+            window.is_known_since(Slot(300 - CanonicalChain::KEPT_SLOTS))
+                && !window.is_known_since(Slot(299 - CanonicalChain::KEPT_SLOTS))
         );
     }
 }

@@ -50,7 +50,7 @@ pub(crate) type Committees = Vec<Vec<ValidatorIndex>>;
 
 /// The result of looking up a validator's bit in an aggregate attestation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum BitLookup {
+enum AggregationBit {
     Yes,
     No,
     /// The validator's aggregation bit cannot be located, because the beacon committees are unknown or their
@@ -63,20 +63,20 @@ enum BitLookup {
 
 impl BlockAttestation {
     /// Looks up the aggregation bit of the duty's validator.
-    fn lookup_bit(&self, duty: &ValidatorDuty, committees: Option<&Committees>) -> BitLookup {
+    fn aggregation_bit(&self, duty: &ValidatorDuty, committees: Option<&Committees>) -> AggregationBit {
         if self.data.slot != duty.slot {
-            return BitLookup::No;
+            return AggregationBit::No;
         }
         if committees.is_some_and(|committees| !is_at_assigned_position(duty, committees)) {
-            return BitLookup::Reassigned;
+            return AggregationBit::Reassigned;
         }
         let Some(nth) = self.committees.iter().position(|index| *index == duty.committee_index) else {
-            return BitLookup::No;
+            return AggregationBit::No;
         };
-        let Some(offset) = self.bit_offset(nth, duty, committees) else { return BitLookup::Unknown };
+        let Some(offset) = self.bit_offset(nth, duty, committees) else { return AggregationBit::Unknown };
         match offset.checked_add(duty.validator_committee_index) {
-            Some(bit) if self.is_bit_set(bit) => BitLookup::Yes,
-            Some(_) | None => BitLookup::No,
+            Some(bit) if self.is_bit_set(bit) => AggregationBit::Yes,
+            Some(_) | None => AggregationBit::No,
         }
     }
 
@@ -131,7 +131,7 @@ pub(crate) struct InclusionResult {
 impl InclusionResult {
     /// Stores this inclusion result in the duty's record. The block was seen `micros` after the start of the
     /// duty's slot.
-    pub(crate) fn write_into(self, record: &mut DutyRecord, micros: u64) {
+    pub(crate) fn write_to_record(self, record: &mut DutyRecord, micros: u64) {
         record.micros.included = self.included.map(|_| micros);
         record.included = self.included;
         record.warnings.retain(|name| !is_inclusion_warning(name));
@@ -176,11 +176,11 @@ impl InclusionCheck<'_> {
     fn check_attestation(&self, duty: &ValidatorDuty) -> Option<InclusionResult> {
         let mut warning = None;
         for attestation in &self.block.attestations {
-            match attestation.lookup_bit(duty, self.committees) {
-                BitLookup::Yes => return Some(self.attestation_result(&attestation.data)),
-                BitLookup::No => {}
-                BitLookup::Unknown => warning = Some(Warning::NotChecked),
-                BitLookup::Reassigned => warning = Some(Warning::Reassigned),
+            match attestation.aggregation_bit(duty, self.committees) {
+                AggregationBit::Yes => return Some(self.attestation_result(&attestation.data)),
+                AggregationBit::No => {}
+                AggregationBit::Unknown => warning = Some(Warning::NotChecked),
+                AggregationBit::Reassigned => warning = Some(Warning::Reassigned),
             }
         }
         warning.map(|warning| InclusionResult { included: None, warnings: vec![warning] })
@@ -198,7 +198,7 @@ impl InclusionCheck<'_> {
             (head == Some(false), Warning::WrongHead),
             (target == Some(false), Warning::WrongTarget),
         ];
-        let included = Inclusion { head, target, source: Some(true), ..inclusion_for(self.block) };
+        let included = Inclusion { head, target, source: Some(true), ..inclusion_in_block(self.block) };
         let warnings = warnings.into_iter().filter(|(is_so, _)| *is_so).map(|(_, warning)| warning);
         InclusionResult { included: Some(included), warnings: warnings.collect() }
     }
@@ -214,7 +214,7 @@ impl InclusionCheck<'_> {
             self.block.slot == duty.slot.next() && duty.validator_sync_committee_indices.iter().all(sat);
         // A sync aggregate is verified against the block's parent, so every included message has the correct
         // head.
-        let included = Inclusion { head: Some(true), ..inclusion_for(self.block) };
+        let included = Inclusion { head: Some(true), ..inclusion_in_block(self.block) };
         is_in.then(|| InclusionResult { included: Some(included), warnings: Vec::new() })
     }
 
@@ -226,13 +226,14 @@ impl InclusionCheck<'_> {
     /// Returns the result for a duty that this block includes, without warnings. Returns `None` if `is_in`
     /// (whether the block includes the duty) is `false`.
     fn result_if_included(&self, is_in: bool) -> Option<InclusionResult> {
-        is_in.then(|| InclusionResult { included: Some(inclusion_for(self.block)), warnings: Vec::new() })
+        is_in
+            .then(|| InclusionResult { included: Some(inclusion_in_block(self.block)), warnings: Vec::new() })
     }
 }
 
 /// Returns the record of a duty's inclusion in `block`. Whether its head, target and source votes are correct
 /// is left unknown.
-const fn inclusion_for(block: &Block) -> Inclusion {
+const fn inclusion_in_block(block: &Block) -> Inclusion {
     Inclusion { slot: block.slot, block_root: block.root, head: None, target: None, source: None }
 }
 
@@ -261,7 +262,7 @@ pub(crate) fn finalize_record(
 ) -> bool {
     let before = record.warnings.len();
     let enough = record.slot.saturating_add(slots_per_epoch / 2);
-    let has_looked = window.reaches_back_to(record.slot) && window.tip_slot() >= Some(enough);
+    let has_looked = window.is_known_since(record.slot) && window.tip_slot() >= Some(enough);
     if record.included.is_some() {
         figures.include(record.role);
     } else if record.outcome != Outcome::Submitted {
@@ -284,7 +285,7 @@ pub(crate) fn finalize_record(
 /// Returns `true` if the named warning is about a duty's inclusion on chain. Unknown names count too. Such
 /// warnings are replaced when a later block is checked, whereas warnings from running the duty are kept.
 fn is_inclusion_warning(name: &str) -> bool {
-    Warning::from_name(name).is_none_or(Warning::is_of_chain)
+    Warning::from_name(name).is_none_or(Warning::is_found_on_chain)
 }
 
 /// Returns the warning for a duty that was submitted but not included in any block. Returns `None` for roles

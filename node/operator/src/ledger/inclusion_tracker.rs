@@ -168,7 +168,7 @@ impl<B: BlockSource> InclusionTracker<B> {
     /// Checks each new head block for our duties, until the sender of head events is dropped.
     pub(crate) async fn run(mut self, mut heads: watch::Receiver<Option<SeenHead>>, journal: JournalWriter) {
         loop {
-            let next = self.clock.start_of(self.clock.next_slot());
+            let next = self.clock.slot_start_ms(self.clock.next_slot());
             tokio::select! {
                 changed = heads.changed() => {
                     tokio::time::sleep(Duration::from_millis(self.clock.slot_millis() / HEAD_DELAY_SLOT_DIVISOR)).await;
@@ -182,7 +182,7 @@ impl<B: BlockSource> InclusionTracker<B> {
                 _ = self.clock.try_sleep_until(next) => {
                     self.recheck_payments().await;
                     for (slot, committee) in self.on_slot(self.clock.slot()) {
-                        journal.write(slot, committee);
+                        journal.queue_write(slot, committee);
                     }
                 }
             }
@@ -205,7 +205,7 @@ impl<B: BlockSource> InclusionTracker<B> {
                 let seen = u64::try_from(new.len()).unwrap_or(u64::MAX);
                 self.drops.add(DropReason::BlockNotSeen, gap.saturating_sub(seen));
             }
-            self.window.restart_from(oldest.slot, oldest.root);
+            self.window.reset_to_block(oldest.slot, oldest.root);
             self.check_block(oldest).await;
         }
         for block in new.iter().rev() {
@@ -252,12 +252,12 @@ impl<B: BlockSource> InclusionTracker<B> {
                 committees: self.cached_committees(slot),
                 slots_per_epoch: self.clock.slots_per_epoch(),
             };
-            let micros = self.clock.micros_into(slot, seen);
-            self.ledger.update_slot(slot, |entry, _| {
+            let micros = self.clock.micros_into_slot(slot, seen);
+            self.ledger.update_slot_records(slot, |entry, _| {
                 let verdict = inclusion.check(entry);
                 let is_new = verdict.is_some();
                 if let Some(verdict) = verdict {
-                    verdict.write_into(&mut entry.record, micros);
+                    verdict.write_to_record(&mut entry.record, micros);
                 }
                 is_new
             });
@@ -302,7 +302,8 @@ impl<B: BlockSource> InclusionTracker<B> {
         let Some(tip) = self.window.tip_slot() else { return };
         let first = from.saturating_sub(self.clock.slots_per_epoch().saturating_mul(2));
         for slot in (first.get()..=tip.get()).map(Slot) {
-            self.ledger.update_slot(slot, |entry, _| inclusion::revert_inclusions(&mut entry.record, from));
+            self.ledger
+                .update_slot_records(slot, |entry, _| inclusion::revert_inclusions(&mut entry.record, from));
         }
     }
 
@@ -317,19 +318,18 @@ impl<B: BlockSource> InclusionTracker<B> {
         let next = self.closed.map_or(due, Slot::next).max(now.saturating_sub(Ledger::SLOTS));
         for slot in (next.get()..=due.get()).map(Slot) {
             let (window, slots_per_epoch) = (&self.window, self.clock.slots_per_epoch());
-            self.ledger.update_slot(slot, |entry, figures| {
+            self.ledger.update_slot_records(slot, |entry, figures| {
                 let is_changed =
                     inclusion::finalize_record(&mut entry.record, window, slots_per_epoch, figures);
-                if is_changed && is_lost_proposal(&entry.record) {
-                    log_lost_proposal(&entry.record);
+                if is_changed && is_orphaned_proposal(&entry.record) {
+                    log_orphaned_proposal(&entry.record);
                 }
                 is_changed
             });
             self.closed = Some(slot);
         }
-        for slot in (due.next().get()..now.get()).map(Slot).filter(|slot| self.has_enough_later_blocks(*slot))
-        {
-            self.ledger.update_slot(slot, |entry, _| flag_lost_proposal(&mut entry.record));
+        for slot in (due.next().get()..now.get()).map(Slot).filter(|slot| self.is_past_orphan_depth(*slot)) {
+            self.ledger.update_slot_records(slot, |entry, _| flag_orphaned_proposal(&mut entry.record));
         }
         let mut unwritten = self.ledger.unwritten_slots(now.saturating_sub(SETTLE_SLOTS));
         unwritten.retain(|(slot, committee)| !self.awaits_payment_check(*slot, *committee));
@@ -338,34 +338,34 @@ impl<B: BlockSource> InclusionTracker<B> {
 
     /// Returns `true` if at least [`LOST_AFTER_BLOCKS`] canonical blocks follow `slot`, and we know every
     /// block since then. A proposal of `slot` that is still not canonical then counts as lost.
-    fn has_enough_later_blocks(&self, slot: Slot) -> bool {
+    fn is_past_orphan_depth(&self, slot: Slot) -> bool {
         let tip = self.window.tip_slot().unwrap_or(slot);
         let later = (slot.next().get()..=tip.get()).map(Slot);
         let mut blocks = later.filter(|later| self.window.has_block_between(*later, later.next()));
-        self.window.reaches_back_to(slot) && blocks.nth(LOST_AFTER_BLOCKS - 1).is_some()
+        self.window.is_known_since(slot) && blocks.nth(LOST_AFTER_BLOCKS - 1).is_some()
     }
 }
 
 /// Returns `true` if the duty record has the warning that its block was submitted but is not canonical.
-fn is_lost_proposal(record: &DutyRecord) -> bool {
+fn is_orphaned_proposal(record: &DutyRecord) -> bool {
     record.warnings.iter().any(|name| name == Warning::NotCanonical.name())
 }
 
 /// Flags a block proposal as lost, by adding a warning to its record, if it was submitted but is not
 /// canonical. Returns `true` if the warning is new. A reorg that restores the block clears the warning.
-fn flag_lost_proposal(record: &mut DutyRecord) -> bool {
+fn flag_orphaned_proposal(record: &mut DutyRecord) -> bool {
     let is_news = (record.role, record.outcome) == (DutyRole::Proposer, Outcome::Submitted)
         && record.included.is_none()
-        && !is_lost_proposal(record);
+        && !is_orphaned_proposal(record);
     if is_news {
         record.warnings.push(Warning::NotCanonical.name().to_owned());
-        log_lost_proposal(record);
+        log_orphaned_proposal(record);
     }
     is_news
 }
 
 /// Logs an error for a block that was submitted but is not in the canonical chain.
-fn log_lost_proposal(record: &DutyRecord) {
+fn log_orphaned_proposal(record: &DutyRecord) {
     tracing::error!(
         slot = %record.slot, validator = %record.public_key, index = %record.validator_index,
         "proposal lost: the block was submitted but is not in the canonical chain; `capstan duty` shows the timing, then check the relay and the beacon node"

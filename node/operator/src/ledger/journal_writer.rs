@@ -71,17 +71,17 @@ impl PendingWrites {
         if keys.len() < MAX_QUEUED_WRITES || keys.contains(&key) {
             keys.insert(key);
         } else {
-            self.count_dropped(1);
+            self.add_dropped_writes(1);
         }
     }
 
     /// Adds `count` to the number of dropped journal writes.
-    fn count_dropped(&self, count: usize) {
+    fn add_dropped_writes(&self, count: usize) {
         self.dropped_writes.fetch_add(u64::try_from(count).unwrap_or(u64::MAX), Ordering::Relaxed);
     }
 
     /// Removes and returns all (slot, committee) pairs whose duty records wait to be written to the journal.
-    fn take(&self) -> Vec<(Slot, CommitteeId)> {
+    fn take_all(&self) -> Vec<(Slot, CommitteeId)> {
         std::mem::take(&mut *self.keys.lock()).into_iter().collect()
     }
 }
@@ -124,7 +124,7 @@ impl JournalWriter {
     }
 
     /// Queues a committee's duty records of `slot` to be written to the journal.
-    pub(crate) fn write(&self, slot: Slot, committee: CommitteeId) {
+    pub(crate) fn queue_write(&self, slot: Slot, committee: CommitteeId) {
         self.waiting.add((slot, committee));
         // If the channel is full, the writer task already has a wake-up pending and will write these records
         // too.
@@ -155,7 +155,7 @@ impl JournalWriter {
 /// Returns the time until the next scheduled journal write.
 fn time_to_next_write(ledger: &Ledger) -> Duration {
     let Some(clock) = &ledger.clock else { return DEFAULT_DELAY };
-    let into_slot = unix_millis().saturating_sub(clock.start_of(clock.slot()));
+    let into_slot = unix_millis().saturating_sub(clock.slot_start_ms(clock.slot()));
     Duration::from_millis(millis_until_write(into_slot, clock.slot_millis()))
 }
 
@@ -183,10 +183,10 @@ async fn wait_for_flush_request(wakeups: &mut mpsc::Receiver<Wakeup>, timeout: D
 /// Writes the duty records of all queued (slot, committee) pairs to the journal. Returns `false` if the node
 /// is shutting down.
 async fn write_pending(ledger: &Ledger, log: &impl RecordStorage, waiting: &PendingWrites) -> bool {
-    let keys = waiting.take();
+    let keys = waiting.take_all();
     let mut batches = keys.chunks(MAX_WRITES_PER_COMMIT);
     while let Some(batch) = batches.next() {
-        let records = batch.iter().flat_map(|(slot, committee)| ledger.take_for_journal(*slot, *committee));
+        let records = batch.iter().flat_map(|(slot, committee)| ledger.records_to_persist(*slot, *committee));
         let (records, log): (Vec<_>, _) = (records.collect(), log.clone());
         match tokio::task::spawn_blocking(move || log.write(&records)).await {
             Ok(Ok(())) => {}
@@ -199,11 +199,11 @@ async fn write_pending(ledger: &Ledger, log: &impl RecordStorage, waiting: &Pend
             }
             Ok(Err(error @ (LogError::Encode(_) | LogError::Decode { .. }))) => {
                 tracing::error!(%error, "duties are missing from the journal: this is a bug, please report it with the log");
-                waiting.count_dropped(batch.len());
+                waiting.add_dropped_writes(batch.len());
             }
             Err(error) if error.is_panic() => {
                 tracing::error!(%error, "duties are missing from the journal: this is a bug, please report it with the log");
-                waiting.count_dropped(batch.len());
+                waiting.add_dropped_writes(batch.len());
             }
             Err(_) => return false,
         }
@@ -283,7 +283,7 @@ mod tests {
         let journal = JournalWriter::start(Arc::clone(&ledger), log.clone());
         for slot in 1..=200 {
             schedule(&ledger, slot);
-            journal.write(Slot(slot), COMMITTEE);
+            journal.queue_write(Slot(slot), COMMITTEE);
         }
         journal.flush().await;
         assert!((1..=200).all(|slot| log.of_slot(Slot(slot)).unwrap().len() == 1));
@@ -303,12 +303,12 @@ mod tests {
         for _ in 0..3 {
             waiting.add((Slot(1), COMMITTEE));
         }
-        assert_eq!(waiting.take(), [(Slot(1), COMMITTEE)]);
+        assert_eq!(waiting.take_all(), [(Slot(1), COMMITTEE)]);
         for slot in 0..4_100 {
             waiting.add((Slot(slot), COMMITTEE));
         }
         waiting.add((Slot(0), COMMITTEE));
         assert_eq!(waiting.dropped_writes.load(Ordering::Relaxed), 4);
-        assert_eq!(waiting.take().len(), MAX_QUEUED_WRITES);
+        assert_eq!(waiting.take_all().len(), MAX_QUEUED_WRITES);
     }
 }

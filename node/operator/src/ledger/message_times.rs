@@ -47,14 +47,14 @@ pub(crate) fn runner_keys(record: &DutyRecord) -> impl Iterator<Item = MessageTi
 /// The arrival times of one runner's messages, by QBFT round and operator.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct MessageTimes {
-    rounds: BTreeMap<Round, RoundTimes>,
+    rounds: BTreeMap<Round, RoundArrivals>,
     pre_signatures: Times,
     post_signatures: Times,
 }
 
 /// When this node entered one QBFT round, and when each operator's messages for that round arrived.
 #[derive(Debug, Clone, Default)]
-struct RoundTimes {
+struct RoundArrivals {
     span: Option<RoundSpan>,
     heard: RoundHeard,
 }
@@ -63,7 +63,7 @@ impl MessageTimes {
     /// Records a message's arrival time for each signer that has none yet. Returns `true` if any was new.
     pub(crate) fn record_message(&mut self, message: &SignedSsvMessage, micros: u64) -> bool {
         let Some(step) = DutyStep::from_message(message) else { return false };
-        let Some(times) = self.step_times(step) else { return false };
+        let Some(times) = self.step_arrivals(step) else { return false };
         let mut is_new = false;
         for operator in &message.operator_ids {
             if times.len() < MAX_OPERATORS && !times.contains_key(operator) {
@@ -75,34 +75,34 @@ impl MessageTimes {
     }
 
     /// Records that this node entered a QBFT round.
-    pub(crate) fn enter_round(&mut self, round: Round, span: RoundSpan) {
-        if let Some(times) = self.round_times(round) {
+    pub(crate) fn record_round_start(&mut self, round: Round, span: RoundSpan) {
+        if let Some(times) = self.round_arrivals(round) {
             times.span.get_or_insert(span);
         }
     }
 
     /// Returns the message arrival times of a QBFT round, creating an empty set if needed. Returns `None` for
     /// a new round if [`MAX_ROUNDS`] rounds are already recorded.
-    fn round_times(&mut self, round: Round) -> Option<&mut RoundTimes> {
+    fn round_arrivals(&mut self, round: Round) -> Option<&mut RoundArrivals> {
         let has_room = self.rounds.len() < MAX_ROUNDS || self.rounds.contains_key(&round);
         has_room.then(|| self.rounds.entry(round).or_default())
     }
 
     /// Returns the message arrival times of one duty step, such as a round's prepares, or `None` if too many
     /// rounds are recorded.
-    fn step_times(&mut self, step: DutyStep) -> Option<&mut Times> {
+    fn step_arrivals(&mut self, step: DutyStep) -> Option<&mut Times> {
         Some(match step {
-            DutyStep::Proposal(round) => &mut self.round_times(round)?.heard.proposals,
-            DutyStep::Prepare(round) => &mut self.round_times(round)?.heard.prepares,
-            DutyStep::Commit(round) => &mut self.round_times(round)?.heard.commits,
-            DutyStep::RoundChange(round) => &mut self.round_times(round)?.heard.round_changes,
+            DutyStep::Proposal(round) => &mut self.round_arrivals(round)?.heard.proposals,
+            DutyStep::Prepare(round) => &mut self.round_arrivals(round)?.heard.prepares,
+            DutyStep::Commit(round) => &mut self.round_arrivals(round)?.heard.commits,
+            DutyStep::RoundChange(round) => &mut self.round_arrivals(round)?.heard.round_changes,
             DutyStep::PreSignature => &mut self.pre_signatures,
             DutyStep::PostSignature => &mut self.post_signatures,
         })
     }
 
     /// Copies the message times and the rounds into a duty record.
-    pub(crate) fn write_into(&self, record: &mut DutyRecord) {
+    pub(crate) fn write_to_record(&self, record: &mut DutyRecord) {
         let round =
             record.round.filter(|round| self.rounds.contains_key(round)).or_else(|| self.round_to_report());
         let times = round.and_then(|round| self.rounds.get(&round)).map(|times| times.heard.clone());
@@ -276,7 +276,7 @@ mod tests {
         assert!(times.record_message(&consensus(Commit, 2, &[1, 3, 4]), 30), "a decided message");
         let mut record = record(BeaconRole::Attester);
         record.round = Some(Round(2));
-        times.write_into(&mut record);
+        times.write_to_record(&mut record);
         let heard = &record.heard;
         assert_eq!(heard.round, Some(Round(2)));
         assert!(heard.proposals.is_empty());
@@ -287,7 +287,7 @@ mod tests {
         assert_eq!(who(&heard.in_round(Round(1)).proposals), [(2, 10)]);
         assert!(heard.any_of(OperatorId(2)), "it spoke in the first round alone");
         record.round = Some(Round(1));
-        times.write_into(&mut record);
+        times.write_to_record(&mut record);
         assert_eq!(
             (who(&record.heard.proposals), who(&record.heard.prepares)),
             (vec![(2, 10)], vec![(1, 11)])
@@ -298,12 +298,12 @@ mod tests {
     fn without_a_proposal_the_last_round_that_was_entered_is_told() {
         let mut times = MessageTimes::default();
         let span = RoundSpan::new;
-        times.enter_round(Round(1), span(1, 5));
-        times.enter_round(Round(2), span(5, 9));
-        times.enter_round(Round(2), span(6, 9));
+        times.record_round_start(Round(1), span(1, 5));
+        times.record_round_start(Round(2), span(5, 9));
+        times.record_round_start(Round(2), span(6, 9));
         times.record_message(&consensus(QbftMessageType::RoundChange, 3, &[1]), 8);
         let mut record = record(BeaconRole::Attester);
-        times.write_into(&mut record);
+        times.write_to_record(&mut record);
         assert_eq!(record.heard.round, Some(Round(2)));
         assert_eq!(record.rounds, [(Round(1), span(1, 5)), (Round(2), span(5, 9))].into());
     }
@@ -315,7 +315,7 @@ mod tests {
         assert!(times.record_message(&partial(PartialSignatureType::PostConsensus, 1), 6));
         assert!(!times.record_message(&partial(PartialSignatureType::Other(10), 2), 7));
         let mut record = record(BeaconRole::Proposer);
-        times.write_into(&mut record);
+        times.write_to_record(&mut record);
         assert_eq!(who(&record.heard.pre_signatures), [(1, 5)]);
         assert_eq!(who(&record.heard.post_signatures), [(1, 6)]);
     }

@@ -6,7 +6,7 @@ use types::{CommitteeId, RunnerRole, Slot, ValidatorIndex};
 /// The scope of a duty runner: the slot, committee, role and optional validator that select the duty records
 /// that it updates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Scope {
+pub(crate) struct DutyScope {
     pub slot: Slot,
     pub committee: CommitteeId,
     pub role: RunnerRole,
@@ -14,10 +14,10 @@ pub(crate) struct Scope {
     pub validator: Option<ValidatorIndex>,
 }
 
-impl Scope {
+impl DutyScope {
     /// Returns `true` if the duty record matches this scope's committee, role and validator. The slot is not
     /// compared.
-    pub(crate) fn covers(&self, record: &DutyRecord) -> bool {
+    pub(crate) fn matches_record(&self, record: &DutyRecord) -> bool {
         record.committee_id == self.committee
             && runner_roles(record.role).contains(&self.role)
             && self.validator.is_none_or(|validator| validator == record.validator_index)

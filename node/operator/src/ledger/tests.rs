@@ -26,7 +26,7 @@ fn attestation() -> MessageId {
 }
 
 fn sums(ledger: &Ledger) -> (u64, u64, u64, u64) {
-    let balance = ledger.balance();
+    let balance = ledger.duty_counts();
     assert_eq!(balance.scheduled, balance.submitted + balance.failed + balance.running);
     (balance.scheduled, balance.submitted, balance.failed, balance.running)
 }
@@ -37,15 +37,15 @@ fn every_duty_ends_once_and_the_books_balance() {
     let duties = [duty(9, 1, BeaconRole::Attester), duty(9, 1, BeaconRole::SyncCommittee)];
     ledger.schedule(Epoch(1), COMMITTEE, &duties);
     assert_eq!(sums(&ledger), (2, 0, 0, 2));
-    ledger.end(Slot(9), ValidatorIndex(1), BeaconRole::Attester, Ok(()));
+    ledger.end_duty(Slot(9), ValidatorIndex(1), BeaconRole::Attester, Ok(()));
     assert_eq!(sums(&ledger), (2, 1, 0, 1));
     let late = Err(FailureReason::NotDecided);
-    ledger.end(Slot(9), ValidatorIndex(1), BeaconRole::Attester, late);
-    ledger.end(Slot(8), ValidatorIndex(1), BeaconRole::Attester, late);
+    ledger.end_duty(Slot(9), ValidatorIndex(1), BeaconRole::Attester, late);
+    ledger.end_duty(Slot(8), ValidatorIndex(1), BeaconRole::Attester, late);
     assert_eq!(sums(&ledger), (2, 1, 0, 1));
-    ledger.end(Slot(9), ValidatorIndex(1), BeaconRole::SyncCommittee, late);
+    ledger.end_duty(Slot(9), ValidatorIndex(1), BeaconRole::SyncCommittee, late);
     assert_eq!(sums(&ledger), (2, 1, 1, 0));
-    let record = &ledger.of_slot(Slot(9)).unwrap()[1];
+    let record = &ledger.slot_records(Slot(9)).unwrap()[1];
     assert_eq!((record.reason.as_deref(), record.room.as_deref()), (Some("not_decided"), Some("consensus")));
 }
 
@@ -53,7 +53,7 @@ fn every_duty_ends_once_and_the_books_balance() {
 fn a_duty_is_scheduled_once() {
     let ledger = Ledger::default();
     ledger.schedule(Epoch(1), COMMITTEE, &[duty(9, 1, BeaconRole::Attester)]);
-    ledger.end(Slot(9), ValidatorIndex(1), BeaconRole::Attester, Ok(()));
+    ledger.end_duty(Slot(9), ValidatorIndex(1), BeaconRole::Attester, Ok(()));
     let twice = [duty(9, 1, BeaconRole::Attester), duty(9, 1, BeaconRole::Attester)];
     ledger.schedule(Epoch(1), COMMITTEE, &twice);
     assert_eq!(sums(&ledger), (1, 1, 0, 0));
@@ -69,9 +69,9 @@ fn a_note_reaches_the_committee_and_nobody_else() {
     );
     ledger.schedule(Epoch(1), CommitteeId([4; 32]), &[duty(9, 3, BeaconRole::Attester)]);
     let role = RunnerRole::Committee;
-    let scope = Scope { slot: Slot(9), committee: COMMITTEE, role, validator: None };
+    let scope = DutyScope { slot: Slot(9), committee: COMMITTEE, role, validator: None };
     ledger.update_records(scope, |record| record.micros.decided = Some(5));
-    let decided: Vec<_> = ledger.of_slot(Slot(9)).unwrap().iter().map(|r| r.micros.decided).collect();
+    let decided: Vec<_> = ledger.slot_records(Slot(9)).unwrap().iter().map(|r| r.micros.decided).collect();
     assert_eq!(decided, [Some(5), Some(5), None]);
 }
 
@@ -83,11 +83,11 @@ fn who_is_not_selected_had_nothing_to_do() {
         COMMITTEE,
         &[duty(9, 1, BeaconRole::Aggregator), duty(9, 2, BeaconRole::Aggregator)],
     );
-    ledger.end(Slot(9), ValidatorIndex(1), BeaconRole::Aggregator, End::NotSelected);
-    ledger.end(Slot(9), ValidatorIndex(2), BeaconRole::Aggregator, End::Submitted);
+    ledger.end_duty(Slot(9), ValidatorIndex(1), BeaconRole::Aggregator, DutyEnd::NotSelected);
+    ledger.end_duty(Slot(9), ValidatorIndex(2), BeaconRole::Aggregator, DutyEnd::Submitted);
     assert_eq!(sums(&ledger), (1, 1, 0, 0));
-    assert_eq!(ledger.balance().not_selected, 1);
-    assert_eq!(ledger.of_slot(Slot(9)).unwrap()[0].outcome, Outcome::NotSelected);
+    assert_eq!(ledger.duty_counts().not_selected, 1);
+    assert_eq!(ledger.slot_records(Slot(9)).unwrap()[0].outcome, Outcome::NotSelected);
     assert!(ledger.duty_metrics().intervals.is_empty());
 }
 
@@ -96,10 +96,10 @@ fn slots_with_running_duties_stay_longer() {
     let ledger = Ledger::default();
     ledger.schedule(Epoch(0), COMMITTEE, &[duty(1, 1, BeaconRole::Attester)]);
     ledger.schedule(Epoch(9), COMMITTEE, &[duty(2 + Ledger::SLOTS, 1, BeaconRole::Attester)]);
-    assert!(ledger.of_slot(Slot(1)).is_some(), "it is running");
-    ledger.end(Slot(1), ValidatorIndex(1), BeaconRole::Attester, End::Submitted);
+    assert!(ledger.slot_records(Slot(1)).is_some(), "it is running");
+    ledger.end_duty(Slot(1), ValidatorIndex(1), BeaconRole::Attester, DutyEnd::Submitted);
     ledger.schedule(Epoch(9), COMMITTEE, &[duty(3 + Ledger::SLOTS, 1, BeaconRole::Attester)]);
-    assert!(ledger.of_slot(Slot(1)).is_none());
+    assert!(ledger.slot_records(Slot(1)).is_none());
     assert_eq!(sums(&ledger), (3, 1, 0, 2));
 }
 
@@ -110,7 +110,7 @@ fn the_oldest_slots_leave_first() {
         let duties: Vec<_> = (0..20_000).map(|index| duty(slot, index, BeaconRole::Attester)).collect();
         ledger.schedule(Epoch(0), COMMITTEE, &duties);
     }
-    let kept: Vec<_> = (0..12).filter(|slot| ledger.of_slot(Slot(*slot)).is_some()).collect();
+    let kept: Vec<_> = (0..12).filter(|slot| ledger.slot_records(Slot(*slot)).is_some()).collect();
     assert_eq!(kept, (2..12).collect::<Vec<_>>());
     assert_eq!(sums(&ledger), (200_000, 0, 0, 200_000), "nobody could end what left");
 }
@@ -121,11 +121,11 @@ fn a_duty_without_an_end_keeps_no_other_slot() {
     let ledger = Ledger::default();
     ledger.schedule(Epoch(0), COMMITTEE, &[duty(1, 1, BeaconRole::VoluntaryExit)]);
     for slot in 2..=600 {
-        ledger.enter_round(Slot(slot), &attestation(), Round(1), RoundSpan::new(0, 1));
+        ledger.record_round_start(Slot(slot), &attestation(), Round(1), RoundSpan::new(0, 1));
         ledger.schedule(Epoch(0), COMMITTEE, &[duty(slot, 1, BeaconRole::Attester)]);
-        ledger.end(Slot(slot), ValidatorIndex(1), BeaconRole::Attester, End::Submitted);
+        ledger.end_duty(Slot(slot), ValidatorIndex(1), BeaconRole::Attester, DutyEnd::Submitted);
     }
-    let kept: Vec<_> = (0..=600).filter(|slot| ledger.of_slot(Slot(*slot)).is_some()).collect();
+    let kept: Vec<_> = (0..=600).filter(|slot| ledger.slot_records(Slot(*slot)).is_some()).collect();
     let recent = 600 - Ledger::SLOTS..=600;
     assert_eq!(kept, std::iter::once(1).chain(recent.clone()).collect::<Vec<_>>());
     let message_times: Vec<_> =
@@ -140,14 +140,14 @@ fn at_the_bound_what_runs_stays_longest() {
     for slot in 1..12 {
         let duties: Vec<_> = (0..20_000).map(|index| duty(slot, index, BeaconRole::Attester)).collect();
         ledger.schedule(Epoch(0), COMMITTEE, &duties);
-        ledger.update_slot(Slot(slot), |entry, _| {
+        ledger.update_slot_records(Slot(slot), |entry, _| {
             entry.record.outcome = Outcome::Submitted;
             false
         });
     }
-    let kept: Vec<_> = (0..12).filter(|slot| ledger.of_slot(Slot(*slot)).is_some()).collect();
+    let kept: Vec<_> = (0..12).filter(|slot| ledger.slot_records(Slot(*slot)).is_some()).collect();
     assert_eq!(kept, [0, 3, 4, 5, 6, 7, 8, 9, 10, 11]);
-    ledger.end(Slot(0), ValidatorIndex(1), BeaconRole::VoluntaryExit, End::Submitted);
+    ledger.end_duty(Slot(0), ValidatorIndex(1), BeaconRole::VoluntaryExit, DutyEnd::Submitted);
     assert_eq!(sums(&ledger), (220_001, 1, 0, 220_000));
 }
 
@@ -160,7 +160,7 @@ fn the_journal_tells_what_memory_does_not_have() {
     let exit = duty(9, 1, BeaconRole::VoluntaryExit);
     before.schedule(Epoch(1), COMMITTEE, &[duty(9, 1, BeaconRole::Attester), exit.clone()]);
     before.fail_duties(COMMITTEE, FailureReason::NodeStopped);
-    log.write(&before.of_slot(Slot(9)).unwrap()).unwrap();
+    log.write(&before.slot_records(Slot(9)).unwrap()).unwrap();
     let ledger = Ledger::default();
     let told = |ledger: &Ledger, slot| {
         let records = ledger.records_from_memory_or_journal(Slot(slot), &log).unwrap();

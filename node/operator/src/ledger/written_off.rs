@@ -49,7 +49,7 @@ impl Ledger {
 
 #[cfg(test)]
 mod tests {
-    use duty::{End, FailureReason};
+    use duty::{DutyEnd, FailureReason};
     use types::{BeaconRole, Epoch, OperatorId, PublicKeyBytes, ValidatorDuty, ValidatorIndex};
 
     use super::*;
@@ -65,12 +65,12 @@ mod tests {
             for slot in [19, 20].map(Slot) {
                 let duty = ValidatorDuty::without_committee(role, PublicKeyBytes([1; 48]), validator, slot);
                 ledger.schedule(Epoch(0), id, &[duty]);
-                ledger.end(slot, validator, role, End::Failed(FailureReason::NoProposal));
+                ledger.end_duty(slot, validator, role, DutyEnd::Failed(FailureReason::NoProposal));
             }
             let ended =
                 ledger.duty_metrics().ended.into_iter().map(|(end, count)| (end.in_dead_committee, count));
             assert_eq!(ended.collect::<Vec<_>>(), [(false, 1), (true, 1)]);
-            assert_eq!((ledger.failed_proposals(), ledger.balance().failed), (failed_proposals, 2));
+            assert_eq!((ledger.failed_proposals(), ledger.duty_counts().failed), (failed_proposals, 2));
             ledger.mute_alerts_for(std::iter::empty(), Slot(21 + Ledger::SLOTS));
             assert!(ledger.inner.lock().alert_exemptions.0.is_empty());
         }

@@ -6,15 +6,15 @@ use journal::{BlockFault, Flaw};
 use types::OperatorId;
 
 use crate::ledger::Ledger;
-use crate::ledger::scope::Scope;
+use crate::ledger::scope::DutyScope;
 
 impl Ledger {
     /// Records and logs a fault (wrong parent, wrong fee recipient or missed payment) in a block that a QBFT
     /// leader proposed. Each kind of fault counts once per leader and duty.
-    pub(crate) fn record_block_fault(&self, scope: Scope, fault: BlockFault) {
+    pub(crate) fn record_block_fault(&self, scope: DutyScope, fault: BlockFault) {
         let mut inner = self.inner.lock();
         let mut entries = inner.slots.get_mut(&scope.slot).into_iter().flatten();
-        let Some(entry) = entries.find(|entry| scope.covers(&entry.record)) else { return };
+        let Some(entry) = entries.find(|entry| scope.matches_record(&entry.record)) else { return };
         let (validator, faults) =
             (entry.record.validator_index, &mut entry.record.block.get_or_insert_default().faults);
         if faults.iter().any(|known| (known.leader, known.flaw) == (fault.leader, fault.flaw)) {

@@ -30,10 +30,10 @@ use self::requests::{AggregateRequest, OwnBeaconVote};
 pub use self::tally::{BeaconQuery, DryRunResults, FailureStats, Outcome, ResponseStats};
 use self::tally::{DutyResult, Failure};
 use crate::committee::attestations::data::AttestationDataCache;
-use crate::committee::blocks::settings::Proposals;
+use crate::committee::blocks::settings::ProposalConfig;
 use crate::overview::Overview;
 use crate::schedule::plan::{self, DutyPlan, PlanInputs};
-use crate::state::directory::Directory;
+use crate::state::directory::RegistrySnapshot;
 use crate::state::heads::SeenHead;
 
 /// Deprecated aliases of renamed types, kept for compatibility with earlier releases.
@@ -48,7 +48,7 @@ const MAX_CONCURRENT_CHECKS: usize = 256;
 /// The settings and results of simulating an operator's duties without signing.
 pub struct DryRun {
     operator: OperatorId,
-    proposals: Proposals,
+    proposals: ProposalConfig,
     asks_block: bool,
     slots: Mutex<Range<Slot>>,
     collector: Mutex<DecisionCollector>,
@@ -63,7 +63,7 @@ impl DryRun {
     /// Creates a dry run for `operator`. If `asks_block` is set, it also requests one block from the beacon
     /// nodes, in a slot in which no SSV validator proposes.
     #[must_use]
-    pub fn new(operator: OperatorId, proposals: Proposals, asks_block: bool) -> Self {
+    pub fn new(operator: OperatorId, proposals: ProposalConfig, asks_block: bool) -> Self {
         Self {
             operator,
             proposals,
@@ -76,20 +76,20 @@ impl DryRun {
 
     /// Sets the slots that the dry run judges, meaning that it simulates their duties and records the
     /// outcomes. The range must start at least two slots in the future.
-    pub fn judge(&self, slots: Range<Slot>) {
+    pub fn set_slot_range(&self, slots: Range<Slot>) {
         *self.slots.lock() = slots;
     }
 
     /// Returns the dry run's tally (results so far): counts of duty outcomes, causes of failure and beacon
     /// node response times.
     #[must_use]
-    pub fn tally(&self) -> DryRunResults {
+    pub fn results(&self) -> DryRunResults {
         DryRunResults { dropped: self.collector.lock().dropped_count(), ..self.tally.lock().clone() }
     }
 
     /// Passes an accepted gossip message to the dry run, which collects decided values from it. The message
     /// arrived `micros` after the start of its slot.
-    pub(super) fn on_message(&self, candidate: &Candidate, directory: &Directory, micros: u64) {
+    pub(super) fn on_message(&self, candidate: &Candidate, directory: &RegistrySnapshot, micros: u64) {
         if let Some(committee) = directory.committee(candidate.committee) {
             let quorum = Thresholds::of_size(committee.members.len()).quorum_len();
             let Candidate { message, content, committee, .. } = candidate;
@@ -113,7 +113,7 @@ pub(super) struct DryRunTask {
 /// The planned duties and fetched data of one slot of a dry run.
 struct SlotState {
     slot: Slot,
-    directory: Arc<Directory>,
+    directory: Arc<RegistrySnapshot>,
     plans: BTreeMap<CommitteeId, DutyPlan>,
     own_beacon_vote: OnceCell<OwnBeaconVote>,
     /// The aggregates and sync contributions that the dry run has already requested from the beacon nodes.
@@ -141,7 +141,7 @@ impl DryRunTask {
             // Start collecting the next slot's messages before it begins, because the other operators' clocks
             // may be ahead of ours.
             let decisions = is_wanted.then(|| self.run.collector.lock().start_slot(next));
-            let mut begins = std::pin::pin!(clock.try_sleep_until(clock.start_of(next)));
+            let mut begins = std::pin::pin!(clock.try_sleep_until(clock.slot_start_ms(next)));
             loop {
                 tokio::select! {
                     _ = &mut begins => break,
@@ -183,11 +183,11 @@ impl DryRunTask {
     /// Determines the duties that each of the operator's committees has in `slot`.
     fn plan_slot(&self, slot: Slot) -> SlotState {
         let (node, directory) = (&self.node, self.node.directory.load_full());
-        self.watermarks.lock().retain(|key, _| directory.own(key).is_some());
+        self.watermarks.lock().retain(|key, _| directory.own_validator(key).is_some());
         let known = PlanInputs {
             rules: node.clock.rules(),
             directory: &directory,
-            statuses: &node.statuses.all(),
+            statuses: &node.statuses.snapshot(),
             duty_cache: &node.duty_cache,
             proposals: &self.run.proposals,
             // Plan attestations even for newly registered validators, for which a real node would still wait
@@ -195,11 +195,11 @@ impl DryRunTask {
             may_attest: &|_, epoch| epoch > Epoch(0),
             may_propose: &|_, _| true,
         };
-        let mut plans = plan::plan(&known, slot);
+        let mut plans = plan::plan_slot(&known, slot);
         let mut proposals = node.duty_cache.proposals_after(slot.saturating_sub(1));
         proposals.retain(|(_, duty)| duty.slot == slot);
         for (committee, plan) in plan::plan_preferences(&known, &proposals) {
-            plans.entry(committee).or_default().add(plan);
+            plans.entry(committee).or_default().merge(plan);
         }
         SlotState { slot, directory, plans, own_beacon_vote: OnceCell::new(), asked: Mutex::default() }
     }
@@ -213,7 +213,7 @@ impl DryRunTask {
         mut decisions: mpsc::Receiver<Decision>,
     ) -> HashSet<(CommitteeId, RunnerRole)> {
         let clock = &self.node.clock;
-        let end = clock.start_of(state.slot.saturating_add(DryRun::DECISION_TIMEOUT_SLOTS));
+        let end = clock.slot_start_ms(state.slot.saturating_add(DryRun::DECISION_TIMEOUT_SLOTS));
         let mut is_over = std::pin::pin!(clock.sleep_until(end));
         let (mut decided, mut checks) = (HashSet::new(), FuturesUnordered::new());
         loop {
@@ -233,7 +233,7 @@ impl DryRunTask {
     /// includes the duty, the committee must have decided without this node receiving it, so the duty counts
     /// as missed. Otherwise it is excused.
     fn record_undecided_duties(&self, state: &SlotState, decided: &HashSet<(CommitteeId, RunnerRole)>) {
-        let records = self.node.ledger.of_slot(state.slot).unwrap_or_default();
+        let records = self.node.ledger.slot_records(state.slot).unwrap_or_default();
         let done = records.iter().filter(|record| record.included.is_some());
         let done: HashSet<_> = done.map(|record| (record.validator_index, record.role)).collect();
         for (committee, plan) in &state.plans {
@@ -250,7 +250,7 @@ impl DryRunTask {
                         "no decision was received, and the duty is not in the blocks of the next two slots";
                     Failure::new(Outcome::Excused, FailureReason::NotDecided.name(), detail)
                 };
-                self.end_duty(state.slot, Some(duty.validator_index), role, Err(why));
+                self.record_outcome(state.slot, Some(duty.validator_index), role, Err(why));
             }
         }
     }
@@ -262,7 +262,12 @@ impl DryRunTask {
         let planned = state.plans.values().flat_map(|plan| &plan.committee_duties);
         let planned: BTreeSet<_> = planned.map(|duty| duty.validator_index).collect();
         for validator in attesters.difference(&planned) {
-            self.end_duty(state.slot, Some(*validator), DutyRole::Attester, Err(Failure::not_scheduled()));
+            self.record_outcome(
+                state.slot,
+                Some(*validator),
+                DutyRole::Attester,
+                Err(Failure::not_scheduled()),
+            );
         }
         let mut tally = self.run.tally.lock();
         tally.voters = tally.voters.saturating_add(planned.len());
@@ -270,8 +275,14 @@ impl DryRunTask {
     }
 
     /// Records the simulated outcome of one duty.
-    fn end_duty(&self, slot: Slot, validator: Option<ValidatorIndex>, role: DutyRole, result: DutyResult) {
-        self.run.tally.lock().end_duty(slot, validator, role, result);
+    fn record_outcome(
+        &self,
+        slot: Slot,
+        validator: Option<ValidatorIndex>,
+        role: DutyRole,
+        result: DutyResult,
+    ) {
+        self.run.tally.lock().record_outcome(slot, validator, role, result);
     }
 }
 

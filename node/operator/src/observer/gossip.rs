@@ -11,17 +11,17 @@ use validation::SeenState;
 use super::dry_run::DryRun;
 use super::pending::PendingDuties;
 use crate::clock::unix_micros;
-use crate::intake::probe::Probe;
-use crate::intake::{MessageHandler, ReachedBound, validate};
+use crate::intake::probe::DuplicateProbe;
+use crate::intake::{ExceededLimit, MessageHandler, validate};
 use crate::overview::Overview;
 use crate::state::duty_view::DutyCacheView;
-use crate::state::registry_view::DirectoryView;
+use crate::state::registry_view::GossipRegistryView;
 
 /// An observer's handler of gossip messages: it validates them, and records their signers and arrival times.
 pub(super) struct GossipHandler {
     pub node: Arc<Overview>,
     pub network: NetworkHandle,
-    pub registry_view: Arc<ArcSwap<DirectoryView>>,
+    pub registry_view: Arc<ArcSwap<GossipRegistryView>>,
     pub seen: Mutex<SeenState>,
     pub pending: Arc<PendingDuties>,
     pub dry_run: Option<Arc<DryRun>>,
@@ -51,14 +51,14 @@ impl MessageHandler for GossipHandler {
         let Some((candidate, _)) = accepted else { return };
         let (slot, message) = (candidate.slot(), &candidate.message);
         let id = &message.ssv_message.msg_id;
-        if !self.is_own(id) || Probe::parse(&message.ssv_message).is_some() {
+        if !self.is_own(id) || DuplicateProbe::parse(&message.ssv_message).is_some() {
             return;
         }
         // Record the signer as online in the message's slot, but cap that at the next slot. Proposer
         // preferences are for a slot far in the future, and do not show that their signer will be online
         // then.
         guards.quorums.record_message(&candidate, slot.min(clock.slot().next()));
-        let micros = clock.micros_into(slot, unix_micros());
+        let micros = clock.micros_into_slot(slot, unix_micros());
         if let Some(dry_run) = &self.dry_run {
             dry_run.on_message(&candidate, &directory.load(), micros);
         }
@@ -70,7 +70,7 @@ impl MessageHandler for GossipHandler {
 
     /// Called when a full validation queue has dropped `message`. Counts the drop, and reports the message to
     /// the network layer as ignored.
-    fn dropped(&self, message: InboundMessage, bound: ReachedBound) {
+    fn dropped(&self, message: InboundMessage, bound: ExceededLimit) {
         self.node.drops.add(bound.into(), 1);
         self.network.verdict(message.receipt, Verdict::Ignore);
     }

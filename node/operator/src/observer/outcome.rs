@@ -1,7 +1,7 @@
 //! Infers the outcome of an observed duty: from the chain if it is included, otherwise from the operators'
 //! gossip messages.
 
-use duty::{End, FailureReason};
+use duty::{DutyEnd, FailureReason};
 use journal::{DutyRecord, DutyRole, quorum_time};
 use types::Slot;
 
@@ -26,10 +26,10 @@ pub(super) fn fill_step_times(record: &mut DutyRecord, signers: usize) {
 /// Infers an observed duty's outcome, or returns `None` while a block may still include it. A duty that a
 /// quorum signed counts as submitted even if no block includes it. It then gets a warning that it was not
 /// included, as on an operator's node.
-pub(super) fn infer_outcome(record: &DutyRecord, now: Slot, slots_per_epoch: u64) -> Option<End> {
+pub(super) fn infer_outcome(record: &DutyRecord, now: Slot, slots_per_epoch: u64) -> Option<DutyEnd> {
     let micros = &record.micros;
     if record.included.is_some() || micros.post_quorum.is_some() {
-        return Some(End::Submitted);
+        return Some(DutyEnd::Submitted);
     }
     let timeout_slots = if record.role == DutyRole::Attester {
         slots_per_epoch.saturating_add(1)
@@ -45,7 +45,7 @@ pub(super) fn infer_outcome(record: &DutyRecord, now: Slot, slots_per_epoch: u64
     } else {
         FailureReason::NoProposal
     };
-    (now >= record.slot.saturating_add(timeout_slots)).then_some(End::Failed(reason))
+    (now >= record.slot.saturating_add(timeout_slots)).then_some(DutyEnd::Failed(reason))
 }
 
 #[cfg(test)]
@@ -85,7 +85,7 @@ mod tests {
             record.heard.post_signatures = heard(commits);
             fill_step_times(&mut record, signers);
             assert_eq!(infer_outcome(&record, Slot(16), 8), None);
-            assert_eq!(infer_outcome(&record, Slot(17), 8), Some(End::Failed(reason)));
+            assert_eq!(infer_outcome(&record, Slot(17), 8), Some(DutyEnd::Failed(reason)));
         }
     }
 
@@ -93,10 +93,10 @@ mod tests {
     fn a_block_or_a_quorum_of_signatures_shows_that_it_was_done() {
         let included =
             Some(Inclusion { slot: Slot(9), block_root: Root::ZERO, head: None, target: None, source: None });
-        assert_eq!(infer_outcome(&DutyRecord { included, ..vote() }, Slot(10), 8), Some(End::Submitted));
+        assert_eq!(infer_outcome(&DutyRecord { included, ..vote() }, Slot(10), 8), Some(DutyEnd::Submitted));
         let mut record = vote();
         record.heard.post_signatures = heard(3);
         fill_step_times(&mut record, 3);
-        assert_eq!(infer_outcome(&record, Slot(9), 8), Some(End::Submitted));
+        assert_eq!(infer_outcome(&record, Slot(9), 8), Some(DutyEnd::Submitted));
     }
 }

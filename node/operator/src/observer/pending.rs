@@ -16,10 +16,10 @@ use types::{
 use validation::{Candidate, Content};
 
 use super::outcome;
-use crate::committee::blocks::settings::Proposals;
+use crate::committee::blocks::settings::ProposalConfig;
 use crate::overview::Overview;
 use crate::schedule::plan::{self, PlanInputs};
-use crate::state::directory::Directory;
+use crate::state::directory::RegistrySnapshot;
 
 /// A validator that was registered or reactivated in epoch N attests and proposes from epoch N + 2 on.
 const WAITING_EPOCHS: u64 = 2;
@@ -35,12 +35,12 @@ const CATCH_UP_SLOTS: u64 = 2;
 /// Returns `true` if, in `epoch`, the validator was registered long enough ago ([`WAITING_EPOCHS`]) to attest
 /// and propose.
 pub(super) fn is_past_waiting_period(
-    directory: &Directory,
+    directory: &RegistrySnapshot,
     rules: &ChainRules,
     key: &PublicKeyBytes,
     epoch: Epoch,
 ) -> bool {
-    let joined = directory.own(key).and_then(|own| rules.epoch_at(own.joined?));
+    let joined = directory.own_validator(key).and_then(|own| rules.epoch_at(own.joined?));
     joined.is_none_or(|joined| joined.saturating_add(WAITING_EPOCHS) <= epoch)
 }
 
@@ -71,7 +71,7 @@ impl PendingDuties {
         let (clock, mut ready_slots) = (&self.node.clock, CATCH_UP_SLOTS);
         loop {
             let next = clock.next_slot();
-            clock.try_sleep_until(clock.start_of(next)).await;
+            clock.try_sleep_until(clock.slot_start_ms(next)).await;
             // Pause the tracking of duties while no beacon node is ready. Without seeing the blocks, an
             // observer cannot tell whether a duty was missed or whether only its gossip messages failed to
             // arrive.
@@ -114,14 +114,14 @@ impl PendingDuties {
         let known = PlanInputs {
             rules,
             directory: &directory,
-            statuses: &node.statuses.all(),
+            statuses: &node.statuses.snapshot(),
             duty_cache: &node.duty_cache,
-            proposals: &Proposals { builder: false, ..Proposals::default() },
+            proposals: &ProposalConfig { builder: false, ..ProposalConfig::default() },
             // In epoch 0 an attestation's source equals its target, which no operator signs.
             may_attest: &|key, epoch| epoch > Epoch(0) && is_past_waiting_period(key, epoch),
             may_propose: &|key, _| is_past_waiting_period(key, epoch),
         };
-        for (committee, plan) in plan::plan(&known, slot) {
+        for (committee, plan) in plan::plan_slot(&known, slot) {
             if !plan.committee_duties.is_empty() {
                 node.guards.quorums.record_duty(committee, slot);
             }
@@ -143,7 +143,7 @@ impl PendingDuties {
         let slots_per_epoch = clock.slots_per_epoch();
         let slots: BTreeSet<_> =
             self.duties.lock().keys().map(|(slot, ..)| *slot).filter(|slot| *slot < now).collect();
-        for mut record in slots.into_iter().flat_map(|slot| ledger.of_slot(slot).unwrap_or_default()) {
+        for mut record in slots.into_iter().flat_map(|slot| ledger.slot_records(slot).unwrap_or_default()) {
             let key @ (slot, validator, _) = (record.slot, record.validator_index, record.role);
             let Some((role, signers)) =
                 self.duties.lock().get(&key).map(|duty| (duty.role, duty.signers.len()))
@@ -164,8 +164,8 @@ impl PendingDuties {
                 (kept.round, kept.leader, kept.start_cause) =
                     (record.round, record.leader, Some(StartCause::Clock));
             });
-            ledger.end(slot, validator, role, end);
-            journal.write(slot, record.committee_id);
+            ledger.end_duty(slot, validator, role, end);
+            journal.queue_write(slot, record.committee_id);
             self.duties.lock().remove(&key);
         }
         // Forget duties older than an epoch that are still pending, which happens if their records were

@@ -13,22 +13,22 @@ impl Status {
     /// Returns every problem that the readiness check reports, whether or not it makes the node unready.
     /// `peers` is the number of connected peers.
     #[must_use]
-    pub fn reasons(&self, peers: usize) -> Vec<Reason> {
-        let mut reasons = self.key_share_reasons();
-        reasons.extend(self.missing_beacon_data_reasons());
-        reasons.extend(self.clock_reasons());
+    pub fn readiness_problems(&self, peers: usize) -> Vec<Reason> {
+        let mut reasons = self.key_share_problems();
+        reasons.extend(self.beacon_data_problems());
+        reasons.extend(self.clock_problems());
         reasons.extend(self.registry_age.reason());
-        reasons.extend(self.lag.reason().or_else(|| self.overload_reason()));
-        reasons.extend(self.network_reasons(peers));
-        reasons.extend(self.slow_service_reason());
-        reasons.extend(self.failing_duties_reason());
-        reasons.extend(self.failures_by_others_reason());
-        reasons.extend(self.committee_reasons());
+        reasons.extend(self.lag.readiness_problem().or_else(|| self.overload_problem()));
+        reasons.extend(self.network_problems(peers));
+        reasons.extend(self.slow_service_problem());
+        reasons.extend(self.own_failures_problem());
+        reasons.extend(self.peer_failures_problem());
+        reasons.extend(self.committee_problems());
         reasons
     }
 
     /// Returns the readiness problems (reasons) that keep key shares from signing.
-    fn key_share_reasons(&self) -> Vec<Reason> {
+    fn key_share_problems(&self) -> Vec<Reason> {
         let DoppelgangerStatus { watched, alive, is_unanswered } = self.observation.unwrap_or_default();
         let is_checking = watched > self.watched_newcomers;
         let (waiting, blocked) = (self.waiting_shares, self.blocked_shares);
@@ -64,7 +64,7 @@ impl Status {
     }
 
     /// Returns the problems to report if the beacon nodes fail to provide our validators' statuses or duties.
-    fn missing_beacon_data_reasons(&self) -> Vec<Reason> {
+    fn beacon_data_problems(&self) -> Vec<Reason> {
         let mut reasons = Vec::new();
         match (self.unknown_validators, self.validators_failure.clone()) {
             (count @ 1.., Some(why)) => return vec![Reason::ValidatorsUnknown { count, why }],
@@ -77,17 +77,17 @@ impl Status {
 
     /// Returns the problems with our clock. Three sources can show that it is wrong: the beacon nodes'
     /// clocks, the chain head and our committees' messages. Only the strongest evidence is reported.
-    fn clock_reasons(&self) -> impl Iterator<Item = Reason> {
+    fn clock_problems(&self) -> impl Iterator<Item = Reason> {
         let behind = (self.chain_ahead.map(|slot| Reason::ClockBehindChain { slot }))
             .or_else(|| self.committee_ahead.map(|slot| Reason::ClockBehindCommittee { slot }))
             .filter(|_| !self.clock.exceeds_gossip_disparity());
         let silent = self.silent_until.map(|slot| Reason::SilentUntil { slot });
-        [self.clock.reason(self.slot_millis), behind, silent].into_iter().flatten()
+        [self.clock.readiness_problem(self.slot_millis), behind, silent].into_iter().flatten()
     }
 
     /// Returns the problems to report if the node has no peers, or is still searching for a duplicate
     /// instance.
-    fn network_reasons(&self, peers: usize) -> impl Iterator<Item = Reason> {
+    fn network_problems(&self, peers: usize) -> impl Iterator<Item = Reason> {
         // While the node searches for a duplicate instance of its operator, it connects under a temporary
         // peer id. Take the peers of those connections into account.
         let peers = self.searching.map_or(peers, |heard| peers.max(heard));
@@ -106,13 +106,13 @@ impl Status {
 
     /// Returns `Reason::Overloaded` if recent duty failures were attributed to tasks waiting for the CPU.
     /// This applies even if the average wait is too short to count as overload on its own.
-    fn overload_reason(&self) -> Option<Reason> {
+    fn overload_problem(&self) -> Option<Reason> {
         let slow = self.results.slow.filter(|slow| slow.party == Party::Cpu)?;
         Some(Reason::Overloaded { millis: slow.millis })
     }
 
     /// Returns the problem to report if a slow beacon node, remote signer, disk or etcd makes duties fail.
-    fn slow_service_reason(&self) -> Option<Reason> {
+    fn slow_service_problem(&self) -> Option<Reason> {
         let SlowDependency { party, millis } = self.results.slow?;
         match party {
             Party::BeaconNode => Some(Reason::BeaconNodeSlow { millis }),
@@ -130,11 +130,11 @@ impl Status {
     }
 
     /// Returns the problem to report if recent committee duties failed because of this node.
-    fn failing_duties_reason(&self) -> Option<Reason> {
+    fn own_failures_problem(&self) -> Option<Reason> {
         let reason = self.results.reason?;
         let failures = self.failure_summary(self.results.failed_here, reason);
-        let advice = match (reason.is_own(), self.results.slow) {
-            (true, _) => format!("{} {}", reason.meaning(), reason.advice()),
+        let advice = match (reason.is_own_fault(), self.results.slow) {
+            (true, _) => format!("{} {}", reason.description(), reason.advice()),
             (false, Some(_)) => "This node was slow: `capstan duty` shows the measured times.".to_owned(),
             (false, None) => {
                 "What delayed them is not known: `capstan duty` shows the measured times.".to_owned()
@@ -150,7 +150,7 @@ impl Status {
     }
 
     /// Returns the problem to report if recent committee duties failed because of other operators.
-    fn failures_by_others_reason(&self) -> Option<Reason> {
+    fn peer_failures_problem(&self) -> Option<Reason> {
         let failures = self.failure_summary(self.results.failed_elsewhere, self.results.reason_elsewhere?);
         Some(if self.results.missing.is_empty() {
             Reason::DutiesHeldUp { failures }
@@ -184,7 +184,7 @@ mod tests {
     }
 
     fn report(status: &Status, peers: usize) -> Report {
-        judge(status.reasons(peers), Role::Operator)
+        judge(status.readiness_problems(peers), Role::Operator)
     }
 
     fn failing(reason: FailureReason, slow: Option<Party>) -> Status {

@@ -8,7 +8,7 @@ use types::{CommitteeIndex, Epoch, Slot};
 
 use super::Overview;
 use crate::committee::context::Context;
-use crate::safety::used_slots::UsedSlots;
+use crate::safety::used_slots::SentSlots;
 
 /// The results of the latest per-slot status checks.
 #[derive(Debug, Clone, Copy, Default)]
@@ -30,11 +30,11 @@ pub(crate) struct SlotCheckResults {
 
 impl Overview {
     /// Runs the status checks once per slot and stores their results, in an endless loop.
-    pub(crate) async fn run_slot_checks(self: Arc<Self>, context: Arc<Context>, used: UsedSlots) {
+    pub(crate) async fn run_slot_checks(self: Arc<Self>, context: Arc<Context>, used: SentSlots) {
         let (mut was_unknown, mut was_hanging) = (false, false);
         for checks_run in 1_u64.. {
             // By mid-slot the attestations are normally done, and a new epoch's duties have been fetched.
-            self.clock.sleep_into_next_slot().await;
+            self.clock.sleep_to_mid_next_slot().await;
             let hang = context.signer.stalled_write_error();
             if let Some(hang) = hang.as_ref().filter(|_| !was_hanging) {
                 tracing::error!("{hang}: check the disk");
@@ -46,8 +46,8 @@ impl Overview {
             let reached = lowest_synced_head(heads);
             let findings = SlotCheckResults {
                 blocked_shares: self.count_blocked_shares(&context, checks_run).await,
-                sits_out: self.unattestable_epoch(&context).await.or(self.findings.load().sits_out),
-                silent_until: self.last_future_slot(&context, &used).await,
+                sits_out: self.epoch_blocked_by_watermarks(&context).await.or(self.findings.load().sits_out),
+                silent_until: self.sent_slot_ahead_of_clock(&context, &used).await,
                 reached,
                 unknown_duties: unknown.filter(|_| was_unknown),
             };
@@ -60,7 +60,7 @@ impl Overview {
     /// epoch.
     fn missing_duty_kind(&self) -> Option<&'static str> {
         let epoch = self.clock.epoch();
-        let active = self.statuses.attesters(&self.directory.load(), epoch);
+        let active = self.statuses.attester_indices(&self.directory.load(), epoch);
         if active.is_empty() {
             None
         } else if !self.duty_cache.has_attester_duty_for_each(epoch, &active) {
@@ -83,9 +83,11 @@ impl Overview {
         // Include validators whose beacon chain status has not been fetched yet. Otherwise the node could
         // report itself ready after their status arrives, before their key shares have been checked.
         let attests = |key| {
-            self.statuses.get(key).map_or_else(|| !self.statuses.is_absent(key), |one| one.attests_in(epoch))
+            self.statuses
+                .get(key)
+                .map_or_else(|| !self.statuses.is_not_on_chain(key), |one| one.attests_in(epoch))
         };
-        let attesting = directory.running_validators().filter(|own| attests(&own.public_key));
+        let attesting = directory.operated_validators().filter(|own| attests(&own.public_key));
         let shares: Vec<_> = attesting.map(|own| own.share).collect();
         let (mut source, count) = (context.attestation_data.source_epoch_in(epoch), shares.len());
         let mut holds =
@@ -114,7 +116,7 @@ impl Overview {
     /// Returns `None` if all these validators are newly registered and still in their initial waiting period.
     /// That is not a problem of this node, since the other operators wait too. We recognise such validators
     /// by their block watermark, which also forbids blocks for the rest of the epoch.
-    async fn unattestable_epoch(&self, context: &Context) -> Option<Epoch> {
+    async fn epoch_blocked_by_watermarks(&self, context: &Context) -> Option<Epoch> {
         let (now, directory) = (self.clock.slot(), self.directory.load_full());
         let network = &self.clock.rules().network;
         let epoch = network.epoch_of(now);
@@ -123,7 +125,8 @@ impl Overview {
             .epoch_attesters(epoch)
             .into_iter()
             .filter(|duty| duty.slot > now && epoch > Epoch(0));
-        let shares: Vec<_> = coming.filter_map(|duty| Some(directory.own(&duty.public_key)?.share)).collect();
+        let shares: Vec<_> =
+            coming.filter_map(|duty| Some(directory.own_validator(&duty.public_key)?.share)).collect();
         let watermarks = context.signer.share_watermarks(shares.clone()).await;
         let is_not_new = |share: &_| watermarks.block_watermark(*share) < network.last_slot(epoch);
         // Discard the result if a new slot began while we read the watermarks. An attestation signed in that
@@ -136,11 +139,11 @@ impl Overview {
     }
 
     /// Returns the latest future slot for which this operator has already sent messages.
-    async fn last_future_slot(&self, context: &Context, used: &UsedSlots) -> Option<Slot> {
+    async fn sent_slot_ahead_of_clock(&self, context: &Context, used: &SentSlots) -> Option<Slot> {
         let committees = self.directory.load().own_committees().map(|own| own.id).collect();
         let latest = context.signer.last_committee_duty_slots(committees).await.into_iter().flatten().max();
         let now = self.clock.slot();
-        latest.max(used.last(now)).filter(|slot| *slot > now)
+        latest.max(used.last_sent_slot(now)).filter(|slot| *slot > now)
     }
 }
 

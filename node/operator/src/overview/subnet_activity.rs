@@ -7,8 +7,8 @@ use types::{CommitteeId, OperatorId, Slot, SsvFork, SubnetId};
 
 use super::Overview;
 use crate::intake::last_seen::LastSeenSlots;
-use crate::state::directory::{Committee, Directory};
-use crate::state::ranks::Rank;
+use crate::state::directory::{Committee, RegistrySnapshot};
+use crate::state::ranks::PriorityTier;
 
 /// If our committees on a subnet go silent, we check whether other committees on it are silent too, which
 /// would mean that we are cut off. A committee counts for this only if at least this many of its operators
@@ -61,7 +61,7 @@ impl Overview {
             return BTreeMap::new();
         }
         let active_among = |mut open: HashSet<CommitteeId>| {
-            let (statuses, mut active) = (self.statuses.all(), HashSet::new());
+            let (statuses, mut active) = (self.statuses.snapshot(), HashSet::new());
             for (key, one) in directory.validators.after(None) {
                 if open.is_empty() {
                     break;
@@ -73,40 +73,42 @@ impl Overview {
             }
             active
         };
-        let ranks = self.rank_table();
-        let mut due =
-            drop_deprioritised(self.guards.quorums.expected_message_slots(now), |c| ranks.committee_rank(c));
+        let ranks = self.priority_table();
+        let mut due = drop_low_priority_committees(self.guards.quorums.expected_message_slots(now), |c| {
+            ranks.committee_priority(c)
+        });
         // No messages are expected from a committee that the node's administrator has acknowledged as not
         // working.
-        let (_, committees) = self.committees();
+        let (_, committees) = self.committee_health();
         due.retain(|id, _| committees.get(*id).is_none_or(|one| !one.is_excused()));
         subnet_activity(&directory, fork, &due, &latest, active_among)
     }
 
     /// Returns `true` if our clock is so wrong that timely messages fail validation.
-    pub(super) fn is_clock_out_of_sync(&self, directory: &Directory, now: Slot) -> bool {
-        let offset = self.guards.clock().ahead_millis.unwrap_or(0).unsigned_abs();
+    pub(super) fn is_clock_out_of_sync(&self, directory: &RegistrySnapshot, now: Slot) -> bool {
+        let offset = self.guards.clock_state().ahead_millis.unwrap_or(0).unsigned_abs();
         offset > self.clock.slot_millis() / 3 || self.peer_slot_if_ahead(directory, now).is_some()
     }
 }
 
-/// Drops the committees whose owner the administrator has deprioritised ([`Rank::Last`]) from the check for
-/// silent subnets. Otherwise such an owner could trigger our alert at will, by stopping its operators.
+/// Drops the committees whose owner the administrator has deprioritised ([`PriorityTier::Last`]) from the
+/// check for silent subnets. Otherwise such an owner could trigger our alert at will, by stopping its
+/// operators.
 ///
-/// Committees whose duties are merely failing ([`Rank::Unproven`]) are kept. Being cut off from a subnet
-/// makes its committees' duties fail, so dropping them would hide the very problem that we look for.
-fn drop_deprioritised(
+/// Committees whose duties are merely failing ([`PriorityTier::Unproven`]) are kept. Being cut off from a
+/// subnet makes its committees' duties fail, so dropping them would hide the very problem that we look for.
+fn drop_low_priority_committees(
     mut due: HashMap<CommitteeId, Option<Slot>>,
-    rank: impl Fn(CommitteeId) -> Rank,
+    rank: impl Fn(CommitteeId) -> PriorityTier,
 ) -> HashMap<CommitteeId, Option<Slot>> {
-    due.retain(|id, _| rank(*id) != Rank::Last);
+    due.retain(|id, _| rank(*id) != PriorityTier::Last);
     due
 }
 
 /// Compares, for each subnet of our committees, the slots for which messages are expected (`due`) with those
 /// received (`latest`). `active_among` selects the committees that have an active validator.
 fn subnet_activity(
-    directory: &Directory,
+    directory: &RegistrySnapshot,
     fork: SsvFork,
     due: &HashMap<CommitteeId, Option<Slot>>,
     latest: &LastSeenSlots,
@@ -173,7 +175,7 @@ mod tests {
 
     /// Operator 1, whose committee has had committee duties from slot 50 on.
     struct World {
-        directory: Directory,
+        directory: RegistrySnapshot,
         latest: LastSeenSlots,
         active: HashSet<CommitteeId>,
         due: HashMap<CommitteeId, Option<Slot>>,
@@ -186,7 +188,7 @@ mod tests {
 
     impl World {
         fn new() -> Self {
-            let directory = Directory { operator: Some(OperatorId(1)), ..Directory::default() };
+            let directory = RegistrySnapshot { operator: Some(OperatorId(1)), ..RegistrySnapshot::default() };
             let ours = CommitteeId::of(&OURS.map(OperatorId));
             let due = HashMap::from([(ours, Some(Slot(50)))]);
             let mut world =
@@ -258,9 +260,9 @@ mod tests {
     #[test]
     fn nothing_is_due_of_a_committee_that_is_served_last() {
         let mut world = World::new();
-        world.due = drop_deprioritised(world.due, |_| Rank::Unproven);
+        world.due = drop_low_priority_committees(world.due, |_| PriorityTier::Unproven);
         assert!(world.unheard().is_some());
-        world.due = drop_deprioritised(world.due, |_| Rank::Last);
+        world.due = drop_low_priority_committees(world.due, |_| PriorityTier::Last);
         assert_eq!(world.unheard(), None);
     }
 

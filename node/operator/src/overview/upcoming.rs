@@ -22,15 +22,20 @@ pub struct UpcomingDuties {
 impl Overview {
     /// Returns the upcoming proposal and sync committee duties of our validators.
     #[must_use]
-    pub fn upcoming(&self) -> UpcomingDuties {
+    pub fn upcoming_duties(&self) -> UpcomingDuties {
         let directory = self.directory.load();
-        let committee_of = |key: &PublicKeyBytes| directory.running(key).map(|own| own.committee);
-        collect_upcoming(&self.duty_cache, &self.clock.rules().network, self.clock.slot(), committee_of)
+        let committee_of = |key: &PublicKeyBytes| directory.operated_validator(key).map(|own| own.committee);
+        collect_upcoming_duties(
+            &self.duty_cache,
+            &self.clock.rules().network,
+            self.clock.slot(),
+            committee_of,
+        )
     }
 }
 
 /// Collects upcoming duties. `committee_of` returns `None` for validators that this node does not serve.
-fn collect_upcoming(
+fn collect_upcoming_duties(
     duties: &DutyCache,
     network: &NetworkRules,
     now: Slot,
@@ -41,7 +46,7 @@ fn collect_upcoming(
     for epoch in epochs.into_iter().take_while(|epoch| duties.has_proposers(*epoch)) {
         let last = network.last_slot(epoch);
         let slots = (network.first_slot(epoch).max(now).get()..=last.get()).map(Slot);
-        for duty in slots.flat_map(|slot| duties.proposers(epoch, slot)) {
+        for duty in slots.flat_map(|slot| duties.proposer_duties(epoch, slot)) {
             let committee = committee_of(&duty.public_key);
             all.proposals.extend(committee.map(|committee| (duty.slot, duty.validator_index, committee)));
         }
@@ -53,8 +58,10 @@ fn collect_upcoming(
     for period in
         [period, period.saturating_add(1)].into_iter().filter(|period| duties.has_sync_period(*period))
     {
-        let own =
-            duties.sync_members(period).into_iter().filter(|duty| committee_of(&duty.public_key).is_some());
+        let own = duties
+            .own_sync_duties(period)
+            .into_iter()
+            .filter(|duty| committee_of(&duty.public_key).is_some());
         let mut members: Vec<_> = own.map(|duty| duty.validator_index).collect();
         members.sort_unstable();
         all.sync_committees
@@ -77,7 +84,7 @@ mod tests {
     /// In slot 40 of mainnet. Validators below 10 are ours.
     fn ahead(duties: &DutyCache) -> UpcomingDuties {
         let network = NetworkRules::builtin("mainnet").unwrap();
-        collect_upcoming(duties, &network, Slot(40), |key| (key.0[0] < 10).then_some(COMMITTEE))
+        collect_upcoming_duties(duties, &network, Slot(40), |key| (key.0[0] < 10).then_some(COMMITTEE))
     }
 
     fn proposers(slots: &[(u64, u8)]) -> ProposerDuties {

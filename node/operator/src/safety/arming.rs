@@ -15,10 +15,12 @@ use std::time::Duration;
 use beacon::{BeaconError, BeaconNodes};
 use registry::{ArmFailed, Armer, Arming, ExitRequest, HistoryVersion, ShareKey, SharePlace, ShareToArm};
 use types::{Epoch, PublicKeyBytes, Slot};
-use vault::{Certainty, EncryptedShare, ExitError, Floor, HistoryError, SecretShare, Signer, Vault};
+use vault::{
+    EncryptedShare, ExitError, FloorStatus, HistoryError, SecretShare, SignerId, Vault, WatermarkFloor,
+};
 
 use crate::clock::{SlotClock, unix_millis};
-use crate::safety::clock_check::{ClockCheckError, TimeEvidence, current_slot, is_plausible};
+use crate::safety::clock_check::{BeaconTimes, ClockCheckError, current_slot, is_plausible_timestamp};
 use crate::state::exits;
 
 /// The value stored in [`JustifiedEpoch`] while the justified epoch is unknown.
@@ -54,17 +56,17 @@ impl JustifiedEpoch {
 /// Loads key shares into the vault so that they can sign ("arms" them), and unloads them when the registry
 /// removes them. It also chooses each share's initial slashing protection watermarks, and stores the
 /// voluntary exit requests of validator owners.
-pub struct ShareArmer {
+pub struct ShareLoader {
     vault: Arc<Vault>,
     clock: SlotClock,
     justified: JustifiedEpoch,
-    evidence: Box<dyn Fn() -> TimeEvidence + Send + Sync>,
+    evidence: Box<dyn Fn() -> BeaconTimes + Send + Sync>,
     /// If our clock is more than this many slots past the beacon nodes' head block, we suspect that it is
     /// fast. The clock check clamps this limit to between one and eight epochs.
     gap: u64,
 }
 
-impl ShareArmer {
+impl ShareLoader {
     /// Creates the service that loads key shares into `vault` for signing. `evidence` returns the beacon
     /// nodes' current head slots and clock offsets, against which our clock is checked.
     #[must_use]
@@ -72,7 +74,7 @@ impl ShareArmer {
         vault: Arc<Vault>,
         clock: SlotClock,
         justified: JustifiedEpoch,
-        evidence: impl Fn() -> TimeEvidence + Send + Sync + 'static,
+        evidence: impl Fn() -> BeaconTimes + Send + Sync + 'static,
     ) -> Self {
         Self { vault, clock, justified, evidence: Box::new(evidence), gap: 0 }
     }
@@ -87,15 +89,15 @@ impl ShareArmer {
     }
 
     /// Follows the beacon chain's justified epoch in a background loop, once per slot. The loop also retries
-    /// pending work on the slashing protection database ([`Self::retry_pending`]), and returns only when that
-    /// database has failed permanently.
+    /// pending work on the slashing protection database ([`Self::retry_pending_watermarks`]), and returns
+    /// only when that database has failed permanently.
     pub async fn run_justified_epoch_loop(self: Arc<Self>, beacon: BeaconNodes) -> HistoryError {
         let slot = Duration::from_millis(self.clock.rules().network.slot_millis());
         let asking = async {
             let mut is_logged = false;
             loop {
                 let failure = self.justified.refresh(&beacon).await;
-                let shares = self.vault.count_open_floors(Certainty::OpenSource);
+                let shares = self.vault.count_temporary_floors(FloorStatus::OpenSource);
                 let failure = failure.filter(|_| shares > 0);
                 if let Some(error) = failure.as_ref().filter(|_| !is_logged) {
                     tracing::warn!(
@@ -112,7 +114,7 @@ impl ShareArmer {
         let looking = async {
             loop {
                 let armer = Arc::clone(&self);
-                let looked = tokio::task::spawn_blocking(move || armer.retry_pending()).await;
+                let looked = tokio::task::spawn_blocking(move || armer.retry_pending_watermarks()).await;
                 if let Some(error) = looked.ok().and_then(Result::err).and_then(permanent_failure) {
                     return error;
                 }
@@ -130,12 +132,13 @@ impl ShareArmer {
     ///
     /// # Errors
     /// The database failed.
-    pub fn retry_pending(&self) -> Result<(), HistoryError> {
+    pub fn retry_pending_watermarks(&self) -> Result<(), HistoryError> {
         self.vault.recover()?;
-        let is_waiting = self.vault.count_open_floors(Certainty::OpenTime) > 0;
-        let now = is_waiting.then(|| self.verified_slot(None).ok()).flatten();
-        let floor = now.map(|now| self.cautious_watermarks(now, None));
-        self.vault.complete_floors(floor.map(|floor| (floor.target, floor.slot)), self.justified.get())
+        let is_waiting = self.vault.count_temporary_floors(FloorStatus::OpenTime) > 0;
+        let now = is_waiting.then(|| self.checked_current_slot(None).ok()).flatten();
+        let floor = now.map(|now| self.worst_case_watermarks(now, None));
+        self.vault
+            .finalize_watermark_floors(floor.map(|floor| (floor.target, floor.slot)), self.justified.get())
     }
 
     /// Raises the slashing protection watermarks of all loaded key shares to the present: the current epoch
@@ -144,19 +147,21 @@ impl ShareArmer {
     ///
     /// # Errors
     /// The beacon nodes do not confirm our clock, or the slashing protection database failed.
-    pub fn raise_to_present(&self) -> Result<(), ArmFailed> {
+    pub fn raise_watermarks_to_now(&self) -> Result<(), ArmFailed> {
         // Skip the work only if no key share is loaded. Shares that a failed database write has stopped need
         // new watermarks too, because they will sign again once the database recovers.
-        if self.vault.ready() == 0 && self.vault.stopped().is_empty() {
+        if self.vault.ready_share_count() == 0 && self.vault.disabled_shares().is_empty() {
             return Ok(());
         }
-        let now = self.verified_slot(None)?;
-        Ok(self.recovered_vault().raise_all(self.cautious_watermarks(now, self.justified.get()))?)
+        let now = self.checked_current_slot(None)?;
+        Ok(self
+            .recover_vault()
+            .raise_all_watermarks(self.worst_case_watermarks(now, self.justified.get()))?)
     }
 
     /// Tries to recover the slashing protection database from a failed write, and returns the vault. This
-    /// lets a caller retry its write without waiting for the next [`Self::retry_pending`].
-    fn recovered_vault(&self) -> &Vault {
+    /// lets a caller retry its write without waiting for the next [`Self::retry_pending_watermarks`].
+    fn recover_vault(&self) -> &Vault {
         // Ignore a failed recovery: the caller's next database write will return the error.
         let _ = self.vault.recover();
         &self.vault
@@ -165,15 +170,15 @@ impl ShareArmer {
     /// Returns cautious slashing protection watermarks for a key share whose latest signatures are unknown,
     /// because the records were lost or are on another host. They forbid a block in the next slot too, as a
     /// node with a fast clock may have signed one already.
-    fn cautious_watermarks(&self, now: Slot, justified: Option<Epoch>) -> Floor {
+    fn worst_case_watermarks(&self, now: Slot, justified: Option<Epoch>) -> WatermarkFloor {
         let is_before_genesis = now == Slot(0) && self.clock.now().is_none();
         let slot = if is_before_genesis { now } else { now.next() };
-        Floor::now(self.clock.rules().network.epoch_of(now), slot, justified)
+        WatermarkFloor::at_current_slot(self.clock.rules().network.epoch_of(now), slot, justified)
     }
 
     /// Returns the current slot, after checking our clock against the beacon nodes. `last_block` is the
     /// timestamp of the newest execution block that assigns us a key share.
-    fn verified_slot(&self, last_block: Option<u64>) -> Result<Slot, ClockCheckError> {
+    fn checked_current_slot(&self, last_block: Option<u64>) -> Result<Slot, ClockCheckError> {
         current_slot(self.clock.rules(), unix_millis(), last_block, &(self.evidence)(), self.gap)
     }
 
@@ -182,27 +187,27 @@ impl ShareArmer {
     ///
     /// A newly assigned share must wait before it signs, counted from `since`, the timestamp of the execution
     /// block that assigned it. Returns `None` for such a share if `since` is missing or in the future.
-    fn temporary_watermarks(&self, since: Option<u64>, arming: Arming) -> Option<Floor> {
+    fn temporary_watermarks(&self, since: Option<u64>, arming: Arming) -> Option<WatermarkFloor> {
         let rules = self.clock.rules();
         let since = match arming {
             Arming::Resume => None,
             Arming::Anew => {
-                let time =
-                    since.filter(|time| is_plausible(rules, unix_millis(), *time, &(self.evidence)()))?;
+                let time = since
+                    .filter(|time| is_plausible_timestamp(rules, unix_millis(), *time, &(self.evidence)()))?;
                 rules.epoch_at(time.saturating_mul(1_000))
             }
         };
-        Some(Floor::waiting(&rules.network, since))
+        Some(WatermarkFloor::placeholder(&rules.network, since))
     }
 
     /// Returns the initial slashing protection watermarks for a key share that is enabled for signing
     /// ("armed") at slot `now`. `since` is the timestamp of the execution block that assigned the share to
     /// us.
-    fn initial_watermarks(&self, now: Slot, since: Option<u64>, arming: Arming) -> Floor {
+    fn initial_watermarks(&self, now: Slot, since: Option<u64>, arming: Arming) -> WatermarkFloor {
         let (rules, justified) = (self.clock.rules(), self.justified.get());
         let epoch = rules.network.epoch_of(now);
         let since = match (arming, since) {
-            (Arming::Resume, _) => return self.cautious_watermarks(now, justified),
+            (Arming::Resume, _) => return self.worst_case_watermarks(now, justified),
             (Arming::Anew, None) => Some(epoch),
             // A newly assigned key share normally waits, so that the validator's previous operators can stop
             // signing. There is no wait if it was assigned before genesis, or in an execution block so old
@@ -210,8 +215,8 @@ impl ShareArmer {
             (Arming::Anew, Some(time)) => rules.epoch_at(time.saturating_mul(1_000)),
         };
         since.map_or_else(
-            || Floor::now(epoch, now, justified),
-            |since| Floor::assigned(&rules.network, since, now, justified),
+            || WatermarkFloor::at_current_slot(epoch, now, justified),
+            |since| WatermarkFloor::for_new_share(&rules.network, since, now, justified),
         )
     }
 }
@@ -219,7 +224,7 @@ impl ShareArmer {
 /// Returns the slashing protection database's error if the failure is permanent. A transient error is logged,
 /// and `None` is returned.
 fn permanent_failure(error: HistoryError) -> Option<HistoryError> {
-    if !error.may_pass() {
+    if !error.is_transient() {
         return Some(error);
     }
     tracing::debug!(%error, "the slashing protection database is still failing");
@@ -227,29 +232,29 @@ fn permanent_failure(error: HistoryError) -> Option<HistoryError> {
 }
 
 /// Converts a (validator public key, share public key) pair from the registry's type to the vault's.
-const fn to_signer(place: &SharePlace) -> Signer {
-    Signer { validator: place.validator, share: place.share }
+const fn to_signer(place: &SharePlace) -> SignerId {
+    SignerId { validator: place.validator, share: place.share }
 }
 
-impl Armer for ShareArmer {
+impl Armer for ShareLoader {
     /// Records in the slashing protection database which validator each key share belongs to (claims the
     /// share). Returns the shares that are already recorded for another validator.
     fn claim(&self, places: &[SharePlace]) -> Result<Vec<SharePlace>, ArmFailed> {
-        let signers: Vec<Signer> = places.iter().map(to_signer).collect();
-        let foreign = self.recovered_vault().bind_shares(&signers)?;
-        Ok(foreign.into_iter().map(|Signer { validator, share }| SharePlace { validator, share }).collect())
+        let signers: Vec<SignerId> = places.iter().map(to_signer).collect();
+        let foreign = self.recover_vault().bind_shares(&signers)?;
+        Ok(foreign.into_iter().map(|SignerId { validator, share }| SharePlace { validator, share }).collect())
     }
 
     /// Binds each key share to the given validator in the slashing protection database, replacing the
     /// validator recorded earlier.
     fn rebind(&self, places: &[SharePlace]) -> Result<(), ArmFailed> {
-        Ok(self.recovered_vault().rebind(&places.iter().map(to_signer).collect::<Vec<_>>())?)
+        Ok(self.recover_vault().rebind_shares(&places.iter().map(to_signer).collect::<Vec<_>>())?)
     }
 
     /// Loads key shares into the vault for signing ("arms" them), each with its initial slashing protection
     /// watermarks.
     fn arm(&self, shares: Vec<ShareToArm>, arming: Arming) -> Result<(), ArmFailed> {
-        let now = self.verified_slot(shares.iter().filter_map(|share| share.since).max());
+        let now = self.checked_current_slot(shares.iter().filter_map(|share| share.since).max());
         let (mut plain, mut encrypted) = (Vec::new(), Vec::new());
         for ShareToArm { place, secret, since } in shares {
             let SharePlace { validator, share } = place;
@@ -265,16 +270,16 @@ impl Armer for ShareArmer {
             }
         }
         let how = match arming {
-            Arming::Resume => vault::ArmReason::Resume,
-            Arming::Anew => vault::ArmReason::Anew,
+            Arming::Resume => vault::LoadReason::Resume,
+            Arming::Anew => vault::LoadReason::Anew,
         };
         if !plain.is_empty() {
-            self.recovered_vault().arm_each(plain, how)?;
+            self.recover_vault().load_shares_with_floors(plain, how)?;
         }
         if !encrypted.is_empty() {
-            self.recovered_vault().arm_encrypted(encrypted, how)?;
+            self.recover_vault().load_encrypted_shares(encrypted, how)?;
         }
-        if let (Err(doubt), shares @ 1..) = (now, self.vault.count_open_floors(Certainty::OpenTime)) {
+        if let (Err(doubt), shares @ 1..) = (now, self.vault.count_temporary_floors(FloorStatus::OpenTime)) {
             tracing::warn!(shares, "shares are waiting to be activated: {doubt}");
         }
         Ok(())
@@ -283,13 +288,13 @@ impl Armer for ShareArmer {
     /// Unloads ("disarms") key shares from the vault, so that they no longer sign. Their slashing protection
     /// watermarks are kept.
     fn disarm(&self, places: &[SharePlace]) -> Result<(), ArmFailed> {
-        self.recovered_vault().disarm(&places.iter().map(to_signer).collect::<Vec<_>>())?;
+        self.recover_vault().unload_shares(&places.iter().map(to_signer).collect::<Vec<_>>())?;
         Ok(())
     }
 
     /// Deletes the stored voluntary exit requests of these validators.
     fn remove_exits(&self, validators: &[PublicKeyBytes]) -> Result<(), ArmFailed> {
-        Ok(self.recovered_vault().remove_exits(validators)?)
+        Ok(self.recover_vault().remove_exits(validators)?)
     }
 
     /// Stores the owners' voluntary exit requests durably.
@@ -298,7 +303,7 @@ impl Armer for ShareArmer {
             return Ok(());
         }
         let exits: Vec<_> = requests.iter().map(|event| exits::pending_exit(&self.clock, event)).collect();
-        for (exit, answer) in exits.iter().zip(self.recovered_vault().put_exits(&exits)?) {
+        for (exit, answer) in exits.iter().zip(self.recover_vault().put_exits(&exits)?) {
             match answer {
                 Ok(is_new) if is_new => {
                     tracing::info!(validator = %exit.validator, slot = %exit.slot, "the owner requested a voluntary exit");

@@ -60,7 +60,7 @@ pub(crate) enum ClockCheckError {
 
 /// The beacon nodes' head slots and clock offsets, against which our clock is checked.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct TimeEvidence {
+pub struct BeaconTimes {
     /// The highest head slot among the beacon nodes.
     pub newest_block: Option<Slot>,
     /// The lowest head slot among the beacon nodes.
@@ -69,11 +69,11 @@ pub struct TimeEvidence {
     pub clocks: Vec<ClockOffset>,
 }
 
-impl TimeEvidence {
-    /// Builds the `TimeEvidence` from the beacon nodes' status: the head slots and clock offsets of the nodes
+impl BeaconTimes {
+    /// Builds the `BeaconTimes` from the beacon nodes' status: the head slots and clock offsets of the nodes
     /// that are on our chain.
     #[must_use]
-    pub fn of(status: &Status) -> Self {
+    pub fn from_status(status: &Status) -> Self {
         // Skip beacon nodes without a health score: they are not yet known to be on our chain.
         let nodes = status.nodes.iter().filter(|node| node.score.is_some());
         let heads = nodes.clone().filter_map(|node| Some((node.head_slot?, node.syncing)));
@@ -96,7 +96,7 @@ impl TimeEvidence {
     /// Returns the highest head slot among the beacon nodes, unless a faulty node may have reported it. It is
     /// trusted if it is at most one slot after either the lowest head slot or `dated`, the current slot by
     /// wall-clock time.
-    pub(crate) fn undisputed_head(&self, dated: Slot) -> Option<Slot> {
+    pub(crate) fn credible_head_slot(&self, dated: Slot) -> Option<Slot> {
         self.newest_block
             .filter(|head| self.common_block.is_none_or(|common| *head <= common.max(dated).next()))
     }
@@ -114,8 +114,8 @@ impl TimeEvidence {
 
 /// Returns the current slot by our clock (`now`, in Unix milliseconds), corrected by the beacon nodes'
 /// clocks. If ours is measurably slow, the measured offset and its margin of error are added to `now`.
-pub(crate) fn clock_corrected_slot(rules: &ChainRules, now: u64, evidence: &TimeEvidence) -> Slot {
-    let dates = ClockState::default().next_state(&evidence.clocks);
+pub(crate) fn clock_corrected_slot(rules: &ChainRules, now: u64, evidence: &BeaconTimes) -> Slot {
+    let dates = ClockState::default().with_measurements(&evidence.clocks);
     let behind = dates.ahead_millis.filter(|ahead| dates.is_off && *ahead < 0);
     let behind = behind.map_or(0, |ahead| ahead.unsigned_abs().saturating_add(dates.error_millis));
     rules.slot_at(now.saturating_add(behind)).unwrap_or(Slot(0))
@@ -124,35 +124,40 @@ pub(crate) fn clock_corrected_slot(rules: &ChainRules, now: u64, evidence: &Time
 /// Returns the highest slot that a record in our database can plausibly contain: [`REACH_EPOCHS`] after the
 /// latest slot that our clock or a beacon node reports. A record with a later slot must have been written
 /// while the clock was wrong.
-pub(crate) fn max_plausible_slot(rules: &ChainRules, now: u64, evidence: &TimeEvidence) -> Slot {
+pub(crate) fn max_plausible_slot(rules: &ChainRules, now: u64, evidence: &BeaconTimes) -> Slot {
     let told = clock_corrected_slot(rules, now, evidence).max(evidence.newest_block.unwrap_or_default());
     told.saturating_add(REACH_EPOCHS.saturating_mul(rules.network.slots_per_epoch()))
 }
 
 /// Returns `true` if an execution block's timestamp (Unix seconds) is plausible, meaning not in the future.
 /// It may be up to one slot after our clock or the beacon nodes' head block, whichever is later.
-pub(crate) fn is_plausible(rules: &ChainRules, now: u64, block_time: u64, evidence: &TimeEvidence) -> bool {
+pub(crate) fn is_plausible_timestamp(
+    rules: &ChainRules,
+    now: u64,
+    block_time: u64,
+    evidence: &BeaconTimes,
+) -> bool {
     let known = rules.slot_at(now).max(evidence.newest_block).unwrap_or_default();
     rules.slot_at(block_time.saturating_mul(1_000)) <= Some(known.next())
 }
 
 /// The signing horizon: the latest slots for which this node may sign attestations and blocks right now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct SigningHorizon {
+pub(crate) struct MaxSignableSlots {
     pub attestations: Slot,
     pub blocks: Slot,
 }
 
-impl SigningHorizon {
+impl MaxSignableSlots {
     /// Returns the latest slots that may be signed at the time `now` (Unix milliseconds): normally the
     /// current slot.
     ///
     /// If our clock is measurably ahead of the beacon nodes' clocks, we go by theirs: attestations are
     /// limited to their current epoch, and blocks to their next slot. This matters after a restore from
     /// backup, when slashing protection assumes that nothing was signed for a future epoch or slot.
-    pub(crate) fn at(rules: &ChainRules, now: u64, evidence: &TimeEvidence) -> Self {
+    pub(crate) fn at_time(rules: &ChainRules, now: u64, evidence: &BeaconTimes) -> Self {
         let slot_at = |millis| rules.slot_at(millis).unwrap_or(Slot(0));
-        let dates = ClockState::default().next_state(&evidence.clocks);
+        let dates = ClockState::default().with_measurements(&evidence.clocks);
         let ahead = dates.ahead_millis.filter(|ahead| dates.is_off && *ahead > 0);
         let ahead = ahead.map_or(0, |ahead| ahead.unsigned_abs().saturating_sub(dates.error_millis));
         // Never estimate the current slot as earlier than the head block's slot, even if the beacon nodes'
@@ -164,7 +169,7 @@ impl SigningHorizon {
 
     /// Returns `true` if this node may send messages for `slot` now. Peers would ignore messages for a later
     /// slot as too early.
-    pub(crate) fn includes(self, slot: Slot) -> bool {
+    pub(crate) fn allows_slot(self, slot: Slot) -> bool {
         slot <= self.attestations.max(self.blocks)
     }
 }
@@ -183,13 +188,13 @@ pub(crate) fn current_slot(
     rules: &ChainRules,
     now: u64,
     last_block: Option<u64>,
-    evidence: &TimeEvidence,
+    evidence: &BeaconTimes,
     gap: u64,
 ) -> Result<Slot, ClockCheckError> {
     let head = evidence.newest_block.ok_or(ClockCheckError::NoHeadBlock)?;
     let slot_at = |millis| rules.slot_at(millis).unwrap_or(Slot(0));
-    let dates = ClockState::default().next_state(&evidence.clocks);
-    let is_off = dates.is_off_by(Duration::from_millis(rules.network.slot_millis()));
+    let dates = ClockState::default().with_measurements(&evidence.clocks);
+    let is_off = dates.offset_exceeds(Duration::from_millis(rules.network.slot_millis()));
     let ahead_millis = dates.ahead_millis.filter(|_| is_off).unwrap_or(0);
     // If the head block is from this or the previous slot, our clock is not ahead, whatever offset was
     // measured. The offset comes from HTTP `Date` headers, which a proxy may have set.
@@ -202,7 +207,7 @@ pub(crate) fn current_slot(
     // Fail if only some beacon nodes report a head block from the future. Either they are faulty, or our
     // clock and the other beacon nodes are behind. We cannot tell which, and a wrong guess would store a
     // wrong slashing protection watermark.
-    if evidence.undisputed_head(dated).is_none() {
+    if evidence.credible_head_slot(dated).is_none() {
         return Err(ClockCheckError::Disputed { now: ours, reported: head });
     }
     let tolerated = TOLERATED_EPOCHS.saturating_mul(rules.network.slots_per_epoch());

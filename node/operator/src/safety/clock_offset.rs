@@ -17,7 +17,7 @@ use std::time::Duration;
 use beacon::ClockOffset;
 use health::Reason;
 
-use crate::safety::slowness::micros;
+use crate::safety::slowness::to_micros;
 
 /// Offset of our clock from the beacon nodes' clocks above which the clock alarm is raised.
 const ALARM_OFFSET: Duration = Duration::from_millis(100);
@@ -48,9 +48,9 @@ pub(crate) enum AlarmChange {
 impl ClockState {
     /// Returns the updated clock offset and alarm, given the latest measured offset from each beacon node.
     #[must_use]
-    pub fn next_state(self, nodes: &[ClockOffset]) -> Self {
+    pub fn with_measurements(self, nodes: &[ClockOffset]) -> Self {
         let Some(offset) = median(nodes) else { return Self { ahead_millis: None, error_millis: 0, ..self } };
-        let (ahead, alarm) = (offset.ahead_micros.unsigned_abs(), micros(ALARM_OFFSET));
+        let (ahead, alarm) = (offset.ahead_micros.unsigned_abs(), to_micros(ALARM_OFFSET));
         let certain = ahead.saturating_sub(offset.error_micros);
         Self {
             ahead_millis: Some(offset.ahead_micros / 1_000),
@@ -71,7 +71,7 @@ impl ClockState {
 
     /// Returns how many milliseconds our clock is known to be ahead of the beacon nodes' clocks (negative if
     /// behind), clamped to [`MAX_GOSSIP_DISPARITY`]. Returns 0 if the offset is within its measurement error.
-    pub(crate) fn known_ahead_millis(self) -> i64 {
+    pub(crate) fn min_clock_lead_ms(self) -> i64 {
         let most = i64::try_from(MAX_GOSSIP_DISPARITY.as_millis()).unwrap_or(i64::MAX);
         let known = self.ahead_millis.filter(|ahead| ahead.unsigned_abs() > self.error_millis);
         known.unwrap_or(0).clamp(most.saturating_neg(), most)
@@ -80,11 +80,11 @@ impl ClockState {
     /// Returns how many milliseconds to delay a slot's first messages when our clock is ahead, so that peers
     /// do not discard them as too early.
     pub(crate) fn send_delay_ms(self) -> u64 {
-        u64::try_from(self.known_ahead_millis()).unwrap_or(0)
+        u64::try_from(self.min_clock_lead_ms()).unwrap_or(0)
     }
 
     /// Returns `true` if our clock is off by more than `bound`, even after subtracting the measurement error.
-    pub(crate) fn is_off_by(self, bound: Duration) -> bool {
+    pub(crate) fn offset_exceeds(self, bound: Duration) -> bool {
         let ahead = self.ahead_millis.map_or(0, i64::unsigned_abs);
         Duration::from_millis(ahead.saturating_sub(self.error_millis)) > bound
     }
@@ -102,15 +102,15 @@ impl ClockState {
     /// Returns our clock's offset from the beacon nodes if it is large enough to be a problem (the alarm is
     /// raised).
     #[must_use]
-    pub fn problem(&self) -> Option<health::ClockOffset> {
+    pub fn excessive_offset(&self) -> Option<health::ClockOffset> {
         let ahead_millis = self.ahead_millis.filter(|_| self.is_off)?;
         Some(health::ClockOffset { ahead_millis, error_millis: self.error_millis })
     }
 
     /// Returns the problem (`Reason`) for the readiness check if our clock's offset has raised the alarm.
     #[must_use]
-    pub fn reason(&self, slot_millis: u64) -> Option<Reason> {
-        let offset = self.problem()?;
+    pub fn readiness_problem(&self, slot_millis: u64) -> Option<Reason> {
+        let offset = self.excessive_offset()?;
         Some(if self.exceeds_gossip_disparity() {
             Reason::ClockOff { offset, slot_millis }
         } else {
@@ -149,24 +149,29 @@ mod tests {
             (-200, 20, true),
             (0, 200, false),
         ] {
-            state = state.next_state(&[offset(ahead, error)]);
+            state = state.with_measurements(&[offset(ahead, error)]);
             assert_eq!((state.ahead_millis, state.is_off), (Some(ahead), is_off), "{ahead}");
-            assert_eq!(state.problem().is_some(), is_off);
+            assert_eq!(state.excessive_offset().is_some(), is_off);
         }
     }
 
     #[test]
     fn the_problem_says_which_way_and_what_to_do() {
-        let text =
-            |ahead| ClockState::default().next_state(&[offset(ahead, 12)]).problem().unwrap().to_string();
+        let text = |ahead| {
+            ClockState::default()
+                .with_measurements(&[offset(ahead, 12)])
+                .excessive_offset()
+                .unwrap()
+                .to_string()
+        };
         assert!(text(-200).contains("200 ms behind") && text(-200).contains("12 ms"), "{}", text(-200));
         assert!(text(2_000).contains("2000 ms ahead of") && text(2_000).contains("chrony"));
     }
 
     #[test]
     fn a_small_offset_is_an_alarm_and_a_big_one_stands_in_the_way() {
-        let state = |ahead, error| ClockState::default().next_state(&[offset(ahead, error)]);
-        assert!(state(-400, 5).problem().is_some() && !state(-400, 5).exceeds_gossip_disparity());
+        let state = |ahead, error| ClockState::default().with_measurements(&[offset(ahead, error)]);
+        assert!(state(-400, 5).excessive_offset().is_some() && !state(-400, 5).exceeds_gossip_disparity());
         assert!(state(-501, 5).exceeds_gossip_disparity());
         assert!(!state(600, 550).exceeds_gossip_disparity(), "it is not certain that it is off at all");
         assert!(!ClockState::default().exceeds_gossip_disparity());
@@ -176,7 +181,7 @@ mod tests {
     fn one_node_with_a_bad_clock_is_outvoted() {
         let ahead = |nodes: &[i64]| {
             let nodes: Vec<_> = nodes.iter().map(|ahead| offset(*ahead, 5)).collect();
-            let state = ClockState::default().next_state(&nodes);
+            let state = ClockState::default().with_measurements(&nodes);
             (state.ahead_millis, state.is_off)
         };
         assert_eq!(ahead(&[3, 5_000]), (Some(3), false));
@@ -189,10 +194,10 @@ mod tests {
 
     #[test]
     fn without_witnesses_nothing_is_known_and_an_alarm_stays() {
-        let off = ClockState::default().next_state(&[offset(500, 5)]);
-        let blind = off.next_state(&[]);
-        assert_eq!((blind.ahead_millis, blind.is_off, blind.problem()), (None, true, None));
-        assert_eq!(ClockState::default().next_state(&[]), ClockState::default());
+        let off = ClockState::default().with_measurements(&[offset(500, 5)]);
+        let blind = off.with_measurements(&[]);
+        assert_eq!((blind.ahead_millis, blind.is_off, blind.excessive_offset()), (None, true, None));
+        assert_eq!(ClockState::default().with_measurements(&[]), ClockState::default());
     }
 
     #[test]

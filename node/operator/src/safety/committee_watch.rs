@@ -12,8 +12,8 @@ use health::committee::{Committee, Committees, Health, State};
 use types::{Address, CommitteeId, NetworkRules, Slot};
 
 use crate::ledger::Ledger;
-use crate::safety::quorum_watch::QuorumWatch;
-use crate::state::directory::Directory;
+use crate::safety::quorum_watch::QuorumMonitor;
+use crate::state::directory::RegistrySnapshot;
 use crate::state::validator_statuses::ValidatorStatuses;
 
 /// Every committee with an active validator should have had a duty within this many epochs of this node's
@@ -25,9 +25,9 @@ const FIRST_EPOCHS: u64 = 3;
 #[derive(Clone, Copy)]
 pub(crate) struct HealthInputs<'a> {
     pub rules: &'a NetworkRules,
-    pub directory: &'a Directory,
+    pub directory: &'a RegistrySnapshot,
     pub statuses: &'a ValidatorStatuses,
-    pub quorums: &'a QuorumWatch,
+    pub quorums: &'a QuorumMonitor,
     pub ledger: &'a Ledger,
 }
 
@@ -41,26 +41,26 @@ struct ValidatorCounts {
 
 /// The latest evaluated health of each of our committees.
 #[derive(Debug, Default)]
-pub(crate) struct CommitteeWatch {
+pub(crate) struct CommitteeMonitor {
     latest: ArcSwap<(Slot, Arc<Committees>)>,
     acknowledged: ArcSwap<BTreeSet<CommitteeId>>,
 }
 
-impl CommitteeWatch {
+impl CommitteeMonitor {
     /// Returns the slot of the last evaluation, and the committees' health at that slot.
-    pub(crate) fn latest(&self) -> (Slot, Arc<Committees>) {
+    pub(crate) fn latest_health(&self) -> (Slot, Arc<Committees>) {
         (**self.latest.load()).clone()
     }
 
     /// Sets the committees that the node's administrator has acknowledged as not working. Takes effect at the
     /// next health evaluation.
-    pub(crate) fn acknowledge(&self, committees: Arc<BTreeSet<CommitteeId>>) {
+    pub(crate) fn set_muted_committees(&self, committees: Arc<BTreeSet<CommitteeId>>) {
         self.acknowledged.store(committees);
     }
 
     /// Evaluates the health of each of our committees and logs the changes. It also mutes the duty failure
     /// alerts of committees that are expected to fail.
-    pub(crate) fn evaluate(&self, sources: HealthInputs<'_>, now: Slot) {
+    pub(crate) fn update_health(&self, sources: HealthInputs<'_>, now: Slot) {
         let HealthInputs { rules, directory, quorums, ledger, .. } = sources;
         let mut counts = count_validators(sources, now);
         let is_in_chain =
@@ -96,7 +96,7 @@ fn count_validators(
     HealthInputs { rules, directory, statuses, .. }: HealthInputs<'_>,
     now: Slot,
 ) -> HashMap<CommitteeId, ValidatorCounts> {
-    let (epoch, known) = (rules.epoch_of(now), statuses.all());
+    let (epoch, known) = (rules.epoch_of(now), statuses.snapshot());
     let mut counts = HashMap::<_, ValidatorCounts>::new();
     for own in directory.own_validators().filter(|own| !own.liquidated) {
         let committee = counts.entry(own.committee).or_default();
@@ -105,7 +105,7 @@ fn count_validators(
         committee.is_active = committee.is_active
             || known
                 .get(&own.public_key)
-                .map_or_else(|| !statuses.is_absent(&own.public_key), |one| one.attests_in(epoch));
+                .map_or_else(|| !statuses.is_not_on_chain(&own.public_key), |one| one.attests_in(epoch));
     }
     counts
 }

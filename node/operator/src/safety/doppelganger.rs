@@ -12,7 +12,7 @@
 //! * In a running cluster a validator is always live, because the other operators sign for it. So a quorum of
 //!   partial signatures that this node observes clears it: a quorum of these operators cannot be signing for
 //!   it elsewhere too. An uncleared validator therefore takes part in consensus as usual, and only its
-//!   signatures are withheld ([`duty::Withheld::Doppelganger`]).
+//!   signatures are withheld ([`duty::WithholdReason::Doppelganger`]).
 //! * Attestations, blocks and RANDAO reveals are withheld. So are aggregates, since beacon nodes count them
 //!   as liveness: a committee that starts as a whole would keep detecting itself. Selection proofs are
 //!   signed: on their own they reach no beacon node, and a leader that lacks one omits that aggregator for
@@ -57,14 +57,14 @@ pub(crate) struct LivenessQuery {
 
 /// One validator's progress through the doppelganger check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct ValidatorCheck {
+struct DoppelgangerProgress {
     remaining: u8,
     saw_quorum: bool,
     /// Whether the validator was live in the last queried epoch.
     alive: bool,
 }
 
-impl ValidatorCheck {
+impl DoppelgangerProgress {
     const NEW: Self = Self { remaining: QUIET_EPOCHS, saw_quorum: false, alive: false };
 
     /// Returns `true` if the validator has passed the doppelganger check.
@@ -74,7 +74,7 @@ impl ValidatorCheck {
 
     /// Records an epoch in which the validator was not live, which brings it one epoch closer to passing the
     /// doppelganger check.
-    fn record_quiet_epoch(&mut self) {
+    fn record_offline_epoch(&mut self) {
         self.remaining = self.remaining.saturating_sub(1);
         self.alive = false;
     }
@@ -82,7 +82,7 @@ impl ValidatorCheck {
 
 /// Returns the duty role of a message to be signed (`object`) if doppelganger protection withholds its
 /// signature until the validator has passed the check. Returns `None` for messages that are never withheld.
-pub(crate) const fn withheld_role(object: &Signable) -> Option<BeaconRole> {
+pub(crate) const fn doppelganger_gated_role(object: &Signable) -> Option<BeaconRole> {
     match object {
         Signable::Randao(_) | Signable::Block(_) | Signable::Envelope(_) => Some(BeaconRole::Proposer),
         Signable::Aggregate(_) => Some(BeaconRole::Aggregator),
@@ -115,7 +115,7 @@ pub struct DoppelgangerStatus {
 /// signature quorums.
 #[derive(Debug, Default)]
 pub(crate) struct Doppelganger {
-    validators: BTreeMap<ValidatorIndex, ValidatorCheck>,
+    validators: BTreeMap<ValidatorIndex, DoppelgangerProgress>,
     start: Option<Epoch>,
     last_round: Option<Epoch>,
     /// The epoch of the liveness query that is awaiting its response.
@@ -129,7 +129,7 @@ impl Doppelganger {
     pub(crate) fn tick(&mut self, tick: EpochTick, own: &BTreeSet<ValidatorIndex>) -> Option<LivenessQuery> {
         self.validators.retain(|index, _| own.contains(index));
         for index in own {
-            self.validators.entry(*index).or_insert(ValidatorCheck::NEW);
+            self.validators.entry(*index).or_insert(DoppelgangerProgress::NEW);
         }
         let is_due = match self.start {
             // The first query waits until the beacon nodes have reported our active validators.
@@ -154,7 +154,7 @@ impl Doppelganger {
         let open: Vec<_> = self.validators.iter().filter(|(_, watched)| !watched.is_safe()).collect();
         let validators: Vec<_> = open.into_iter().map(|(index, _)| *index).collect();
         let Some(epoch) = (now != Epoch(0)).then(|| now.saturating_sub(1)) else {
-            self.validators.values_mut().for_each(ValidatorCheck::record_quiet_epoch);
+            self.validators.values_mut().for_each(DoppelgangerProgress::record_offline_epoch);
             return None;
         };
         if validators.is_empty() {
@@ -166,7 +166,11 @@ impl Doppelganger {
 
     /// Applies the beacon nodes' liveness response for `epoch`. Returns the validators that were live and
     /// have not passed the doppelganger check. A response that arrives after the next query is ignored.
-    pub(crate) fn on_reply(&mut self, epoch: Epoch, alive: &[(ValidatorIndex, bool)]) -> Vec<ValidatorIndex> {
+    pub(crate) fn on_liveness(
+        &mut self,
+        epoch: Epoch,
+        alive: &[(ValidatorIndex, bool)],
+    ) -> Vec<ValidatorIndex> {
         if self.asked.take_if(|asked| *asked == epoch).is_none() {
             return Vec::new();
         }
@@ -175,10 +179,10 @@ impl Doppelganger {
         for (index, alive) in alive {
             match self.validators.get_mut(index).filter(|watched| !watched.is_safe()) {
                 Some(watched) if *alive => {
-                    *watched = ValidatorCheck { remaining: QUIET_EPOCHS, alive: true, ..*watched };
+                    *watched = DoppelgangerProgress { remaining: QUIET_EPOCHS, alive: true, ..*watched };
                     live.push(*index);
                 }
-                Some(watched) => watched.record_quiet_epoch(),
+                Some(watched) => watched.record_offline_epoch(),
                 None => {}
             }
         }
@@ -197,11 +201,11 @@ impl Doppelganger {
 
     /// Returns `true` if the validator has passed the doppelganger check. An unknown validator has not.
     pub(crate) fn is_safe(&self, index: ValidatorIndex) -> bool {
-        self.validators.get(&index).copied().is_some_and(ValidatorCheck::is_safe)
+        self.validators.get(&index).copied().is_some_and(DoppelgangerProgress::is_safe)
     }
 
     /// Returns a hash of the indices of all validators that doppelganger protection tracks.
-    fn indices_hash(&self) -> Root {
+    fn validator_indices_hash(&self) -> Root {
         let hash = self
             .validators
             .keys()
@@ -222,16 +226,16 @@ impl Doppelganger {
 
 /// A shared handle to doppelganger protection. If the protection is disabled, every validator may sign.
 #[derive(Clone, Default)]
-pub(crate) struct DoppelgangerWatch(Option<Arc<Mutex<Doppelganger>>>);
+pub(crate) struct DoppelgangerHandle(Option<Arc<Mutex<Doppelganger>>>);
 
-impl DoppelgangerWatch {
+impl DoppelgangerHandle {
     /// Creates the handle, with doppelganger protection enabled or disabled.
     pub(crate) fn new(is_on: bool) -> Self {
         Self(is_on.then(Arc::default))
     }
 
     /// Returns `true` if doppelganger protection is enabled.
-    pub(crate) const fn is_on(&self) -> bool {
+    pub(crate) const fn is_enabled(&self) -> bool {
         self.0.is_some()
     }
 
@@ -277,8 +281,8 @@ impl DoppelgangerWatch {
 
     /// Applies the beacon nodes' liveness response for `epoch`. Returns the validators that were live and
     /// have not passed the doppelganger check.
-    pub(crate) fn on_reply(&self, epoch: Epoch, alive: &[(ValidatorIndex, bool)]) -> Vec<ValidatorIndex> {
-        self.lock().map(|mut rules| rules.on_reply(epoch, alive)).unwrap_or_default()
+    pub(crate) fn on_liveness(&self, epoch: Epoch, alive: &[(ValidatorIndex, bool)]) -> Vec<ValidatorIndex> {
+        self.lock().map(|mut rules| rules.on_liveness(epoch, alive)).unwrap_or_default()
     }
 
     /// Records that the last liveness query failed on all beacon nodes.
@@ -291,15 +295,15 @@ impl DoppelgangerWatch {
     /// Returns a digest of our validators' indices if all of them have cleared (passed) the doppelganger
     /// check. A standby node whose validators have the same digest can then skip the check. Returns `None` if
     /// any validator has not passed, or if the protection is disabled.
-    pub(crate) fn cleared_digest(&self) -> Option<Root> {
-        self.lock().filter(|rules| rules.status().watched == 0).map(|rules| rules.indices_hash())
+    pub(crate) fn safe_validators_hash(&self) -> Option<Root> {
+        self.lock().filter(|rules| rules.status().watched == 0).map(|rules| rules.validator_indices_hash())
     }
 
     /// Lets a standby node inherit the doppelganger check results (clearance) of the active node. All our
     /// validators pass the check if they are exactly those that passed it there. `cleared` is the active
-    /// node's [`Self::cleared_digest`].
-    pub(crate) fn inherit_clearance(&self, cleared: Root) {
-        if let Some(mut rules) = self.lock().filter(|rules| rules.indices_hash() == cleared) {
+    /// node's [`Self::safe_validators_hash`].
+    pub(crate) fn inherit_safe_validators(&self, cleared: Root) {
+        if let Some(mut rules) = self.lock().filter(|rules| rules.validator_indices_hash() == cleared) {
             rules.validators.values_mut().for_each(|watched| watched.saw_quorum = true);
         }
     }
@@ -340,13 +344,13 @@ mod tests {
 
     fn answer(rules: &mut Doppelganger, epoch: u64, alive: &[ValidatorIndex]) {
         let all: Vec<_> = [A, B].into_iter().map(|index| (index, alive.contains(&index))).collect();
-        assert_eq!(rules.on_reply(Epoch(epoch), &all).len(), alive.len());
+        assert_eq!(rules.on_liveness(Epoch(epoch), &all).len(), alive.len());
     }
 
     #[test]
     fn a_standby_inherits_only_that_the_same_validators_are_cleared() {
         let watching = |count| {
-            let watch = DoppelgangerWatch::new(true);
+            let watch = DoppelgangerHandle::new(true);
             watch.tick(
                 EpochTick { epoch: Epoch(5), is_last_slot: false },
                 &(0..count).map(ValidatorIndex).collect(),
@@ -354,10 +358,13 @@ mod tests {
             watch
         };
         let (active, same, more) = (watching(1), watching(1), watching(2));
-        assert_eq!([active.cleared_digest(), DoppelgangerWatch::new(false).cleared_digest()], [None, None]);
+        assert_eq!(
+            [active.safe_validators_hash(), DoppelgangerHandle::new(false).safe_validators_hash()],
+            [None, None]
+        );
         active.mark_safe_by_quorum(ValidatorIndex(0));
-        same.inherit_clearance(active.cleared_digest().unwrap());
-        more.inherit_clearance(active.cleared_digest().unwrap());
+        same.inherit_safe_validators(active.safe_validators_hash().unwrap());
+        more.inherit_safe_validators(active.safe_validators_hash().unwrap());
         assert!(same.is_safe(ValidatorIndex(0)) && !more.is_safe(ValidatorIndex(1)));
     }
 
@@ -452,11 +459,11 @@ mod tests {
         let (mut rules, own) = (Doppelganger::default(), own(&[A]));
         assert!(rules.tick(first(10), &own).is_some());
         assert_eq!(rules.tick(last(11), &own), question(10, &[A]));
-        assert!(rules.on_reply(Epoch(9), &[(A, false)]).is_empty());
+        assert!(rules.on_liveness(Epoch(9), &[(A, false)]).is_empty());
         assert!(rules.tick(last(12), &own).is_some());
         answer(&mut rules, 11, &[]);
         assert!(!rules.is_safe(A));
-        assert!(rules.on_reply(Epoch(11), &[(A, false)]).is_empty());
+        assert!(rules.on_liveness(Epoch(11), &[(A, false)]).is_empty());
         assert!(!rules.is_safe(A), "an answer counts once");
         assert!(rules.tick(last(13), &own).is_some());
         answer(&mut rules, 12, &[]);
@@ -482,27 +489,27 @@ mod tests {
 
     #[test]
     fn selection_proofs_are_signed_under_observation() {
-        assert_eq!(withheld_role(&Signable::SlotSelection(types::Slot(1))), None);
+        assert_eq!(doppelganger_gated_role(&Signable::SlotSelection(types::Slot(1))), None);
     }
 
     #[test]
     fn without_the_protection_everybody_is_safe() {
-        let off = DoppelgangerWatch::new(false);
+        let off = DoppelgangerHandle::new(false);
         assert!(off.is_safe(A));
         assert_eq!((off.tick(first(3), &own(&[A])), off.status()), (None, None));
-        let on = DoppelgangerWatch::new(true);
+        let on = DoppelgangerHandle::new(true);
         assert!(!on.is_safe(A));
         assert_eq!(on.status(), Some(DoppelgangerStatus::default()));
     }
 
     #[test]
     fn silence_of_the_beacon_nodes_is_told_until_one_answers() {
-        let (watch, own) = (DoppelgangerWatch::new(true), own(&[A]));
+        let (watch, own) = (DoppelgangerHandle::new(true), own(&[A]));
         watch.tick(first(10), &own).unwrap();
         watch.record_query_failure();
         assert!(watch.status().unwrap().is_unanswered);
         watch.tick(last(11), &own).unwrap();
-        watch.on_reply(Epoch(10), &[(A, false)]);
+        watch.on_liveness(Epoch(10), &[(A, false)]);
         assert_eq!(watch.status(), Some(DoppelgangerStatus { watched: 1, alive: 0, is_unanswered: false }));
     }
 }

@@ -179,7 +179,7 @@ impl DuplicateDetector {
     ///
     /// Call this again whenever a new search for a duplicate instance begins. If our clock was fast at the
     /// previous call, the stored `start` is in the future, and no duplicate would be detected until then.
-    pub(crate) fn detect_after(&self, start: Slot) {
+    pub(crate) fn enable_after_slot(&self, start: Slot) {
         let mut sent = self.sent.lock();
         (sent.start, sent.begun) = (start, Some((Instant::now(), unix_millis())));
     }
@@ -190,7 +190,7 @@ impl DuplicateDetector {
     /// Such a jump means that our clock was slow when this process started, so the recorded start slot is too
     /// early by that many slots. Messages for those slots may be our own from before the restart, rather than
     /// a duplicate instance's.
-    pub(crate) fn clock_jump(&self, rules: &ChainRules) -> u64 {
+    pub(crate) fn clock_jump_slots(&self, rules: &ChainRules) -> u64 {
         let Some((steady, wall)) = self.sent.lock().begun else { return 0 };
         let gain = Duration::from_millis(unix_millis().saturating_sub(wall)).saturating_sub(steady.elapsed());
         let slots = u64::try_from(gain.as_millis()).unwrap_or(u64::MAX).div_ceil(rules.network.slot_millis());
@@ -204,12 +204,12 @@ impl DuplicateDetector {
     }
 
     /// Returns `true` if a search for a duplicate instance has finished since this process started.
-    pub(crate) fn has_searched(&self) -> bool {
+    pub(crate) fn has_finished_search(&self) -> bool {
         self.has_worked.load(Ordering::Relaxed)
     }
 
     /// Subscribes to this node's stage in the search for a duplicate instance.
-    pub(crate) fn search_stage(&self) -> watch::Receiver<SearchStage> {
+    pub(crate) fn subscribe_to_stage(&self) -> watch::Receiver<SearchStage> {
         self.stage.subscribe()
     }
 
@@ -221,7 +221,7 @@ impl DuplicateDetector {
     }
 
     /// Returns `true` if the message was sent by a duplicate instance of this operator. Unlike
-    /// [`Self::check_received`], it does not report the duplicate to the subscribers.
+    /// [`Self::detect_duplicate`], it does not report the duplicate to the subscribers.
     pub(crate) fn is_from_duplicate(&self, message: &SsvMessage, (slot, from): (Slot, Slot)) -> bool {
         self.sent.lock().is_from_duplicate(slot, from, &message.signed_digest())
     }
@@ -231,7 +231,7 @@ impl DuplicateDetector {
     ///
     /// The message must be for `slot`, and validly signed by this operator alone. `from` is the [earliest
     /// slot](earliest_send_slot) in which it can have been sent.
-    pub(crate) fn check_received(
+    pub(crate) fn detect_duplicate(
         &self,
         message: &SsvMessage,
         (slot, from): (Slot, Slot),
@@ -263,7 +263,7 @@ impl DuplicateDetector {
     }
 
     /// Returns `true` if a duplicate instance of this operator was detected.
-    pub(crate) fn has_detected(&self) -> bool {
+    pub(crate) fn has_found_duplicate(&self) -> bool {
         self.detected.borrow().is_some()
     }
 
@@ -331,12 +331,12 @@ mod tests {
 
     fn hear(detector: &DuplicateDetector, message: &SsvMessage) -> bool {
         let slot = message_slot(message).unwrap();
-        detector.check_received(message, (slot, slot), || (OperatorId(5), "12D3".to_owned()))
+        detector.detect_duplicate(message, (slot, slot), || (OperatorId(5), "12D3".to_owned()))
     }
 
     fn begun(start: u64) -> DuplicateDetector {
         let detector = DuplicateDetector::default();
-        detector.detect_after(Slot(start));
+        detector.enable_after_slot(Slot(start));
         detector
     }
 
@@ -346,12 +346,12 @@ mod tests {
         let slot = rules.network.slot_millis();
         let gained = |millis| {
             detector.sent.lock().begun = Some((Instant::now(), unix_millis() - millis));
-            detector.clock_jump(&rules)
+            detector.clock_jump_slots(&rules)
         };
         let epoch = rules.network.slots_per_epoch() * slot;
         assert_eq!([2 * slot, epoch - slot / 2, 100 * slot - slot / 2].map(gained), [0, 0, 100]);
-        detector.detect_after(Slot(110));
-        assert_eq!(detector.clock_jump(&rules), 0);
+        detector.enable_after_slot(Slot(110));
+        assert_eq!(detector.clock_jump_slots(&rules), 0);
     }
 
     #[test]
@@ -361,7 +361,7 @@ mod tests {
             detector.record_sent(&message);
             assert!(!hear(&detector, &message) && !hear(&detector, &message));
         }
-        assert!(!detector.has_detected());
+        assert!(!detector.has_found_duplicate());
     }
 
     #[test]
@@ -372,7 +372,7 @@ mod tests {
             assert!(told.borrow().is_none());
             detector.record_sent(&prepare(12, 1));
             assert!(hear(&detector, &message));
-            assert!(detector.has_detected());
+            assert!(detector.has_found_duplicate());
             let told = told.borrow().clone().unwrap();
             assert_eq!(Some(told.slot), message_slot(&message));
             assert!(

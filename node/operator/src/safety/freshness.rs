@@ -26,7 +26,7 @@ use tokio::sync::watch;
 use types::{Address, PublicKeyBytes, Slot};
 
 use crate::clock::SlotClock;
-use crate::safety::handover::Handovers;
+use crate::safety::handover::HandoverTracker;
 
 /// The registry's age limit must exceed the follow distance (how far the registry stays behind the execution
 /// head) by at least this many slots. With this margin, our copy of the registry is still fresh enough to
@@ -64,31 +64,35 @@ impl RegistryFreshness {
     /// diagnostics: if the registry gets no new blocks, it shows whether our execution client has stalled or
     /// no blocks are being proposed.
     #[must_use]
-    pub fn with_newest_block(self, newest_block: impl Fn() -> Option<Slot> + Send + Sync + 'static) -> Self {
+    pub fn with_head_slot_source(
+        self,
+        newest_block: impl Fn() -> Option<Slot> + Send + Sync + 'static,
+    ) -> Self {
         Self { newest_block: Arc::new(newest_block), ..self }
     }
 
     /// Returns `true` if our copy of the registry covers `slot`, meaning that it is fresh enough to allow all
     /// our validators to sign attestations and blocks in that slot.
     #[must_use]
-    pub fn covers(&self, slot: Slot) -> bool {
-        self.coverage(&self.registry.borrow(), |tip| tip.leaving.is_empty()).covers(slot)
+    pub fn is_fresh_at(&self, slot: Slot) -> bool {
+        self.freshness_window(&self.registry.borrow(), |tip| tip.leaving.is_empty()).is_fresh_at(slot)
     }
 
     /// Returns `true` if our copy of the registry covers `slot` for this validator, meaning that it is fresh
     /// enough to allow signing the validator's attestation or block in that slot.
     #[must_use]
-    pub fn covers_validator(&self, slot: Slot, validator: &PublicKeyBytes) -> bool {
-        self.coverage(&self.registry.borrow(), |tip| !tip.leaving.contains(validator)).covers(slot)
+    pub fn is_fresh_for_validator(&self, slot: Slot, validator: &PublicKeyBytes) -> bool {
+        self.freshness_window(&self.registry.borrow(), |tip| !tip.leaving.contains(validator))
+            .is_fresh_at(slot)
     }
 
     /// Creates the check that delays signing for validators that moved here from other operators (handovers),
     /// so that the old and new committees never sign at the same time. It is disabled if the administrator
     /// has accepted that risk by setting the registry's age limit above one epoch.
-    pub(crate) fn handovers(&self) -> Handovers {
+    pub(crate) fn handover_tracker(&self) -> HandoverTracker {
         let epoch = self.slots_to_secs(self.clock.rules().network.slots_per_epoch());
         let registry = (self.limit.as_secs() <= epoch).then(|| self.registry.clone());
-        Handovers::new(Arc::clone(&self.clock), registry)
+        HandoverTracker::new(Arc::clone(&self.clock), registry)
     }
 
     /// Returns `true` if our registry has caught up with the other operators: it has read every execution
@@ -101,7 +105,7 @@ impl RegistryFreshness {
 
     /// Returns the fee recipient changes, as (owner, fee recipient), in execution blocks that the registry
     /// has read but not applied yet.
-    pub(crate) fn pending_recipients(&self) -> Vec<(Address, Address)> {
+    pub(crate) fn pending_fee_recipients(&self) -> Vec<(Address, Address)> {
         self.registry.borrow().tip.iter().flat_map(|tip| &tip.recipients).copied().collect()
     }
 
@@ -116,24 +120,28 @@ impl RegistryFreshness {
     /// execution client).
     fn age_at_slot(&self, slot: Slot) -> RegistryAge {
         let status = self.registry.borrow().clone();
-        let coverage = self.coverage(&status, |_| true);
+        let coverage = self.freshness_window(&status, |_| true);
         RegistryAge { awaited: self.sync_blocker(&status, coverage.read), ..coverage.age_at(slot) }
     }
 
     /// Returns the time span (coverage) in which our copy of the registry is fresh enough to allow signing,
     /// measured from the last applied execution block. Newer blocks that are read but not applied yet (the
     /// tip) extend the span if `counts` returns `true` for them.
-    fn coverage(&self, status: &RegistryStatus, counts: impl FnOnce(&Tip) -> bool) -> SignableSpan<'_> {
+    fn freshness_window(
+        &self,
+        status: &RegistryStatus,
+        counts: impl FnOnce(&Tip) -> bool,
+    ) -> FreshnessWindow<'_> {
         let limit = self.limit.as_secs();
-        let by_cursor = SignableSpan { clock: &self.clock, read: status.block_time, limit };
+        let by_cursor = FreshnessWindow { clock: &self.clock, read: status.block_time, limit };
         let (Some(cursor), Some(tip)) = (status.block_time, status.tip.as_deref().filter(|tip| counts(tip)))
         else {
             return by_cursor;
         };
         let read = cursor.max(tip.block_time);
-        let until = cursor.saturating_add(limit).max(self.signable_until(tip.block_time));
+        let until = cursor.saturating_add(limit).max(self.fresh_until_secs(tip.block_time));
         match until.checked_sub(read) {
-            Some(limit) => SignableSpan { read: Some(read), limit, ..by_cursor },
+            Some(limit) => FreshnessWindow { read: Some(read), limit, ..by_cursor },
             // The signing deadline is earlier than the newest execution block read, which can happen if the
             // follow distance exceeds an epoch. Measure the registry's age from the last applied block
             // instead.
@@ -143,7 +151,7 @@ impl RegistryFreshness {
 
     /// Returns the start (Unix seconds) of the last slot that we may sign for, given that the registry has
     /// read, but not yet applied, an execution block with the timestamp `time`.
-    fn signable_until(&self, time: u64) -> u64 {
+    fn fresh_until_secs(&self, time: u64) -> u64 {
         let (network, limit) = (&self.clock.rules().network, self.limit.as_secs());
         let settled = self.slot_at(time).saturating_sub(network.follow_distance);
         let last = network.last_slot(network.epoch_of(settled).next());
@@ -202,11 +210,11 @@ impl RegistryFreshness {
 /// Returns the start of `slot` in Unix seconds, rounded up so that the registry's age is never
 /// underestimated.
 fn slot_start_secs(clock: &SlotClock, slot: Slot) -> u64 {
-    clock.start_of(slot).div_ceil(1_000)
+    clock.slot_start_ms(slot).div_ceil(1_000)
 }
 
 /// The time span in which our copy of the registry is fresh enough to allow signing.
-struct SignableSpan<'a> {
+struct FreshnessWindow<'a> {
     clock: &'a SlotClock,
     /// Timestamp of the last execution block that was read, in Unix seconds.
     read: Option<u64>,
@@ -214,10 +222,10 @@ struct SignableSpan<'a> {
     limit: u64,
 }
 
-impl SignableSpan<'_> {
+impl FreshnessWindow<'_> {
     /// Returns `true` if `slot` starts within the time span in which our copy of the registry is fresh enough
     /// to allow signing.
-    fn covers(&self, slot: Slot) -> bool {
+    fn is_fresh_at(&self, slot: Slot) -> bool {
         !self.age_at(slot).is_too_old()
     }
 
@@ -239,7 +247,7 @@ pub(crate) mod tests {
 
     /// Returns a [`RegistryFreshness`] whose registry was read up to the given time, and a sender to change
     /// the registry's status.
-    pub(crate) fn read_until(
+    pub(crate) fn registry_synced_to(
         rules: &Arc<ChainRules>,
         block_time: Option<u64>,
     ) -> (watch::Sender<RegistryStatus>, RegistryFreshness) {
@@ -256,9 +264,9 @@ pub(crate) mod tests {
         let clock = SlotClock::new(Arc::clone(&rules));
         for removed in 10 * per_epoch..11 * per_epoch {
             // The registry stops one block short of the block that removes the validator.
-            let read = clock.start_of(Slot(removed - 1)) / 1_000;
-            let (_registry, freshness) = read_until(&rules, Some(read));
-            let signed = (removed..removed + 3 * per_epoch).filter(|slot| freshness.covers(Slot(*slot)));
+            let read = clock.slot_start_ms(Slot(removed - 1)) / 1_000;
+            let (_registry, freshness) = registry_synced_to(&rules, Some(read));
+            let signed = (removed..removed + 3 * per_epoch).filter(|slot| freshness.is_fresh_at(Slot(*slot)));
             let last = signed.max().unwrap();
             assert_eq!(last, removed - 1 + per_epoch, "an epoch is used in full");
             assert!(last / per_epoch < removed / per_epoch + 2, "the new operators begin two epochs later");
@@ -268,17 +276,18 @@ pub(crate) mod tests {
     #[test]
     fn nothing_is_signed_before_the_contract_was_read_and_again_once_it_is() {
         let rules = crate::committee::tests::chain();
-        let (registry, freshness) = read_until(&rules, None);
+        let (registry, freshness) = registry_synced_to(&rules, None);
         let slot = SlotClock::new(Arc::clone(&rules)).slot();
-        assert!(!freshness.covers(slot) && freshness.age().is_too_old());
+        assert!(!freshness.is_fresh_at(slot) && freshness.age().is_too_old());
         registry.send_modify(|status| status.block_time = Some(crate::clock::unix_millis() / 1_000));
-        assert!(freshness.covers(slot) && !freshness.age().is_too_old());
+        assert!(freshness.is_fresh_at(slot) && !freshness.age().is_too_old());
     }
 
     #[test]
     fn the_limit_can_be_set() {
         let rules = crate::committee::tests::chain();
-        let (_registry, freshness) = read_until(&rules, Some(crate::clock::unix_millis() / 1_000 - 300));
+        let (_registry, freshness) =
+            registry_synced_to(&rules, Some(crate::clock::unix_millis() / 1_000 - 300));
         assert!(freshness.age().is_too_old(), "an epoch of the minimal preset has 24 s");
         let longer = RegistryFreshness { limit: Duration::from_secs(400), ..freshness };
         assert!(!longer.age().is_too_old());

@@ -5,7 +5,7 @@
 //! * the state of our validators ([`crate::state::condition`]) and committees
 //!   ([`crate::safety::committee_watch`]).
 //!
-//! [`Guards`] holds their results, and what duties report, such as operators that sign different builder
+//! [`SafetyState`] holds their results, and what duties report, such as operators that sign different builder
 //! registrations ([`crate::safety::registration_mismatch`]).
 
 use std::collections::HashSet;
@@ -23,16 +23,16 @@ use types::{BeaconDomainType, OperatorId, PublicKeyBytes, Root, Slot};
 use crate::clock::SlotClock;
 use crate::ledger::Ledger;
 use crate::safety::clock_offset::{AlarmChange, ClockState};
-use crate::safety::committee_watch::{CommitteeWatch, HealthInputs};
-use crate::safety::doppelganger::{DoppelgangerWatch, EpochTick, LivenessQuery};
+use crate::safety::committee_watch::{CommitteeMonitor, HealthInputs};
+use crate::safety::doppelganger::{DoppelgangerHandle, EpochTick, LivenessQuery};
 use crate::safety::freshness::RegistryFreshness;
 use crate::safety::lag::CpuLag;
-use crate::safety::quorum_watch::QuorumWatch;
+use crate::safety::quorum_watch::QuorumMonitor;
 use crate::safety::recipients::FeeRecipientHistory;
 use crate::safety::registration_mismatch::{FieldDiffSearch, RegistrationMismatches};
 use crate::safety::results::OutcomeTracker;
 use crate::state::condition::{self, ConditionTracker};
-use crate::state::directory::{Directory, OwnValidator};
+use crate::state::directory::{OwnValidator, RegistrySnapshot};
 use crate::state::recent_heads::RecentHeads;
 use crate::state::validator_statuses::ValidatorStatuses;
 
@@ -43,13 +43,13 @@ const LIVENESS_GRACE_MS: u64 = 100;
 /// The shared state of the safety checks and health monitors ("guards"): doppelganger protection, clock
 /// offset, CPU lag, committee health and recent duty outcomes.
 #[derive(Default)]
-pub(crate) struct Guards {
-    pub watch: DoppelgangerWatch,
+pub(crate) struct SafetyState {
+    pub watch: DoppelgangerHandle,
     pub disagreements: RegistrationMismatches,
     pub recipients: FeeRecipientHistory,
     pub heads: RecentHeads,
-    pub quorums: QuorumWatch,
-    pub committees: CommitteeWatch,
+    pub quorums: QuorumMonitor,
+    pub committees: CommitteeMonitor,
     pub conditions: ConditionTracker,
     pub results: OutcomeTracker,
     clock: ArcSwap<ClockState>,
@@ -57,23 +57,23 @@ pub(crate) struct Guards {
     wrong_recipient_blocks: AtomicU64,
 }
 
-impl Guards {
-    pub(crate) fn new(watch: DoppelgangerWatch) -> Self {
+impl SafetyState {
+    pub(crate) fn new(watch: DoppelgangerHandle) -> Self {
         Self { watch, ..Self::default() }
     }
 
     /// Returns the last measured offset of our clock from the beacon nodes' clocks.
-    pub(crate) fn clock(&self) -> ClockState {
+    pub(crate) fn clock_state(&self) -> ClockState {
         **self.clock.load()
     }
 
     /// Returns the last measurement of how long tasks wait for the CPU.
-    pub(crate) fn lag(&self) -> CpuLag {
+    pub(crate) fn cpu_lag(&self) -> CpuLag {
         **self.lag.load()
     }
 
     /// Stores the current CPU lag, and returns the previous value.
-    pub(crate) fn set_lag(&self, lag: CpuLag) -> CpuLag {
+    pub(crate) fn set_cpu_lag(&self, lag: CpuLag) -> CpuLag {
         *self.lag.swap(Arc::new(lag))
     }
 
@@ -82,14 +82,18 @@ impl Guards {
     pub(crate) fn report_registration_mismatch(
         &self,
         rules: &ChainRules,
-        directory: &Directory,
+        directory: &RegistrySnapshot,
         slot: Slot,
         (operator, theirs): (OperatorId, Root),
         ours: &types::beacon::ValidatorRegistration,
     ) {
-        let guess =
-            self.new_search(rules, directory.own(&ours.pubkey), BeaconDomainType::ApplicationBuilder, slot);
-        let difference = guess.difference(ours, theirs);
+        let guess = self.field_diff_search(
+            rules,
+            directory.own_validator(&ours.pubkey),
+            BeaconDomainType::ApplicationBuilder,
+            slot,
+        );
+        let difference = guess.registration_diff(ours, theirs);
         self.disagreements.record(operator, slot, ours.pubkey, difference);
         tracing::warn!(
             %slot, %operator, validator = %ours.pubkey, theirs = %difference, our_fee_recipient = %ours.fee_recipient,
@@ -103,15 +107,19 @@ impl Guards {
     pub(crate) fn report_preferences_mismatch(
         &self,
         rules: &ChainRules,
-        directory: &Directory,
+        directory: &RegistrySnapshot,
         validator: PublicKeyBytes,
         (operator, theirs): (OperatorId, Root),
         ours: &ProposerPreferences,
     ) {
         let slot = ours.proposal_slot;
-        let guess =
-            self.new_search(rules, directory.own(&validator), BeaconDomainType::ProposerPreferences, slot);
-        let difference = guess.preferences_difference(ours, theirs);
+        let guess = self.field_diff_search(
+            rules,
+            directory.own_validator(&validator),
+            BeaconDomainType::ProposerPreferences,
+            slot,
+        );
+        let difference = guess.preferences_diff(ours, theirs);
         self.disagreements.record(operator, slot, validator, difference);
         tracing::warn!(
             %slot, %operator, %validator, theirs = %difference, our_fee_recipient = %ours.fee_recipient,
@@ -122,7 +130,7 @@ impl Guards {
 
     /// Prepares a search for the fields in which another operator's builder registration or proposer
     /// preferences differ from ours. Its message contains only a signing root, so the values must be guessed.
-    pub(crate) fn new_search(
+    pub(crate) fn field_diff_search(
         &self,
         rules: &ChainRules,
         own: Option<&Arc<OwnValidator>>,
@@ -130,7 +138,7 @@ impl Guards {
         slot: Slot,
     ) -> FieldDiffSearch {
         let owner = own.map(|own| own.owner);
-        let former = owner.map(|owner| self.recipients.used_since(owner, Slot(0))).unwrap_or_default();
+        let former = owner.map(|owner| self.recipients.recipients_since(owner, Slot(0))).unwrap_or_default();
         let network = &rules.network;
         FieldDiffSearch {
             recipients: former.into_iter().chain(owner).chain([types::Address::ZERO]).collect(),
@@ -150,7 +158,7 @@ impl Guards {
     }
 
     /// Returns the number of blocks that our beacon node built with a wrong fee recipient.
-    pub(crate) fn wrong_recipient_blocks(&self) -> u64 {
+    pub(crate) fn wrong_fee_recipient_count(&self) -> u64 {
         self.wrong_recipient_blocks.load(Ordering::Relaxed)
     }
 }
@@ -160,8 +168,8 @@ pub(crate) struct SlotMonitors {
     pub clock: Arc<SlotClock>,
     pub beacon: BeaconNodes,
     pub statuses: ValidatorStatuses,
-    pub directory: Arc<ArcSwap<Directory>>,
-    pub guards: Arc<Guards>,
+    pub directory: Arc<ArcSwap<RegistrySnapshot>>,
+    pub guards: Arc<SafetyState>,
     pub freshness: RegistryFreshness,
     pub ledger: Arc<Ledger>,
     /// Returns the shares that were stopped by a failed write to the slashing protection database.
@@ -177,7 +185,7 @@ impl SlotMonitors {
             was_too_old = self.check_registry(was_too_old);
             self.guards.recipients.update(
                 &self.directory.load(),
-                &self.freshness.pending_recipients(),
+                &self.freshness.pending_fee_recipients(),
                 self.clock.slot(),
             );
             self.update_validator_statuses();
@@ -185,7 +193,7 @@ impl SlotMonitors {
             if let Some(slot) = self.clock.now() {
                 self.check_liveness(slot).await;
             }
-            let next = self.clock.start_of(self.clock.next_slot());
+            let next = self.clock.slot_start_ms(self.clock.next_slot());
             self.clock.try_sleep_until(next).await;
         }
     }
@@ -193,12 +201,12 @@ impl SlotMonitors {
     /// Updates our clock's offset from the beacon nodes, and logs when the alarm is raised or cleared.
     fn check_clock(&self) {
         let offsets: Vec<_> = self.beacon.status().nodes.iter().filter_map(|node| node.clock).collect();
-        let before = self.guards.clock();
-        let state = before.next_state(&offsets);
+        let before = self.guards.clock_state();
+        let state = before.with_measurements(&offsets);
         self.guards.clock.store(Arc::new(state));
         match before.alarm_change(state) {
             Some(AlarmChange::Raised) => {
-                state.problem().iter().for_each(|offset| tracing::error!("{offset}"));
+                state.excessive_offset().iter().for_each(|offset| tracing::error!("{offset}"));
             }
             Some(AlarmChange::Cleared) => {
                 tracing::info!(ahead_millis = ?state.ahead_millis, "this machine's clock is correct again");
@@ -226,7 +234,7 @@ impl SlotMonitors {
     /// Recomputes the status of each of our validators, and logs the changes.
     fn update_validator_statuses(&self) {
         let directory = self.directory.load();
-        let now = condition::own_conditions(&directory, &self.statuses, &(self.stopped)());
+        let now = condition::own_validator_conditions(&directory, &self.statuses, &(self.stopped)());
         self.guards.conditions.update(now, directory.operator.is_none() && !directory.is_observer);
     }
 
@@ -239,13 +247,13 @@ impl SlotMonitors {
             quorums: &self.guards.quorums,
             ledger: &self.ledger,
         };
-        self.guards.committees.evaluate(sources, self.clock.slot());
+        self.guards.committees.update_health(sources, self.clock.slot());
     }
 
     /// Advances doppelganger protection by one slot, and sends the liveness query if one is due.
     async fn check_liveness(&self, slot: Slot) {
         let watch = &self.guards.watch;
-        if !watch.is_on() {
+        if !watch.is_enabled() {
             return;
         }
         let network = &self.clock.rules().network;
@@ -260,12 +268,12 @@ impl SlotMonitors {
     /// Sends a liveness query and applies the response. It times out shortly after the end of the slot. If it
     /// fails, no validator advances in the doppelganger check.
     async fn query_liveness(&self, slot: Slot, LivenessQuery { epoch, validators }: LivenessQuery) {
-        let end = self.clock.start_of(slot.next()).saturating_add(LIVENESS_GRACE_MS);
+        let end = self.clock.slot_start_ms(slot.next()).saturating_add(LIVENESS_GRACE_MS);
         let left = Duration::from_millis(end.saturating_sub(crate::clock::unix_millis()));
         let watch = &self.guards.watch;
         match tokio::time::timeout(left, self.beacon.liveness(epoch, &validators)).await {
             Ok(Ok(alive)) => {
-                for validator in watch.on_reply(epoch, &alive) {
+                for validator in watch.on_liveness(epoch, &alive) {
                     tracing::warn!(
                         %epoch, %validator,
                         "doppelganger check continues: validator is live without this node's signature; its committee or a duplicate instance is signing"

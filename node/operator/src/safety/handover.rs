@@ -23,7 +23,7 @@ use registry::{Move, RegistryStatus};
 use tokio::sync::watch;
 use types::rules::NetworkRules;
 use types::{Epoch, PublicKeyBytes, Slot};
-use vault::Signer;
+use vault::SignerId;
 
 use crate::clock::SlotClock;
 
@@ -46,7 +46,7 @@ const WATCHED_EPOCHS: u64 = 256;
 
 /// The number and slot of an execution block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct BlockAt {
+pub struct BlockPosition {
     /// Its number.
     pub number: u64,
     /// Its slot.
@@ -62,26 +62,26 @@ pub struct Handover {
     from: Epoch,
     /// The first entry is the execution block at which the window for counting empty slots starts. The others
     /// become the start in turn as the window slides forward.
-    starts: VecDeque<BlockAt>,
+    starts: VecDeque<BlockPosition>,
 }
 
 impl Handover {
     /// Starts the wait of a validator that was removed from its previous operators in the block `removed`,
     /// and registered with us in the slot `registered`.
     #[must_use]
-    pub fn new(network: &NetworkRules, removed: BlockAt, registered: Slot) -> Self {
+    pub fn new(network: &NetworkRules, removed: BlockPosition, registered: Slot) -> Self {
         let from = network.epoch_of(registered).saturating_add(2);
         Self { removed: network.epoch_of(removed.slot), from, starts: VecDeque::from([removed]) }
     }
 
     /// Returns `true` if the moved validator may sign in `slot`: an attestation with this `source` epoch, or
     /// a block if `source` is `None`. `newest` is the latest execution block that the registry has read.
-    pub fn allows(
+    pub fn may_sign(
         &mut self,
         network: &NetworkRules,
         slot: Slot,
         source: Option<Epoch>,
-        newest: BlockAt,
+        newest: BlockPosition,
     ) -> bool {
         let epoch = network.epoch_of(slot);
         let (is_only_branch, is_in_doubt) = if epoch < self.removed.saturating_add(WATCHED_EPOCHS) {
@@ -108,8 +108,8 @@ impl Handover {
 
     /// Counts the empty slots in a sliding window of recent slots. Advances the window, and returns (its
     /// length in slots, the number of empty slots).
-    fn count_empty_slots(&mut self, network: &NetworkRules, slot: Slot, newest: BlockAt) -> (u64, u64) {
-        let lies_back = |block: &BlockAt, slots| block.slot.saturating_add(slots) <= newest.slot;
+    fn count_empty_slots(&mut self, network: &NetworkRules, slot: Slot, newest: BlockPosition) -> (u64, u64) {
+        let lies_back = |block: &BlockPosition, slots| block.slot.saturating_add(slots) <= newest.slot;
         if self.starts.back().is_none_or(|last| lies_back(last, STEP_SLOTS)) {
             self.starts.push_back(newest);
         }
@@ -148,7 +148,7 @@ struct MovedValidators {
 impl MovedValidators {
     /// Drops the waiting state of validators that have left this operator, or have moved again, since the
     /// last call.
-    fn drop_outdated(&mut self, moves: &Arc<BTreeMap<PublicKeyBytes, Move>>) {
+    fn drop_stale_handovers(&mut self, moves: &Arc<BTreeMap<PublicKeyBytes, Move>>) {
         if !Arc::ptr_eq(&self.moves, moves) {
             let before = std::mem::replace(&mut self.moves, Arc::clone(moves));
             self.stages.retain(|validator, _| before.get(validator) == moves.get(validator));
@@ -157,17 +157,17 @@ impl MovedValidators {
 
     /// Returns the states of the validators that moved here from other operators and were not yet allowed to
     /// sign their last duty.
-    fn waiting_states(&self) -> impl Iterator<Item = &HandoverWait> {
+    fn pending_handovers(&self) -> impl Iterator<Item = &HandoverWait> {
         self.stages.values().filter(|stage| matches!(stage, HandoverWait::Waiting { is_held: true, .. }))
     }
 
     /// Logs a warning when validators that moved here from other operators start having to wait before they
     /// sign, and a notice when none is waiting any more.
-    fn log_change(&mut self, validator: PublicKeyBytes, is_held: bool) {
+    fn log_wait_change(&mut self, validator: PublicKeyBytes, is_held: bool) {
         if is_held && !self.is_logged {
             self.is_logged = true;
             tracing::warn!(%validator, "{}", health::MOVED_WAIT);
-        } else if !is_held && self.is_logged && self.waiting_states().next().is_none() {
+        } else if !is_held && self.is_logged && self.pending_handovers().next().is_none() {
             self.is_logged = false;
             tracing::info!("moved validators no longer wait for the chain");
         }
@@ -177,7 +177,7 @@ impl MovedValidators {
 /// Tracks the handovers of all validators that moved here from other operators, and decides when each may
 /// start signing. Clones share the state.
 #[derive(Clone)]
-pub(crate) struct Handovers {
+pub(crate) struct HandoverTracker {
     clock: Arc<SlotClock>,
     /// The registry's status, which lists the validators that moved here from other operators. `None` if they
     /// need not wait before signing: by setting `safety.registry_max_age_s` above one epoch, the
@@ -186,7 +186,7 @@ pub(crate) struct Handovers {
     table: Arc<Mutex<MovedValidators>>,
 }
 
-impl Handovers {
+impl HandoverTracker {
     pub(crate) fn new(clock: Arc<SlotClock>, registry: Option<watch::Receiver<RegistryStatus>>) -> Self {
         Self { clock, registry, table: Arc::default() }
     }
@@ -198,7 +198,7 @@ impl Handovers {
     /// attested after the move, it never waits again.
     pub(crate) fn may_sign(
         &self,
-        signer: &Signer,
+        signer: &SignerId,
         (slot, source): (Slot, Option<Epoch>),
         last_target: impl FnOnce(&PublicKeyBytes) -> Option<Epoch>,
     ) -> bool {
@@ -206,32 +206,33 @@ impl Handovers {
         let (moves, moved, newest) = {
             let status = registry.borrow();
             let Some(moved) = status.moves.get(&signer.validator).copied() else { return true };
-            (Arc::clone(&status.moves), moved, self.newest_read_block(&status))
+            (Arc::clone(&status.moves), moved, self.latest_synced_block(&status))
         };
         let Some(newest) = newest else { return false };
         let (network, registered) = (&self.clock.rules().network, self.slot_at(moved.registered_time));
         let begins = network.epoch_of(registered).saturating_add(2);
         let mut table = self.table.lock();
-        table.drop_outdated(&moves);
+        table.drop_stale_handovers(&moves);
         let stage = table.stages.entry(signer.validator).or_insert_with(|| {
-            let removed = BlockAt { number: moved.removed_block, slot: self.slot_at(moved.removed_time) };
+            let removed =
+                BlockPosition { number: moved.removed_block, slot: self.slot_at(moved.removed_time) };
             HandoverWait::Waiting { handover: Handover::new(network, removed, registered), is_held: false }
         });
         let HandoverWait::Waiting { handover, is_held } = stage else { return true };
-        let is_allowed = handover.allows(network, slot, source, newest);
+        let is_allowed = handover.may_sign(network, slot, source, newest);
         // A moved validator never has to wait again once we have signed an attestation for it. Check that in
         // the slashing protection database: an earlier `true` from this function is no proof, because another
         // check may have refused that attestation afterwards.
         if !is_allowed && last_target(&signer.share) >= Some(begins) {
             *stage = HandoverWait::Over;
-            table.log_change(signer.validator, false);
+            table.log_wait_change(signer.validator, false);
             return true;
         }
         // Every newly registered validator, moved or not, waits until the epoch `begins` before it signs.
         // That wait is normal, so report a delay caused by the move only from that epoch on.
         let is_waiting = !is_allowed && network.epoch_of(slot) >= begins;
         *is_held = is_waiting;
-        table.log_change(signer.validator, is_waiting);
+        table.log_wait_change(signer.validator, is_waiting);
         is_allowed
     }
 
@@ -241,15 +242,15 @@ impl Handovers {
         let Some(registry) = &self.registry else { return 0 };
         let moves = Arc::clone(&registry.borrow().moves);
         let mut table = self.table.lock();
-        table.drop_outdated(&moves);
-        table.waiting_states().count()
+        table.drop_stale_handovers(&moves);
+        table.pending_handovers().count()
     }
 
     /// Returns the newest execution block that the registry has read, applied or not.
-    fn newest_read_block(&self, status: &RegistryStatus) -> Option<BlockAt> {
+    fn latest_synced_block(&self, status: &RegistryStatus) -> Option<BlockPosition> {
         let tip = status.tip_block.zip(status.tip.as_ref().map(|tip| tip.block_time));
         let (number, time) = tip.max(status.block.map(|block| block.number).zip(status.block_time))?;
-        Some(BlockAt { number, slot: self.slot_at(time) })
+        Some(BlockPosition { number, slot: self.slot_at(time) })
     }
 
     /// Returns the slot of a block timestamp in Unix seconds, or slot 0 before genesis.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crypto::rsa::{OperatorPrivateKey, RsaError};
-use qbft::Unsigned;
+use qbft::UnsignedMessage;
 use types::{ByteList, OperatorId, RsaSignature, SignedSsvMessage, SsvMessage};
 
 use crate::pool::{CryptoPool, PoolClosed, Priority};
@@ -109,14 +109,14 @@ impl OperatorIdentity {
     /// Runs `work`, a job that signs with the operator key. With a local key it runs on the crypto thread
     /// pool. With a remote signer it runs on a blocking thread, so that waiting for the signer does not delay
     /// gossip verification.
-    pub(crate) async fn run<T: Send + 'static>(
+    pub(crate) async fn run_signing_job<T: Send + 'static>(
         &self,
         pool: &CryptoPool,
         priority: Priority,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, PoolClosed> {
         match self.key {
-            OperatorKey::Local(_) => pool.run_at(priority, work).await,
+            OperatorKey::Local(_) => pool.run_at_priority(priority, work).await,
             OperatorKey::Remote(_) => tokio::task::spawn_blocking(work).await.map_err(|_| PoolClosed),
         }
     }
@@ -126,12 +126,12 @@ impl OperatorIdentity {
     ///
     /// # Errors
     /// [`SignError`].
-    pub fn sign(&self, message: Unsigned) -> Result<SignedSsvMessage, SignError> {
-        if self.detector.has_detected() {
+    pub fn sign(&self, message: UnsignedMessage) -> Result<SignedSsvMessage, SignError> {
+        if self.detector.has_found_duplicate() {
             return Err(SignError::DuplicateInstance);
         }
         self.detector.record_sent(&message.message);
         let signature = self.key.sign(&message.message)?;
-        Ok(message.signed(self.id, signature))
+        Ok(message.with_signature(self.id, signature))
     }
 }

@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::ledger::journal_writer::JournalWriter;
 use crate::pool::{CryptoPool, Priority};
-use crate::safety::guards::Guards;
+use crate::safety::guards::SafetyState;
 
 const SAMPLES_PER_SLOT: u64 = 4;
 /// Number of CPU lag measurements that are averaged: four slots' worth.
@@ -58,13 +58,18 @@ impl CpuLag {
 
     /// Returns the problem (`Reason`) for the readiness check if the CPU is overloaded.
     #[must_use]
-    pub fn reason(&self) -> Option<Reason> {
+    pub fn readiness_problem(&self) -> Option<Reason> {
         self.is_starved.then_some(Reason::Overloaded { millis: self.millis })
     }
 }
 
 /// Measures CPU lag in an endless loop. While the lag is high, duty records are written to disk less often.
-pub(crate) async fn monitor(guards: Arc<Guards>, pool: CryptoPool, journal: JournalWriter, slot_millis: u64) {
+pub(crate) async fn monitor_cpu_lag(
+    guards: Arc<SafetyState>,
+    pool: CryptoPool,
+    journal: JournalWriter,
+    slot_millis: u64,
+) {
     let (pause, longest) = (slot_millis / SAMPLES_PER_SLOT, slot_millis / SAMPLE_CAP_DIVISOR);
     let mut samples = VecDeque::with_capacity(SAMPLES);
     loop {
@@ -72,13 +77,13 @@ pub(crate) async fn monitor(guards: Arc<Guards>, pool: CryptoPool, journal: Jour
         sleep(Duration::from_millis(pause)).await;
         // Queue an empty job to measure how long it waits for the CPU. Only the elapsed time matters, so a
         // timeout is not an error.
-        let _ = timeout(Duration::from_millis(longest), pool.run_at(Priority::Later, || ())).await;
+        let _ = timeout(Duration::from_millis(longest), pool.run_at_priority(Priority::Later, || ())).await;
         samples.truncate(SAMPLES.saturating_sub(1));
         samples
             .push_front(u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX).saturating_sub(pause));
         let lag = CpuLag::from_samples(&samples, slot_millis);
         journal.set_throttled(lag.is_strained);
-        match (guards.set_lag(lag).is_starved, lag.reason()) {
+        match (guards.set_cpu_lag(lag).is_starved, lag.readiness_problem()) {
             (false, Some(problem)) => tracing::error!("{problem}"),
             (true, None) => tracing::info!(lag_millis = lag.millis, "this machine is no longer overloaded"),
             (true, Some(_)) | (false, None) => {}
@@ -94,9 +99,9 @@ mod tests {
     fn one_pause_is_no_starvation_and_a_lasting_wait_is() {
         let lag = |samples: &[u64]| CpuLag::from_samples(&samples.iter().copied().collect(), 12_000);
         assert_eq!(lag(&[2; SAMPLES]), CpuLag { millis: 2, is_strained: false, is_starved: false });
-        assert!(lag(&[200; SAMPLES]).is_strained && lag(&[200; SAMPLES]).reason().is_none());
+        assert!(lag(&[200; SAMPLES]).is_strained && lag(&[200; SAMPLES]).readiness_problem().is_none());
         assert!(!lag(&[125; SAMPLES]).is_strained && !lag(&[500; SAMPLES]).is_starved);
         assert!(!lag(&[600_000]).is_starved);
-        assert!(lag(&[600; SAMPLES]).reason() == Some(Reason::Overloaded { millis: 600 }));
+        assert!(lag(&[600; SAMPLES]).readiness_problem() == Some(Reason::Overloaded { millis: 600 }));
     }
 }

@@ -53,7 +53,7 @@ pub trait Lease: Send + Sync {
 
     /// Reports to the lease that this node detected a duplicate instance of this operator outside the standby
     /// group. The next lease holder must search for it before it starts duties.
-    fn heard_duplicate_instance(&self);
+    fn on_duplicate_instance(&self);
 }
 
 /// The slots in which this process is the active member of its standby group.
@@ -90,7 +90,7 @@ impl ClaimedSlots {
 
     /// Claims a slot in the standby group and remembers it. Returns `true` if this node is to perform its
     /// duties.
-    pub(crate) async fn claim(&self, claim: SlotClaim) -> bool {
+    pub(crate) async fn try_claim_slot(&self, claim: SlotClaim) -> bool {
         let is_granted = self.lease.claim(claim).await;
         if is_granted {
             let slots = &mut self.claimed.lock().slots;
@@ -107,13 +107,13 @@ impl ClaimedSlots {
 
     /// Stores the last slot in which a previous active node of the standby group took part in consensus on a
     /// committee duty.
-    pub(crate) fn set_last_consensus(&self, slot: Option<Slot>) {
+    pub(crate) fn set_last_consensus_slot(&self, slot: Option<Slot>) {
         self.claimed.lock().last_consensus = slot;
     }
 
     /// Records that a newly started instance of this operator sent a probe message in `slot` to find
     /// duplicates, and this node did not answer it.
-    pub(crate) fn record_probe(&self, slot: Slot) {
+    pub(crate) fn record_duplicate_probe(&self, slot: Slot) {
         let mut claimed = self.claimed.lock();
         claimed.last_probe = claimed.last_probe.max(Some(slot));
     }
@@ -151,7 +151,7 @@ impl ClaimedSlots {
     /// outside the group. The claim must state that there was none (`is_alone`), and no starting instance may
     /// have sent a probe since. If the active node failed before answering a probe, the sender may have
     /// started duties.
-    pub(crate) fn rules_out_duplicate(&self, claim: SlotClaim) -> bool {
+    pub(crate) fn can_skip_duplicate_search(&self, claim: SlotClaim) -> bool {
         claim.is_alone && self.claimed.lock().last_probe < Some(claim.slot)
     }
 

@@ -19,7 +19,7 @@ use health::committee::{Evidence, Health, State};
 use types::{CommitteeId, OperatorId, PartialSignatureType, RunnerRole, Slot, Thresholds};
 use validation::{Candidate, Content};
 
-use crate::state::directory::{Committee, Directory};
+use crate::state::directory::{Committee, RegistrySnapshot};
 
 /// Number of consecutive committee duties that an operator must miss to count as offline. A single miss may
 /// be a coincidence.
@@ -51,12 +51,12 @@ impl RecentSlots {
     /// this slot or a later one. This is the slot of the oldest of the last [`SILENT_DUTIES`] finished
     /// duties, or `None` if fewer have finished.
     fn offline_cutoff_slot(&self, now: Slot) -> Option<Slot> {
-        self.finished(now).nth(SILENT_DUTIES.saturating_sub(1))
+        self.finished_slots(now).nth(SILENT_DUTIES.saturating_sub(1))
     }
 
     /// Returns the recorded slots that are at least [`DUTY_OVER_SLOTS`] old, so that their duties have
     /// finished. The latest comes first.
-    fn finished(&self, now: Slot) -> impl Iterator<Item = Slot> {
+    fn finished_slots(&self, now: Slot) -> impl Iterator<Item = Slot> {
         self.0.iter().rev().copied().filter(move |slot| slot.saturating_add(DUTY_OVER_SLOTS) <= now)
     }
 }
@@ -90,13 +90,13 @@ impl CommitteeActivity {
     }
 
     /// Returns `true` if the committee has had a duty within the last [`MAX_IDLE_SLOTS`] slots.
-    fn is_recent(&self, now: Slot) -> bool {
+    fn has_recent_duty(&self, now: Slot) -> bool {
         self.duties.0.back().is_some_and(|last| last.saturating_add(MAX_IDLE_SLOTS) >= now)
     }
 
     /// Updates the evidence for the committee's health from the messages received so far: the last decided
     /// slot, and the first duty that each operator has missed since its last message.
-    fn update_evidence(&mut self, members: &[OperatorId], now: Slot) {
+    fn update_participation(&mut self, members: &[OperatorId], now: Slot) {
         let evidence = &mut self.evidence;
         // Discard evidence for future slots, in case the clock was set back.
         evidence.decided = evidence.decided.min(Some(now));
@@ -105,7 +105,7 @@ impl CommitteeActivity {
         self.signed.retain(|_, slot| *slot <= now.next());
         // Post-consensus signatures from f + 1 operators include one from an honest operator, which signs
         // only after consensus. So the committee has decided, even if this node missed the commit messages.
-        if let Some(slot) = reached_by_f_plus_one(self.signed.values().copied().collect(), members.len()) {
+        if let Some(slot) = partial_quorum_slot(self.signed.values().copied().collect(), members.len()) {
             evidence.decide(slot);
         }
         for member in members {
@@ -120,7 +120,7 @@ impl CommitteeActivity {
 }
 
 /// Returns the highest slot that f + 1 operators of a committee have reached, given one slot per operator.
-fn reached_by_f_plus_one(mut slots: Vec<Slot>, committee_size: usize) -> Option<Slot> {
+fn partial_quorum_slot(mut slots: Vec<Slot>, committee_size: usize) -> Option<Slot> {
     slots.sort_unstable();
     let max_faulty = committee_size.saturating_sub(Thresholds::of_size(committee_size).quorum_len());
     slots.into_iter().nth_back(max_faulty)
@@ -128,9 +128,9 @@ fn reached_by_f_plus_one(mut slots: Vec<Slot>, committee_size: usize) -> Option<
 
 /// Tracks which operators are online and which duties are decided in each of our committees.
 #[derive(Debug, Default)]
-pub(crate) struct QuorumWatch(Mutex<HashMap<CommitteeId, CommitteeActivity>>);
+pub(crate) struct QuorumMonitor(Mutex<HashMap<CommitteeId, CommitteeActivity>>);
 
-impl QuorumWatch {
+impl QuorumMonitor {
     /// Records that one of our committees has a committee duty in `slot`.
     pub(crate) fn record_duty(&self, committee: CommitteeId, slot: Slot) {
         let mut all = self.0.lock();
@@ -142,7 +142,7 @@ impl QuorumWatch {
 
     /// Records that this node saw the committee decide its beacon vote for `slot`.
     pub(crate) fn record_decision(&self, committee: CommitteeId, slot: Slot) {
-        self.update(committee, |activity| {
+        self.update_activity(committee, |activity| {
             activity.decisions.add(slot);
             activity.evidence.decide(slot);
         });
@@ -151,28 +151,28 @@ impl QuorumWatch {
     /// Records that the committee has not reached consensus on its duty of `slot` in time, through no fault
     /// of this node.
     pub(crate) fn record_no_decision(&self, committee: CommitteeId, slot: Slot) {
-        self.update(committee, |activity| activity.evidence.fail_to_decide(slot));
+        self.update_activity(committee, |activity| activity.evidence.fail_to_decide(slot));
     }
 
     /// Records that this node may be cut off from these committees' gossip, so that their operators are not
     /// reported as offline.
-    pub(crate) fn record_cut_off(&self, committees: &[CommitteeId], now: Slot) {
+    pub(crate) fn record_gossip_outage(&self, committees: &[CommitteeId], now: Slot) {
         for committee in committees {
-            self.update(*committee, |activity| activity.evidence.deaf_at = Some(now));
+            self.update_activity(*committee, |activity| activity.evidence.deaf_at = Some(now));
         }
     }
 
     /// Records that this node left a consensus round in `slot` early because its leader was offline.
     /// `together` is `true` if enough other operators did so too.
     pub(crate) fn record_leader_skip(&self, committee: CommitteeId, slot: Slot, together: bool) {
-        self.update(committee, |activity| activity.skipped_together = together.then_some(slot));
+        self.update_activity(committee, |activity| activity.skipped_together = together.then_some(slot));
     }
 
     /// Records that a starting operator sent a probe message in `slot` to find duplicate instances of itself.
     /// Other SSV clients count a probe as a QBFT round change, so it can make our own early round change
     /// succeed even if the remaining operators do not skip offline leaders.
-    pub(crate) fn record_probe(&self, committee: CommitteeId, slot: Slot) {
-        self.update(committee, |activity| activity.probed = activity.probed.max(Some(slot)));
+    pub(crate) fn record_duplicate_probe(&self, committee: CommitteeId, slot: Slot) {
+        self.update_activity(committee, |activity| activity.probed = activity.probed.max(Some(slot)));
     }
 
     /// Returns `true` if enough other operators also skip a QBFT round whose leader is offline. We infer this
@@ -242,7 +242,7 @@ impl QuorumWatch {
 
     /// Returns `true` if `operator`'s message for a future `slot` is new evidence that our clock is behind.
     /// Returns `false` if the slot is already recorded, or if that operator's messages also arrive on time.
-    pub(crate) fn is_new_early_msg(
+    pub(crate) fn is_new_future_slot(
         &self,
         committee: CommitteeId,
         operator: OperatorId,
@@ -257,8 +257,8 @@ impl QuorumWatch {
     }
 
     /// Records that an operator signed a message for a slot that is in the future by our clock.
-    pub(crate) fn record_early_message(&self, committee: CommitteeId, operator: OperatorId, slot: Slot) {
-        self.update(committee, |activity| {
+    pub(crate) fn record_future_slot(&self, committee: CommitteeId, operator: OperatorId, slot: Slot) {
+        self.update_activity(committee, |activity| {
             activity.early.insert(operator, slot);
         });
     }
@@ -269,19 +269,19 @@ impl QuorumWatch {
     /// An operator is ignored if its message for the last duty arrived on time: its clock agrees with ours
     /// now, so its future-slot messages may be old replays. Only committees that `is_trusted` accepts count,
     /// because anyone can create a committee in which all operators are Byzantine.
-    pub(crate) fn slot_of_peers_ahead(
+    pub(crate) fn peer_slot_if_ahead(
         &self,
-        directory: &Directory,
+        directory: &RegistrySnapshot,
         now: Slot,
         is_trusted: impl Fn(CommitteeId) -> bool,
     ) -> Option<Slot> {
         let reached = |(id, activity): (&CommitteeId, &CommitteeActivity)| {
             let size = directory.committee(*id)?.members.len();
-            let last_duty = activity.duties.finished(now).next()?;
+            let last_duty = activity.duties.finished_slots(now).next()?;
             let is_silent = |operator| activity.last_sent.get(operator).is_none_or(|slot| *slot < last_duty);
             let early =
                 activity.early.iter().filter(|(operator, slot)| **slot > now.next() && is_silent(operator));
-            reached_by_f_plus_one(early.map(|(_, slot)| *slot).collect(), size)
+            partial_quorum_slot(early.map(|(_, slot)| *slot).collect(), size)
         };
         let all = self.0.lock();
         // If we recently saw any committee reach consensus, our clock agrees with its operators' clocks.
@@ -301,7 +301,7 @@ impl QuorumWatch {
     pub(crate) fn expected_message_slots(&self, now: Slot) -> HashMap<CommitteeId, Option<Slot>> {
         let all = self.0.lock();
         all.iter()
-            .filter(|(_, activity)| activity.is_recent(now))
+            .filter(|(_, activity)| activity.has_recent_duty(now))
             .map(|(id, activity)| (*id, activity.duties.offline_cutoff_slot(now)))
             .collect()
     }
@@ -317,20 +317,20 @@ impl QuorumWatch {
     /// `is_in_chain` returns whether a block includes the committee's attestations of a slot.
     pub(crate) fn check_health(
         &self,
-        directory: &Directory,
+        directory: &RegistrySnapshot,
         now: Slot,
         is_active: impl Fn(CommitteeId) -> bool,
         is_in_chain: impl Fn(CommitteeId, Slot) -> bool,
     ) -> HashMap<CommitteeId, Health> {
         let mut verdicts = HashMap::new();
         self.0.lock().retain(|id, activity| {
-            let is_watched = |one: &&Committee| one.ours && activity.is_recent(now) && is_active(*id);
+            let is_watched = |one: &&Committee| one.ours && activity.has_recent_duty(now) && is_active(*id);
             let Some(Committee { members, .. }) =
                 directory.committee(*id).map(|one| &**one).filter(is_watched)
             else {
                 return false;
             };
-            activity.update_evidence(members, now);
+            activity.update_participation(members, now);
             let (evidence, due) = (&mut activity.evidence, activity.duties.offline_cutoff_slot(now));
             let mut health = evidence.judge(members, directory.operator, due, now);
             if matches!(health.state, State::NoQuorum | State::NotHeard) {
@@ -340,8 +340,11 @@ impl QuorumWatch {
                 evidence.undecided = evidence.undecided.filter(|_| activity.was_stuck);
                 // If one of the committee's attestations was included in a block, a quorum signed it. So the
                 // operators were online, and this node missed their messages.
-                if let Some(slot) =
-                    activity.duties.finished(now).take(SILENT_DUTIES).find(|slot| is_in_chain(*id, *slot))
+                if let Some(slot) = activity
+                    .duties
+                    .finished_slots(now)
+                    .take(SILENT_DUTIES)
+                    .find(|slot| is_in_chain(*id, *slot))
                 {
                     evidence.deaf_at = evidence.deaf_at.max(Some(slot));
                     health = evidence.judge(members, directory.operator, due, now);
@@ -356,7 +359,7 @@ impl QuorumWatch {
     }
 
     /// Applies `change` to a committee's activity. Does nothing before the committee's first duty.
-    fn update(&self, committee: CommitteeId, change: impl FnOnce(&mut CommitteeActivity)) {
+    fn update_activity(&self, committee: CommitteeId, change: impl FnOnce(&mut CommitteeActivity)) {
         if let Some(activity) = self.0.lock().get_mut(&committee) {
             change(activity);
         }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use common::sync::Mutex;
 use types::{Address, Slot};
 
-use crate::state::directory::Directory;
+use crate::state::directory::RegistrySnapshot;
 
 /// Number of fee recipients that are remembered per owner.
 const KEPT: usize = 4;
@@ -24,7 +24,7 @@ pub(crate) struct FeeRecipientHistory(Mutex<Seen>);
 impl FeeRecipientHistory {
     /// Records each owner's current fee recipient. `pending` adds the (owner, fee recipient) changes from
     /// execution blocks that the registry has not applied yet.
-    pub(crate) fn update(&self, directory: &Directory, pending: &[(Address, Address)], now: Slot) {
+    pub(crate) fn update(&self, directory: &RegistrySnapshot, pending: &[(Address, Address)], now: Slot) {
         let present: BTreeMap<_, _> =
             directory.own_validators().map(|own| (own.owner, own.fee_recipient)).collect();
         let mut seen = self.0.lock();
@@ -43,7 +43,7 @@ impl FeeRecipientHistory {
 
     /// Returns the owner's fee recipients that were in effect, or about to take effect, in the slot `first`
     /// or later.
-    pub(crate) fn used_since(&self, owner: Address, first: Slot) -> Vec<Address> {
+    pub(crate) fn recipients_since(&self, owner: Address, first: Slot) -> Vec<Address> {
         let seen = self.0.lock();
         let recent = seen.get(&owner).into_iter().flatten().filter(|(_, last)| *last >= first);
         recent.map(|(recipient, _)| *recipient).collect()
@@ -58,20 +58,24 @@ mod tests {
     fn the_last_recipients_of_an_owner_are_remembered_while_it_has_a_validator_of_ours() {
         let recipients = FeeRecipientHistory::default();
         for (slot, recipient) in (0..).zip([5, 6, 7, 7, 8, 6, 9]) {
-            recipients.update(&Directory::with_recipient(Address::repeat_byte(recipient)), &[], Slot(slot));
+            recipients.update(
+                &RegistrySnapshot::with_fee_recipient(Address::repeat_byte(recipient)),
+                &[],
+                Slot(slot),
+            );
         }
-        let owner = Directory::PAYING_OWNER;
-        assert_eq!(recipients.used_since(owner, Slot(0)), [7, 8, 6, 9].map(Address::repeat_byte));
-        assert_eq!(recipients.used_since(owner, Slot(5)), [6, 9].map(Address::repeat_byte));
-        recipients.update(&Directory::default(), &[], Slot(7));
-        assert!(recipients.used_since(owner, Slot(0)).is_empty());
+        let owner = RegistrySnapshot::PAYING_OWNER;
+        assert_eq!(recipients.recipients_since(owner, Slot(0)), [7, 8, 6, 9].map(Address::repeat_byte));
+        assert_eq!(recipients.recipients_since(owner, Slot(5)), [6, 9].map(Address::repeat_byte));
+        recipients.update(&RegistrySnapshot::default(), &[], Slot(7));
+        assert!(recipients.recipients_since(owner, Slot(0)).is_empty());
     }
 
     #[test]
     fn a_recipient_counts_before_it_is_applied() {
-        let (recipients, owner) = (FeeRecipientHistory::default(), Directory::PAYING_OWNER);
+        let (recipients, owner) = (FeeRecipientHistory::default(), RegistrySnapshot::PAYING_OWNER);
         let [present, pending] = [1, 2].map(Address::repeat_byte);
-        recipients.update(&Directory::with_recipient(present), &[(owner, pending)], Slot(3));
-        assert_eq!(recipients.used_since(owner, Slot(3)), [pending, present]);
+        recipients.update(&RegistrySnapshot::with_fee_recipient(present), &[(owner, pending)], Slot(3));
+        assert_eq!(recipients.recipients_since(owner, Slot(3)), [pending, present]);
     }
 }

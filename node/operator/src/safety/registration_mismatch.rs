@@ -93,17 +93,18 @@ pub(crate) struct FieldDiffSearch {
 
 impl FieldDiffSearch {
     /// Returns how the builder registration with the signing root `theirs` differs from ours.
-    pub(crate) fn difference(&self, ours: &ValidatorRegistration, theirs: Root) -> FieldDiff {
-        let times: Vec<_> = alternatives(self.nearby_timestamps(ours.timestamp), ours.timestamp).collect();
-        self.find_difference((ours.gas_limit, ours.fee_recipient), &times, |difference| {
-            self.signing_root(&with_difference(ours, difference)) == theirs
+    pub(crate) fn registration_diff(&self, ours: &ValidatorRegistration, theirs: Root) -> FieldDiff {
+        let times: Vec<_> =
+            candidate_values(self.nearby_timestamps(ours.timestamp), ours.timestamp).collect();
+        self.brute_force_diff((ours.gas_limit, ours.fee_recipient), &times, |difference| {
+            self.signing_root(&apply_diff(ours, difference)) == theirs
         })
     }
 
     /// Returns how the proposer preferences with the signing root `theirs` differ from ours. A different
     /// dependent root is reported as an unknown difference.
-    pub(crate) fn preferences_difference(&self, ours: &ProposerPreferences, theirs: Root) -> FieldDiff {
-        self.find_difference((ours.target_gas_limit, ours.fee_recipient), &[None], |difference| {
+    pub(crate) fn preferences_diff(&self, ours: &ProposerPreferences, theirs: Root) -> FieldDiff {
+        self.brute_force_diff((ours.target_gas_limit, ours.fee_recipient), &[None], |difference| {
             let other = ProposerPreferences {
                 target_gas_limit: difference.gas_limit.unwrap_or(ours.target_gas_limit),
                 fee_recipient: difference.fee_recipient.unwrap_or(ours.fee_recipient),
@@ -115,15 +116,15 @@ impl FieldDiffSearch {
 
     /// Guesses the values that another operator signed: returns the first combination of gas limit, fee
     /// recipient and timestamp that `is_match` accepts. Those closest to `ours` are tried first.
-    fn find_difference(
+    fn brute_force_diff(
         &self,
         ours: (u64, Address),
         times: &[Option<u64>],
         is_match: impl Fn(&FieldDiff) -> bool,
     ) -> FieldDiff {
         let mut all: Vec<FieldDiff> = Vec::new();
-        for gas_limit in alternatives(GAS_LIMITS, ours.0) {
-            for fee_recipient in alternatives(self.recipients.iter().copied(), ours.1) {
+        for gas_limit in candidate_values(GAS_LIMITS, ours.0) {
+            for fee_recipient in candidate_values(self.recipients.iter().copied(), ours.1) {
                 all.extend(times.iter().map(|&timestamp| FieldDiff { gas_limit, fee_recipient, timestamp }));
             }
         }
@@ -151,7 +152,7 @@ impl FieldDiffSearch {
 
 /// Returns the alternative values to try for one field of a builder registration: first `None` (the same as
 /// ours), then each of `values` that differs from `ours`.
-fn alternatives<T: PartialEq + Copy>(
+fn candidate_values<T: PartialEq + Copy>(
     values: impl IntoIterator<Item = T>,
     ours: T,
 ) -> impl Iterator<Item = Option<T>> {
@@ -159,7 +160,7 @@ fn alternatives<T: PartialEq + Copy>(
 }
 
 /// Returns our builder registration with the fields of `difference` replaced.
-fn with_difference(ours: &ValidatorRegistration, difference: &FieldDiff) -> ValidatorRegistration {
+fn apply_diff(ours: &ValidatorRegistration, difference: &FieldDiff) -> ValidatorRegistration {
     ValidatorRegistration {
         fee_recipient: difference.fee_recipient.unwrap_or(ours.fee_recipient),
         gas_limit: difference.gas_limit.unwrap_or(ours.gas_limit),
@@ -241,7 +242,7 @@ mod tests {
     fn found(change: impl Fn(&mut ValidatorRegistration)) -> FieldDiff {
         let mut theirs = ours();
         change(&mut theirs);
-        new_search().difference(&ours(), new_search().signing_root(&theirs))
+        new_search().registration_diff(&ours(), new_search().signing_root(&theirs))
     }
 
     #[test]

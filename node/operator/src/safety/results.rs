@@ -30,7 +30,7 @@ const RECENT_SLOTS: u64 = 4;
 
 /// Why a committee duty failed, and who is responsible.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Failure {
+pub(crate) struct DutyFailure {
     pub reason: FailureReason,
     /// Whether this node caused the failure.
     pub is_own: bool,
@@ -45,7 +45,7 @@ pub(crate) struct Failure {
     pub slow: Option<SlowDependency>,
 }
 
-impl Failure {
+impl DutyFailure {
     /// Creates the record of a duty failure that is this node's own fault.
     pub(crate) const fn own_fault(reason: FailureReason) -> Self {
         Self { reason, is_own: true, missing: Vec::new(), tolerated_leaders: None, slow: None }
@@ -83,7 +83,7 @@ impl DutyOutcomes {
     }
 }
 
-type Outcomes = BTreeMap<Slot, BTreeMap<CommitteeId, Option<Failure>>>;
+type Outcomes = BTreeMap<Slot, BTreeMap<CommitteeId, Option<DutyFailure>>>;
 
 /// Collects the outcomes of the latest committee duties.
 #[derive(Debug, Default)]
@@ -92,10 +92,10 @@ pub(crate) struct OutcomeTracker(Mutex<Outcomes>);
 impl OutcomeTracker {
     /// Records the outcome of a committee duty; `None` is success. A failure stays recorded even if the duty
     /// is submitted later. A failure caused by this node replaces one caused by other operators.
-    pub(crate) fn record(&self, slot: Slot, committee: CommitteeId, failure: Option<Failure>) {
+    pub(crate) fn record(&self, slot: Slot, committee: CommitteeId, failure: Option<DutyFailure>) {
         let mut all = self.0.lock();
         let outcome = all.entry(slot).or_default().entry(committee).or_default();
-        let weight = |failure: &Option<Failure>| failure.as_ref().map(|failure| failure.is_own);
+        let weight = |failure: &Option<DutyFailure>| failure.as_ref().map(|failure| failure.is_own);
         if weight(&failure) > weight(outcome) {
             *outcome = failure;
         }
@@ -106,7 +106,7 @@ impl OutcomeTracker {
 
     /// Drops all but the most recent duty outcomes; called while this node is on standby. A standby node
     /// performs no duties, so old failures would otherwise keep it unready and unable to take over.
-    pub(crate) fn expire_on_standby(&self, now: Slot) {
+    pub(crate) fn prune_while_standby(&self, now: Slot) {
         self.0.lock().retain(|slot, _| slot.saturating_add(RECENT_SLOTS) >= now);
     }
 
@@ -116,7 +116,7 @@ impl OutcomeTracker {
         let mut all = self.0.lock();
         // Outcomes for future slots were recorded before the clock was set back, and are dropped too.
         all.retain(|slot, _| (now.saturating_sub(slots_per_epoch.saturating_mul(2))..=now).contains(slot));
-        let judged = count(all.values().flat_map(BTreeMap::values));
+        let judged = count_as_u64(all.values().flat_map(BTreeMap::values));
         let failures = |are_own: bool| {
             let duties = all.iter().flat_map(|(slot, duties)| duties.iter().map(move |duty| (*slot, duty)));
             let failures =
@@ -125,12 +125,12 @@ impl OutcomeTracker {
                 failures.filter(|(_, committee, failure)| is_our_fault(&all, committee, failure) == are_own);
             wanted.map(|(slot, _, failure)| (slot, failure)).collect::<Vec<_>>()
         };
-        let reason = |failures: &[(Slot, &Failure)]| {
+        let reason = |failures: &[(Slot, &DutyFailure)]| {
             let slots: BTreeSet<_> = failures.iter().map(|(slot, _)| *slot).collect();
             let last = *slots.last()?;
             let is_recent = last.saturating_add(RECENT_SLOTS) >= now || all.keys().next_back() == Some(&last);
             let are_many = slots.len() >= MIN_FAILED_SLOTS
-                && count(failures.iter()).saturating_mul(FAILURE_RATE_DIVISOR) >= judged;
+                && count_as_u64(failures.iter()).saturating_mul(FAILURE_RATE_DIVISOR) >= judged;
             (is_recent && are_many).then(|| most_common_reason(failures)).flatten()
         };
         let (here, elsewhere) = (failures(true), failures(false));
@@ -138,10 +138,10 @@ impl OutcomeTracker {
             elsewhere.iter().flat_map(|(_, failure)| &failure.missing).copied().collect();
         DutyOutcomes {
             judged,
-            failed_here: count(here.iter()),
-            failed_elsewhere: count(elsewhere.iter()),
+            failed_here: count_as_u64(here.iter()),
+            failed_elsewhere: count_as_u64(elsewhere.iter()),
             reason: reason(&here),
-            slow: reason(&here).and_then(|_| main_slow_dependency(&here)),
+            slow: reason(&here).and_then(|_| most_often_slow_dependency(&here)),
             reason_elsewhere: reason(&elsewhere),
             missing: missing.into_iter().collect(),
             last_failed: here.iter().chain(&elsewhere).map(|(slot, _)| *slot).max().unwrap_or_default(),
@@ -151,7 +151,7 @@ impl OutcomeTracker {
 
 /// Returns `true` if this node is responsible for a failed committee duty, taking the other recent outcomes
 /// into account.
-fn is_our_fault(all: &Outcomes, committee: &CommitteeId, failure: &Failure) -> bool {
+fn is_our_fault(all: &Outcomes, committee: &CommitteeId, failure: &DutyFailure) -> bool {
     let Some(tolerated) = failure.tolerated_leaders else { return failure.is_own };
     let others = all.values().filter_map(|duties| duties.get(committee)?.as_ref());
     let leaders: BTreeSet<_> =
@@ -165,13 +165,13 @@ fn is_our_fault(all: &Outcomes, committee: &CommitteeId, failure: &Failure) -> b
 }
 
 /// Returns the number of items in the iterator, as a `u64`.
-fn count<T>(all: impl Iterator<Item = T>) -> u64 {
+fn count_as_u64<T>(all: impl Iterator<Item = T>) -> u64 {
     u64::try_from(all.count()).unwrap_or(u64::MAX)
 }
 
 /// Returns the dependency (such as the disk) that was slow in at least half of these failed duties, with its
 /// latest measured time.
-fn main_slow_dependency(failures: &[(Slot, &Failure)]) -> Option<SlowDependency> {
+fn most_often_slow_dependency(failures: &[(Slot, &DutyFailure)]) -> Option<SlowDependency> {
     let of = |party| {
         failures.iter().filter_map(|(_, failure)| failure.slow).filter(move |slow| slow.party == party)
     };
@@ -180,7 +180,7 @@ fn main_slow_dependency(failures: &[(Slot, &Failure)]) -> Option<SlowDependency>
 }
 
 /// Returns the failure reason that occurs most often among these failed duties.
-fn most_common_reason(failures: &[(Slot, &Failure)]) -> Option<FailureReason> {
+fn most_common_reason(failures: &[(Slot, &DutyFailure)]) -> Option<FailureReason> {
     let times =
         |reason: &FailureReason| failures.iter().filter(|(_, failure)| failure.reason == *reason).count();
     FailureReason::ALL.into_iter().max_by_key(times)
@@ -196,9 +196,9 @@ mod tests {
     fn watch(verdicts: impl IntoIterator<Item = (u64, Option<FailureReason>)>) -> OutcomeTracker {
         let watch = OutcomeTracker::default();
         for (slot, reason) in verdicts {
-            let failure = reason.map(|reason| Failure {
+            let failure = reason.map(|reason| DutyFailure {
                 reason,
-                is_own: reason.is_own(),
+                is_own: reason.is_own_fault(),
                 missing: vec![OperatorId(3)],
                 tolerated_leaders: None,
                 slow: None,
@@ -212,8 +212,8 @@ mod tests {
     fn one_failure_is_bad_luck_and_two_are_not() {
         let watch = watch((100..108).map(|slot| (slot, (slot == 107).then_some(OwnValueRefused))));
         assert!(!watch.summarise(Slot(108), 32).is_failing());
-        watch.record(Slot(108), COMMITTEE, Some(Failure::own_fault(OwnValueRefused)));
-        watch.record(Slot(109), COMMITTEE, Some(Failure::own_fault(NoAttestationData)));
+        watch.record(Slot(108), COMMITTEE, Some(DutyFailure::own_fault(OwnValueRefused)));
+        watch.record(Slot(109), COMMITTEE, Some(DutyFailure::own_fault(NoAttestationData)));
         let results = watch.summarise(Slot(110), 32);
         assert_eq!((results.judged, results.failed_here, results.reason), (8, 3, Some(OwnValueRefused)));
     }
@@ -226,7 +226,7 @@ mod tests {
             watch.record(
                 Slot(slot),
                 COMMITTEE,
-                Some(Failure { slow: slow(millis), ..Failure::own_fault(NotDecided) }),
+                Some(DutyFailure { slow: slow(millis), ..DutyFailure::own_fault(NotDecided) }),
             );
             assert_eq!(watch.summarise(Slot(slot), 32).slow, named);
         }
@@ -250,9 +250,9 @@ mod tests {
     #[test]
     fn a_machine_that_stands_by_is_soon_eligible_again() {
         let watch = watch([(100, Some(OwnValueRefused)), (101, Some(OwnValueRefused))]);
-        watch.expire_on_standby(Slot(104));
+        watch.prune_while_standby(Slot(104));
         assert!(watch.summarise(Slot(104), 32).is_failing());
-        watch.expire_on_standby(Slot(105));
+        watch.prune_while_standby(Slot(105));
         assert!(!watch.summarise(Slot(105), 32).is_failing());
     }
 
@@ -265,7 +265,7 @@ mod tests {
 
     #[test]
     fn one_leader_with_a_head_that_nobody_has_is_named_and_all_leaders_are_not() {
-        let led_by = |leader| Failure {
+        let led_by = |leader| DutyFailure {
             reason: FailureReason::SubmissionRefused,
             is_own: false,
             missing: vec![OperatorId(leader)],
@@ -283,7 +283,7 @@ mod tests {
     #[test]
     fn a_node_whose_every_duty_is_refused_blames_no_leader() {
         let watch = OutcomeTracker::default();
-        let failure = Failure {
+        let failure = DutyFailure {
             reason: FailureReason::SubmissionRefused,
             is_own: false,
             missing: vec![OperatorId(4)],
@@ -308,9 +308,9 @@ mod tests {
     fn verdicts_of_a_clock_that_was_ahead_hide_nothing() {
         let watch = watch((400..408).map(|slot| (slot, None)));
         assert_eq!(watch.summarise(Slot(100), 32).judged, 0);
-        [100, 101]
-            .into_iter()
-            .for_each(|slot| watch.record(Slot(slot), COMMITTEE, Some(Failure::own_fault(OwnValueRefused))));
+        [100, 101].into_iter().for_each(|slot| {
+            watch.record(Slot(slot), COMMITTEE, Some(DutyFailure::own_fault(OwnValueRefused)))
+        });
         assert!(watch.summarise(Slot(102), 32).is_failing());
     }
 }

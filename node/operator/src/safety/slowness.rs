@@ -28,24 +28,30 @@ pub struct SlowDependency {
 impl SlowDependency {
     /// Finds the slow dependency (such as the disk or a beacon node) that explains why a committee duty
     /// failed with `reason`, if there is one.
-    pub(crate) fn find(reason: FailureReason, waited: Waited, lag: CpuLag, slot_millis: u64) -> Option<Self> {
+    pub(crate) fn find_for_failure(
+        reason: FailureReason,
+        waited: Waited,
+        lag: CpuLag,
+        slot_millis: u64,
+    ) -> Option<Self> {
         let is_slow = |wait: &Wait| match wait.party {
             // If the failure already has a specific cause on our side, such as an unreachable beacon node,
             // blame the CPU only when it is severely overloaded.
-            Party::Cpu if reason.is_own() && reason != FailureReason::NeverStarted => lag.is_starved,
+            Party::Cpu if reason.is_own_fault() && reason != FailureReason::NeverStarted => lag.is_starved,
             Party::Cpu => lag.is_strained,
             Party::BeaconNode | Party::RemoteSigner | Party::Disk | Party::Etcd => {
                 wait.micros / 1_000 > slot_millis / SLOW_SLOT_DIVISOR
             }
         };
-        let Wait { party, micros } = waited.longest(|wait| may_cause(wait.party, reason) && is_slow(wait))?;
+        let Wait { party, micros } =
+            waited.longest(|wait| can_explain_failure(wait.party, reason) && is_slow(wait))?;
         Some(Self { party, millis: micros / 1_000 })
     }
 }
 
 /// Returns `true` if a slow `party` (a dependency such as the disk or a beacon node) may cause a committee
 /// duty to fail with `reason`.
-const fn may_cause(party: Party, reason: FailureReason) -> bool {
+const fn can_explain_failure(party: Party, reason: FailureReason) -> bool {
     use FailureReason as Why;
     match reason {
         Why::NoProposal | Why::NotDecided | Why::PartialSignaturesMissing => true,
@@ -76,42 +82,42 @@ const fn may_cause(party: Party, reason: FailureReason) -> bool {
 /// The durations of the calls that signing waits for: database writes, etcd and the remote signer. Clones
 /// share the data.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct SigningTimes {
+pub(crate) struct SigningIoTimers {
     history: CallTimer,
     pub etcd: CallTimer,
     pub remote_signer: CallTimer,
 }
 
-impl SigningTimes {
+impl SigningIoTimers {
     /// Returns the longest wait for the disk, etcd and the remote signer, among the calls that are running or
     /// ended within the last `time`. The CPU wait is taken from `lag`.
-    pub(crate) fn longest_waits(&self, time: Duration, lag: CpuLag) -> Waited {
-        let longest = |waits: &CallTimer| waits.longest(time).map(micros);
+    pub(crate) fn max_latencies(&self, time: Duration, lag: CpuLag) -> Waited {
+        let longest = |waits: &CallTimer| waits.longest_call(time).map(to_micros);
         Waited {
             beacon_node: None,
             remote_signer: longest(&self.remote_signer),
             // Subtract the time spent in etcd, so that the disk is not blamed for it. A database transaction
             // stays open during its etcd write, and later transactions queue behind it.
-            disk: self.history.longest_excluding(&self.etcd, time).map(micros),
+            disk: self.history.longest_call_excluding(&self.etcd, time).map(to_micros),
             etcd: longest(&self.etcd),
             cpu: Some(lag.millis.saturating_mul(1_000)),
         }
     }
 }
 
-impl SigningIoTimer for SigningTimes {
+impl SigningIoTimer for SigningIoTimers {
     /// Starts to time a call to the database, etcd or the remote signer, until the returned value is dropped.
     fn start(&self, awaited: SigningIo) -> Box<dyn Send> {
         Box::new(match awaited {
-            SigningIo::History => self.history.begin(),
-            SigningIo::Fence => self.etcd.begin(),
-            SigningIo::Remote => self.remote_signer.begin(),
+            SigningIo::History => self.history.start_call(),
+            SigningIo::Fence => self.etcd.start_call(),
+            SigningIo::Remote => self.remote_signer.start_call(),
         })
     }
 }
 
 /// Converts a duration to microseconds, saturating.
-pub(crate) fn micros(time: Duration) -> u64 {
+pub(crate) fn to_micros(time: Duration) -> u64 {
     u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
 }
 
@@ -126,15 +132,15 @@ mod tests {
     /// Who is named for a late committee duty during which these calls, one inside the other, took three
     /// seconds.
     async fn named(calls: &[SigningIo]) -> Option<SlowDependency> {
-        let times = SigningTimes::default();
+        let times = SigningIoTimers::default();
         for quick in [SigningIo::History, SigningIo::Fence, SigningIo::Remote] {
             drop(times.start(quick));
         }
         let _running: Vec<_> = calls.iter().map(|call| times.start(*call)).collect();
         tokio::time::sleep(Duration::from_secs(3)).await;
-        SlowDependency::find(
+        SlowDependency::find_for_failure(
             NotDecided,
-            times.longest_waits(Duration::from_secs(12), CpuLag::default()),
+            times.max_latencies(Duration::from_secs(12), CpuLag::default()),
             CpuLag::default(),
             12_000,
         )
@@ -152,15 +158,15 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn writes_that_queue_behind_etcd_say_nothing_of_the_disk() {
         for (millis, named) in [(1_500, Some(Party::Etcd)), (600, None)] {
-            let times = SigningTimes::default();
+            let times = SigningIoTimers::default();
             let queued = [SigningIo::History; 3].map(|write| times.start(write));
             for write in queued {
                 let fence = times.start(SigningIo::Fence);
                 tokio::time::sleep(Duration::from_millis(millis)).await;
                 drop((fence, write));
             }
-            let waited = times.longest_waits(Duration::from_secs(12), CpuLag::default());
-            let slow = SlowDependency::find(NotDecided, waited, CpuLag::default(), 12_000);
+            let waited = times.max_latencies(Duration::from_secs(12), CpuLag::default());
+            let slow = SlowDependency::find_for_failure(NotDecided, waited, CpuLag::default(), 12_000);
             assert_eq!((slow.map(|slow| slow.party), waited.disk), (named, Some(0)));
         }
     }
@@ -168,8 +174,9 @@ mod tests {
     #[test]
     fn a_slow_party_explains_only_what_it_can_cause() {
         let busy = Waited { cpu: Some(200_000), disk: Some(1_100_000), ..Waited::default() };
-        let named =
-            |reason, waited| SlowDependency::find(reason, waited, STRAINED, 12_000).map(|slow| slow.party);
+        let named = |reason, waited| {
+            SlowDependency::find_for_failure(reason, waited, STRAINED, 12_000).map(|slow| slow.party)
+        };
         assert_eq!(named(NotDecided, busy), Some(Party::Cpu));
         assert_eq!([NoAttestationData, RegistryTooOld].map(|reason| named(reason, busy)), [None; 2]);
         let waited = Waited { beacon_node: Some(9_000_000), ..busy };

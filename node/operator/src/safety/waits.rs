@@ -35,7 +35,7 @@ pub(crate) struct RunningCall {
 
 impl CallTimer {
     /// Starts to time a call, which ends when the returned guard is dropped.
-    pub(crate) fn begin(&self) -> RunningCall {
+    pub(crate) fn start_call(&self) -> RunningCall {
         let mut calls = self.0.lock();
         let number = calls.begun.wrapping_add(1);
         calls.begun = number;
@@ -50,9 +50,9 @@ impl CallTimer {
 
     /// Returns the age of the oldest running call, excluding the time spent in calls that the timer `inner`
     /// measures (such as etcd requests within a database write).
-    pub(crate) fn oldest_age_excluding(&self, inner: &Self) -> Duration {
+    pub(crate) fn oldest_call_age_excluding(&self, inner: &Self) -> Duration {
         let (since, now) = (self.0.lock().running.values().next().copied(), Instant::now());
-        since.map(|since| duration_excluding((since, now), &inner.spans(now))).unwrap_or_default()
+        since.map(|since| duration_excluding((since, now), &inner.call_intervals(now))).unwrap_or_default()
     }
 
     /// Returns the longest duration among the calls that are running or ended within the last `within`, not
@@ -60,23 +60,25 @@ impl CallTimer {
     ///
     /// A call timed by `inner` may be nested in the measured call, or ahead of it in a queue. The calls timed
     /// by `inner` must not overlap each other.
-    pub(crate) fn longest_excluding(&self, inner: &Self, within: Duration) -> Option<Duration> {
+    pub(crate) fn longest_call_excluding(&self, inner: &Self, within: Duration) -> Option<Duration> {
         let now = Instant::now();
-        let inner = inner.spans(now);
-        let recent =
-            self.spans(now).into_iter().filter(|(_, end)| now.saturating_duration_since(*end) <= within);
+        let inner = inner.call_intervals(now);
+        let recent = self
+            .call_intervals(now)
+            .into_iter()
+            .filter(|(_, end)| now.saturating_duration_since(*end) <= within);
         recent.map(|span| duration_excluding(span, &inner)).max()
     }
 
     /// Returns the start and end time of every known call. Running calls end at `now`.
-    fn spans(&self, now: Instant) -> Vec<(Instant, Instant)> {
+    fn call_intervals(&self, now: Instant) -> Vec<(Instant, Instant)> {
         let calls = self.0.lock();
         calls.ended.iter().copied().chain(calls.running.values().map(|since| (*since, now))).collect()
     }
 
     /// Returns the longest duration among the calls that are running or ended within the last `within`, if
     /// there are any.
-    pub(crate) fn longest(&self, within: Duration) -> Option<Duration> {
+    pub(crate) fn longest_call(&self, within: Duration) -> Option<Duration> {
         let (calls, now) = (self.0.lock(), Instant::now());
         let ended = calls.ended.iter().take_while(|(_, at)| now.saturating_duration_since(*at) <= within);
         let running = calls.running.values().next().map(|since| now.saturating_duration_since(*since));
@@ -107,30 +109,30 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn only_the_time_outside_the_inner_calls_is_a_calls_own() {
         let (outer, inner, second) = (CallTimer::default(), CallTimer::default(), Duration::from_secs(1));
-        let before = inner.begin();
+        let before = inner.start_call();
         tokio::time::sleep(second * 5).await;
-        let _queued = outer.begin();
+        let _queued = outer.start_call();
         tokio::time::sleep(second * 7).await;
         drop(before);
         tokio::time::sleep(second * 2).await;
-        let _own = inner.begin();
+        let _own = inner.start_call();
         tokio::time::sleep(second * 3).await;
-        assert_eq!(outer.oldest_age_excluding(&inner), second * 2);
-        assert_eq!(outer.longest_excluding(&inner, second), Some(second * 2));
+        assert_eq!(outer.oldest_call_age_excluding(&inner), second * 2);
+        assert_eq!(outer.longest_call_excluding(&inner, second), Some(second * 2));
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_call_that_hangs_shows_before_it_ends_and_says_nothing_of_later_times() {
         let (waits, long) = (CallTimer::default(), Duration::from_secs(30));
-        let hanging = waits.begin();
+        let hanging = waits.start_call();
         tokio::time::sleep(long).await;
-        drop(waits.begin());
-        assert_eq!((waits.oldest_call_age(), waits.longest(long)), (long, Some(long)));
+        drop(waits.start_call());
+        assert_eq!((waits.oldest_call_age(), waits.longest_call(long)), (long, Some(long)));
         drop(hanging);
-        assert_eq!((waits.oldest_call_age(), waits.longest(long)), (Duration::ZERO, Some(long)));
+        assert_eq!((waits.oldest_call_age(), waits.longest_call(long)), (Duration::ZERO, Some(long)));
         tokio::time::sleep(long * 2).await;
-        assert_eq!(waits.longest(long), None);
-        (0..KEPT).for_each(|_| drop(waits.begin()));
-        assert_eq!(waits.longest(Duration::MAX), Some(Duration::ZERO));
+        assert_eq!(waits.longest_call(long), None);
+        (0..KEPT).for_each(|_| drop(waits.start_call()));
+        assert_eq!(waits.longest_call(Duration::MAX), Some(Duration::ZERO));
     }
 }

@@ -4,10 +4,11 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use duty::runner::{
-    Domains, DutySpec, PreviousDuty, ProposalForm, RunnerSetup, Signable, SpecSelection, ValueCheckContext,
+    Domains, DutySpec, PreviousDuty, ProposalForm, RunnerSetup, Signable, SpecAggregatorSelector,
+    ValueCheckContext,
 };
 use duty::sign_only::{self, SignOnlyRunner};
-use duty::{AttestationIndex, CommitteeKeys, CommitteeRunner, CommonSetup, Refusal, Runner, Setup};
+use duty::{AttestationIndex, CommitteeKeys, CommitteeRunner, CommitteeSetup, CommonSetup, Refusal, Runner};
 use qbft::RoundRobin;
 use types::beacon::gloas::preferences::{BuilderRequestAuth, ProposerPreferences};
 use types::rules::ChainRules;
@@ -19,7 +20,7 @@ use types::{
 use crate::committee::duties::deadlines;
 use crate::committee::duties::run::ScheduledDuty;
 use crate::committee::duties::runner::DutyRunner;
-use crate::committee::gas_limit::poll::{Draft, GasLimitVotes};
+use crate::committee::gas_limit::poll::{GasLimitMessage, GasLimitVotes};
 use crate::schedule::plan::DutyPlan;
 use crate::state::directory::{Committee, OwnValidator};
 
@@ -36,7 +37,7 @@ pub(crate) struct RunnerFactory<'a> {
 
 /// The duty runners of one committee for one slot.
 #[derive(Default)]
-pub(crate) struct SlotAssignments {
+pub(crate) struct SlotRunners {
     /// The duties that start at the beginning of the slot.
     pub at_once: Vec<ScheduledDuty>,
     /// The committee duty, which waits for the slot's head event.
@@ -48,8 +49,8 @@ pub(crate) struct SlotAssignments {
 impl RunnerFactory<'_> {
     /// Builds the duty runners for all duties of `plan`. From the Boole fork on, one runner does the
     /// aggregation for the whole committee. Before that fork, each validator has its own aggregation runner.
-    pub(crate) fn assign(&self, plan: &DutyPlan) -> SlotAssignments {
-        let mut assigned = SlotAssignments::default();
+    pub(crate) fn build_runners(&self, plan: &DutyPlan) -> SlotRunners {
+        let mut assigned = SlotRunners::default();
         if !plan.committee_duties.is_empty() {
             match self.committee_duty_runner(plan) {
                 Ok(committee_duty) => assigned.committee_duty = Some(committee_duty),
@@ -78,10 +79,10 @@ impl RunnerFactory<'_> {
             self.add_runner(plan, DutySpec::Proposal(duty), &mut assigned);
         }
         for duty in plan.payload_attestations.iter().cloned() {
-            self.add_sign_only(plan, duty, None, &mut assigned);
+            self.add_sign_only_runner(plan, duty, None, &mut assigned);
         }
         for (duty, preferences) in plan.preferences.iter().cloned() {
-            self.add_sign_only(plan, duty, Some(preferences), &mut assigned);
+            self.add_sign_only_runner(plan, duty, Some(preferences), &mut assigned);
         }
         for (duty, registration) in plan.registrations.iter().cloned() {
             self.add_runner(plan, DutySpec::Registration(duty, registration), &mut assigned);
@@ -91,9 +92,12 @@ impl RunnerFactory<'_> {
         }
         for duty in &mut assigned.at_once {
             let poll = self.gas_limit_votes(&duty.runner);
-            duty.gas_limit_votes =
-                if plan.follows_gas_limit { poll } else { poll.and_then(GasLimitVotes::for_fixed_limit) }
-                    .map(Box::new);
+            duty.gas_limit_votes = if plan.follows_gas_limit {
+                poll
+            } else {
+                poll.and_then(GasLimitVotes::with_fixed_gas_limit)
+            }
+            .map(Box::new);
         }
         assigned
     }
@@ -103,9 +107,15 @@ impl RunnerFactory<'_> {
     fn gas_limit_votes(&self, runner: &DutyRunner) -> Option<GasLimitVotes> {
         let domain = |kind| self.rules.beacon.domain(kind, self.rules.network.epoch_of(runner.slot()));
         let draft = if let DutyRunner::SignOnly(runner) = runner {
-            Draft::Preferences(*runner.preferences()?, domain(BeaconDomainType::ProposerPreferences))
+            GasLimitMessage::Preferences(
+                *runner.preferences()?,
+                domain(BeaconDomainType::ProposerPreferences),
+            )
         } else {
-            Draft::Registration(*runner.registration()?, domain(BeaconDomainType::ApplicationBuilder))
+            GasLimitMessage::Registration(
+                *runner.registration()?,
+                domain(BeaconDomainType::ApplicationBuilder),
+            )
         };
         Some(GasLimitVotes::new(draft, self.own, &self.committee.members))
     }
@@ -120,8 +130,8 @@ impl RunnerFactory<'_> {
 
     /// Builds the runner for `runner_plan` and adds it to `assigned`. If it cannot be built, records its
     /// duties as refused.
-    fn add_runner(&self, plan: &DutyPlan, runner_plan: DutySpec, assigned: &mut SlotAssignments) {
-        let entries = runner_plan.entries().to_vec();
+    fn add_runner(&self, plan: &DutyPlan, runner_plan: DutySpec, assigned: &mut SlotRunners) {
+        let entries = runner_plan.validator_duties().to_vec();
         let (keys, signers) = keys_and_signers(entries.iter(), plan);
         let highest_block = matches!(runner_plan, DutySpec::Proposal(_))
             .then(|| entries.first().and_then(|duty| plan.own.get(&duty.validator_index)))
@@ -139,16 +149,16 @@ impl RunnerFactory<'_> {
 
     /// Adds a runner for a sign-only duty, which is signed without QBFT consensus. The duty signs the
     /// proposer preferences in `preferences` if that is `Some`, and a payload attestation otherwise.
-    fn add_sign_only(
+    fn add_sign_only_runner(
         &self,
         plan: &DutyPlan,
         duty: ValidatorDuty,
         preferences: Option<ProposerPreferences>,
-        assigned: &mut SlotAssignments,
+        assigned: &mut SlotRunners,
     ) {
         let (keys, signers) = keys_and_signers(std::iter::once(&duty), plan);
         let network = &self.rules.network;
-        let setup = sign_only::Setup {
+        let setup = sign_only::SignOnlySetup {
             fork: network.fork_at(duty.slot),
             domain: network.domain_at(duty.slot),
             committee: self.qbft_committee(),
@@ -191,13 +201,13 @@ impl RunnerFactory<'_> {
             committee: self.qbft_committee(),
             leader: self.leader_rotation(),
             verifier: Arc::<qbft::CommitteeKeys>::clone(&self.committee.keys),
-            cut_off: deadlines::cut_off(self.rules, role, slot),
+            cut_off: deadlines::cutoff_round(self.rules, role, slot),
             keys,
         }
     }
 
     /// Returns the configuration of the runner for this slot's attestations and sync committee messages.
-    fn committee_duty_setup(&self, keys: Arc<CommitteeKeys>) -> Setup {
+    fn committee_duty_setup(&self, keys: Arc<CommitteeKeys>) -> CommitteeSetup {
         let epoch = self.rules.network.epoch_of(self.slot);
         let fork = self.rules.beacon.fork_at(epoch);
         let attestation_index = match (fork.is_gloas(), fork.has_electra_attestations()) {
@@ -205,7 +215,7 @@ impl RunnerFactory<'_> {
             (false, true) => AttestationIndex::Zero,
             (false, false) => AttestationIndex::OfDuty,
         };
-        Setup {
+        CommitteeSetup {
             common: self.common_setup(RunnerRole::Committee, self.slot, keys),
             attester_domain: self.rules.beacon.domain(BeaconDomainType::Attester, epoch),
             sync_domain: self.rules.beacon.domain(BeaconDomainType::SyncCommittee, epoch),
@@ -229,13 +239,13 @@ impl RunnerFactory<'_> {
             preset: network.preset,
             beacon_fork: self.rules.beacon.fork_at(epoch),
             proposal_form: ProposalForm::Blinded,
-            selection: Arc::new(SpecSelection),
+            selection: Arc::new(SpecAggregatorSelector),
             facts: ValueCheckContext { current_epoch: network.epoch_of(self.slot), highest_block },
         }
     }
 }
 
-impl SlotAssignments {
+impl SlotRunners {
     /// Records that no runner could be built for `duties`, for the reason `refusal`.
     fn record_refusal(&mut self, duties: &[ValidatorDuty], refusal: &Refusal) {
         self.refused.extend(duties.iter().map(|duty| (duty.clone(), refusal.clone())));
@@ -255,7 +265,7 @@ fn domains_for(rules: &ChainRules, epoch: Epoch) -> Domains {
     }
 }
 
-type Signers = Arc<HashMap<ValidatorIndex, vault::Signer>>;
+type Signers = Arc<HashMap<ValidatorIndex, vault::SignerId>>;
 
 /// Returns the public keys of these duties' validators, and the identifiers of our key shares that sign for
 /// them.
@@ -267,7 +277,7 @@ fn keys_and_signers<'a>(
         |duty: &ValidatorDuty| plan.own.get(&duty.validator_index).map(|own| (duty.validator_index, own));
     let own: HashMap<ValidatorIndex, &Arc<OwnValidator>> = duties.filter_map(of).collect();
     let keys = own.iter().map(|(index, own)| (*index, Arc::clone(&own.keys))).collect();
-    let signer = |own: &OwnValidator| vault::Signer { validator: own.public_key, share: own.share };
+    let signer = |own: &OwnValidator| vault::SignerId { validator: own.public_key, share: own.share };
     let signers = own.iter().map(|(index, own)| (*index, signer(own))).collect();
     (Arc::new(keys), Arc::new(signers))
 }

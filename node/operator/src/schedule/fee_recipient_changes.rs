@@ -4,8 +4,8 @@
 //! * All operators use the same duty slot: four slots after the event's block
 //!   (`operator/duties/validator_registration.go` of the Go node). The duty starts in that slot or the first
 //!   one after it.
-//! * Registrations are built from the [`crate::Directory`], the registry snapshot, so a change waits until
-//!   the snapshot includes the change's block. Otherwise the previous recipient would be signed.
+//! * Registrations are built from the [`crate::RegistrySnapshot`], the registry snapshot, so a change waits
+//!   until the snapshot includes the change's block. Otherwise the previous recipient would be signed.
 //! * Peers accept a validator's registrations only in slot order. If several changes of one owner are due
 //!   together, only the newest is registered. A change is dropped if the owner's registration has already
 //!   started for the same or a later slot.
@@ -56,7 +56,8 @@ impl FeeRecipientChanges {
     /// the registry snapshot.
     pub(crate) fn take_due(&mut self, rules: &ChainRules, block: u64, now: Slot) -> BTreeMap<Address, Slot> {
         self.drain_events(rules);
-        let is_over = |slot| deadlines::expired(&rules.network, RunnerRole::ValidatorRegistration, slot, now);
+        let is_over =
+            |slot| deadlines::is_expired(&rules.network, RunnerRole::ValidatorRegistration, slot, now);
         self.begun.retain(|_, slot| !is_over(*slot));
         let waiting = std::mem::take(&mut self.waiting);
         let mut due = BTreeMap::new();

@@ -8,7 +8,7 @@ use tokio::sync::{Notify, mpsc, watch};
 use types::Slot;
 
 use crate::clock::SlotClock;
-use crate::safety::guards::Guards;
+use crate::safety::guards::SafetyState;
 use crate::state::duty_cache::DutyCache;
 use crate::state::heads::SeenHead;
 use crate::state::recent_heads::RecentHead;
@@ -18,15 +18,15 @@ use crate::state::recent_heads::RecentHead;
 const TIMELY_MARGIN_SLOT_DIVISOR: u64 = 12;
 
 /// The task that handles the head, reorg and finality events of the beacon nodes.
-pub(crate) struct HeadEvents {
+pub(crate) struct HeadListener {
     pub clock: Arc<SlotClock>,
     pub duty_cache: Arc<DutyCache>,
     pub wake_fetcher: Arc<Notify>,
-    pub guards: Arc<Guards>,
+    pub guards: Arc<SafetyState>,
     pub heads: watch::Sender<Option<SeenHead>>,
 }
 
-impl HeadEvents {
+impl HeadListener {
     /// Handles the beacon nodes' events until the channel closes.
     pub(crate) async fn run(self, mut events: mpsc::Receiver<BeaconEvent>) {
         while let Some(event) = events.recv().await {
@@ -79,7 +79,7 @@ impl HeadEvents {
     fn is_timely(&self, head: &SeenHead) -> bool {
         let rules = self.clock.rules();
         let due = rules.network.votes_due_millis(rules.forks_at(head.slot).beacon);
-        let came = self.clock.micros_into(head.slot, head.first_byte_unix_micros) / 1_000;
+        let came = self.clock.micros_into_slot(head.slot, head.first_byte_unix_micros) / 1_000;
         came.saturating_add(rules.network.slot_millis() / TIMELY_MARGIN_SLOT_DIVISOR) <= due
     }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use types::Slot;
 
-use super::{DuplicateRisk, DutyScheduler, MAX_ABSENCE_SLOTS, SEARCHING, exits};
+use super::{DuplicateSearchTrigger, DutyScheduler, MAX_ABSENCE_SLOTS, SEARCHING, exits};
 use crate::clock::unix_millis;
 use crate::intake::duplicate_search::{DuplicateSearcher, MAX_MESH_WAIT_SLOTS, SearchOutcome};
 use crate::safety::duplicate_instance::SearchStage;
@@ -27,15 +27,15 @@ fn is_claim_recent(claim: &SlotClaim, slot: Slot) -> bool {
 impl DutyScheduler {
     /// Runs the scheduler forever as a member of a standby group. In each slot, this instance performs the
     /// duties if it is the group's active one, and otherwise stands by.
-    pub(super) async fn run_in_group(mut self, own: &ClaimedSlots) {
+    pub(super) async fn run_in_standby_group(mut self, own: &ClaimedSlots) {
         let clock = Arc::clone(&self.context.clock);
-        let (mut last, mut risk) = (clock.now(), DuplicateRisk::default());
+        let (mut last, mut risk) = (clock.now(), DuplicateSearchTrigger::default());
         // The slot in which the last search found no duplicate instance of this operator.
         let mut silent = None;
         loop {
             let Some(slot) = clock.now().filter(|now| Some(*now) != last) else {
                 last = last.filter(|_| clock.now().is_some());
-                clock.try_sleep_until(clock.start_of(last.map_or(Slot(0), Slot::next))).await;
+                clock.try_sleep_until(clock.slot_start_ms(last.map_or(Slot(0), Slot::next))).await;
                 continue;
             };
             last = Some(slot);
@@ -43,29 +43,33 @@ impl DutyScheduler {
             let is_held = self.wait_for_lease(own, slot).await;
             let recent = own.lease.last_claim().filter(|claim| is_claim_recent(claim, slot));
             if let Some(digest) = recent.and_then(|claim| claim.cleared) {
-                self.context.guards.watch.inherit_clearance(digest);
+                self.context.guards.watch.inherit_safe_validators(digest);
             }
             let is_cut_off = risk.needs_search(0, *self.context.network.connected().borrow(), false);
             if is_held && !own.contains(slot.saturating_sub(1)) {
-                own.set_last_consensus(self.last_committee_duty_slot().await);
+                own.set_last_consensus_slot(self.last_committee_duty_slot().await);
             }
             let has_searched = silent.take().map(Slot::next) == Some(slot);
-            let is_alone =
-                has_searched || (!is_cut_off && recent.is_some_and(|claim| own.rules_out_duplicate(claim)));
+            let is_alone = has_searched
+                || (!is_cut_off && recent.is_some_and(|claim| own.can_skip_duplicate_search(claim)));
             let has_committee = self.context.directory.load().own_committees().next().is_some();
             if let Some(searcher) = self.searcher.as_ref().filter(|_| is_held && has_committee && !is_alone) {
                 silent = self.search_for_duplicate(searcher, own).await;
-                risk = DuplicateRisk::default();
+                risk = DuplicateSearchTrigger::default();
                 continue;
             }
             if is_held
                 && own
-                    .claim(SlotClaim { slot, is_alone, cleared: self.context.guards.watch.cleared_digest() })
+                    .try_claim_slot(SlotClaim {
+                        slot,
+                        is_alone,
+                        cleared: self.context.guards.watch.safe_validators_hash(),
+                    })
                     .await
             {
                 self.run_slot(slot).await;
             } else {
-                self.stand_by(slot, recent).await;
+                self.run_standby_slot(slot, recent).await;
                 self.routes.send_slot_tick(slot).await;
             }
         }
@@ -75,7 +79,7 @@ impl DutyScheduler {
     /// `false` if it has not obtained the lease by a third into the slot, when attestations are due.
     async fn wait_for_lease(&self, own: &ClaimedSlots, slot: Slot) -> bool {
         let clock = &self.context.clock;
-        let (start, slot_millis) = (clock.start_of(slot), clock.slot_millis());
+        let (start, slot_millis) = (clock.slot_start_ms(slot), clock.slot_millis());
         while !own.lease.is_held() {
             if !(start..start.saturating_add(slot_millis / 3)).contains(&unix_millis()) {
                 return false;
@@ -99,7 +103,7 @@ impl DutyScheduler {
         let claim_next = || async move {
             let slot = self.context.clock.slot().next();
             own.lease.tick();
-            own.claim(SlotClaim { slot, is_alone: false, cleared: None }).await.then_some(slot)
+            own.try_claim_slot(SlotClaim { slot, is_alone: false, cleared: None }).await.then_some(slot)
         };
         // Claim (reserve) the next slot in the standby group first, so that only the active instance starts
         // the search, which takes it off the network for a while. An instance that was suspended may have
@@ -118,7 +122,7 @@ impl DutyScheduler {
             }
             if tries >= MAX_MESH_WAIT_SLOTS {
                 detector.set_search_overdue(true);
-                self.fail_slot(slot, Some(SEARCHING)).await;
+                self.fail_slot_duties(slot, Some(SEARCHING)).await;
             }
             let Some(next) = claim_next().await else { break };
             claimed = next;
@@ -132,8 +136,8 @@ impl DutyScheduler {
     /// Stands by during a slot in which another instance of the standby group is active. That instance starts
     /// the slot's validator registrations and proposer preferences. We record them as started, so that we do
     /// not send them a second time if we take over.
-    async fn stand_by(&mut self, slot: Slot, recent: Option<SlotClaim>) {
-        self.context.guards.results.expire_on_standby(slot);
+    async fn run_standby_slot(&mut self, slot: Slot, recent: Option<SlotClaim>) {
+        self.context.guards.results.prune_while_standby(slot);
         if recent.is_some_and(|claim| claim.slot == slot && (claim.is_alone || self.searcher.is_none())) {
             let snapshot = self.snapshot();
             self.plan_recipient_changes(slot, &snapshot);

@@ -23,19 +23,19 @@ use types::{
 };
 use vault::PendingExit;
 
-use crate::committee::blocks::settings::{AuthData, Proposals, REGISTRATION_EPOCHS};
-use crate::state::directory::{Directory, OwnValidator};
+use crate::committee::blocks::settings::{AuthData, ProposalConfig, REGISTRATION_EPOCHS};
+use crate::state::directory::{OwnValidator, RegistrySnapshot};
 use crate::state::duty_cache::DutyCache;
 use crate::state::validator_statuses::Statuses;
 
 /// The cached data from which a slot's duties are planned.
 pub(crate) struct PlanInputs<'a> {
     pub rules: &'a ChainRules,
-    pub directory: &'a Directory,
+    pub directory: &'a RegistrySnapshot,
     /// The beacon chain status of validators.
     pub statuses: &'a Statuses,
     pub duty_cache: &'a DutyCache,
-    pub proposals: &'a Proposals,
+    pub proposals: &'a ProposalConfig,
     /// Returns `true` if the share may sign an attestation with this target epoch.
     pub may_attest: &'a dyn Fn(PublicKeyBytes, Epoch) -> bool,
     /// Returns `true` if the share may sign a block for this slot.
@@ -70,7 +70,7 @@ pub(crate) struct DutyPlan {
 
 impl DutyPlan {
     /// Merges the duties of `other` into this plan.
-    pub(crate) fn add(&mut self, other: Self) {
+    pub(crate) fn merge(&mut self, other: Self) {
         self.committee_duties.extend(other.committee_duties);
         self.candidates.extend(other.candidates);
         self.proposals.extend(other.proposals);
@@ -101,7 +101,7 @@ struct PlansByCommittee(BTreeMap<CommitteeId, DutyPlan>);
 impl PlansByCommittee {
     /// Returns the plan of the validator's committee, after adding the validator to it. Creates the plan if
     /// there is none.
-    fn for_validator(&mut self, own: &Arc<OwnValidator>, index: ValidatorIndex) -> &mut DutyPlan {
+    fn committee_plan_mut(&mut self, own: &Arc<OwnValidator>, index: ValidatorIndex) -> &mut DutyPlan {
         let plan = self.0.entry(own.committee).or_default();
         plan.own.entry(index).or_insert_with(|| Arc::clone(own));
         plan
@@ -109,7 +109,7 @@ impl PlansByCommittee {
 }
 
 /// Plans the attestations, sync messages, aggregations, proposals and registrations of `slot`, by committee.
-pub(crate) fn plan(inputs: &PlanInputs<'_>, slot: Slot) -> BTreeMap<CommitteeId, DutyPlan> {
+pub(crate) fn plan_slot(inputs: &PlanInputs<'_>, slot: Slot) -> BTreeMap<CommitteeId, DutyPlan> {
     let mut plans = PlansByCommittee::default();
     inputs.add_attestations(slot, &mut plans);
     inputs.add_sync_messages(slot, &mut plans);
@@ -129,7 +129,7 @@ pub(crate) fn plan_preferences(
     let mut plans = PlansByCommittee::default();
     for (dependent_root, duty) in proposals {
         let epoch = inputs.epoch_of(duty.slot);
-        let Some(own) = inputs.own_attester(&duty.public_key, epoch) else {
+        let Some(own) = inputs.own_attesting_validator(&duty.public_key, epoch) else {
             continue;
         };
         let preferences = ProposerPreferences {
@@ -145,9 +145,9 @@ pub(crate) fn plan_preferences(
             duty.validator_index,
             duty.slot,
         );
-        let plan = plans.for_validator(own, duty.validator_index);
+        let plan = plans.committee_plan_mut(own, duty.validator_index);
         plan.preferences.push((entry, preferences));
-        plan.auth_data = inputs.proposals.auth_data();
+        plan.auth_data = inputs.proposals.builder_auth_data();
         plan.follows_gas_limit = inputs.proposals.gas_limit.is_none();
     }
     plans.0
@@ -156,25 +156,25 @@ pub(crate) fn plan_preferences(
 /// Returns the key shares that attest or propose in `slot`. Planning needs their slashing protection
 /// watermarks.
 pub(crate) fn signing_shares(
-    directory: &Directory,
+    directory: &RegistrySnapshot,
     duty_cache: &DutyCache,
     epoch: Epoch,
     slot: Slot,
 ) -> Vec<PublicKeyBytes> {
-    let attesters = duty_cache.attesters(epoch, slot).into_iter().map(|duty| duty.public_key);
-    let proposers = duty_cache.proposers(epoch, slot).into_iter().map(|duty| duty.public_key);
-    attesters.chain(proposers).filter_map(|key| Some(directory.own(&key)?.share)).collect()
+    let attesters = duty_cache.attester_duties(epoch, slot).into_iter().map(|duty| duty.public_key);
+    let proposers = duty_cache.proposer_duties(epoch, slot).into_iter().map(|duty| duty.public_key);
+    attesters.chain(proposers).filter_map(|key| Some(directory.own_validator(&key)?.share)).collect()
 }
 
 /// Returns the attestations and proposals of `slot` that are skipped because slashing protection does not let
 /// their key shares sign yet.
 pub(crate) fn skipped_duties(inputs: &PlanInputs<'_>, slot: Slot) -> Vec<(ValidatorIndex, DutyRole)> {
     let epoch = inputs.epoch_of(slot);
-    let share = |key: &PublicKeyBytes| Some(inputs.own_attester(key, epoch)?.share);
-    let attestations = inputs.duty_cache.attesters(epoch, slot).into_iter();
+    let share = |key: &PublicKeyBytes| Some(inputs.own_attesting_validator(key, epoch)?.share);
+    let attestations = inputs.duty_cache.attester_duties(epoch, slot).into_iter();
     let attestations = attestations
         .filter(|duty| share(&duty.public_key).is_some_and(|share| !(inputs.may_attest)(share, epoch)));
-    let blocks = inputs.duty_cache.proposers(epoch, slot).into_iter();
+    let blocks = inputs.duty_cache.proposer_duties(epoch, slot).into_iter();
     let blocks =
         blocks.filter(|duty| share(&duty.public_key).is_some_and(|share| !(inputs.may_propose)(share, slot)));
     let attestations = attestations.map(|duty| (duty.validator_index, DutyRole::Attester));
@@ -188,7 +188,7 @@ pub(crate) fn plan_exits(
     exits: &[PendingExit],
 ) -> Vec<(PendingExit, Option<(CommitteeId, DutyPlan)>)> {
     let plan = |exit: &PendingExit| {
-        let own = inputs.directory.own(&exit.validator)?;
+        let own = inputs.directory.own_validator(&exit.validator)?;
         let validator = inputs.statuses.get(&exit.validator)?;
         let duty = ValidatorDuty::without_committee(
             BeaconRole::VoluntaryExit,
@@ -218,7 +218,7 @@ pub(crate) fn plan_recipient_changes(
     if changes.is_empty() {
         return plans.0;
     }
-    for (own, index) in inputs.registrants(now) {
+    for (own, index) in inputs.validators_to_register(now) {
         let Some(slot) = changes.get(&own.owner).copied() else { continue };
         let turn_came = inputs.slots_since_registration(index, now) <= now.checked_since(slot);
         if !turn_came {
@@ -241,13 +241,13 @@ impl PlanInputs<'_> {
         key: &PublicKeyBytes,
         active: impl FnOnce(&Validator) -> bool,
     ) -> Option<&Arc<OwnValidator>> {
-        let own = self.directory.running(key)?;
+        let own = self.directory.operated_validator(key)?;
         self.statuses.get(key).filter(|validator| active(validator))?;
         Some(own)
     }
 
     /// Returns our validator with this key, if its cluster is not liquidated and it attests in `epoch`.
-    fn own_attester(&self, key: &PublicKeyBytes, epoch: Epoch) -> Option<&Arc<OwnValidator>> {
+    fn own_attesting_validator(&self, key: &PublicKeyBytes, epoch: Epoch) -> Option<&Arc<OwnValidator>> {
         self.active_own_validator(key, |validator| validator.attests_in(epoch))
     }
 
@@ -258,13 +258,13 @@ impl PlanInputs<'_> {
     /// leader and had not planned its aggregation, our proposal would omit its aggregate.
     fn add_attestations(&self, slot: Slot, plans: &mut PlansByCommittee) {
         let epoch = self.epoch_of(slot);
-        for duty in self.duty_cache.attesters(epoch, slot) {
-            let Some(own) = self.own_attester(&duty.public_key, epoch) else {
+        for duty in self.duty_cache.attester_duties(epoch, slot) {
+            let Some(own) = self.own_attesting_validator(&duty.public_key, epoch) else {
                 continue;
             };
             let may_attest = (self.may_attest)(own.share, epoch);
-            if may_attest || !self.no_operator_attests(own, slot) {
-                let plan = plans.for_validator(own, duty.validator_index);
+            if may_attest || !self.committee_skips_attestation(own, slot) {
+                let plan = plans.committee_plan_mut(own, duty.validator_index);
                 let attestation = ValidatorDuty::from(&duty);
                 plan.candidates.push(ValidatorDuty { role: BeaconRole::Aggregator, ..attestation.clone() });
                 plan.committee_duties.extend(may_attest.then_some(attestation));
@@ -276,9 +276,9 @@ impl PlanInputs<'_> {
     /// waiting period after the validator's registration on the SSV contract.
     ///
     /// The waiting period is recognised by slashing protection forbidding blocks too
-    /// ([`vault::Floor::assigned`]). In contrast, a database restore or a standby takeover, which stops only
-    /// this node from attesting, forbids blocks for just one slot.
-    fn no_operator_attests(&self, own: &OwnValidator, slot: Slot) -> bool {
+    /// ([`vault::WatermarkFloor::for_new_share`]). In contrast, a database restore or a standby takeover,
+    /// which stops only this node from attesting, forbids blocks for just one slot.
+    fn committee_skips_attestation(&self, own: &OwnValidator, slot: Slot) -> bool {
         self.epoch_of(slot) == Epoch(0) || !(self.may_propose)(own.share, slot)
     }
 
@@ -297,7 +297,7 @@ impl PlanInputs<'_> {
             return;
         }
         let per_period = network.preset.epochs_per_sync_committee_period();
-        for seats in self.duty_cache.sync_members(network.sync_period_of(self.epoch_of(slot.next()))) {
+        for seats in self.duty_cache.own_sync_duties(network.sync_period_of(self.epoch_of(slot.next()))) {
             if let Some(own) = self.active_own_validator(&seats.public_key, |v| v.syncs_in(epoch, per_period))
                 && own
                     .joined
@@ -305,7 +305,7 @@ impl PlanInputs<'_> {
                     .is_none_or(|joined| joined < epoch)
             {
                 let message = seats.at(slot);
-                let plan = plans.for_validator(own, seats.validator_index);
+                let plan = plans.committee_plan_mut(own, seats.validator_index);
                 let role = BeaconRole::SyncCommitteeContribution;
                 plan.candidates.push(ValidatorDuty { role, ..message.clone() });
                 plan.committee_duties.push(message);
@@ -317,8 +317,8 @@ impl PlanInputs<'_> {
     fn add_payload_attestations(&self, slot: Slot, plans: &mut PlansByCommittee) {
         let epoch = self.epoch_of(slot);
         for duty in self.duty_cache.ptc_duties(epoch, slot) {
-            if let Some(own) = self.own_attester(&duty.public_key, epoch) {
-                plans.for_validator(own, duty.validator_index).payload_attestations.push((&duty).into());
+            if let Some(own) = self.own_attesting_validator(&duty.public_key, epoch) {
+                plans.committee_plan_mut(own, duty.validator_index).payload_attestations.push((&duty).into());
             }
         }
     }
@@ -328,8 +328,8 @@ impl PlanInputs<'_> {
     /// backup.
     fn add_proposals(&self, slot: Slot, plans: &mut PlansByCommittee) {
         let epoch = self.epoch_of(slot);
-        for duty in self.duty_cache.proposers(epoch, slot) {
-            let Some(own) = self.own_attester(&duty.public_key, epoch) else {
+        for duty in self.duty_cache.proposer_duties(epoch, slot) {
+            let Some(own) = self.own_attesting_validator(&duty.public_key, epoch) else {
                 continue;
             };
             // Slashing protection pauses a newly registered or restored key share for at most two epochs, and
@@ -337,7 +337,7 @@ impl PlanInputs<'_> {
             // anyway: signing is then refused, and the duty is reported as failed.
             let after_waiting = self.rules.network.first_slot(epoch.saturating_add(2));
             if (self.may_propose)(own.share, slot) || !(self.may_propose)(own.share, after_waiting) {
-                plans.for_validator(own, duty.validator_index).proposals.push((&duty).into());
+                plans.committee_plan_mut(own, duty.validator_index).proposals.push((&duty).into());
             } else if slot > Slot(0) {
                 tracing::warn!(%slot, validator = %duty.validator_index, "proposal skipped: a new or restored share signs no block yet");
             }
@@ -348,7 +348,7 @@ impl PlanInputs<'_> {
     /// derived from its validator index. As in the Go node, only validators that will be active in ten epochs
     /// do so (`operator/duties/validator_registration.go`).
     fn add_registrations(&self, slot: Slot, plans: &mut PlansByCommittee) {
-        for (own, index) in self.registrants(slot) {
+        for (own, index) in self.validators_to_register(slot) {
             if self.slots_since_registration(index, slot) == Some(0) {
                 self.add_registration(own, index, slot, slot, plans);
             }
@@ -357,7 +357,10 @@ impl PlanInputs<'_> {
 
     /// Returns the registrants: our validators that register with builders. These are not liquidated, and
     /// will be active in [`REGISTRATION_EPOCHS`] epochs. Empty if builders are disabled.
-    fn registrants(&self, now: Slot) -> impl Iterator<Item = (&Arc<OwnValidator>, ValidatorIndex)> {
+    fn validators_to_register(
+        &self,
+        now: Slot,
+    ) -> impl Iterator<Item = (&Arc<OwnValidator>, ValidatorIndex)> {
         let ahead = self.epoch_of(now).saturating_add(REGISTRATION_EPOCHS);
         let running = self.directory.own_validators().filter(|own| self.proposals.builder && !own.liquidated);
         running.filter_map(move |own| {
@@ -398,7 +401,7 @@ impl PlanInputs<'_> {
         };
         let duty =
             ValidatorDuty::without_committee(BeaconRole::ValidatorRegistration, own.public_key, index, slot);
-        let plan = plans.for_validator(own, index);
+        let plan = plans.committee_plan_mut(own, index);
         plan.registrations.push((duty, registration));
         plan.follows_gas_limit = self.proposals.gas_limit.is_none();
     }

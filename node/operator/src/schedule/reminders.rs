@@ -21,20 +21,21 @@ use crate::state::duty_cache::DutyCache;
 const LOOKS: [u64; 2] = [6, 11];
 
 /// The task that resends fee recipients and proposer preferences to the beacon nodes.
-pub(crate) struct ResendTask {
+pub(crate) struct ProposerPrepResender {
     pub context: Arc<Context>,
     pub duty_cache: Arc<DutyCache>,
 }
 
-impl ResendTask {
+impl ProposerPrepResender {
     /// Runs forever, checking twice per slot whether fee recipients or proposer preferences must be resent.
     pub(crate) async fn run(self) {
         let (clock, uninformed) = (&self.context.clock, self.context.beacon.uninformed());
         let (mut known, mut reminded) = (*uninformed.borrow(), None);
         loop {
             let (now, twelfth) = (unix_millis(), clock.slot_millis() / 12);
-            let looks =
-                |slot| LOOKS.map(|part| clock.start_of(slot).saturating_add(twelfth.saturating_mul(part)));
+            let looks = |slot| {
+                LOOKS.map(|part| clock.slot_start_ms(slot).saturating_add(twelfth.saturating_mul(part)))
+            };
             let slot = clock.slot();
             let next = [slot, slot.next()].into_iter().flat_map(looks).find(|at| *at > now).unwrap_or(now);
             if !clock.try_sleep_until(next).await {
@@ -57,23 +58,23 @@ impl ResendTask {
         let (context, slot) = (Arc::clone(&self.context), now.next());
         let (directory, epoch) = (context.directory.load(), context.clock.epoch_of(slot));
         let recipient = |duty: beacon::ProposerDuty| {
-            let own = directory.running(&duty.public_key)?;
+            let own = directory.operated_validator(&duty.public_key)?;
             Some((duty.validator_index, own.fee_recipient))
         };
         let recipients: Vec<_> =
-            self.duty_cache.proposers(epoch, slot).into_iter().filter_map(recipient).collect();
-        let mut preferences = context.preferences.upcoming(now);
+            self.duty_cache.proposer_duties(epoch, slot).into_iter().filter_map(recipient).collect();
+        let mut preferences = context.preferences.upcoming_preferences(now);
         preferences
             .retain(|one| one.message.proposal_slot == slot || (all && one.message.proposal_slot > slot));
         if !recipients.is_empty() || !preferences.is_empty() {
-            tokio::spawn(async move { context.resend(&recipients, &preferences).await });
+            tokio::spawn(async move { context.resend_proposer_prep(&recipients, &preferences).await });
         }
     }
 }
 
 impl Context {
     /// Sends these fee recipients and proposer preferences to the beacon nodes.
-    pub(crate) async fn resend(
+    pub(crate) async fn resend_proposer_prep(
         &self,
         recipients: &[(ValidatorIndex, Address)],
         preferences: &[SignedProposerPreferences],

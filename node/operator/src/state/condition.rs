@@ -12,7 +12,7 @@ use common::sync::Mutex;
 use registry::ShareFault;
 use types::{CommitteeId, Epoch, PublicKeyBytes, ValidatorIndex};
 
-use crate::state::directory::Directory;
+use crate::state::directory::RegistrySnapshot;
 use crate::state::validator_statuses::ValidatorStatuses;
 
 /// Maximum number of removed validators to remember. The oldest is forgotten first.
@@ -75,7 +75,7 @@ impl fmt::Display for UnusableShare {
 
 /// The detailed cause of a [`ValidatorCondition`]: why this node does or does not perform its duties.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Cause {
+pub enum ConditionCause {
     /// The validator is active.
     Active,
     /// Our share cannot sign, for this reason.
@@ -103,7 +103,7 @@ pub enum Cause {
     OperatorRemoved,
 }
 
-impl Cause {
+impl ConditionCause {
     /// Returns the broad [`ValidatorCondition`] (ready, liquidated and so on) for this detailed reason.
     #[must_use]
     pub const fn condition(self) -> ValidatorCondition {
@@ -137,7 +137,7 @@ impl Cause {
     }
 }
 
-impl fmt::Display for Cause {
+impl fmt::Display for ConditionCause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Active => f.write_str("the validator is active"),
@@ -173,7 +173,7 @@ pub struct AssignedValidator {
     /// The committee that operates the validator.
     pub committee: CommitteeId,
     /// The reason for the validator's current condition.
-    pub cause: Cause,
+    pub cause: ConditionCause,
     /// Whether the validator was slashed and its stake is not yet withdrawable. `cause` cannot always show
     /// this, because it reports a liquidation or an unusable key share in preference to a slashing.
     pub slashed: bool,
@@ -186,10 +186,12 @@ impl AssignedValidator {
     /// Returns a sentence for the user that explains why this node does or does not perform the validator's
     /// duties. It also mentions a slashing or an ongoing doppelganger check.
     #[must_use]
-    pub fn because(&self) -> String {
-        if self.slashed && self.cause != (Cause::Left { slashed: true }) {
+    pub fn explanation(&self) -> String {
+        if self.slashed && self.cause != (ConditionCause::Left { slashed: true }) {
             format!("the validator was slashed, and {}", self.cause)
-        } else if let (Cause::Active | Cause::LeavesIn(_), Some(is_alive)) = (self.cause, self.observed) {
+        } else if let (ConditionCause::Active | ConditionCause::LeavesIn(_), Some(is_alive)) =
+            (self.cause, self.observed)
+        {
             let life = if is_alive {
                 "; the validator is live, so its key may be in use elsewhere: find that instance and stop it"
             } else {
@@ -206,15 +208,17 @@ impl AssignedValidator {
 
 /// Returns each of our validators with its condition (ready, liquidated, exiting and so on), ordered by
 /// public key. `stopped` holds the key shares that stopped signing after a database error.
-pub(crate) fn own_conditions(
-    directory: &Directory,
+pub(crate) fn own_validator_conditions(
+    directory: &RegistrySnapshot,
     statuses: &ValidatorStatuses,
     stopped: &HashSet<PublicKeyBytes>,
 ) -> Vec<AssignedValidator> {
-    let known = statuses.all();
+    let known = statuses.snapshot();
     let entry = |public_key: PublicKeyBytes, committee, cause| {
         let known = known.get(&public_key);
-        let slashed = known.is_some_and(|known| Cause::from_status(*known) == Cause::Left { slashed: true });
+        let slashed = known.is_some_and(|known| {
+            ConditionCause::from_status(*known) == ConditionCause::Left { slashed: true }
+        });
         AssignedValidator {
             public_key,
             index: known.map(|known| known.index),
@@ -226,14 +230,14 @@ pub(crate) fn own_conditions(
     };
     let usable = directory.own_validators().map(|own| {
         let cause = if stopped.contains(&own.share) {
-            Cause::Unusable(UnusableShare::Stopped)
+            ConditionCause::Unusable(UnusableShare::Stopped)
         } else if own.liquidated {
-            Cause::Liquidated
+            ConditionCause::Liquidated
         } else {
             match known.get(&own.public_key) {
-                Some(known) => Cause::from_status(*known),
-                None if statuses.is_absent(&own.public_key) => Cause::UnknownToTheChain,
-                None => Cause::NotAsked,
+                Some(known) => ConditionCause::from_status(*known),
+                None if statuses.is_not_on_chain(&own.public_key) => ConditionCause::UnknownToTheChain,
+                None => ConditionCause::NotAsked,
             }
         };
         entry(own.public_key, own.committee, cause)
@@ -241,7 +245,7 @@ pub(crate) fn own_conditions(
     let unusable = directory
         .unusable
         .iter()
-        .map(|(key, (committee, why))| entry(*key, *committee, Cause::Unusable(*why)));
+        .map(|(key, (committee, why))| entry(*key, *committee, ConditionCause::Unusable(*why)));
     let mut all: Vec<_> = usable.chain(unusable).collect();
     all.sort_unstable_by_key(|one| one.public_key);
     all
@@ -287,11 +291,15 @@ impl ConditionTracker {
         let assigned: HashSet<_> = now.iter().map(|one| one.public_key).collect();
         // A validator whose status is unknown keeps its previous condition, and is not logged.
         let last_told = |one: AssignedValidator| {
-            if one.cause == Cause::NotAsked { seen.last.get(&one.public_key).copied() } else { Some(one) }
+            if one.cause == ConditionCause::NotAsked {
+                seen.last.get(&one.public_key).copied()
+            } else {
+                Some(one)
+            }
         };
         let told = now.into_iter().filter_map(last_told);
         let now: BTreeMap<_, _> = told.map(|one| (one.public_key, one)).collect();
-        let cause = if is_removed { Cause::OperatorRemoved } else { Cause::Removed };
+        let cause = if is_removed { ConditionCause::OperatorRemoved } else { ConditionCause::Removed };
         let gone = seen.last.values().filter(|one| !now.contains_key(&one.public_key));
         let gone: Vec<_> = gone.map(|one| AssignedValidator { cause, ..*one }).collect();
         let is_news = |one: &&AssignedValidator| {
@@ -313,12 +321,12 @@ impl ConditionTracker {
 
     /// Returns how many times any of our validators changed to `condition` (such as liquidated) since the
     /// node started.
-    pub(crate) fn times_entered(&self, condition: ValidatorCondition) -> u64 {
+    pub(crate) fn transition_count(&self, condition: ValidatorCondition) -> u64 {
         self.0.lock().entered.get(&condition).copied().unwrap_or(0)
     }
 
     /// Returns the validators that were removed since the node started.
-    pub(crate) fn removed(&self) -> Vec<AssignedValidator> {
+    pub(crate) fn removed_validators(&self) -> Vec<AssignedValidator> {
         self.0.lock().removed.iter().copied().collect()
     }
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 use common::sync::Mutex;
 use types::{Address, CommitteeId, MessageId, Slot};
 
-use crate::state::directory::Directory;
+use crate::state::directory::RegistrySnapshot;
 
 /// The number of consecutive slots covered by one bucket of costs. A bucket expires as a whole.
 const BUCKET_SLOTS: u64 = 8;
@@ -37,17 +37,17 @@ impl DutyCost {
     pub const SLOTS: u64 = BUCKET_SLOTS * BUCKETS;
 
     /// Returns the cost of sending one SSV message. `took` is the time spent signing it.
-    pub(crate) fn for_sending(took: Duration) -> Self {
-        Self { sent: 1, micros: micros(took), ..Self::default() }
+    pub(crate) fn of_sent_message(took: Duration) -> Self {
+        Self { sent: 1, micros: to_micros(took), ..Self::default() }
     }
 
     /// Returns the cost of receiving one SSV message. `took` is the time spent validating it.
-    pub(crate) fn for_receiving(took: Duration) -> Self {
-        Self { received: 1, micros: micros(took), ..Self::default() }
+    pub(crate) fn of_received_message(took: Duration) -> Self {
+        Self { received: 1, micros: to_micros(took), ..Self::default() }
     }
 
     /// Returns the cost that results from applying `join` to each pair of corresponding fields.
-    fn combine(self, other: Self, join: impl Fn(u64, u64) -> u64) -> Self {
+    fn zip_fields(self, other: Self, join: impl Fn(u64, u64) -> u64) -> Self {
         Self {
             duties: join(self.duties, other.duties),
             failed_votes: join(self.failed_votes, other.failed_votes),
@@ -59,12 +59,12 @@ impl DutyCost {
 
     /// Adds each field of `other` to this cost, saturating on overflow.
     fn add(&mut self, other: Self) {
-        *self = self.combine(other, u64::saturating_add);
+        *self = self.zip_fields(other, u64::saturating_add);
     }
 }
 
 /// Returns `time` in microseconds, saturating at `u64::MAX`.
-fn micros(time: Duration) -> u64 {
+fn to_micros(time: Duration) -> u64 {
     u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
 }
 
@@ -80,7 +80,7 @@ pub(crate) struct ClusterCosts(Mutex<Buckets>);
 impl ClusterCosts {
     /// Charges `cost` (duties, messages, CPU time) to `payer`, the cluster or committee that caused the work
     /// in slot `now`.
-    pub(crate) fn charge(&self, now: Slot, payer: Payer, cost: DutyCost) {
+    pub(crate) fn add_cost(&self, now: Slot, payer: Payer, cost: DutyCost) {
         self.recent_buckets(now)
             .entry(now.get() / BUCKET_SLOTS)
             .or_default()
@@ -91,17 +91,23 @@ impl ClusterCosts {
 
     /// Charges the cost of signing or validating a message to the committee or cluster whose duty it belongs
     /// to.
-    pub(crate) fn charge_message(&self, now: Slot, directory: &Directory, id: &MessageId, cost: DutyCost) {
+    pub(crate) fn add_message_cost(
+        &self,
+        now: Slot,
+        directory: &RegistrySnapshot,
+        id: &MessageId,
+        cost: DutyCost,
+    ) {
         if id.role().is_committee_role() {
-            self.charge(now, (id.committee_id(), None), cost);
-        } else if let Some(own) = directory.own(&id.validator_key()) {
-            self.charge(now, (own.committee, Some(own.owner)), cost);
+            self.add_cost(now, (id.committee_id(), None), cost);
+        } else if let Some(own) = directory.own_validator(&id.validator_key()) {
+            self.add_cost(now, (own.committee, Some(own.owner)), cost);
         }
     }
 
     /// Returns the work that each owner's duties have recently caused. Work for a whole committee is divided
     /// among its owners in proportion to their number of duties.
-    pub(crate) fn by_owner(&self, now: Slot) -> BTreeMap<Address, DutyCost> {
+    pub(crate) fn costs_by_owner(&self, now: Slot) -> BTreeMap<Address, DutyCost> {
         let (mut sums, mut duties) = (HashMap::<Payer, DutyCost>::new(), HashMap::<CommitteeId, u64>::new());
         for (payer, cost) in self.recent_buckets(now).values().flatten() {
             sums.entry(*payer).or_default().add(*cost);
@@ -116,7 +122,7 @@ impl ClusterCosts {
             let shared = sums.get(&(*committee, None)).copied().unwrap_or_default();
             let all = duties.get(committee).copied().unwrap_or_default();
             let part = |shared: u64| shared.saturating_mul(own.duties).checked_div(all).unwrap_or(0);
-            let cost = own.combine(shared, |own, shared| own.saturating_add(part(shared)));
+            let cost = own.zip_fields(shared, |own, shared| own.saturating_add(part(shared)));
             owners.entry(*owner).or_default().add(cost);
         }
         owners
@@ -144,29 +150,34 @@ mod tests {
         let (costs, now, domain) = (ClusterCosts::default(), Slot(100), DomainType([0; 4]));
         let directory = directory(&[(1, OLD), (1, STRANGER)]);
         for (owner, duties) in [(OLD, 3), (STRANGER, 1)] {
-            costs.charge(now, (committee(1), Some(owner)), DutyCost { duties, ..DutyCost::default() });
+            costs.add_cost(now, (committee(1), Some(owner)), DutyCost { duties, ..DutyCost::default() });
         }
         let vote = MessageId::committee(domain, RunnerRole::Committee, &committee(1));
         let registration = MessageId::validator(domain, RunnerRole::ValidatorRegistration, &key(1));
         for id in [vote; 4].iter().chain(&[registration; 10]) {
-            costs.charge_message(now, &directory, id, DutyCost::for_sending(Duration::from_micros(500)));
+            costs.add_message_cost(
+                now,
+                &directory,
+                id,
+                DutyCost::of_sent_message(Duration::from_micros(500)),
+            );
         }
         let of = |duties, sent| DutyCost { duties, sent, micros: 500 * sent, ..DutyCost::default() };
-        assert_eq!(costs.by_owner(now), [(OLD, of(3, 3)), (STRANGER, of(1, 11))].into());
+        assert_eq!(costs.costs_by_owner(now), [(OLD, of(3, 3)), (STRANGER, of(1, 11))].into());
     }
 
     #[test]
     fn committees_that_come_and_go_are_forgotten() {
         let costs = ClusterCosts::default();
         for slot in 0..1_000 {
-            costs.charge(
+            costs.add_cost(
                 Slot(slot),
                 (committee(slot), Some(STRANGER)),
                 DutyCost { duties: 1, ..DutyCost::default() },
             );
         }
-        assert_eq!(costs.by_owner(Slot(999))[&STRANGER].duties, DutyCost::SLOTS);
+        assert_eq!(costs.costs_by_owner(Slot(999))[&STRANGER].duties, DutyCost::SLOTS);
         assert_eq!(costs.recent_buckets(Slot(999)).values().flatten().count(), 64);
-        assert!(costs.by_owner(Slot(999 + DutyCost::SLOTS)).is_empty());
+        assert!(costs.costs_by_owner(Slot(999 + DutyCost::SLOTS)).is_empty());
     }
 }

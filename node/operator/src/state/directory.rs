@@ -62,7 +62,7 @@ pub(crate) struct RegistryEntry {
 /// The *directory* is a snapshot of the SSV contract's operators, committees and validators at one execution
 /// block.
 #[derive(Debug, Clone, Default)]
-pub struct Directory {
+pub struct RegistrySnapshot {
     /// The number of the last execution block applied to this snapshot.
     pub block: u64,
     /// This node's operator id, once it is registered.
@@ -81,7 +81,7 @@ pub struct Directory {
     pub(crate) operators: HashSet<OperatorId>,
 }
 
-impl Directory {
+impl RegistrySnapshot {
     /// Returns the committee with this id.
     #[must_use]
     pub fn committee(&self, id: CommitteeId) -> Option<&Arc<Committee>> {
@@ -90,24 +90,24 @@ impl Directory {
 
     /// Returns the validator with this key, if we hold a share of it.
     #[must_use]
-    pub fn own(&self, key: &PublicKeyBytes) -> Option<&Arc<OwnValidator>> {
+    pub fn own_validator(&self, key: &PublicKeyBytes) -> Option<&Arc<OwnValidator>> {
         self.own.get(key)
     }
 
     /// Returns the validator with this key if it is *running*: we hold a share of it, and its cluster is not
     /// liquidated.
-    pub(crate) fn running(&self, key: &PublicKeyBytes) -> Option<&Arc<OwnValidator>> {
-        self.own(key).filter(|own| !own.liquidated)
+    pub(crate) fn operated_validator(&self, key: &PublicKeyBytes) -> Option<&Arc<OwnValidator>> {
+        self.own_validator(key).filter(|own| !own.liquidated)
     }
 
     /// Returns `true` if the validator is *running*: we hold a share of it, and its cluster is not
     /// liquidated.
-    pub(crate) fn is_running(&self, key: &PublicKeyBytes) -> bool {
-        self.running(key).is_some()
+    pub(crate) fn operates_validator(&self, key: &PublicKeyBytes) -> bool {
+        self.operated_validator(key).is_some()
     }
 
     /// Iterates over our *running* validators: those whose clusters are not liquidated.
-    pub(crate) fn running_validators(&self) -> impl Iterator<Item = &Arc<OwnValidator>> {
+    pub(crate) fn operated_validators(&self) -> impl Iterator<Item = &Arc<OwnValidator>> {
         self.own.values().filter(|own| !own.liquidated)
     }
 
@@ -160,16 +160,16 @@ impl Directory {
 
     /// Returns the number of validators registered on the SSV network.
     #[must_use]
-    pub const fn known_validators(&self) -> usize {
+    pub const fn validator_count(&self) -> usize {
         self.validators.len()
     }
 }
 
 #[cfg(test)]
-impl Directory {
+impl RegistrySnapshot {
     /// Returns a registry snapshot for tests, with one validator of ours that has this fee recipient and is
     /// owned by [`Self::PAYING_OWNER`].
-    pub(crate) fn with_recipient(fee_recipient: Address) -> Self {
+    pub(crate) fn with_fee_recipient(fee_recipient: Address) -> Self {
         let key = crypto::bls::SecretKey::from_be_bytes(&[1; 32]).unwrap().public_key().to_bytes();
         let own = OwnValidator {
             public_key: key,

@@ -1,5 +1,5 @@
-//! Builds a [`Directory`] (a registry snapshot with parsed keys) from the registry's stored records. Only new
-//! or changed records are parsed.
+//! Builds a [`RegistrySnapshot`] (a registry snapshot with parsed keys) from the registry's stored records.
+//! Only new or changed records are parsed.
 //!
 //! The first build for mainnet takes some seconds, so run it off the I/O threads. Later builds look at other
 //! operators' validators only if they have changed.
@@ -14,17 +14,18 @@ use types::{CommitteeId, OperatorId, PublicKeyBytes};
 
 use crate::clock::unix_millis;
 use crate::state::condition::UnusableShare;
-use crate::state::directory::{Committee, Directory, OwnValidator, RegistryEntry};
+use crate::state::directory::{Committee, OwnValidator, RegistryEntry, RegistrySnapshot};
 use crate::state::selection::{SelectedValidators, ValidatorSelection};
 
-/// Builds successive registry snapshots ([`Directory`]), reusing the parsed keys that have not changed.
+/// Builds successive registry snapshots ([`RegistrySnapshot`]), reusing the parsed keys that have not
+/// changed.
 #[derive(Default)]
-pub struct DirectoryBuilder {
+pub struct SnapshotBuilder {
     /// Each operator's registered key text, with the parsed key or the parse error.
     operator_keys: HashMap<OperatorId, (Vec<u8>, Result<OperatorPublicKey, RsaError>)>,
     /// The operators whose invalid keys have already been logged.
     warned: HashSet<OperatorId>,
-    last: Arc<Directory>,
+    last: Arc<RegistrySnapshot>,
     /// The registry's validator records from which the previous snapshot, `last`, was built.
     rows: SharedMap<PublicKeyBytes, Arc<ValidatorRow>>,
     /// The operators of each committee, and how many validators it has.
@@ -33,32 +34,32 @@ pub struct DirectoryBuilder {
     selected: SelectedValidators,
 }
 
-impl DirectoryBuilder {
+impl SnapshotBuilder {
     /// Creates a builder whose registry snapshots treat the validators in `selection` as our own.
     #[must_use]
-    pub fn of(selection: ValidatorSelection) -> Self {
+    pub fn for_selection(selection: ValidatorSelection) -> Self {
         Self { selection, ..Self::default() }
     }
 
     /// Builds the registry snapshot for this validator set.
-    pub fn build(&mut self, set: &ValidatorSet) -> Arc<Directory> {
+    pub fn build(&mut self, set: &ValidatorSet) -> Arc<RegistrySnapshot> {
         let has_other_keys = self.parse_operators(set);
-        let mut directory = Directory {
+        let mut directory = RegistrySnapshot {
             block: set.block.number,
             operator: self.selection.operator(set),
             is_observer: self.selection.is_observer(),
-            validators: self.apply_row_changes(set),
-            ..Directory::default()
+            validators: self.apply_validator_changes(set),
+            ..RegistrySnapshot::default()
         };
         directory.operators = self.usable_operators().collect();
         let (mut ours, rows): (HashSet<_>, Vec<_>) =
-            (HashSet::new(), self.selected.of(&self.selection, set).cloned().collect());
+            (HashSet::new(), self.selected.update_and_get(&self.selection, set).cloned().collect());
         directory.has_several_owners =
             rows.first().is_some_and(|first| rows.iter().any(|row| row.owner != first.owner));
         for row in &rows {
             let Some(&RegistryEntry { committee, .. }) = directory.validators.get(&row.key) else { continue };
             ours.insert(committee);
-            match self.own_validator(set, row, committee) {
+            match self.build_own_validator(set, row, committee) {
                 Some(Ok(own)) => drop(directory.own.insert(row.key, own)),
                 Some(Err(why)) => drop(directory.unusable.insert(row.key, (committee, why))),
                 None => {}
@@ -70,7 +71,7 @@ impl DirectoryBuilder {
             let committee = match self.last.committee(*id).filter(|_| !has_other_keys) {
                 Some(same) if (same.validators, same.ours) == (validators, ours) => Arc::clone(same),
                 Some(other) => Arc::new(Committee { validators, ours, ..Committee::clone(other) }),
-                None => Arc::new(self.committee(*id, members.clone(), validators, ours)),
+                None => Arc::new(self.build_committee(*id, members.clone(), validators, ours)),
             };
             directory.committees.insert(*id, committee);
         }
@@ -80,7 +81,7 @@ impl DirectoryBuilder {
 
     /// Applies the validator records that changed since the last build, updating each committee's validator
     /// count. Returns all registered validators.
-    fn apply_row_changes(&mut self, set: &ValidatorSet) -> SharedMap<PublicKeyBytes, RegistryEntry> {
+    fn apply_validator_changes(&mut self, set: &ValidatorSet) -> SharedMap<PublicKeyBytes, RegistryEntry> {
         let mut validators = self.last.validators.clone();
         for (key, _, row) in self.rows.changes_to(set.validators()) {
             let before = match row {
@@ -145,7 +146,7 @@ impl DirectoryBuilder {
     }
 
     /// Builds a [`Committee`] with the parsed keys of its operators. Invalid keys are left out.
-    fn committee(
+    fn build_committee(
         &self,
         id: CommitteeId,
         mut members: Vec<OperatorId>,
@@ -163,7 +164,7 @@ impl DirectoryBuilder {
 
     /// Builds the registry snapshot's entry for one of our validators, or returns why our key share is
     /// unusable. Returns `None` if this operator has no share of it.
-    fn own_validator(
+    fn build_own_validator(
         &self,
         set: &ValidatorSet,
         row: &ValidatorRow,
@@ -182,7 +183,7 @@ impl DirectoryBuilder {
                 && own.owner == row.owner
                 && own.fee_recipient == fee_recipient
         };
-        let before = self.last.own(&row.key);
+        let before = self.last.own_validator(&row.key);
         if let Some(own) = before.filter(same) {
             return Some(Ok(Arc::clone(own)));
         }

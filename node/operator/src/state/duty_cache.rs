@@ -14,7 +14,7 @@ use beacon::{
 };
 use types::{Epoch, Root, Slot, ValidatorIndex};
 
-use crate::state::directory::Directory;
+use crate::state::directory::RegistrySnapshot;
 
 /// The number of epochs whose duties are cached.
 pub(crate) const KEPT_EPOCHS: u64 = 3;
@@ -27,7 +27,7 @@ pub(crate) type IndexSet = BTreeSet<ValidatorIndex>;
 /// Decides whether cached duties can be reused for a set of validators: the cache must cover exactly that
 /// set, or at least that set.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum ReuseRule {
+pub(crate) enum CachePolicy {
     Exactly,
     /// Cached duties are reused even if some of their validators have since been removed. Used when the node
     /// serves several owners. Otherwise one owner could remove a validator in every block, and so force a
@@ -35,15 +35,15 @@ pub(crate) enum ReuseRule {
     AtLeast,
 }
 
-impl ReuseRule {
+impl CachePolicy {
     /// Returns the rule for reusing cached duties: [`Self::AtLeast`] if our validators belong to several
     /// owners, and [`Self::Exactly`] otherwise.
-    pub(crate) const fn for_registry(directory: &Directory) -> Self {
+    pub(crate) const fn for_registry(directory: &RegistrySnapshot) -> Self {
         if directory.has_several_owners { Self::AtLeast } else { Self::Exactly }
     }
 
     /// Returns `true` if duties that were fetched for the validators `fetched` cover the validators `wanted`.
-    fn is_satisfied(self, fetched: &IndexSet, wanted: &IndexSet) -> bool {
+    fn allows_reuse(self, fetched: &IndexSet, wanted: &IndexSet) -> bool {
         match self {
             Self::Exactly => fetched == wanted,
             Self::AtLeast => fetched.is_superset(wanted),
@@ -74,7 +74,7 @@ impl<T> EpochCache<T> {
     fn put(&mut self, epoch: Epoch, dependent_root: Root, indices: IndexSet, duties: T) {
         self.0.insert(epoch, EpochEntry { dependent_root, is_stale: false, indices, duties });
         while u64::try_from(self.0.len()).unwrap_or(u64::MAX) > KEPT_EPOCHS {
-            drop_farthest(&mut self.0, |other| other.get().abs_diff(epoch.get()));
+            evict_farthest_entry(&mut self.0, |other| other.get().abs_diff(epoch.get()));
         }
     }
 
@@ -84,7 +84,7 @@ impl<T> EpochCache<T> {
     }
 
     /// Returns the entry of `epoch`, unless it is missing or a reorg has made it stale.
-    fn fresh(&self, epoch: Epoch) -> Option<&EpochEntry<T>> {
+    fn fresh_entry(&self, epoch: Epoch) -> Option<&EpochEntry<T>> {
         self.0.get(&epoch).filter(|page| !page.is_stale)
     }
 
@@ -97,7 +97,7 @@ impl<T> EpochCache<T> {
 }
 
 /// Evicts the cache entry with the lowest or the highest key, whichever has the greater `distance`.
-fn drop_farthest<K: Ord, T>(cached: &mut BTreeMap<K, T>, distance: impl Fn(&K) -> u64) {
+fn evict_farthest_entry<K: Ord, T>(cached: &mut BTreeMap<K, T>, distance: impl Fn(&K) -> u64) {
     if cached.keys().next_back().map(&distance) > cached.keys().next().map(&distance) {
         cached.pop_last();
     } else {
@@ -134,18 +134,21 @@ pub(crate) struct DutyCache(RwLock<CachedDuties>);
 
 impl DutyCache {
     /// Returns `true` if fresh attester duties of `epoch` are cached for these validators.
-    pub(crate) fn has_attesters(&self, epoch: Epoch, indices: &IndexSet, coverage: ReuseRule) -> bool {
-        self.read().attesters.fresh(epoch).is_some_and(|page| coverage.is_satisfied(&page.indices, indices))
+    pub(crate) fn has_attesters(&self, epoch: Epoch, indices: &IndexSet, coverage: CachePolicy) -> bool {
+        self.read()
+            .attesters
+            .fresh_entry(epoch)
+            .is_some_and(|page| coverage.allows_reuse(&page.indices, indices))
     }
 
     /// Returns `true` if fresh proposer duties of `epoch` are cached.
     pub(crate) fn has_proposers(&self, epoch: Epoch) -> bool {
-        self.read().proposers.fresh(epoch).is_some()
+        self.read().proposers.fresh_entry(epoch).is_some()
     }
 
     /// Returns `true` if the sync committee duties of `period` are cached for these validators.
-    pub(crate) fn has_sync_duties(&self, period: u64, indices: &IndexSet, coverage: ReuseRule) -> bool {
-        self.read().periods.get(&period).is_some_and(|page| coverage.is_satisfied(&page.indices, indices))
+    pub(crate) fn has_sync_duties(&self, period: u64, indices: &IndexSet, coverage: CachePolicy) -> bool {
+        self.read().periods.get(&period).is_some_and(|page| coverage.allows_reuse(&page.indices, indices))
     }
 
     /// Marks cached duties as stale if their dependent root differs from the one in the head event `head`,
@@ -203,7 +206,7 @@ impl DutyCache {
     /// Returns `true` if the proposer duties that proposer preferences need are cached for `epoch` and are
     /// not stale.
     pub(crate) fn has_preference_duties(&self, epoch: Epoch) -> bool {
-        self.read().preferences.fresh(epoch).is_some()
+        self.read().preferences.fresh_entry(epoch).is_some()
     }
 
     /// Returns whether the validator may send proposer preferences for `slot`, which requires that it
@@ -215,7 +218,7 @@ impl DutyCache {
         validator: ValidatorIndex,
     ) -> Option<bool> {
         let cached = self.read();
-        let page = cached.preferences.fresh(epoch)?;
+        let page = cached.preferences.fresh_entry(epoch)?;
         Some(page.duties.iter().any(|duty| duty.slot == slot && duty.validator_index == validator))
     }
 
@@ -237,8 +240,11 @@ impl DutyCache {
     }
 
     /// Returns `true` if fresh payload attestation (PTC) duties of `epoch` are cached for these validators.
-    pub(crate) fn has_ptc_duties(&self, epoch: Epoch, indices: &IndexSet, coverage: ReuseRule) -> bool {
-        self.read().payloads.fresh(epoch).is_some_and(|page| coverage.is_satisfied(&page.indices, indices))
+    pub(crate) fn has_ptc_duties(&self, epoch: Epoch, indices: &IndexSet, coverage: CachePolicy) -> bool {
+        self.read()
+            .payloads
+            .fresh_entry(epoch)
+            .is_some_and(|page| coverage.allows_reuse(&page.indices, indices))
     }
 
     /// Stores the payload attestation (PTC) duties of `epoch`.
@@ -272,7 +278,7 @@ impl DutyCache {
         let mut cached = self.write();
         cached.periods.insert(period, SyncPeriodEntry { indices, duties });
         while cached.periods.len() > KEPT_PERIODS {
-            drop_farthest(&mut cached.periods, |other| other.abs_diff(period));
+            evict_farthest_entry(&mut cached.periods, |other| other.abs_diff(period));
         }
     }
 
@@ -281,7 +287,7 @@ impl DutyCache {
         let mut cached = self.write();
         cached.seated.entry(period).or_default().extend(duties.iter().map(|duty| duty.validator_index));
         while cached.seated.len() > KEPT_PERIODS {
-            drop_farthest(&mut cached.seated, |other| other.abs_diff(period));
+            evict_farthest_entry(&mut cached.seated, |other| other.abs_diff(period));
         }
     }
 
@@ -295,20 +301,20 @@ impl DutyCache {
     }
 
     /// Returns the attester duties of `slot`.
-    pub(crate) fn attesters(&self, epoch: Epoch, slot: Slot) -> Vec<AttesterDuty> {
+    pub(crate) fn attester_duties(&self, epoch: Epoch, slot: Slot) -> Vec<AttesterDuty> {
         let cached = self.read();
         cached.attesters.duties(epoch).and_then(|by_slot| by_slot.get(&slot)).cloned().unwrap_or_default()
     }
 
     /// Returns the proposer duties of `slot`. Empty if they are unknown.
-    pub(crate) fn proposers(&self, epoch: Epoch, slot: Slot) -> Vec<ProposerDuty> {
+    pub(crate) fn proposer_duties(&self, epoch: Epoch, slot: Slot) -> Vec<ProposerDuty> {
         let cached = self.read();
         let duties = cached.proposers.duties(epoch).into_iter().flatten();
         duties.filter(|duty| duty.slot == slot).copied().collect()
     }
 
     /// Returns whether the validator proposes in `slot`, or `None` if the epoch's proposers are unknown.
-    pub(crate) fn proposes(&self, epoch: Epoch, slot: Slot, validator: ValidatorIndex) -> Option<bool> {
+    pub(crate) fn is_proposer(&self, epoch: Epoch, slot: Slot, validator: ValidatorIndex) -> Option<bool> {
         let cached = self.read();
         let duties = cached.proposers.duties(epoch)?;
         Some(duties.iter().any(|duty| duty.slot == slot && duty.validator_index == validator))
@@ -320,7 +326,7 @@ impl DutyCache {
     }
 
     /// Returns our validators' sync committee duties of `period`.
-    pub(crate) fn sync_members(&self, period: u64) -> Vec<SyncDuty> {
+    pub(crate) fn own_sync_duties(&self, period: u64) -> Vec<SyncDuty> {
         self.read().periods.get(&period).map(|page| page.duties.clone()).unwrap_or_default()
     }
 
@@ -373,20 +379,20 @@ mod tests {
         let duty_cache = DutyCache::default();
         let indices = BTreeSet::from([ValidatorIndex(8)]);
         duty_cache.put_attesters(Epoch(1), indices.clone(), duties(1, &[8, 9]));
-        assert!(duty_cache.has_attesters(Epoch(1), &indices, ReuseRule::Exactly));
+        assert!(duty_cache.has_attesters(Epoch(1), &indices, CachePolicy::Exactly));
         assert!(!duty_cache.has_attesters(
             Epoch(1),
             &BTreeSet::from([ValidatorIndex(8), ValidatorIndex(9)]),
-            ReuseRule::Exactly
+            CachePolicy::Exactly
         ));
         assert!(duty_cache.invalidate(Epoch(1), &head(1, 2)).is_empty());
         assert_eq!(duty_cache.invalidate(Epoch(1), &head(2, 2)), BTreeSet::from([Epoch(1)]));
         assert!(duty_cache.invalidate(Epoch(1), &head(2, 2)).is_empty(), "told once");
-        assert!(!duty_cache.has_attesters(Epoch(1), &indices, ReuseRule::Exactly));
-        assert_eq!(duty_cache.attesters(Epoch(1), Slot(9)).len(), 1);
+        assert!(!duty_cache.has_attesters(Epoch(1), &indices, CachePolicy::Exactly));
+        assert_eq!(duty_cache.attester_duties(Epoch(1), Slot(9)).len(), 1);
         duty_cache.put_attesters(Epoch(1), indices.clone(), duties(2, &[8]));
-        assert!(duty_cache.has_attesters(Epoch(1), &indices, ReuseRule::Exactly));
-        assert!(duty_cache.attesters(Epoch(1), Slot(9)).is_empty());
+        assert!(duty_cache.has_attesters(Epoch(1), &indices, CachePolicy::Exactly));
+        assert!(duty_cache.attester_duties(Epoch(1), Slot(9)).is_empty());
     }
 
     fn proposals(root: u8, slot: u64) -> ProposerDuties {
@@ -405,14 +411,16 @@ mod tests {
     #[test]
     fn proposals_are_of_the_whole_chain_and_go_stale_too() {
         let duty_cache = DutyCache::default();
-        assert_eq!(duty_cache.proposes(Epoch(1), Slot(9), ValidatorIndex(5)), None);
+        assert_eq!(duty_cache.is_proposer(Epoch(1), Slot(9), ValidatorIndex(5)), None);
         duty_cache.put_proposers(Epoch(1), proposals(1, 9));
-        let proposes = |slot, index| duty_cache.proposes(Epoch(1), Slot(slot), ValidatorIndex(index));
+        let proposes = |slot, index| duty_cache.is_proposer(Epoch(1), Slot(slot), ValidatorIndex(index));
         assert_eq!((proposes(9, 5), proposes(9, 6), proposes(10, 5)), (Some(true), Some(false), Some(false)));
         assert!(duty_cache.invalidate(Epoch(1), &head(7, 1)).is_empty());
         assert!(duty_cache.invalidate(Epoch(1), &head(1, 7)).is_empty(), "the lookahead of Fulu");
         assert_eq!(duty_cache.invalidate(Epoch(1), &head(7, 8)), BTreeSet::from([Epoch(1)]));
-        assert!(!duty_cache.has_proposers(Epoch(1)) && duty_cache.proposers(Epoch(1), Slot(9)).len() == 1);
+        assert!(
+            !duty_cache.has_proposers(Epoch(1)) && duty_cache.proposer_duties(Epoch(1), Slot(9)).len() == 1
+        );
     }
 
     /// Their dependent root may be the head at the time of the question, which every block replaces.
@@ -446,7 +454,7 @@ mod tests {
             duty_cache.put_attesters(Epoch(epoch), BTreeSet::new(), duties(1, &[epoch * 8]));
         }
         let kept: Vec<_> = (0..6)
-            .filter(|epoch| duty_cache.has_attesters(Epoch(*epoch), &BTreeSet::new(), ReuseRule::Exactly))
+            .filter(|epoch| duty_cache.has_attesters(Epoch(*epoch), &BTreeSet::new(), CachePolicy::Exactly))
             .collect();
         assert_eq!(kept, [3, 4, 5]);
     }

@@ -16,9 +16,9 @@ use tokio::sync::Notify;
 use types::{Address, Epoch, NetworkRules, ValidatorIndex};
 
 use crate::clock::SlotClock;
-use crate::state::directory::{Directory, OwnValidator};
-use crate::state::duty_cache::{DutyCache, IndexSet, ReuseRule};
-use crate::state::registry_view::DirectoryView;
+use crate::state::directory::{OwnValidator, RegistrySnapshot};
+use crate::state::duty_cache::{CachePolicy, DutyCache, IndexSet};
+use crate::state::registry_view::GossipRegistryView;
 use crate::state::sync_membership::PERIOD_AHEAD_EPOCHS;
 use crate::state::validator_statuses::{Statuses, ValidatorStatuses};
 
@@ -26,12 +26,12 @@ use crate::state::validator_statuses::{Statuses, ValidatorStatuses};
 pub(crate) struct DutyFetcher {
     pub clock: Arc<SlotClock>,
     pub beacon: BeaconNodes,
-    pub directory: Arc<ArcSwap<Directory>>,
+    pub directory: Arc<ArcSwap<RegistrySnapshot>>,
     pub statuses: ValidatorStatuses,
     pub duty_cache: Arc<DutyCache>,
     /// The snapshot of the registry that gossip validation reads. Updated when the registry or a validator's
     /// status changes.
-    pub registry_view: Arc<ArcSwap<DirectoryView>>,
+    pub registry_view: Arc<ArcSwap<GossipRegistryView>>,
     /// Notified when the registry changes or a reorg makes cached duties stale.
     pub wake_fetcher: Arc<Notify>,
 }
@@ -43,7 +43,7 @@ type LastRequest<T> = Option<(Epoch, u64, T)>;
 
 /// The fee recipients and subnet subscriptions that were last sent to the beacon nodes.
 #[derive(Default)]
-struct LastSent {
+struct SentToBeacon {
     recipients: LastRequest<Vec<(ValidatorIndex, Address)>>,
     committees: LastRequest<Vec<AttesterDuty>>,
     seats: LastRequest<Vec<SyncSubscription>>,
@@ -77,12 +77,12 @@ enum RequestKind {
 
 impl WakeupSignals {
     /// Returns the wake-up signal for this kind of request.
-    const fn signal(&self, kind: RequestKind) -> &Notify {
+    const fn wakeup_for(&self, kind: RequestKind) -> &Notify {
         &self.requests[kind as usize]
     }
 
     /// Wakes the request loop of every [`RequestKind`].
-    fn wake_requests(&self) {
+    fn wake_request_loops(&self) {
         self.requests.iter().for_each(Notify::notify_one);
     }
 }
@@ -119,8 +119,8 @@ impl DutyFetcher {
                 shown = Some(directory);
             }
             wakeups.statuses.notify_one();
-            wakeups.wake_requests();
-            let next = self.clock.start_of(self.clock.next_slot());
+            wakeups.wake_request_loops();
+            let next = self.clock.slot_start_ms(self.clock.next_slot());
             tokio::select! {
                 // This sleep also ends when the clock is set back, since `next` could then be hours away.
                 _ = self.clock.try_sleep_until(next) => {}
@@ -131,7 +131,7 @@ impl DutyFetcher {
 
     /// Updates the snapshot of the registry and the validator statuses that gossip validation reads.
     fn update_gossip_view(&self) {
-        DirectoryView::update(&self.registry_view, &self.directory, &self.statuses);
+        GossipRegistryView::update(&self.registry_view, &self.directory, &self.statuses);
     }
 
     /// Waits for the signal `wakeup`, and returns `true` when it arrives. If the last request failed, gives
@@ -149,23 +149,24 @@ impl DutyFetcher {
     /// Runs forever, sending one kind of beacon node request whenever its wake-up signal arrives. Retries
     /// once after a failure.
     async fn request_loop(&self, wakeups: &WakeupSignals, kind: RequestKind) {
-        let (mut sent, mut has_failed) = (LastSent::default(), false);
+        let (mut sent, mut has_failed) = (SentToBeacon::default(), false);
         loop {
-            let was_woken = self.wait_for_wakeup(wakeups.signal(kind), std::mem::take(&mut has_failed)).await;
+            let was_woken =
+                self.wait_for_wakeup(wakeups.wakeup_for(kind), std::mem::take(&mut has_failed)).await;
             let epoch = self.clock.epoch();
             let done = match kind {
                 RequestKind::Attesters => self.update_attesters(epoch).await,
                 RequestKind::Proposers => self.update_proposers(epoch).await,
                 RequestKind::SyncCommittees => self.update_sync_committees(epoch).await,
                 RequestKind::PayloadVotes => self.update_ptc_duties(epoch).await,
-                RequestKind::Preferences => self.update_preferences(epoch).await,
+                RequestKind::Preferences => self.update_preference_duties(epoch).await,
                 // An observer only reads: its beacon nodes need not prepare duties for the observed
                 // validators.
                 RequestKind::Recipients | RequestKind::Subscriptions if self.directory.load().is_observer => {
                     Ok(())
                 }
                 RequestKind::Recipients => self.prepare_proposers(epoch, &mut sent).await,
-                RequestKind::Subscriptions => self.subscribe(epoch, &mut sent).await,
+                RequestKind::Subscriptions => self.subscribe_subnets(epoch, &mut sent).await,
             };
             match done {
                 Err(error) if was_woken => {
@@ -173,7 +174,7 @@ impl DutyFetcher {
                     has_failed = true;
                 }
                 Ok(()) if matches!(kind, RequestKind::Attesters | RequestKind::SyncCommittees) => {
-                    wakeups.signal(RequestKind::Subscriptions).notify_one();
+                    wakeups.wakeup_for(RequestKind::Subscriptions).notify_one();
                 }
                 Ok(()) | Err(_) => {}
             }
@@ -182,9 +183,9 @@ impl DutyFetcher {
 
     /// Sends our fee recipients to the beacon nodes in every epoch, when they change, and when a beacon node
     /// may have lost them. Beacon nodes forget them after two epochs and on restart.
-    async fn prepare_proposers(&self, epoch: Epoch, sent: &mut LastSent) -> Result<(), BeaconError> {
+    async fn prepare_proposers(&self, epoch: Epoch, sent: &mut SentToBeacon) -> Result<(), BeaconError> {
         let uninformed = *self.beacon.uninformed().borrow();
-        let (directory, known) = (self.directory.load_full(), self.statuses.all());
+        let (directory, known) = (self.directory.load_full(), self.statuses.snapshot());
         let now = (epoch, uninformed, fee_recipients(&directory, &known, epoch));
         // If the node serves several owners, do not resend the fee recipients just because validators were
         // removed. Otherwise one owner could remove a validator in every block, and so force a resend of all
@@ -204,7 +205,7 @@ impl DutyFetcher {
     /// Subscribes the beacon nodes to the attestation and sync committee subnets of our duties. The
     /// subscriptions are resent in every epoch, when the duties change, and when a beacon node may have lost
     /// the subscriptions.
-    async fn subscribe(&self, epoch: Epoch, sent: &mut LastSent) -> Result<(), BeaconError> {
+    async fn subscribe_subnets(&self, epoch: Epoch, sent: &mut SentToBeacon) -> Result<(), BeaconError> {
         // Send the sync committee subscriptions even if the attestation subscriptions fail.
         let committees = self.subscribe_committees(epoch, &mut sent.committees).await;
         self.subscribe_sync_committees(epoch, &mut sent.seats).await.and(committees)
@@ -259,11 +260,11 @@ impl DutyFetcher {
     fn sync_subscriptions(&self, epoch: Epoch) -> Vec<SyncSubscription> {
         let (directory, network) = (self.directory.load_full(), &self.clock.rules().network);
         let per_period = network.preset.epochs_per_sync_committee_period();
-        let is_own = |duty: &SyncDuty| directory.is_running(&duty.public_key);
+        let is_own = |duty: &SyncDuty| directory.operates_validator(&duty.public_key);
         let of_period = |epoch| {
             let period = network.sync_period_of(epoch);
             let until_epoch = Epoch(period.saturating_add(1).saturating_mul(per_period));
-            let own = self.duty_cache.sync_members(period).into_iter().filter(is_own);
+            let own = self.duty_cache.own_sync_duties(period).into_iter().filter(is_own);
             let subscription = move |duty: SyncDuty| SyncSubscription {
                 validator_index: duty.validator_index,
                 seats: duty.seats,
@@ -277,7 +278,7 @@ impl DutyFetcher {
     /// Fetches the attester duties of `epoch` and, in its second half, of the next epoch.
     async fn update_attesters(&self, epoch: Epoch) -> Result<(), BeaconError> {
         self.fetch_attesters(epoch).await?;
-        if self.is_in_second_half(epoch) {
+        if self.is_past_mid_epoch(epoch) {
             self.fetch_attesters(epoch.saturating_add(1)).await?;
         }
         Ok(())
@@ -286,7 +287,7 @@ impl DutyFetcher {
     /// Fetches the proposer duties of `epoch` and, in its second half, of the next epoch.
     async fn update_proposers(&self, epoch: Epoch) -> Result<(), BeaconError> {
         self.fetch_proposers(epoch).await?;
-        if self.is_in_second_half(epoch) {
+        if self.is_past_mid_epoch(epoch) {
             self.prefetch_proposers(epoch.saturating_add(1)).await;
         }
         Ok(())
@@ -303,7 +304,7 @@ impl DutyFetcher {
     /// Returns the epochs for which to fetch Gloas duties: `epoch`, and the next one once half of `epoch` has
     /// passed. Epochs before the Gloas fork are left out.
     fn gloas_duty_epochs(&self, epoch: Epoch) -> impl Iterator<Item = Epoch> + use<> {
-        let next = self.is_in_second_half(epoch).then(|| epoch.saturating_add(1));
+        let next = self.is_past_mid_epoch(epoch).then(|| epoch.saturating_add(1));
         let rules = Arc::clone(self.clock.rules());
         std::iter::once(epoch).chain(next).filter(move |epoch| rules.beacon.fork_at(*epoch).is_gloas())
     }
@@ -325,7 +326,7 @@ impl DutyFetcher {
     /// Fetches our payload attestation (PTC) duties of `epoch`, unless they are already cached.
     async fn fetch_ptc_duties(&self, epoch: Epoch) -> Result<(), BeaconError> {
         let asked = self.statuses.own_indices(&self.directory.load(), |status| status.attests_in(epoch));
-        if asked.is_empty() || self.duty_cache.has_ptc_duties(epoch, &asked, self.coverage()) {
+        if asked.is_empty() || self.duty_cache.has_ptc_duties(epoch, &asked, self.cache_policy()) {
             return Ok(());
         }
         let duties = self.beacon.ptc_duties(epoch, &Vec::from_iter(asked.clone())).await?;
@@ -335,7 +336,7 @@ impl DutyFetcher {
 
     /// Fetches the proposer duties needed for proposer preferences. For the first Gloas epoch, this happens
     /// in the epoch before the fork.
-    async fn update_preferences(&self, now: Epoch) -> Result<(), BeaconError> {
+    async fn update_preference_duties(&self, now: Epoch) -> Result<(), BeaconError> {
         for epoch in self.gloas_duty_epochs(now) {
             if !self.duty_cache.has_preference_duties(epoch) {
                 let duties = self.beacon.proposers_to_prefer(epoch).await?;
@@ -345,14 +346,14 @@ impl DutyFetcher {
         Ok(())
     }
 
-    /// Returns the [`ReuseRule`]: whether cached duties must have been fetched for exactly our
+    /// Returns the [`CachePolicy`]: whether cached duties must have been fetched for exactly our
     /// validators, or at least for them.
-    fn coverage(&self) -> ReuseRule {
-        ReuseRule::for_registry(&self.directory.load())
+    fn cache_policy(&self) -> CachePolicy {
+        CachePolicy::for_registry(&self.directory.load())
     }
 
     /// Returns `true` if at least half of `epoch` has passed.
-    fn is_in_second_half(&self, epoch: Epoch) -> bool {
+    fn is_past_mid_epoch(&self, epoch: Epoch) -> bool {
         let network = &self.clock.rules().network;
         let into_epoch = self.clock.slot().saturating_sub(network.first_slot(epoch).get()).get();
         into_epoch.saturating_mul(2) >= network.slots_per_epoch()
@@ -380,8 +381,8 @@ impl DutyFetcher {
     /// validator.
     async fn fetch_attesters(&self, epoch: Epoch) -> Result<(), BeaconError> {
         let asked = self.statuses.own_indices(&self.directory.load(), |status| status.attests_in(epoch));
-        let attesters = self.statuses.attesters(&self.directory.load(), epoch);
-        let is_known = self.duty_cache.has_attesters(epoch, &asked, self.coverage());
+        let attesters = self.statuses.attester_indices(&self.directory.load(), epoch);
+        let is_known = self.duty_cache.has_attesters(epoch, &asked, self.cache_policy());
         if asked.is_empty() || (is_known && self.duty_cache.has_attester_duty_for_each(epoch, &attesters)) {
             return Ok(());
         }
@@ -402,7 +403,7 @@ impl DutyFetcher {
     /// Fetches our sync committee duties for the period of `epoch`, unless they are already cached.
     async fn ensure_sync_duties(&self, epoch: Epoch) -> Result<(), BeaconError> {
         let (period, asked) = (self.clock.sync_period_of(epoch), self.sync_committee_candidates(epoch));
-        if asked.is_empty() || self.duty_cache.has_sync_duties(period, &asked, self.coverage()) {
+        if asked.is_empty() || self.duty_cache.has_sync_duties(period, &asked, self.cache_policy()) {
             return Ok(());
         }
         self.fetch_sync_duties(epoch, asked).await
@@ -441,12 +442,16 @@ const fn committee_subscription(duty: &AttesterDuty) -> CommitteeSubscription {
 }
 
 /// Returns the fee recipient of each of our active validators, ordered by validator index.
-fn fee_recipients(directory: &Directory, known: &Statuses, epoch: Epoch) -> Vec<(ValidatorIndex, Address)> {
+fn fee_recipients(
+    directory: &RegistrySnapshot,
+    known: &Statuses,
+    epoch: Epoch,
+) -> Vec<(ValidatorIndex, Address)> {
     let recipient = |own: &Arc<OwnValidator>| {
         let validator = known.get(&own.public_key).filter(|validator| validator.attests_in(epoch))?;
         Some((validator.index, own.fee_recipient))
     };
-    let mut recipients: Vec<_> = directory.running_validators().filter_map(recipient).collect();
+    let mut recipients: Vec<_> = directory.operated_validators().filter_map(recipient).collect();
     recipients.sort_unstable();
     recipients
 }

@@ -19,7 +19,7 @@ pub(crate) struct DutyCacheView<'a> {
 impl DutyView for DutyCacheView<'_> {
     /// Returns whether the validator proposes in `slot`, according to the cached duties.
     fn proposes(&self, slot: Slot, validator: ValidatorIndex) -> DutyKnowledge {
-        to_duty_knowledge(self.duty_cache.proposes(self.rules.epoch_of(slot), slot, validator))
+        to_duty_knowledge(self.duty_cache.is_proposer(self.rules.epoch_of(slot), slot, validator))
     }
 
     /// Returns whether the validator may tell builders its proposer preferences for `slot`, which requires

@@ -26,7 +26,7 @@ pub(crate) struct EpochPosition {
 
 impl EpochPosition {
     /// Returns where the time `unix_millis` falls within its epoch and slot.
-    pub(crate) fn at(rules: &ChainRules, unix_millis: u64) -> Self {
+    pub(crate) fn at_time(rules: &ChainRules, unix_millis: u64) -> Self {
         let (network, slot) = (&rules.network, rules.slot_at(unix_millis).unwrap_or(Slot(0)));
         let epoch = network.epoch_of(slot);
         Self {
@@ -34,14 +34,14 @@ impl EpochPosition {
             epoch,
             slot_index: slot.get().saturating_sub(network.first_slot(epoch).get()),
             slots: network.slots_per_epoch(),
-            is_quiet: unix_millis >= Self::duties_done_at(rules, slot),
+            is_quiet: unix_millis >= Self::idle_start_millis(rules, slot),
         }
     }
 
     /// Returns the start of the last sixth of `slot`, in Unix milliseconds. All duties of the slot are past
     /// their due time by then: aggregates at two thirds of the slot, and payload attestations at three
     /// quarters.
-    pub(crate) fn duties_done_at(rules: &ChainRules, slot: Slot) -> u64 {
+    pub(crate) fn idle_start_millis(rules: &ChainRules, slot: Slot) -> u64 {
         rules.slot_start_millis(slot).saturating_add(rules.network.slot_millis().saturating_mul(5) / 6)
     }
 
@@ -61,7 +61,7 @@ impl EpochPosition {
 
     /// Returns the batch size for status requests: how many validators to look up per slot, so that all
     /// `foreign` (other operators') validators are covered within [`PASS_EPOCHS`] epochs.
-    pub(crate) fn batch_size(self, foreign: usize) -> usize {
+    pub(crate) fn status_batch_size(self, foreign: usize) -> usize {
         let turns = (0..self.slots).filter(|index| self.is_off_peak_slot(*index)).count() * PASS_EPOCHS;
         foreign.div_ceil(turns.max(1)).max(MIN_BATCH_VALIDATORS)
     }

@@ -4,7 +4,7 @@
 //! signs the exit, and it is submitted until a beacon node accepts it. Then the request is deleted.
 //!
 //! * The contract event is seen only once, so the request is stored in the database before the registry moves
-//!   past the event's block ([`crate::ShareArmer`]). The notification received here only prompts a read of
+//!   past the event's block ([`crate::ShareLoader`]). The notification received here only prompts a read of
 //!   the database.
 //! * All operators use the same duty slot: four slots after the event's block
 //!   (`operator/duties/voluntary_exit.go` of the Go node). After a restart, the duty starts again with that
@@ -127,7 +127,8 @@ impl ExitTracker {
         let exit = pending_exit(&self.clock, &request);
         self.requests.lock().record_request(exit);
         if request.own {
-            self.load_pending(move |vault| Ok(Vec::from_iter(vault.holds_exit(exit)?.then_some(exit)))).await;
+            self.load_pending(move |vault| Ok(Vec::from_iter(vault.contains_exit(exit)?.then_some(exit))))
+                .await;
         }
     }
 
@@ -151,7 +152,7 @@ impl ExitTracker {
 
     /// Returns our exit requests that are due and have not been started since the node started. Records them
     /// as started.
-    pub(crate) fn take_due(&self, now: Slot) -> Vec<PendingExit> {
+    pub(crate) fn take_due_exits(&self, now: Slot) -> Vec<PendingExit> {
         let mut requests = self.requests.lock();
         let due = requests.pending.iter().take_while(|exit| exit.slot <= now);
         let fresh: Vec<_> = due.filter(|exit| !requests.begun.contains_key(exit)).copied().collect();
@@ -160,21 +161,21 @@ impl ExitTracker {
         fresh
     }
 
-    /// Records the duty that was planned for an exit request returned by [`Self::take_due`].
+    /// Records the duty that was planned for an exit request returned by [`Self::take_due_exits`].
     pub(crate) fn set_duty(&self, exit: PendingExit, duty: ExitDuty) {
         if let Some(noted) = self.requests.lock().begun.get_mut(&exit) {
             *noted = Some(duty);
         }
     }
 
-    /// Marks an exit request as not started, so that [`Self::take_due`] returns it again. Used when its duty
-    /// could not be planned, because the beacon chain does not know the validator yet.
+    /// Marks an exit request as not started, so that [`Self::take_due_exits`] returns it again. Used when its
+    /// duty could not be planned, because the beacon chain does not know the validator yet.
     pub(crate) fn mark_unstarted(&self, exit: PendingExit) {
         self.requests.lock().begun.remove(&exit);
     }
 
     /// Returns the exit requests of our validators that are not done yet.
-    pub(crate) fn pending(&self) -> Vec<PendingExit> {
+    pub(crate) fn pending_exits(&self) -> Vec<PendingExit> {
         self.requests.lock().pending.iter().copied().collect()
     }
 
@@ -194,7 +195,7 @@ impl ExitTracker {
 
     /// Tries to claim the right to resend one voluntary exit's partial signature. Succeeds at most once per
     /// [`MIN_RESEND_INTERVAL`], across all exits.
-    pub(crate) fn try_claim_resend(&self) -> bool {
+    pub(crate) fn try_take_resend_permit(&self) -> bool {
         let (mut requests, now) = (self.requests.lock(), Instant::now());
         let is_time = requests.last_repetition.is_none_or(|last| last + MIN_RESEND_INTERVAL <= now);
         if is_time {
@@ -207,7 +208,7 @@ impl ExitTracker {
     /// validators were removed or newer requests replaced them. Returns the dropped requests whose duties had
     /// been started.
     pub(crate) async fn drop_cancelled(self: &Arc<Self>) -> Vec<(PendingExit, ExitDuty)> {
-        let known = self.pending();
+        let known = self.pending_exits();
         if known.is_empty() {
             return Vec::new();
         }
@@ -220,20 +221,20 @@ impl ExitTracker {
         // after the read is also missing from the result, `held`, but has not been cancelled.
         for exit in known.into_iter().filter(|exit| held.binary_search(exit).is_err()) {
             tracing::info!(validator = %exit.validator, slot = %exit.slot, "exit request cancelled");
-            begun.extend(self.forget(exit).map(|duty| (exit, duty)));
+            begun.extend(self.remove_from_memory(exit).map(|duty| (exit, duty)));
         }
         begun
     }
 
     /// Removes an exit request from memory and from the database, after its duty has submitted the exit. The
     /// caller ends the duty itself.
-    pub(crate) async fn complete(self: &Arc<Self>, exit: PendingExit) {
-        let _duty = self.forget(exit);
-        self.delete_stored(vec![exit]).await;
+    pub(crate) async fn complete_exit(self: &Arc<Self>, exit: PendingExit) {
+        let _duty = self.remove_from_memory(exit);
+        self.delete_from_database(vec![exit]).await;
     }
 
     /// Removes an exit request from memory, and returns its duty if one was started.
-    pub(crate) fn forget(&self, exit: PendingExit) -> Option<ExitDuty> {
+    pub(crate) fn remove_from_memory(&self, exit: PendingExit) -> Option<ExitDuty> {
         let mut requests = self.requests.lock();
         requests.pending.remove(&exit);
         requests.begun.remove(&exit).flatten()
@@ -241,7 +242,7 @@ impl ExitTracker {
 
     /// Deletes finished exit requests from the slashing protection database. Requests that arrive while a
     /// deletion is running are deleted together in the next one.
-    pub(crate) async fn delete_stored(self: &Arc<Self>, done: Vec<PendingExit>) {
+    pub(crate) async fn delete_from_database(self: &Arc<Self>, done: Vec<PendingExit>) {
         self.requests.lock().to_erase.extend(done);
         let _turn = self.erasing.acquire().await;
         let batch = std::mem::take(&mut self.requests.lock().to_erase);
@@ -249,7 +250,9 @@ impl ExitTracker {
             return;
         }
         let exits = Arc::clone(self);
-        if let Ok(Err(error)) = tokio::task::spawn_blocking(move || exits.vault.end_exits(&batch)).await {
+        if let Ok(Err(error)) =
+            tokio::task::spawn_blocking(move || exits.vault.remove_finished_exits(&batch)).await
+        {
             tracing::error!(%error, "finished exits could not be removed from the slashing protection database; they are removed at the next start");
         }
     }

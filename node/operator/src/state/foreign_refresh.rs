@@ -11,7 +11,7 @@ use std::sync::Arc;
 use registry::SharedMap;
 use types::{CommitteeId, Epoch, PublicKeyBytes, Slot, SsvFork, SubnetId};
 
-use crate::state::directory::Directory;
+use crate::state::directory::RegistrySnapshot;
 use crate::state::epoch_position::EpochPosition;
 use crate::state::validator_statuses::{MAX_BATCH_VALIDATORS, ValidatorStatuses};
 
@@ -26,8 +26,8 @@ pub(crate) struct StatusBatch {
 
 /// Tracks the status refresh of *foreign* validators: those on our subnets that other operators run.
 #[derive(Default)]
-pub(crate) struct ForeignStatusRefresh {
-    directory: Arc<Directory>,
+pub(crate) struct ForeignStatusPoller {
+    directory: Arc<RegistrySnapshot>,
     subnets: Vec<(SsvFork, BTreeSet<SubnetId>)>,
     on_our_subnets: HashSet<CommitteeId>,
     never_asked: BTreeSet<PublicKeyBytes>,
@@ -38,12 +38,12 @@ pub(crate) struct ForeignStatusRefresh {
     last_turn: Option<Slot>,
 }
 
-impl ForeignStatusRefresh {
+impl ForeignStatusPoller {
     /// Applies a new registry snapshot: queues newly registered validators for a status request, and drops
     /// the statuses of removed ones. Scans all validators only if our subnets have changed.
     pub(crate) fn apply_registry(
         &mut self,
-        directory: &Arc<Directory>,
+        directory: &Arc<RegistrySnapshot>,
         forks: &[SsvFork],
         statuses: &ValidatorStatuses,
     ) {
@@ -58,13 +58,13 @@ impl ForeignStatusRefresh {
             self.never_asked.remove(&key);
             if now.is_some() { &mut come } else { &mut gone }.push(key);
         }
-        statuses.forget(&gone);
+        statuses.remove(&gone);
         if self.subnets != subnets {
             (self.subnets, self.never_asked) = (subnets, BTreeSet::new());
             come = directory.validators.keys().copied().collect();
         }
         come.retain(|key| {
-            self.is_on_our_subnets(key) && !directory.is_running(key) && !statuses.was_fetched(key)
+            self.is_on_our_subnets(key) && !directory.operates_validator(key) && !statuses.was_fetched(key)
         });
         self.never_asked.extend(come);
     }
@@ -91,18 +91,19 @@ impl ForeignStatusRefresh {
         let sizes = self.on_our_subnets.iter().filter_map(|id| directory.committee(*id));
         let heard = sizes.filter_map(|committee| usize::try_from(committee.validators).ok()).sum();
         let ahead = directory.validators.after(self.passed);
-        let mut ahead = ahead
-            .filter(|(key, of)| self.on_our_subnets.contains(&of.committee) && !directory.is_running(key));
-        let keys: Vec<_> = ahead.by_ref().take(now.batch_size(heard)).map(|(key, _)| *key).collect();
+        let mut ahead = ahead.filter(|(key, of)| {
+            self.on_our_subnets.contains(&of.committee) && !directory.operates_validator(key)
+        });
+        let keys: Vec<_> = ahead.by_ref().take(now.status_batch_size(heard)).map(|(key, _)| *key).collect();
         let last = ahead.next().and(keys.last().copied());
-        statuses.forget(&self.keys_off_our_subnets(&statuses.all(), last));
-        statuses.forget(&self.keys_off_our_subnets(&statuses.absent(), last));
+        statuses.remove(&self.validators_to_evict(&statuses.snapshot(), last));
+        statuses.remove(&self.validators_to_evict(&statuses.not_on_chain(), last));
         Some(StatusBatch { keys, turn: Some((now, last)) })
     }
 
     /// Returns the validators in `known` that are no longer on our subnets. Looks only at the range of public
     /// keys that the current batch covers, which ends at `last`.
-    fn keys_off_our_subnets<V: Clone>(
+    fn validators_to_evict<V: Clone>(
         &self,
         known: &SharedMap<PublicKeyBytes, V>,
         last: Option<PublicKeyBytes>,

@@ -42,7 +42,7 @@ impl PreferencesCache {
     }
 
     /// Returns the signed proposer preferences for `slot` and later slots. Drops those for earlier slots.
-    pub(crate) fn upcoming(&self, slot: Slot) -> Vec<SignedProposerPreferences> {
+    pub(crate) fn upcoming_preferences(&self, slot: Slot) -> Vec<SignedProposerPreferences> {
         let mut held = self.held.lock();
         held.retain(|one| one.message.proposal_slot >= slot);
         held.clone()

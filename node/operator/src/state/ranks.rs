@@ -15,9 +15,10 @@ use arc_swap::{ArcSwap, Guard};
 use types::{Address, CommitteeId, MessageId, PublicKeyBytes, RunnerRole, Slot};
 
 use crate::pool::Priority;
-use crate::state::directory::Directory;
+use crate::state::directory::RegistrySnapshot;
 
-/// Maximum number of warnings per epoch about committees with a lower priority than [`Rank::Established`].
+/// Maximum number of warnings per epoch about committees with a lower priority than
+/// [`PriorityTier::Established`].
 const MAX_WARNINGS: u64 = 32;
 
 /// One owner's validators in one committee.
@@ -26,7 +27,7 @@ pub(crate) type Cluster = (CommitteeId, Address);
 /// A *rank* is the scheduling priority of a cluster's work, on a node that serves several owners. Sorting in
 /// ascending order puts the highest priority first.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Rank {
+pub enum PriorityTier {
     /// The highest priority: the cluster's attestation duties are succeeding.
     #[default]
     Established,
@@ -36,7 +37,7 @@ pub enum Rank {
     Last,
 }
 
-impl Rank {
+impl PriorityTier {
     /// Returns this scheduling priority's name in API responses and metrics.
     #[must_use]
     pub const fn name(self) -> &'static str {
@@ -49,7 +50,7 @@ impl Rank {
 
     /// Converts this rank (a cluster's scheduling priority) to a job priority in the cryptography thread
     /// pool. `usual` is the job's priority at the highest rank, [`Self::Established`].
-    pub(crate) const fn priority(self, usual: Priority) -> Priority {
+    pub(crate) const fn pool_priority(self, usual: Priority) -> Priority {
         match self {
             Self::Established => usual,
             Self::Unproven => Priority::Unproven,
@@ -67,53 +68,63 @@ impl Rank {
 
 /// A snapshot of the rank (scheduling priority) of each of our clusters and committees.
 #[derive(Debug, Default)]
-pub(crate) struct RankTable {
+pub(crate) struct PriorityTable {
     /// `false` if the node serves a single owner, in which case every cluster has the highest priority.
     is_ranked: bool,
-    clusters: HashMap<Cluster, Rank>,
+    clusters: HashMap<Cluster, PriorityTier>,
     /// For each committee, the highest priority among its clusters.
-    committees: HashMap<CommitteeId, Rank>,
+    committees: HashMap<CommitteeId, PriorityTier>,
     /// The latest slot in which any committee duty succeeded.
     last_completed: Option<Slot>,
 }
 
-impl RankTable {
+impl PriorityTable {
     /// Returns the rank (scheduling priority) that takes effect, given the stored `rank`. It is
-    /// [`Rank::Unproven`] if none is stored, and always [`Rank::Established`] if the node serves a single
-    /// owner.
-    fn effective_rank(&self, rank: Option<&Rank>) -> Rank {
-        if self.is_ranked { rank.copied().unwrap_or(Rank::Unproven) } else { Rank::Established }
+    /// [`PriorityTier::Unproven`] if none is stored, and always [`PriorityTier::Established`] if the node
+    /// serves a single owner.
+    fn effective_priority(&self, rank: Option<&PriorityTier>) -> PriorityTier {
+        if self.is_ranked {
+            rank.copied().unwrap_or(PriorityTier::Unproven)
+        } else {
+            PriorityTier::Established
+        }
     }
 
     /// Returns the cluster's rank (scheduling priority).
-    pub(crate) fn cluster_rank(&self, cluster: Cluster) -> Rank {
-        self.effective_rank(self.clusters.get(&cluster))
+    pub(crate) fn cluster_priority(&self, cluster: Cluster) -> PriorityTier {
+        self.effective_priority(self.clusters.get(&cluster))
     }
 
     /// Returns the committee's rank (scheduling priority), which is the highest among its clusters. It
     /// applies to the work that they share: the committee's task and the messages of its committee duties.
-    pub(crate) fn committee_rank(&self, committee: CommitteeId) -> Rank {
-        self.effective_rank(self.committees.get(&committee))
+    pub(crate) fn committee_priority(&self, committee: CommitteeId) -> PriorityTier {
+        self.effective_priority(self.committees.get(&committee))
     }
 
     /// Returns the rank (scheduling priority) of the validator's cluster.
-    pub(crate) fn validator_rank(&self, directory: &Directory, key: &PublicKeyBytes) -> Rank {
-        self.effective_rank(directory.own(key).and_then(|own| self.clusters.get(&(own.committee, own.owner))))
+    pub(crate) fn validator_priority(
+        &self,
+        directory: &RegistrySnapshot,
+        key: &PublicKeyBytes,
+    ) -> PriorityTier {
+        self.effective_priority(
+            directory.own_validator(key).and_then(|own| self.clusters.get(&(own.committee, own.owner))),
+        )
     }
 
     /// Returns the rank (scheduling priority) of a message for one of our duties.
-    pub(crate) fn message_rank(&self, directory: &Directory, id: &MessageId) -> Rank {
+    pub(crate) fn message_priority(&self, directory: &RegistrySnapshot, id: &MessageId) -> PriorityTier {
         if id.role().is_committee_role() {
-            self.committee_rank(id.committee_id())
+            self.committee_priority(id.committee_id())
         } else {
-            self.validator_rank(directory, &id.validator_key()).for_role(id.role())
+            self.validator_priority(directory, &id.validator_key()).for_role(id.role())
         }
     }
 
     /// Returns `true` if this node serves several owners and any cluster's committee duty succeeded after
     /// `slot`. Such a success proves that this node works. If another cluster has been failing since `slot`,
     /// the fault therefore lies with that cluster and not with this node.
-    pub(crate) fn any_succeeded_after(&self, slot: Slot) -> bool {
+    pub(crate) fn any_duty_succeeded_after(&self, slot: Slot) -> bool {
         self.is_ranked && self.last_completed > Some(slot)
     }
 }
@@ -175,18 +186,23 @@ impl ClusterResults {
 
     /// Computes the rank (scheduling priority) of each of our clusters. Drops the results of removed
     /// clusters, so a cluster that is registered again starts as new.
-    pub(crate) fn build_ranks(&mut self, directory: &Directory, serve_last: &BTreeSet<Address>) -> RankTable {
+    pub(crate) fn build_priorities(
+        &mut self,
+        directory: &RegistrySnapshot,
+        serve_last: &BTreeSet<Address>,
+    ) -> PriorityTable {
         let mut present = HashMap::<Cluster, bool>::new();
         for own in directory.own_validators() {
             *present.entry((own.committee, own.owner)).or_default() |= own.joined.is_none();
         }
         self.clusters.retain(|cluster, _| present.contains_key(cluster));
         let (is_ranked, last_completed) = (directory.has_several_owners, self.last_completed);
-        let mut order = RankTable { is_ranked, last_completed, ..RankTable::default() };
+        let mut order = PriorityTable { is_ranked, last_completed, ..PriorityTable::default() };
         for ((committee, owner), preexisting) in present {
             let record = self.clusters.entry((committee, owner)).or_insert(RecentResults::new(preexisting));
-            let earned = if record.is_established { Rank::Established } else { Rank::Unproven };
-            let rank = if serve_last.contains(&owner) { Rank::Last } else { earned };
+            let earned =
+                if record.is_established { PriorityTier::Established } else { PriorityTier::Unproven };
+            let rank = if serve_last.contains(&owner) { PriorityTier::Last } else { earned };
             order.clusters.insert((committee, owner), rank);
             order.committees.entry(committee).and_modify(|best| *best = rank.min(*best)).or_insert(rank);
         }
@@ -197,27 +213,27 @@ impl ClusterResults {
 /// The current ranks (scheduling priorities) of our clusters, shared between tasks.
 #[derive(Debug, Default)]
 pub(crate) struct ClusterPriorities {
-    order: ArcSwap<RankTable>,
+    order: ArcSwap<PriorityTable>,
     /// The number of warnings about lower-priority committees in this epoch, including the suppressed ones.
     warnings: AtomicU64,
 }
 
 impl ClusterPriorities {
     /// Returns the current table of the clusters' scheduling priorities.
-    pub(crate) fn table(&self) -> Guard<Arc<RankTable>> {
+    pub(crate) fn table(&self) -> Guard<Arc<PriorityTable>> {
         self.order.load()
     }
 
     /// Replaces the table of the clusters' scheduling priorities.
-    pub(crate) fn set(&self, order: RankTable) {
+    pub(crate) fn set(&self, order: PriorityTable) {
         self.order.store(Arc::new(order));
     }
 
     /// Returns `true` if a warning may be logged about a committee with this rank (scheduling priority).
     /// Below the highest rank, only [`MAX_WARNINGS`] warnings per epoch are allowed, so that hundreds of
     /// failing committees cannot flood the log.
-    pub(crate) fn try_claim_warning(&self, rank: Rank) -> bool {
-        rank == Rank::Established || self.warnings.fetch_add(1, Ordering::Relaxed) < MAX_WARNINGS
+    pub(crate) fn try_spend_warning_budget(&self, rank: PriorityTier) -> bool {
+        rank == PriorityTier::Established || self.warnings.fetch_add(1, Ordering::Relaxed) < MAX_WARNINGS
     }
 
     /// Resets the count of warnings about lower-priority committees, and returns how many were suppressed.

@@ -11,7 +11,7 @@ use common::sync::Mutex;
 use types::beacon::{SignedValidatorRegistration, ValidatorRegistration};
 use types::{PublicKeyBytes, Slot};
 
-use crate::state::directory::Directory;
+use crate::state::directory::RegistrySnapshot;
 
 /// The newest signed builder registration of each of our validators.
 #[derive(Debug, Default)]
@@ -48,8 +48,10 @@ impl RegistrationCache {
 
 /// Returns `true` if the builder registration is up to date: its validator is ours, is not liquidated, and
 /// still has the same fee recipient.
-pub(crate) fn is_current(directory: &Directory, registration: &ValidatorRegistration) -> bool {
-    directory.running(&registration.pubkey).is_some_and(|own| own.fee_recipient == registration.fee_recipient)
+pub(crate) fn is_current(directory: &RegistrySnapshot, registration: &ValidatorRegistration) -> bool {
+    directory
+        .operated_validator(&registration.pubkey)
+        .is_some_and(|own| own.fee_recipient == registration.fee_recipient)
 }
 
 /// Maps a validator's public key to a slot offset within the epoch. Keys are effectively random, so this
@@ -93,12 +95,12 @@ mod tests {
 
     #[test]
     fn what_pays_another_than_the_owner_wishes_now_is_not_sent_again() {
-        let paying = Directory::with_recipient;
+        let paying = RegistrySnapshot::with_fee_recipient;
         let key = *paying(Address::ZERO).own.keys().next().unwrap();
         let message = ValidatorRegistration { pubkey: key, ..registration(1, 10).message };
         let held = RegistrationCache::default();
         held.insert(message.sign(SignatureBytes([1; 96])));
-        let sent = |directory: &Directory| {
+        let sent = |directory: &RegistrySnapshot| {
             let wanted = |message: &ValidatorRegistration| is_current(directory, message);
             (0..8).flat_map(|slot| held.due_for_resend(Slot(slot), 8, wanted)).count()
         };

@@ -13,13 +13,13 @@ use registry::SharedMap;
 use types::{CommitteeId, OperatorId, PublicKeyBytes, ValidatorIndex};
 use validation::{CommitteeView, RegistryView, ValidatorStanding, ValidatorView};
 
-use crate::state::directory::{Directory, RegistryEntry};
+use crate::state::directory::{RegistryEntry, RegistrySnapshot};
 use crate::state::validator_statuses::{Statuses, ValidatorStatuses};
 
 /// A snapshot of the registry and the validator statuses for gossip validation.
 #[derive(Debug, Default)]
-pub(crate) struct DirectoryView {
-    directory: Arc<Directory>,
+pub(crate) struct GossipRegistryView {
+    directory: Arc<RegistrySnapshot>,
     statuses: Statuses,
     indices: CommitteeIndices,
     lookup: ValidatorLookup,
@@ -62,7 +62,7 @@ struct CommitteeIndices(SharedMap<CommitteeId, Arc<Vec<ValidatorIndex>>>);
 type IndexEntry = Option<(CommitteeId, ValidatorIndex)>;
 
 /// Returns a validator's committee and validator index, if both its registration and its status are known.
-fn index_entry(registered: Option<&RegistryEntry>, known: Option<&Validator>) -> IndexEntry {
+fn committee_and_index(registered: Option<&RegistryEntry>, known: Option<&Validator>) -> IndexEntry {
     Some((registered?.committee, known?.index))
 }
 
@@ -97,21 +97,25 @@ impl CommitteeIndices {
     }
 }
 
-impl DirectoryView {
+impl GossipRegistryView {
     #[cfg(test)]
-    pub(crate) fn new(directory: &Directory, statuses: &ValidatorStatuses) -> Self {
-        Self::default().updated_to(Arc::new(directory.clone()), statuses.all())
+    pub(crate) fn new(directory: &RegistrySnapshot, statuses: &ValidatorStatuses) -> Self {
+        Self::default().with_snapshot(Arc::new(directory.clone()), statuses.snapshot())
     }
 
     /// Updates `view` to the current registry snapshot and validator statuses. A concurrent update cannot
     /// overwrite it with older data.
-    pub(crate) fn update(view: &ArcSwap<Self>, directory: &ArcSwap<Directory>, statuses: &ValidatorStatuses) {
-        view.rcu(|view| view.updated_to(directory.load_full(), statuses.all()));
+    pub(crate) fn update(
+        view: &ArcSwap<Self>,
+        directory: &ArcSwap<RegistrySnapshot>,
+        statuses: &ValidatorStatuses,
+    ) {
+        view.rcu(|view| view.with_snapshot(directory.load_full(), statuses.snapshot()));
     }
 
     /// Returns a copy of this view, updated to a newer registry snapshot and statuses. Takes time
     /// proportional to the number of changes.
-    fn updated_to(&self, directory: Arc<Directory>, statuses: Statuses) -> Self {
+    fn with_snapshot(&self, directory: Arc<RegistrySnapshot>, statuses: Statuses) -> Self {
         let (mut indices, mut lookup) = (self.indices.clone(), self.lookup.clone());
         // Our two lookup tables hold only validators with a known status. While no status is known, registry
         // changes cannot affect them, so skip these changes. This saves time at startup, when every validator
@@ -119,13 +123,16 @@ impl DirectoryView {
         if !self.statuses.is_empty() {
             for (key, before, after) in self.directory.validators.changes_to(&directory.validators) {
                 let known = self.statuses.get(&key);
-                indices.move_validator(index_entry(before, known), index_entry(after, known));
+                indices.move_validator(committee_and_index(before, known), committee_and_index(after, known));
                 lookup.set(key, after, known);
             }
         }
         for (key, before, after) in self.statuses.changes_to(&statuses) {
             let registered = directory.validators.get(&key);
-            indices.move_validator(index_entry(registered, before), index_entry(registered, after));
+            indices.move_validator(
+                committee_and_index(registered, before),
+                committee_and_index(registered, after),
+            );
             lookup.set(key, registered, after);
         }
         Self { directory, statuses, indices, lookup }
@@ -153,7 +160,7 @@ const fn to_gossip_status(validator: Validator) -> ValidatorStanding {
     }
 }
 
-impl RegistryView for DirectoryView {
+impl RegistryView for GossipRegistryView {
     /// Returns `true` if the operator is registered on the SSV contract with a valid public key.
     fn has_operator(&self, id: OperatorId) -> bool {
         self.directory.operators.contains(&id)
@@ -197,7 +204,7 @@ mod tests {
         let id = CommitteeId::of(&members);
         let keys = Arc::new(qbft::CommitteeKeys::new(Vec::new()));
         let committee = Committee { id, members: members.clone(), keys, validators: 4, ours: false };
-        let mut directory = Directory::default();
+        let mut directory = RegistrySnapshot::default();
         directory.committees.insert(id, Arc::new(committee));
         for validator in 1..=4 {
             let registered = RegistryEntry { committee: id, liquidated: false };
@@ -205,7 +212,7 @@ mod tests {
         }
         let statuses = ValidatorStatuses::default();
         let seen = |statuses: &ValidatorStatuses| {
-            let registry_view = DirectoryView::new(&directory, statuses);
+            let registry_view = GossipRegistryView::new(&directory, statuses);
             let view = registry_view.committee(&id).unwrap();
             assert_eq!(view.operators, members);
             (view.registered, view.validators.to_vec())

@@ -64,7 +64,7 @@ pub struct SelectedValidators {
 impl SelectedValidators {
     /// Updates the cache to the validator set `set`, and returns the validators that match `selection`,
     /// ordered by key. `selection` must be the same in every call.
-    pub fn of(
+    pub fn update_and_get(
         &mut self,
         selection: &ValidatorSelection,
         set: &ValidatorSet,

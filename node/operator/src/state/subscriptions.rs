@@ -7,7 +7,7 @@ use network::{CommandError, CommitteeLoad, NetworkHandle, Topic};
 use types::rules::ForkWatch;
 use types::{Epoch, OperatorId, SsvFork, SubnetId};
 
-use crate::state::directory::Directory;
+use crate::state::directory::RegistrySnapshot;
 
 /// Our gossip subscriptions, described by the SSV forks whose topics we join. They are sent to the network
 /// layer whenever this struct changes. It includes the epoch so that this happens every epoch, which
@@ -32,11 +32,11 @@ impl GossipSubscriptions {
 
     /// Subscribes to the gossip topics of our subnets. Also announces the current SSV fork to peers, if it
     /// differs from the one in `before`.
-    pub(crate) async fn join(
+    pub(crate) async fn join_topics(
         &self,
         network: &NetworkHandle,
         before: Option<&Self>,
-        directory: &Directory,
+        directory: &RegistrySnapshot,
     ) -> Result<(), CommandError> {
         let topics = self.topics(directory);
         network.subscribe(topics.keys().copied().collect::<Vec<_>>()).await?;
@@ -48,7 +48,7 @@ impl GossipSubscriptions {
     }
 
     /// Returns the topics of our subnets, each with the sizes of the committees that use it.
-    pub(crate) fn topics(&self, directory: &Directory) -> BTreeMap<Topic, Vec<CommitteeLoad>> {
+    pub(crate) fn topics(&self, directory: &RegistrySnapshot) -> BTreeMap<Topic, Vec<CommitteeLoad>> {
         let mut topics = BTreeMap::<_, Vec<_>>::new();
         for fork in &self.forks {
             let subnets = directory.subnets(*fork).into_iter();
@@ -92,8 +92,8 @@ mod tests {
     }
 
     /// Committees of ours, each with four operators, and one of others.
-    fn directory(ours: u64) -> Directory {
-        let mut directory = Directory::default();
+    fn directory(ours: u64) -> RegistrySnapshot {
+        let mut directory = RegistrySnapshot::default();
         for number in 0..=ours {
             let members: Vec<_> = (1..=4).map(|i| OperatorId(number * 4 + i)).collect();
             let id = CommitteeId::of(&members);

@@ -33,7 +33,7 @@ pub(crate) struct SyncDutiesRequest {
 
 /// The validators whose sync committee duties are still to be requested for one period.
 #[derive(Default)]
-struct PeriodQueue {
+struct SyncPeriodQueue {
     /// The validator statuses as of the last refill of the queue `open`. Each sync-eligible validator among
     /// them is either in that queue, or has had its sync committee duties fetched.
     listed: Statuses,
@@ -44,7 +44,7 @@ struct PeriodQueue {
 /// period.
 #[derive(Default)]
 pub(crate) struct SyncMembership {
-    periods: BTreeMap<u64, PeriodQueue>,
+    periods: BTreeMap<u64, SyncPeriodQueue>,
     last_turn: Option<Slot>,
 }
 
@@ -64,7 +64,7 @@ impl SyncMembership {
         let has_turn = now.allows_background_requests() && self.last_turn != Some(now.slot);
         for period in wanted {
             let epoch = now.epoch.max(Epoch(period.saturating_mul(length)));
-            let PeriodQueue { listed, open } = self.periods.entry(period).or_default();
+            let SyncPeriodQueue { listed, open } = self.periods.entry(period).or_default();
             let index = |known: Option<&Validator>| {
                 known.filter(|known| known.syncs_in(epoch, length)).map(|known| known.index)
             };
@@ -74,7 +74,7 @@ impl SyncMembership {
             let most = if period <= period_in(PERIOD_AHEAD_EPOCHS) {
                 MAX_BATCH_VALIDATORS
             } else if has_turn {
-                now.batch_size(known.len())
+                now.status_batch_size(known.len())
             } else {
                 0
             };
@@ -89,7 +89,7 @@ impl SyncMembership {
 
     /// Records that the sync committee duties request last returned by [`Self::next_batch`] succeeded.
     pub(crate) fn mark_fetched(&mut self, request: &SyncDutiesRequest, now: EpochPosition) {
-        if let Some(PeriodQueue { open, .. }) = self.periods.get_mut(&request.period) {
+        if let Some(SyncPeriodQueue { open, .. }) = self.periods.get_mut(&request.period) {
             open.truncate(open.len().saturating_sub(request.indices.len()));
         }
         if request.epoch > now.epoch {

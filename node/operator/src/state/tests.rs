@@ -15,12 +15,12 @@ use types::{
 };
 use validation::{RegistryView, ValidatorStanding};
 
-use super::directory::{Committee, Directory, OwnValidator, RegistryEntry};
-use super::directory_builder::DirectoryBuilder;
+use super::directory::{Committee, OwnValidator, RegistryEntry, RegistrySnapshot};
+use super::directory_builder::SnapshotBuilder;
 use super::epoch_position::EpochPosition;
-use super::foreign_refresh::ForeignStatusRefresh;
-use super::own_refresh::OwnStatusRefresh;
-use super::registry_view::DirectoryView;
+use super::foreign_refresh::ForeignStatusPoller;
+use super::own_refresh::OwnStatusPoller;
+use super::registry_view::GossipRegistryView;
 use super::selection::{SelectedValidators, ValidatorSelection};
 use super::sync_membership::SyncMembership;
 use super::validator_statuses::ValidatorStatuses;
@@ -46,14 +46,14 @@ fn active(key: &PublicKeyBytes) -> Validator {
 }
 
 /// One committee of ours with so many validators, of which the first are ours.
-fn directory(validators: u32, own: u64) -> Directory {
+fn directory(validators: u32, own: u64) -> RegistrySnapshot {
     let members: Vec<_> = (1..=4).map(OperatorId).collect();
     let (id, keys) = (CommitteeId::of(&members), Arc::new(qbft::CommitteeKeys::new(Vec::new())));
-    let mut directory = Directory { operator: Some(OperatorId(1)), ..Directory::default() };
+    let mut directory = RegistrySnapshot { operator: Some(OperatorId(1)), ..RegistrySnapshot::default() };
     directory.committees.insert(id, Arc::new(Committee { id, members, keys, validators, ours: true }));
     let registered = RegistryEntry { committee: id, liquidated: false };
     directory.validators.extend((0..validators.into()).map(|number| (key(number), registered)));
-    let model = Directory::with_recipient(Address::ZERO).own.into_values().next().unwrap();
+    let model = RegistrySnapshot::with_fee_recipient(Address::ZERO).own.into_values().next().unwrap();
     let own_validator =
         |key| (key, Arc::new(OwnValidator { public_key: key, ..OwnValidator::clone(&model) }));
     directory.own.extend((0..own).map(key).map(own_validator));
@@ -78,33 +78,34 @@ impl Asked {
 /// A node's questions, to a chain on which everybody is active.
 struct Node {
     rules: ChainRules,
-    directory: Arc<Directory>,
+    directory: Arc<RegistrySnapshot>,
     statuses: ValidatorStatuses,
-    inquiry: OwnStatusRefresh,
-    foreign: ForeignStatusRefresh,
+    inquiry: OwnStatusPoller,
+    foreign: ForeignStatusPoller,
     seats: SyncMembership,
 }
 
 impl Node {
-    fn new(directory: Directory) -> Self {
+    fn new(directory: RegistrySnapshot) -> Self {
         Self {
             rules: chain_rules(mainnet(), 1_000, Root::ZERO, &[], &[]),
             directory: Arc::new(directory),
             statuses: ValidatorStatuses::default(),
-            inquiry: OwnStatusRefresh::default(),
-            foreign: ForeignStatusRefresh::default(),
+            inquiry: OwnStatusPoller::default(),
+            foreign: ForeignStatusPoller::default(),
             seats: SyncMembership::default(),
         }
     }
 
     /// So many seconds into a slot.
     fn ask(&mut self, slot: u64, second: u64) -> Asked {
-        let now = EpochPosition::at(&self.rules, self.rules.slot_start_millis(Slot(slot)) + second * 1_000);
+        let now =
+            EpochPosition::at_time(&self.rules, self.rules.slot_start_millis(Slot(slot)) + second * 1_000);
         let answer = |keys: &[PublicKeyBytes]| {
             self.statuses.apply_response(keys, &keys.iter().map(active).collect::<Vec<_>>())
         };
         let mut asked = Asked {
-            own: self.inquiry.keys_to_fetch(&self.directory, &self.statuses.all(), now),
+            own: self.inquiry.keys_to_fetch(&self.directory, &self.statuses.snapshot(), now),
             ..Asked::default()
         };
         answer(&asked.own);
@@ -115,7 +116,8 @@ impl Node {
             self.foreign.mark_fetched(&batch);
             asked.foreign.push(batch.keys);
         }
-        while let Some(question) = self.seats.next_batch(&self.rules.network, now, &self.statuses.all()) {
+        while let Some(question) = self.seats.next_batch(&self.rules.network, now, &self.statuses.snapshot())
+        {
             assert_eq!(self.rules.network.sync_period_of(question.epoch), question.period);
             self.seats.mark_fetched(&question, now);
             asked.seats.push((question.period, question.indices));
@@ -224,12 +226,12 @@ fn the_statuses_say_what_is_news_and_forget_what_the_chain_forgot() {
     assert!(!statuses.apply_response(&keys, &[other, one]));
     assert!(statuses.apply_response(&[key(1)], &[]));
     assert_eq!((statuses.get(&key(0)), statuses.get(&key(1))), (Some(one), None));
-    assert_eq!([0, 1, 2].map(|number| statuses.is_absent(&key(number))), [false, true, false]);
+    assert_eq!([0, 1, 2].map(|number| statuses.is_not_on_chain(&key(number))), [false, true, false]);
     assert!(statuses.add(&[Validator { exit_epoch: Epoch(9), ..one }, other]));
     assert!(
         statuses.has_exit_epoch(one.index)
             && !statuses.has_exit_epoch(other.index)
-            && !statuses.is_absent(&key(1))
+            && !statuses.is_not_on_chain(&key(1))
     );
     assert!(statuses.add(&[one]) && !statuses.has_exit_epoch(one.index));
 }
@@ -244,8 +246,8 @@ fn what_follows_its_changes_is_what_would_be_built_anew() {
     };
     let (mut random, selection) = (StdRng::seed_from_u64(1), ValidatorSelection::OwnShares);
     let (mut rows, mut builder, mut selected) =
-        (SharedMap::default(), DirectoryBuilder::default(), SelectedValidators::default());
-    let (view, statuses) = (ArcSwap::<DirectoryView>::default(), ValidatorStatuses::default());
+        (SharedMap::default(), SnapshotBuilder::default(), SelectedValidators::default());
+    let (view, statuses) = (ArcSwap::<GossipRegistryView>::default(), ValidatorStatuses::default());
     for round in 0..150_u64 {
         for _ in 0..random.random_range(0..40) {
             let (key, first) = (key(random.random_range(0..300)), random.random_range(1..60));
@@ -259,15 +261,15 @@ fn what_follows_its_changes_is_what_would_be_built_anew() {
                     statuses.add(&[Validator { index: ValidatorIndex(random.random()), ..active(&key) }]),
                 ),
                 6 => drop(statuses.apply_response(&[key], &[])),
-                _ => statuses.forget(&[key]),
+                _ => statuses.remove(&[key]),
             }
         }
         let mut set = ValidatorSet::empty().with_validators(rows.clone());
         set.own_operator = Some(OperatorId(4 + round / 50));
         let own = rows.values().filter(|row| selection.contains(&set, row));
-        assert!(selected.of(&selection, &set).eq(own));
+        assert!(selected.update_and_get(&selection, &set).eq(own));
         let directory = builder.build(&set);
-        DirectoryView::update(&view, &ArcSwap::new(Arc::clone(&directory)), &statuses);
+        GossipRegistryView::update(&view, &ArcSwap::new(Arc::clone(&directory)), &statuses);
 
         let (view, mut committees) = (view.load(), BTreeMap::<_, Vec<_>>::new());
         rows.values().for_each(|row| committees.entry(row.committee_id()).or_default().push(row));

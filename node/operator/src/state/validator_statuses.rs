@@ -9,7 +9,7 @@ use beacon::Validator;
 use registry::SharedMap;
 use types::{Epoch, PublicKeyBytes, ValidatorIndex};
 
-use crate::state::directory::Directory;
+use crate::state::directory::RegistrySnapshot;
 
 /// Maximum number of validators in one batch of status requests. The statuses are stored after each batch.
 /// The beacon API client splits a batch into smaller HTTP requests.
@@ -35,7 +35,7 @@ impl KnownStatuses {
         if self.found.get(&validator.public_key) == Some(validator) {
             return;
         }
-        self.forget(&validator.public_key);
+        self.remove(&validator.public_key);
         self.found.insert(validator.public_key, *validator);
         if validator.exit_epoch != Epoch::FAR_FUTURE {
             self.leaving.insert(validator.index, ());
@@ -43,7 +43,7 @@ impl KnownStatuses {
     }
 
     /// Removes everything that is stored about this validator.
-    fn forget(&mut self, key: &PublicKeyBytes) {
+    fn remove(&mut self, key: &PublicKeyBytes) {
         self.absent.remove(key);
         if let Some(validator) = self.found.remove(key) {
             self.leaving.remove(&validator.index);
@@ -62,13 +62,13 @@ pub(crate) struct ValidatorStatuses {
 impl ValidatorStatuses {
     /// Records the result of a status request for our validators: `failure` is its error, or `None` if it
     /// succeeded.
-    pub(crate) fn record_result(&self, epoch: Epoch, failure: Option<String>) {
+    pub(crate) fn record_fetch_result(&self, epoch: Epoch, failure: Option<String>) {
         let since = self.failure.load().as_deref().map_or(epoch, |(since, _)| epoch.min(*since));
         self.failure.store(failure.map(|failure| Arc::new((since, failure))));
     }
 
     /// Returns the error of the last status request for our validators, if it failed.
-    pub(crate) fn failure(&self) -> Option<String> {
+    pub(crate) fn last_error(&self) -> Option<String> {
         self.failure.load().as_deref().map(|(_, failure)| failure.clone())
     }
 
@@ -76,23 +76,23 @@ impl ValidatorStatuses {
     /// validators that no beacon node has reported on. If status requests have been failing for over an
     /// epoch, validators last reported without an activation epoch count too, since they may have been
     /// activated meanwhile.
-    pub(crate) fn unknown_count(&self, directory: &Directory, epoch: Epoch) -> usize {
+    pub(crate) fn unknown_status_count(&self, directory: &RegistrySnapshot, epoch: Epoch) -> usize {
         let KnownStatuses { found, absent, .. } = &**self.answers.load();
         let is_outdated = self.failure.load().as_deref().is_some_and(|(since, _)| since.next() < epoch);
         let is_unknown = |key: &PublicKeyBytes| match found.get(key) {
             Some(validator) => is_outdated && validator.activation_epoch == Epoch::FAR_FUTURE,
             None => is_outdated || !absent.contains_key(key),
         };
-        directory.running_validators().filter(|own| is_unknown(&own.public_key)).count()
+        directory.operated_validators().filter(|own| is_unknown(&own.public_key)).count()
     }
 
     /// Returns a snapshot of all known statuses.
-    pub(crate) fn all(&self) -> Statuses {
+    pub(crate) fn snapshot(&self) -> Statuses {
         self.answers.load().found.clone()
     }
 
     /// Returns a snapshot of the validators that the beacon nodes reported as unknown to the beacon chain.
-    pub(crate) fn absent(&self) -> SharedMap<PublicKeyBytes, ()> {
+    pub(crate) fn not_on_chain(&self) -> SharedMap<PublicKeyBytes, ()> {
         self.answers.load().absent.clone()
     }
 
@@ -107,13 +107,13 @@ impl ValidatorStatuses {
     }
 
     /// Returns `true` if a beacon node reported that the beacon chain does not know the validator.
-    pub(crate) fn is_absent(&self, key: &PublicKeyBytes) -> bool {
+    pub(crate) fn is_not_on_chain(&self, key: &PublicKeyBytes) -> bool {
         self.answers.load().absent.contains_key(key)
     }
 
     /// Returns `true` if a beacon node has responded about this validator, whether it was found or not.
     pub(crate) fn was_fetched(&self, key: &PublicKeyBytes) -> bool {
-        self.get(key).is_some() || self.is_absent(key)
+        self.get(key).is_some() || self.is_not_on_chain(key)
     }
 
     /// Stores the response to a status request. Validators in `requested` but not in `found` are recorded as
@@ -122,7 +122,7 @@ impl ValidatorStatuses {
         let answered: HashSet<_> = found.iter().map(|validator| validator.public_key).collect();
         self.apply_change(|answers| {
             for key in requested.iter().filter(|key| !answered.contains(*key)) {
-                answers.forget(key);
+                answers.remove(key);
                 answers.absent.insert(*key, ());
             }
             found.iter().for_each(|validator| answers.add(validator));
@@ -136,9 +136,9 @@ impl ValidatorStatuses {
     }
 
     /// Removes these validators from the cache, as if they had never been requested.
-    pub(crate) fn forget(&self, keys: &[PublicKeyBytes]) {
+    pub(crate) fn remove(&self, keys: &[PublicKeyBytes]) {
         if !keys.is_empty() {
-            self.apply_change(|answers| keys.iter().for_each(|key| answers.forget(key)));
+            self.apply_change(|answers| keys.iter().for_each(|key| answers.remove(key)));
         }
     }
 
@@ -158,18 +158,22 @@ impl ValidatorStatuses {
     /// Returns the indices of our non-liquidated validators whose status satisfies `takes_part`.
     pub(crate) fn own_indices(
         &self,
-        directory: &Directory,
+        directory: &RegistrySnapshot,
         takes_part: impl Fn(&Validator) -> bool,
     ) -> BTreeSet<ValidatorIndex> {
-        let known = self.all();
-        let own = directory.running_validators().filter_map(|own| known.get(&own.public_key));
+        let known = self.snapshot();
+        let own = directory.operated_validators().filter_map(|own| known.get(&own.public_key));
         own.filter(|validator| takes_part(validator)).map(|validator| validator.index).collect()
     }
 
     /// Returns our validators that must have an attester duty in `epoch`. Validators that have reached their
     /// exit epoch are excluded. Their cached status can still be "exiting", if it was fetched while the head
     /// was in the previous epoch.
-    pub(crate) fn attesters(&self, directory: &Directory, epoch: Epoch) -> BTreeSet<ValidatorIndex> {
+    pub(crate) fn attester_indices(
+        &self,
+        directory: &RegistrySnapshot,
+        epoch: Epoch,
+    ) -> BTreeSet<ValidatorIndex> {
         self.own_indices(directory, |validator| validator.attests_in(epoch) && epoch < validator.exit_epoch)
     }
 }

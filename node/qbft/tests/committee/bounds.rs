@@ -111,10 +111,10 @@ fn round_changes_past_the_cut_off_are_not_kept() {
 
 #[test]
 fn a_container_is_full_at_its_bound() {
-    let mut container = qbft::Container::default();
+    let mut container = qbft::MessageContainer::default();
     for round in 1..2_000 {
         let message = ProcessingMessage::new(round_change(2, 5, round)).unwrap();
-        container.add_first(Arc::new(message));
+        container.add_if_new_signer(Arc::new(message));
     }
     assert_eq!(container.len(), qbft::container::MAX_MESSAGES);
 }
@@ -184,7 +184,7 @@ fn the_largest_set_of_commits_without_a_common_signer() {
         Arc::new(ProcessingMessage::new(commit).unwrap())
     };
     let (one, other) = (value_of(1), value_of(2));
-    let mut container = qbft::Container::default();
+    let mut container = qbft::MessageContainer::default();
     for signers in [&[1, 2][..], &[2, 3], &[1], &[4], &[4]] {
         container.add(commit(signers, &one));
     }

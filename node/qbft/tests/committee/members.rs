@@ -1,7 +1,7 @@
 //! A committee record, as consensus reads it.
 
 use crypto::rsa::OperatorPrivateKey;
-use qbft::{Committee, CommitteeKeys, VerifySigner};
+use qbft::{Committee, CommitteeKeys, SignatureVerifier};
 use types::{CommitteeId, CommitteeMember, DomainType, List, Operator, OperatorId};
 
 #[test]

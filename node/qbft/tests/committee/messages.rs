@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use qbft::{
-    Committee, Config, Effect, Instance, InstanceInput, ProcessingMessage, RoundRobin, State, Step, Unsigned,
-    Value,
+    Committee, Config, Effect, Instance, InstanceInput, ProcessingMessage, RoundRobin, State, Step,
+    UnsignedMessage, Value,
 };
 use types::message::full_data_root;
 use types::{
@@ -93,7 +93,8 @@ pub fn proposal(
 pub fn altered(signed: &SignedSsvMessage, change: impl FnOnce(&mut QbftMessage)) -> SignedSsvMessage {
     let mut inner = QbftMessage::from_ssz_bytes(&signed.ssv_message.data).unwrap();
     change(&mut inner);
-    let mut unsigned = Unsigned { message: signed.ssv_message.clone(), full_data: signed.full_data.clone() };
+    let mut unsigned =
+        UnsignedMessage { message: signed.ssv_message.clone(), full_data: signed.full_data.clone() };
     unsigned.message.data = ByteList::new(inner.as_ssz_bytes()).unwrap();
     sign(signed.operator_ids[0], unsigned)
 }

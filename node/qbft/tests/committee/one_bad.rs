@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use qbft::{Effect, ProcessingMessage, Refusal, Step, Unsigned, Value, without_unused_full_data};
+use qbft::{Effect, ProcessingMessage, Refusal, Step, UnsignedMessage, Value, without_unused_full_data};
 use types::message::{MAX_FULL_DATA_LEN, full_data_root};
 use types::{ByteList, Encode, List, OperatorId, QbftMessage, QbftMessageType, Round, SignedSsvMessage};
 
@@ -23,7 +23,7 @@ fn with_justifications(signed: &SignedSsvMessage, items: &[SignedSsvMessage]) ->
     altered(signed, |inner| inner.round_change_justification = List::new(items).unwrap())
 }
 
-fn proposed(steps: &[Step]) -> Vec<&Unsigned> {
+fn proposed(steps: &[Step]) -> Vec<&UnsignedMessage> {
     let effects = steps.iter().flat_map(|step| &step.effects);
     effects
         .filter_map(|effect| match effect {

@@ -33,10 +33,10 @@ fn an_operator_commits_with_the_prepare_that_completes_the_quorum_and_with_no_ot
     let mut own = follower();
     for signer in [1, 1, 2, 2] {
         assert_eq!(feed(&mut own, prepare_of(signer, 1, 1)), Step::default());
-        assert_eq!(own.state().prepared(), None);
+        assert_eq!(own.state().last_prepared(), None);
     }
     assert_eq!(said(&feed(&mut own, prepare_of(3, 1, 1))), [QbftMessageType::Commit]);
-    assert_eq!(own.state().prepared(), Some((Round(1), &value_of(1))));
+    assert_eq!(own.state().last_prepared(), Some((Round(1), &value_of(1))));
     for signer in [3, 4] {
         assert_eq!(feed(&mut own, prepare_of(signer, 1, 1)), Step::default());
     }
@@ -85,7 +85,7 @@ fn a_proposal_whose_value_is_not_the_signed_one_is_refused() {
 #[test]
 fn a_value_without_its_round_is_not_prepared() {
     let state = State { last_prepared_value: Some(value_of(1)), ..State::new(ID, HEIGHT) };
-    assert_eq!(state.prepared(), None);
+    assert_eq!(state.last_prepared(), None);
 }
 
 #[test]

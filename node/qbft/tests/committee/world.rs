@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use qbft::{
-    Committee, Config, Controller, Effect, INSTANCE_CAPACITY, Input, RoundRobin, Step, Unsigned, Value,
-    ValueCheck, ValueRefusal, VerifySigner,
+    Committee, Config, Controller, Effect, INSTANCE_CAPACITY, Input, RoundRobin, SignatureVerifier, Step,
+    UnsignedMessage, Value, ValueCheck, ValueRefusal,
 };
 use sha2::{Digest, Sha256};
 use types::{
@@ -23,12 +23,12 @@ fn signature(signer: OperatorId, digest: &[u8; 32]) -> RsaSignature {
 }
 
 /// Signs a message as this operator.
-pub fn sign(signer: OperatorId, unsigned: Unsigned) -> SignedSsvMessage {
+pub fn sign(signer: OperatorId, unsigned: UnsignedMessage) -> SignedSsvMessage {
     let digest = Sha256::digest(unsigned.message.signed_bytes()).into();
-    unsigned.signed(signer, signature(signer, &digest))
+    unsigned.with_signature(signer, signature(signer, &digest))
 }
 
-impl VerifySigner for HashSigner {
+impl SignatureVerifier for HashSigner {
     fn verify(&self, signer: OperatorId, digest: &[u8; 32], given: &[u8]) -> bool {
         signature(signer, digest).as_slice() == given
     }

@@ -10,7 +10,7 @@ use types::{
     ByteList, CommitteeId, DomainType, List, MessageId, MsgType, PartialSignatureMessages,
     PartialSignatureType, RunnerRole, SsvMessage,
 };
-use vault::{Remote, Request, Watermarks};
+use vault::{RemoteSigning, Request, Watermarks};
 
 use super::signing::{EXIT, SLOT};
 use super::*;
@@ -94,8 +94,8 @@ fn another_operator_network_or_genesis_is_a_mismatch() {
 #[test]
 fn a_history_keeps_the_genesis_time_of_its_first_node() {
     let served = SignerVault::open(in_memory(), 1).unwrap();
-    served.session(chain()).unwrap();
-    assert!(matches!(served.session(chain_with(7, 12, 6)), Err(vault::HistoryError::OtherClock)));
+    served.open_session(chain()).unwrap();
+    assert!(matches!(served.open_session(chain_with(7, 12, 6)), Err(vault::HistoryError::OtherClock)));
 }
 
 #[test]
@@ -177,10 +177,10 @@ fn a_new_signer_signs_for_neither_the_past_nor_the_future() {
     let (epoch, signer) = (this_epoch(), fresh());
     let vault = node(&signer.client(), 1);
     // Its predecessor may have signed this block a moment ago.
-    assert_eq!(sign(&node(&signer.client(), 1), block(next.get(), 1)), Err(Refused::SignerRefused));
+    assert_eq!(sign(&node(&signer.client(), 1), block(next.get(), 1)), Err(SignRefusal::SignerRefused));
     for epoch in [epoch, epoch + 3] {
-        assert_eq!(sign(&vault, vote(epoch - 1, epoch, 1)), Err(Refused::SignerRefused));
-        assert_eq!(sign(&vault, block(epoch * 32, 1)), Err(Refused::SignerRefused));
+        assert_eq!(sign(&vault, vote(epoch - 1, epoch, 1)), Err(SignRefusal::SignerRefused));
+        assert_eq!(sign(&vault, block(epoch * 32, 1)), Err(SignRefusal::SignerRefused));
     }
 }
 
@@ -195,7 +195,8 @@ fn watermarks_of_the_far_future_do_not_silence_a_share_for_good() {
     );
     client.maintain();
     drop(signer);
-    let watermarks = vault::interchange::show(&HistoryDb::open(folder.path()).unwrap()).unwrap().remove(0);
+    let watermarks =
+        vault::interchange::share_reports(&HistoryDb::open(folder.path()).unwrap()).unwrap().remove(0);
     for epoch in [watermarks.source.get(), watermarks.target.get(), watermarks.slot.get() / 32] {
         assert!(epoch.abs_diff(this_epoch()) <= 2);
     }
@@ -233,7 +234,7 @@ fn exits_can_be_refused() {
     node(&client, 1);
     let requests =
         [EXIT, Message::Sync(SLOT, Root::ZERO)].map(|message| Request { signer: share(1).signer(), message });
-    assert!(matches!(client.sign(&requests)()[..], [Err(Refused::SignerRefused), Ok(_)]));
+    assert!(matches!(client.sign(&requests)()[..], [Err(SignRefusal::SignerRefused), Ok(_)]));
 }
 
 #[test]

@@ -25,8 +25,8 @@ use types::{
     ValidatorIndex,
 };
 use vault::{
-    ArmReason, AttestationRequest, BlockRequest, EncryptedShare, Floor, MAX_SERVED_SHARES, Message,
-    NonSlashableRequest, Refused, SecretShare, Signed, SignerVault, Vault,
+    AttestationRequest, BlockRequest, EncryptedShare, LoadReason, MAX_SERVED_SHARES, Message,
+    NonSlashableRequest, SecretShare, ShareSignature, SignRefusal, SignerVault, Vault, WatermarkFloor,
 };
 
 use crate::{Client, Endpoint, Listener, RemoteSigner, Service, Target, Tls};
@@ -41,7 +41,7 @@ const NODE: Tls<'_> = Tls {
     key: include_str!("../../certificates/node.key"),
     ..SIGNER
 };
-const LONG_AGO: Floor = Floor::known(Epoch(9), Epoch(10), Slot(320));
+const LONG_AGO: WatermarkFloor = WatermarkFloor::new_final(Epoch(9), Epoch(10), Slot(320));
 const GENESIS: u64 = 1_606_824_023;
 const PATIENCE: Duration = Duration::from_secs(60);
 
@@ -105,15 +105,14 @@ fn block(slot: u64, body: u8) -> Message {
 }
 
 /// Has share 1 sign, by the calls that the operator makes. The node's own clock forbids nothing.
-fn sign(vault: &Vault, message: Message) -> Result<Signed, Refused> {
+fn sign(vault: &Vault, message: Message) -> Result<ShareSignature, SignRefusal> {
     let (signer, now) = (share(1).signer(), Slot(u64::MAX));
     let mut signed = match message {
-        Message::Attestation(data) => vault.sign_many(vec![
+        Message::Attestation(data) => vault.sign_permitted(vec![
             vault.permit_attestations(now, &[AttestationRequest { signer, data }]).remove(0)?,
         ]),
-        Message::Block(header) => {
-            vault.sign_many(vec![vault.permit_blocks(now, &[BlockRequest { signer, header }]).remove(0)?])
-        }
+        Message::Block(header) => vault
+            .sign_permitted(vec![vault.permit_blocks(now, &[BlockRequest { signer, header }]).remove(0)?]),
         Message::Sync(slot, root) => vault.sign_sync_messages(slot, root, &[signer]),
         Message::Object(slot, object) => {
             vault.sign_non_slashable(&[NonSlashableRequest { signer, slot, object }])
@@ -129,7 +128,7 @@ fn in_memory() -> HistoryDb {
 /// A vault that has shares 1 to `count` itself.
 fn local(history: HistoryDb, count: u8) -> Vault {
     let vault = Vault::open(history, chain()).unwrap();
-    vault.arm((1..=count).map(share).collect(), LONG_AGO, ArmReason::Anew).unwrap();
+    vault.load_shares((1..=count).map(share).collect(), LONG_AGO, LoadReason::Anew).unwrap();
     vault
 }
 
@@ -195,9 +194,12 @@ impl Running {
 
 /// Starts a node with shares 1 to `count` at this signer.
 fn connect(vault: Vault, signer: &Arc<impl RemoteSigner + 'static>, count: u8) -> Vault {
-    let vault = vault.with_remote(Some(Arc::clone(signer) as _));
+    let vault = vault.with_remote_signer(Some(Arc::clone(signer) as _));
     vault
-        .arm_encrypted((1..=count).map(|number| (encrypted(number), LONG_AGO)).collect(), ArmReason::Resume)
+        .load_encrypted_shares(
+            (1..=count).map(|number| (encrypted(number), LONG_AGO)).collect(),
+            LoadReason::Resume,
+        )
         .unwrap();
     while signer.maintain() {}
     vault

@@ -21,7 +21,7 @@ fn a_request_outlasts_a_restart_of_the_signer() {
         asked.join().unwrap().unwrap();
     });
     let signer = Running::start(folder.path());
-    assert_eq!(sign(&node(&signer.client(), 1), vote(19, 20, 2)), Err(Refused::SignerRefused));
+    assert_eq!(sign(&node(&signer.client(), 1), vote(19, 20, 2)), Err(SignRefusal::SignerRefused));
 }
 
 #[test]
@@ -34,7 +34,7 @@ fn a_node_starts_while_its_signer_hangs_and_heals_when_that_is_back() {
         chain(),
     ));
     let vault = node(&client, 1);
-    assert_eq!(sign(&vault, vote(19, 20, 1)), Err(Refused::SignerDown));
+    assert_eq!(sign(&vault, vote(19, 20, 1)), Err(SignRefusal::SignerDown));
     assert!(client.check(&encrypted(2).ciphertext, &share(2).share).is_err(), "no verdict on a share");
     let status = client.status();
     assert_eq!((status.shares_missing, status.unanswered), (1, 1));
@@ -92,7 +92,7 @@ fn a_signer_on_an_old_copy_of_its_history_learns_from_the_node_what_was_signed()
     std::fs::rename(&old, &folder).unwrap();
     let signer = Running::start(folder.path());
     client.maintain();
-    assert_eq!(sign(&node(&signer.client(), 1), vote(19, 20, 2)), Err(Refused::SignerRefused));
+    assert_eq!(sign(&node(&signer.client(), 1), vote(19, 20, 2)), Err(SignRefusal::SignerRefused));
 }
 
 #[test]
@@ -100,7 +100,7 @@ fn a_signer_is_down_while_its_disk_fails() {
     let (disk, is_broken) = store::faulty_disk::FaultyDisk::new();
     let served = SignerVault::open(HistoryDb::open_on(disk).unwrap(), 1).unwrap();
     served
-        .session(chain())
+        .open_session(chain())
         .unwrap()
         .load(LONG_AGO.slot, vec![(share(1), vault::Watermarks::default())])
         .unwrap();
@@ -109,7 +109,7 @@ fn a_signer_is_down_while_its_disk_fails() {
     let client = signer.client();
     let vault = node(&client, 1);
     is_broken.store(true, std::sync::atomic::Ordering::SeqCst);
-    assert_eq!(sign(&vault, vote(19, 20, 1)), Err(Refused::SignerRefused));
+    assert_eq!(sign(&vault, vote(19, 20, 1)), Err(SignRefusal::SignerRefused));
     client.maintain();
     assert!(
         client
@@ -140,7 +140,9 @@ async fn a_signer_ends_when_its_history_cannot_recover() {
     std::fs::remove_file(folder.path().join("history.redb")).unwrap();
     let listener = Listener::unix(&folder.path().join("socket")).await.unwrap();
     let serving = listener.serve(service(history, 1), CancellationToken::new());
-    assert!(!tokio::time::timeout(Duration::from_secs(120), serving).await.unwrap().unwrap_err().may_pass());
+    assert!(
+        !tokio::time::timeout(Duration::from_secs(120), serving).await.unwrap().unwrap_err().is_transient()
+    );
 }
 
 #[test]

@@ -9,7 +9,7 @@ use types::beacon::gloas::payload_attestation::PayloadAttestationData;
 use types::beacon::gloas::preferences::{BuilderRequestAuth, ProposerPreferences};
 use types::preset::ByPreset;
 use types::{ByteList, SignatureBytes};
-use vault::group::{Fence, Position, SharedRow};
+use vault::group::{FencedWriter, Position, ReplicatedRow};
 use vault::{NonSlashable, PendingExit};
 
 use super::*;
@@ -105,7 +105,7 @@ fn every_kind_of_message_gets_the_signature_of_a_local_share() {
     let folder = old_folder(1);
     let signer = Running::over_tls(service(HistoryDb::open(folder.path()).unwrap(), 1));
     let (remote, local) = (node(&signer.client(), 1), local(in_memory(), 1));
-    assert_eq!(sign(&remote, EXIT), Err(Refused::NotRequested));
+    assert_eq!(sign(&remote, EXIT), Err(SignRefusal::NotRequested));
     request_exit(&remote);
     request_exit(&local);
     for message in messages_before_gloas().chain(messages_of_gloas()) {
@@ -128,7 +128,7 @@ fn answers_keep_their_order_over_batches_and_refusals() {
         };
         let votes: Vec<_> = (1..=140).map(request).collect();
         let all = |vault: &Vault| {
-            vault.sign_many(vault.permit_attestations(Slot(999), &votes).into_iter().flatten().collect())
+            vault.sign_permitted(vault.permit_attestations(Slot(999), &votes).into_iter().flatten().collect())
         };
         let signed = all(&remote);
         assert_eq!((signed.len(), signed), (usize::from(count), all(&local)));
@@ -149,7 +149,7 @@ fn two_nodes_on_one_signer_get_no_slashable_pair() {
                 let second = sign(&other, second);
                 (first.join().unwrap(), second)
             });
-            assert_eq!(first.err().xor(second.err()), Some(Refused::SignerRefused), "epoch {epoch}");
+            assert_eq!(first.err().xor(second.err()), Some(SignRefusal::SignerRefused), "epoch {epoch}");
         }
     }
 }
@@ -161,17 +161,17 @@ fn the_history_survives_a_move_to_a_signer_and_back() {
     sign(&local(history(), 1), vote(19, 20, 1)).unwrap();
     let signer = Running::start(folder.path());
     let moved = connect(Vault::open(history(), chain()).unwrap(), &signer.client(), 1);
-    assert_eq!(sign(&node(&signer.client(), 1), vote(19, 20, 2)), Err(Refused::SignerRefused));
+    assert_eq!(sign(&node(&signer.client(), 1), vote(19, 20, 2)), Err(SignRefusal::SignerRefused));
     sign(&moved, vote(20, 21, 1)).unwrap();
     drop(moved);
-    assert!(matches!(sign(&local(history(), 1), vote(20, 21, 2)), Err(Refused::Slashable(_))));
+    assert!(matches!(sign(&local(history(), 1), vote(20, 21, 2)), Err(SignRefusal::Slashable(_))));
 }
 
 #[test]
 fn what_the_node_or_its_fence_refuses_never_reaches_the_signer() {
     struct Closed;
-    impl Fence for Closed {
-        fn record(&self, _: Position, _: Vec<SharedRow>) -> Option<Position> {
+    impl FencedWriter for Closed {
+        fn record(&self, _: Position, _: Vec<ReplicatedRow>) -> Option<Position> {
             None
         }
     }
@@ -179,11 +179,11 @@ fn what_the_node_or_its_fence_refuses_never_reaches_the_signer() {
     let signer = Running::start(folder.path());
     let client = signer.client();
     let fenced =
-        connect(Vault::open_fenced(in_memory(), chain(), Some(Arc::new(Closed))).unwrap(), &client, 1);
-    assert_eq!(sign(&fenced, vote(19, 20, 1)), Err(Refused::Fenced));
+        connect(Vault::open_replicated(in_memory(), chain(), Some(Arc::new(Closed))).unwrap(), &client, 1);
+    assert_eq!(sign(&fenced, vote(19, 20, 1)), Err(SignRefusal::Fenced));
     let raised = node(&client, 1);
-    raised.raise_all(Floor { target: Epoch(20), ..LONG_AGO }).unwrap();
-    assert!(matches!(sign(&raised, vote(19, 20, 1)), Err(Refused::Slashable(_))));
+    raised.raise_all_watermarks(WatermarkFloor { target: Epoch(20), ..LONG_AGO }).unwrap();
+    assert!(matches!(sign(&raised, vote(19, 20, 1)), Err(SignRefusal::Slashable(_))));
     sign(&node(&client, 1), vote(19, 20, 2)).unwrap();
 }
 
@@ -195,7 +195,7 @@ fn a_node_whose_disk_fails_hands_out_no_remote_signature() {
     let vault =
         connect(Vault::open(HistoryDb::open_on(disk).unwrap(), chain()).unwrap(), &signer.client(), 1);
     is_broken.store(true, Ordering::SeqCst);
-    assert_eq!(sign(&vault, vote(19, 20, 1)), Err(Refused::Stopped));
+    assert_eq!(sign(&vault, vote(19, 20, 1)), Err(SignRefusal::Stopped));
 }
 
 #[test]
@@ -204,10 +204,10 @@ fn a_share_that_one_node_releases_still_signs_for_another() {
     let signer = Running::start(folder.path());
     let client = signer.client();
     let (one, other) = (node(&client, 1), node(&signer.client(), 1));
-    one.disarm(&[share(1).signer()]).unwrap();
+    one.unload_shares(&[share(1).signer()]).unwrap();
     client.maintain();
     let request = vault::Request { signer: share(1).signer(), message: vote(19, 20, 1) };
-    assert_eq!(vault::Remote::sign(&*client, &[request])(), [Err(Refused::SignerRefused)]);
+    assert_eq!(vault::RemoteSigning::sign(&*client, &[request])(), [Err(SignRefusal::SignerRefused)]);
     sign(&other, vote(19, 20, 1)).unwrap();
 }
 
@@ -219,12 +219,12 @@ fn a_standby_that_joins_does_not_raise_the_watermarks_of_the_active_machine() {
     for epoch in [20, 21] {
         let floor =
             vault::Watermarks { source: Epoch(epoch - 1), target: Epoch(epoch), slot: Slot(epoch * 32) };
-        vault::Remote::hold(&*standby, encrypted(1), floor);
+        vault::RemoteSigning::hold(&*standby, encrypted(1), floor);
         standby.maintain();
         assert_eq!(standby.status().shares_loaded, 1);
         sign(&active, vote(18, epoch, 1)).unwrap();
         // It goes on to read that the validator was once removed and registered again.
-        vault::Remote::release(&*standby, share(1).signer());
+        vault::RemoteSigning::release(&*standby, share(1).signer());
         standby.maintain();
     }
 }

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use types::beacon::gloas::{attestation, payload_attestation, preferences};
 use types::signing::{compute_domain, signing_root};
 use types::{BeaconDomainType as Domain, Mainnet, TreeHash, beacon};
-use vault::{NonSlashable, Remote, Request};
+use vault::{NonSlashable, RemoteSigning, Request};
 
 use super::signing::{SLOT, chain_with_gloas, messages_through_gloas, ones, request_exit};
 use super::*;
@@ -185,7 +185,7 @@ fn everything_but_an_envelope_gets_the_signature_of_a_local_share() {
     let (signer, held) = start(&runtime, routes(), chain_with_gloas());
     let vault = || Vault::open(in_memory(), chain_with_gloas()).unwrap();
     let (remote, local) = (connect(vault(), &signer, 1), vault());
-    local.arm(vec![share(1)], LONG_AGO, ArmReason::Anew).unwrap();
+    local.load_shares(vec![share(1)], LONG_AGO, LoadReason::Anew).unwrap();
     request_exit(&remote);
     request_exit(&local);
     for message in messages_through_gloas() {
@@ -193,15 +193,15 @@ fn everything_but_an_envelope_gets_the_signature_of_a_local_share() {
     }
     let answers =
         signer.sign(&requests([Message::Object(SLOT, NonSlashable::Envelope(ones())), block(673, 1)]))();
-    assert!(matches!(answers[..], [Err(Refused::SignerRefused), Ok(_)]));
+    assert!(matches!(answers[..], [Err(SignRefusal::SignerRefused), Ok(_)]));
     let status = signer.status();
     assert_eq!((status.warning, status.refused), (None, 0), "no alert may fire for an envelope");
     assert!(
-        matches!(sign(&remote, vote(20, 21, 2)), Err(Refused::Slashable(_))),
+        matches!(sign(&remote, vote(20, 21, 2)), Err(SignRefusal::Slashable(_))),
         "this server would sign it"
     );
     held.lock().unwrap().failures.push_back(412);
-    assert_eq!(sign(&remote, vote(21, 22, 1)), Err(Refused::SignerRefused));
+    assert_eq!(sign(&remote, vote(21, 22, 1)), Err(SignRefusal::SignerRefused));
     assert!(signer.status().problem.is_none());
 }
 
@@ -216,7 +216,7 @@ fn one_that_lacks_gloas_is_named_before_the_fork_and_signs_the_rest() {
         assert!(warning.contains("from epoch 21 on") && warning.contains(cause), "{warning}");
         let payload = Message::Object(SLOT, NonSlashable::PayloadAttestation(ones()));
         let answers = signer.sign(&requests([payload, vote(20, 21, 1)]))();
-        assert!(matches!(answers[..], [Err(Refused::SignerRefused), Ok(_)]));
+        assert!(matches!(answers[..], [Err(SignRefusal::SignerRefused), Ok(_)]));
         // It is upgraded.
         for to_all in [Some(403), None] {
             let mut held = held.lock().unwrap();
@@ -290,7 +290,7 @@ fn requests_do_not_pile_up_before_one_that_is_up_and_signs_nothing() {
     let signer = Web3Signer::new(api, Arc::clone(&KEY), chain, runtime.handle().clone());
     let proofs =
         requests(vec![Message::Object(SLOT, NonSlashable::SlotSelection(SLOT)); 40 * lanes::IN_SLOT]);
-    assert!(signer.sign(&proofs)().iter().all(|answer| *answer == Err(Refused::SignerDown)));
+    assert!(signer.sign(&proofs)().iter().all(|answer| *answer == Err(SignRefusal::SignerDown)));
     let asked = held.lock().unwrap().stalled.unwrap();
     assert!(asked <= 11 * lanes::IN_SLOT, "{asked} requests: most were sent when their slot was over");
 }
@@ -303,10 +303,10 @@ fn a_share_is_imported_once_with_its_watermarks_again_when_lost_and_deleted_at_t
     let vault = node(&signer, 1);
     sign(&vault, vote(19, 20, 1)).unwrap();
     held.lock().unwrap().keys.clear();
-    assert_eq!(sign(&vault, vote(20, 21, 1)), Err(Refused::SignerRefused));
+    assert_eq!(sign(&vault, vote(20, 21, 1)), Err(SignRefusal::SignerRefused));
     while signer.maintain() {}
     sign(&vault, vote(20, 21, 1)).unwrap();
-    vault.disarm(&[share(1).signer()]).unwrap();
+    vault.unload_shares(&[share(1).signer()]).unwrap();
     while signer.maintain() {}
     let held = held.lock().unwrap();
     let targets: Vec<_> =
@@ -379,7 +379,7 @@ fn the_vault_times_the_signer_apart_from_its_own_disk() {
     }
     let (runtime, noted) = (runtime(), Arc::new(Noted::default()));
     let vault = node(&start(&runtime, routes(), chain()).0, 1);
-    vault.set_stopwatch(Arc::clone(&noted) as _);
+    vault.set_io_timer(Arc::clone(&noted) as _);
     sign(&vault, vote(19, 20, 1)).unwrap();
     assert_eq!(*noted.0.lock().unwrap(), [(SigningIo::History, false), (SigningIo::Remote, false)]);
 }

@@ -10,7 +10,7 @@ use crate::world::{World, now_slot};
 
 /// After every event.
 pub fn check_sums(ledger: &Ledger) {
-    let balance @ DutyCounts { scheduled, submitted, failed, running, .. } = ledger.balance();
+    let balance @ DutyCounts { scheduled, submitted, failed, running, .. } = ledger.duty_counts();
     require!(scheduled == submitted + failed + running, Invariant::Ledger, "{balance:?}");
 }
 
@@ -22,10 +22,10 @@ pub fn check_records(world: &World, operator: u64, ledger: &Ledger) {
     // After a long step they are hours away, and the ledger may have dropped those of the history.
     let has_stepped = world.scenario.any_incident(|fault| matches!(fault, Fault::ClockStep { .. }));
     let has_all = slots.end - slots.start <= Ledger::SLOTS && !has_stepped;
-    let records: Vec<_> = slots.filter_map(|slot| ledger.of_slot(Slot(slot))).flatten().collect();
+    let records: Vec<_> = slots.filter_map(|slot| ledger.slot_records(Slot(slot))).flatten().collect();
     let count = |outcome| records.iter().filter(|record| record.outcome == outcome).count() as u64;
     let (balance, counted) =
-        (ledger.balance(), [Outcome::Submitted, Outcome::Failed, Outcome::Running].map(count));
+        (ledger.duty_counts(), [Outcome::Submitted, Outcome::Failed, Outcome::Running].map(count));
     require!(
         !has_all || [balance.submitted, balance.failed, balance.running] == counted,
         Invariant::Ledger,

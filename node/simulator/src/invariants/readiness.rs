@@ -78,7 +78,7 @@ fn report() -> Report {
         let process = world.here().process.as_ref().expect("it runs");
         (process.conductor.overview(), process.remote_signer.as_ref().map(Arc::clone), is_ready)
     });
-    let mut reasons = overview.status().reasons(1);
+    let mut reasons = overview.status().readiness_problems(1);
     reasons.extend(
         (!is_beacon_ready).then(|| Reason::BeaconUnavailable { detail: "the beacon node".to_owned() }),
     );

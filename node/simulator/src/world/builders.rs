@@ -9,7 +9,7 @@ use types::{BeaconDomainType, ByteList, Slot, TreeHash};
 use super::World;
 use crate::invariants::{Invariant, require};
 use crate::keys::Key;
-use crate::product::operator::{DirectBuilder, Proposals};
+use crate::product::operator::{DirectBuilder, ProposalConfig};
 use crate::scenario::Kind;
 
 #[derive(Debug, Clone, Default)]
@@ -24,8 +24,8 @@ pub struct Heard {
 
 impl World {
     /// Those of the current host.
-    pub fn proposals(&self) -> Proposals {
-        let Some(settings) = self.settings() else { return Proposals::default() };
+    pub fn proposals(&self) -> ProposalConfig {
+        let Some(settings) = self.settings() else { return ProposalConfig::default() };
         let builder = |name: &String| DirectBuilder {
             url: name.clone(),
             name: name.clone(),
@@ -33,7 +33,7 @@ impl World {
             ..DirectBuilder::default()
         };
         let builders = settings.builders.iter().map(builder).collect();
-        Proposals { gas_limit: settings.gas_limit, builders, ..Proposals::default() }
+        ProposalConfig { gas_limit: settings.gas_limit, builders, ..ProposalConfig::default() }
     }
 
     pub fn tell_builder(&mut self, told: &BuilderPreferences) {

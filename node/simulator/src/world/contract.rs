@@ -19,9 +19,9 @@ use crate::doubles::registry::{
 use crate::executor::{draw, now, sleep_until};
 use crate::invariants::{Invariant, require};
 use crate::keys::Key;
-use crate::product::operator::{Directory, DirectoryBuilder, ShareArmer};
+use crate::product::operator::{RegistrySnapshot, ShareLoader, SnapshotBuilder};
 use crate::product::receipts::NO_VALIDATOR;
-use crate::product::vault::{self, EncryptedShare, Floor, SecretShare, Signer, Vault};
+use crate::product::vault::{self, EncryptedShare, SecretShare, SignerId, Vault, WatermarkFloor};
 use crate::product::word::{UnprovenShares, Word};
 use crate::scenario::{
     Change, Choice, Committee, DISGUISED, EXIT_DELAY, Fault, Kind, Lie, MOVED, Proofs, SLOT_MS, Scenario,
@@ -34,7 +34,7 @@ const LAG: u64 = 6_000_000;
 const LONG_AGO: i64 = -64;
 
 pub struct Follower {
-    pub directories: watch::Sender<Arc<Directory>>,
+    pub directories: watch::Sender<Arc<RegistrySnapshot>>,
     pub status: watch::Sender<RegistryStatus>,
     pub exits: broadcast::Sender<ExitRequest>,
     pub recipient_changes: broadcast::Sender<RecipientChange>,
@@ -42,8 +42,8 @@ pub struct Follower {
     rules: Arc<ChainRules>,
     operator: u64,
     has_remote_signer: bool,
-    armer: Arc<ShareArmer>,
-    builder: DirectoryBuilder,
+    armer: Arc<ShareLoader>,
+    builder: SnapshotBuilder,
     /// The slot in which blocks were last applied.
     applied: u64,
     /// Validators whose change was begun and has failed. A reorganisation does not take back what it did to the vault.
@@ -81,7 +81,7 @@ fn checkpoint_now() -> Option<(Lie, Proofs, bool, bool)> {
 
 impl Follower {
     /// Arms the current host's shares, as at the start of a node.
-    pub fn open(vault: &Vault, armer: Arc<ShareArmer>) -> Result<Self, ArmFailed> {
+    pub fn open(vault: &Vault, armer: Arc<ShareLoader>) -> Result<Self, ArmFailed> {
         let (scenario, rules) = with(|world| (Rc::clone(&world.scenario), Arc::clone(&world.rules)));
         let (operator, stored) = with(|world| (world.operator(), world.here().registry_slot));
         let slot = stored.unwrap_or_else(now_slot);
@@ -92,7 +92,7 @@ impl Follower {
             recipient_changes: broadcast::Sender::new(4),
             has_remote_signer: with(|world| world.is_equipped_with(Choice::RemoteSigner)),
             armer,
-            builder: DirectoryBuilder::default(),
+            builder: SnapshotBuilder::default(),
             applied: slot,
             unsettled: BTreeSet::new(),
             checkpoint: None,
@@ -192,20 +192,23 @@ impl Follower {
 
     fn arm_long_ago(&self, vault: &Vault, shares: impl Iterator<Item = ShareToArm>) -> Result<(), ArmFailed> {
         let epoch = Epoch(self.scenario.epoch - 4);
-        let floor =
-            Floor::now(epoch, self.rules.network.first_slot(epoch), Some(self.scenario.justified(epoch)));
+        let floor = WatermarkFloor::at_current_slot(
+            epoch,
+            self.rules.network.first_slot(epoch),
+            Some(self.scenario.justified(epoch)),
+        );
         for ShareToArm { place: SharePlace { validator, share }, secret, .. } in shares {
             match secret {
                 ShareKey::Plain(secret) => {
-                    vault.arm(
+                    vault.load_shares(
                         vec![SecretShare { validator, share, secret }],
                         floor,
-                        vault::ArmReason::Anew,
+                        vault::LoadReason::Anew,
                     )?;
                 }
                 ShareKey::Encrypted(ciphertext) => {
-                    let share = EncryptedShare { signer: Signer { validator, share }, ciphertext };
-                    vault.arm_encrypted(vec![(share, floor)], vault::ArmReason::Anew)?;
+                    let share = EncryptedShare { signer: SignerId { validator, share }, ciphertext };
+                    vault.load_encrypted_shares(vec![(share, floor)], vault::LoadReason::Anew)?;
                 }
             }
         }

@@ -1,4 +1,4 @@
-//! A standby group: etcd, and what the `standby` crate makes of it for the product's [`Fence`] and [`Lease`].
+//! A standby group: etcd, and what the `standby` crate makes of it for the product's [`FencedWriter`] and [`Lease`].
 //!
 //! The election is simpler than the product's: whoever finds the lease free takes it, and nobody hands it to a fitter machine.
 
@@ -11,9 +11,9 @@ use types::Epoch;
 use super::{World, now_ms, with};
 use crate::doubles::tokio::task::spawn_blocking;
 use crate::executor::{Host, draw, host, now, sleep_until};
-use crate::product::operator::{Lease, ShareArmer, SlotClaim, SlotClock};
+use crate::product::operator::{Lease, ShareLoader, SlotClaim, SlotClock};
 use crate::product::vault::Vault;
-use crate::product::vault::group::{self, Fence, Position, SharedRow};
+use crate::product::vault::group::{self, FencedWriter, Position, ReplicatedRow};
 use crate::scenario::{Fault, Incident, SLOT_MS};
 
 const LEASE_MS: u64 = 6_000;
@@ -53,12 +53,20 @@ impl Etcd {
         self.rows.get(&[&[table], key].concat()).map(Vec::as_slice)
     }
 
-    fn rows(&self) -> Vec<SharedRow> {
-        self.rows.iter().map(|(key, value)| SharedRow { key: key.clone(), value: value.clone() }).collect()
+    fn rows(&self) -> Vec<ReplicatedRow> {
+        self.rows
+            .iter()
+            .map(|(key, value)| ReplicatedRow { key: key.clone(), value: value.clone() })
+            .collect()
     }
 
     /// Stores rows and a claim if nobody has written since `last`.
-    fn write(&mut self, last: Position, rows: Vec<SharedRow>, claim: Option<SlotClaim>) -> Option<Position> {
+    fn write(
+        &mut self,
+        last: Position,
+        rows: Vec<ReplicatedRow>,
+        claim: Option<SlotClaim>,
+    ) -> Option<Position> {
         (self.position == last).then(|| {
             self.rows.extend(rows.into_iter().map(|row| (row.key, row.value)));
             self.claim = claim.or(self.claim);
@@ -113,7 +121,7 @@ impl Member {
     }
 
     /// Anything but a confirmed write ends the term.
-    fn write(&self, rows: Vec<SharedRow>, claim: Option<SlotClaim>) -> Option<Position> {
+    fn write(&self, rows: Vec<ReplicatedRow>, claim: Option<SlotClaim>) -> Option<Position> {
         let mut known = self.known();
         let last = known.term?;
         known.term = with(|world| {
@@ -125,7 +133,7 @@ impl Member {
     }
 
     /// Keeps the lease or takes a free one, for as long as the process runs.
-    pub async fn elect(self: Arc<Self>, vault: Arc<Vault>, armer: Arc<ShareArmer>, clock: SlotClock) {
+    pub async fn elect(self: Arc<Self>, vault: Arc<Vault>, armer: Arc<ShareLoader>, clock: SlotClock) {
         // The first machine has the lease when the history begins.
         sleep_until(now() + if host() == 0 { 0 } else { POLL_MS * 500 }).await;
         loop {
@@ -143,7 +151,7 @@ impl Member {
     }
 
     /// The process can be frozen or killed between any two steps.
-    async fn take_over(&self, vault: &Arc<Vault>, armer: &ShareArmer, clock: &SlotClock) -> Option<()> {
+    async fn take_over(&self, vault: &Arc<Vault>, armer: &ShareLoader, clock: &SlotClock) -> Option<()> {
         let position = with(|world| world.etcd.begin_term())?;
         let (slot, network) = (clock.slot(), &clock.rules().network);
         let claim = with(|world| world.etcd.claim);
@@ -152,7 +160,7 @@ impl Member {
                 && network.epoch_of(last.slot) != network.epoch_of(slot)
         });
         let raise = || {
-            armer.raise_to_present().ok()?;
+            armer.raise_watermarks_to_now().ok()?;
             with(|world| world.etcd.resumed = Some(network.epoch_of(slot)));
             Some(())
         };
@@ -164,26 +172,26 @@ impl Member {
             (with(|world| world.etcd.rows()), clock.rules().beacon.genesis.genesis_validators_root);
         let merging = Arc::clone(vault);
         let merge = move || {
-            group::merge(merging.history(), chain, position, &rows)?;
-            merging.inherit_open_floors(&rows)
+            group::merge_replicated_rows(merging.slashing_db(), chain, position, &rows)?;
+            merging.inherit_temporary_floors(&rows)
         };
         spawn_blocking(merge).await.ok()?.ok()?;
         let resumed = with(|world| world.etcd.resumed).filter(|_| !has_paused);
-        let lacks_floor = resumed.map_or(Ok(false), |epoch| vault.has_target_below(epoch)).ok()?;
+        let lacks_floor = resumed.map_or(Ok(false), |epoch| vault.has_target_watermark_below(epoch)).ok()?;
         if lacks_floor {
             raise()?;
         }
         *self.known() = Known { term: Some(position), claim };
         if has_paused || lacks_floor {
-            self.write(group::rows(vault.history()).ok()?, None)?;
+            self.write(group::replicated_rows(vault.slashing_db()).ok()?, None)?;
         }
         tracing::info!(term = position.term, "this machine is active");
         Some(())
     }
 }
 
-impl Fence for Member {
-    fn record(&self, position: Position, rows: Vec<SharedRow>) -> Option<Position> {
+impl FencedWriter for Member {
+    fn record(&self, position: Position, rows: Vec<ReplicatedRow>) -> Option<Position> {
         let is_of_term = self.known().term.is_some_and(|last| last.term == position.term);
         is_of_term.then(|| self.write(rows, None))?
     }
@@ -217,5 +225,5 @@ impl Lease for Member {
 
     fn heard_committee(&self, _: types::Slot) {}
 
-    fn heard_duplicate_instance(&self) {}
+    fn on_duplicate_instance(&self) {}
 }

@@ -19,15 +19,15 @@ use crate::doubles::store::HistoryDb;
 use crate::executor::{self, host};
 use crate::invariants::{Invariant, violate};
 use crate::product::operator::{
-    Conductor, ConductorInputs, CryptoPool, DuplicateInstance, JustifiedEpoch, Ledger, OperatorIdentity,
-    OperatorKey, Overview, SafetyConfig, ShareArmer, SlotClock, TimeEvidence,
+    BeaconTimes, CryptoPool, DuplicateInstance, JustifiedEpoch, Ledger, OperatorIdentity, OperatorInputs,
+    OperatorKey, OperatorService, Overview, SafetyConfig, ShareLoader, SlotClock,
 };
 use crate::product::takeover::Takeover;
 use crate::product::vault::{HistoryBackup, Vault};
 use crate::scenario::{self, Choice, Conduct, Fault, Incident};
 
 pub struct Process {
-    pub conductor: Conductor,
+    pub conductor: OperatorService,
     pub ledger: Arc<Ledger>,
     pub duplicate_instance: watch::Receiver<Option<DuplicateInstance>>,
     pub inbox: mpsc::Sender<NetworkEvent>,
@@ -125,7 +125,7 @@ fn wire() -> Option<()> {
     let (operator, log) = with(|world| (world.operator(), world.here().journal.clone()));
     let history = HistoryDb(Owner::Node);
     if with(|world| world.here().awaits_restore) {
-        HistoryBackup::of(&history).ok()?.restore(&history).ok()?;
+        HistoryBackup::from_db(&history).ok()?.restore(&history).ok()?;
         with(|world| {
             world.here().awaits_restore = false;
             world.note_lost_history();
@@ -135,23 +135,23 @@ fn wire() -> Option<()> {
     let remote_signer =
         with(|world| world.is_equipped_with(Choice::RemoteSigner)).then(Arc::<Client>::default);
     let vault =
-        Vault::open_fenced(history, Arc::clone(&rules), member.clone().map(|member| member as _)).ok()?;
-    let vault = Arc::new(vault.with_remote(remote_signer.clone().map(|client| client as _)));
+        Vault::open_replicated(history, Arc::clone(&rules), member.clone().map(|member| member as _)).ok()?;
+    let vault = Arc::new(vault.with_remote_signer(remote_signer.clone().map(|client| client as _)));
     let key = remote_signer
         .clone()
         .map_or_else(|| Arc::new(OperatorPrivateKey(operator)).into(), |client| OperatorKey::Remote(client));
     let (beacon, justified, clock) =
         (BeaconNodes::new(), JustifiedEpoch::default(), SlotClock::new(Arc::clone(&rules)));
     justified.refresh(&beacon).now_or_never().expect("a node that starts has its answer at once");
-    let witness = || TimeEvidence::of(&with(|world| world.beacon_status()));
-    let armer = Arc::new(ShareArmer::new(Arc::clone(&vault), clock.clone(), justified, witness));
+    let witness = || BeaconTimes::from_status(&with(|world| world.beacon_status()));
+    let armer = Arc::new(ShareLoader::new(Arc::clone(&vault), clock.clone(), justified, witness));
     let follower = Follower::open(&vault, Arc::clone(&armer)).ok()?;
     let (inbox, events) = mpsc::channel(EVENT_QUEUE);
     // At the start of the history the nodes are taken to have been at work for long.
     let second_copy = scenario.has(Choice::SecondCopySearch) && executor::now() > 0;
     // The machines of a group have the shared history instead.
     let takes_over = member.is_none() && vault.is_restored().ok()?;
-    let parts = ConductorInputs {
+    let parts = OperatorInputs {
         rules,
         identity: OperatorIdentity::new(OperatorId(operator), key)
             .with_lease(member.clone().map(|member| member as _)),
@@ -196,11 +196,11 @@ fn wire() -> Option<()> {
 
 /// Begins the duties.
 fn conduct(
-    parts: ConductorInputs,
+    parts: OperatorInputs,
     inbox: mpsc::Sender<NetworkEvent>,
     remote_signer: Option<Arc<Client>>,
 ) -> Option<Arc<Overview>> {
-    let conductor = Conductor::start(parts).ok()?;
+    let conductor = OperatorService::start(parts).ok()?;
     let (overview, duplicate_instance) = (conductor.overview(), conductor.duplicate_instance());
     let process =
         Process { ledger: Arc::clone(&overview.ledger), duplicate_instance, conductor, inbox, remote_signer };
@@ -210,8 +210,8 @@ fn conduct(
 
 /// The same after a restore: once the watermarks are at the present, where they stay until the search for a duplicate instance is over.
 async fn take_over(
-    parts: ConductorInputs,
-    armer: Arc<ShareArmer>,
+    parts: OperatorInputs,
+    armer: Arc<ShareLoader>,
     inbox: mpsc::Sender<NetworkEvent>,
     remote_signer: Option<Arc<Client>>,
 ) -> Option<()> {

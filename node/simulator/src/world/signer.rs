@@ -17,8 +17,8 @@ use crate::executor::{now, sleep_until};
 use crate::keys::Key;
 use crate::product::operator::{MessageSigner, SignError};
 use crate::product::vault::{
-    self, EncryptedShare, MAX_SERVED_SHARES, PendingSignatures, Refused, Remote, Request, SecretShare,
-    Session, SignerVault, Watermarks,
+    self, EncryptedShare, MAX_SERVED_SHARES, PendingSignatures, RemoteSigning, Request, SecretShare, Session,
+    SignRefusal, SignerVault, Watermarks,
 };
 use crate::scenario::{EQUIPPED, Fault, SLOT_MS, SLOTS_PER_EPOCH, Scenario};
 
@@ -65,7 +65,7 @@ fn service() -> Option<Rc<Service>> {
     }
     with(|world| world.signer().process.clone()).or_else(|| {
         let vault = SignerVault::open(HistoryDb(Owner::RemoteSigner), MAX_SERVED_SHARES).ok()?;
-        let session = vault.session(with(|world| Arc::clone(&world.rules))).ok()?;
+        let session = vault.open_session(with(|world| Arc::clone(&world.rules))).ok()?;
         with(|world| {
             let signer = world.signer();
             signer.starts += 1;
@@ -85,7 +85,7 @@ fn latest_slot() -> Slot {
 pub struct Client(Mutex<BTreeMap<PublicKeyBytes, Wanted>>);
 
 struct Wanted {
-    signer: vault::Signer,
+    signer: vault::SignerId,
     watermarks: Watermarks,
     /// The instance of the signer that has it.
     loaded: Option<u64>,
@@ -119,7 +119,7 @@ impl Client {
         // At the start of the history the signer has had its shares for long.
         let slot = latest_slot().saturating_sub(if now() == 0 { 3 * SLOTS_PER_EPOCH } else { 0 });
         for wanted in self.shares().values_mut().filter(|wanted| wanted.loaded != Some(service.instance)) {
-            let vault::Signer { validator, share } = wanted.signer;
+            let vault::SignerId { validator, share } = wanted.signer;
             let secret = SecretKey(Key::find(&share).expect("a share of the history"));
             let loaded = service
                 .session
@@ -128,18 +128,18 @@ impl Client {
         }
     }
 
-    fn ask(&self, requests: &[Request]) -> Vec<Result<SignatureBytes, Refused>> {
-        let Some(service) = service() else { return vec![Err(Refused::SignerDown); requests.len()] };
+    fn ask(&self, requests: &[Request]) -> Vec<Result<SignatureBytes, SignRefusal>> {
+        let Some(service) = service() else { return vec![Err(SignRefusal::SignerDown); requests.len()] };
         self.load(&service);
-        let note = |(request, answer): (&Request, Result<vault::Signed, Refused>)| {
+        let note = |(request, answer): (&Request, Result<vault::ShareSignature, SignRefusal>)| {
             if let Some(wanted) = self.shares().get_mut(&request.signer.share) {
                 match answer {
-                    Ok(_) => wanted.watermarks = request.message.watermarks_after(wanted.watermarks),
-                    Err(Refused::NotArmed) => wanted.loaded = None,
+                    Ok(_) => wanted.watermarks = request.message.watermarks_after_signing(wanted.watermarks),
+                    Err(SignRefusal::NotArmed) => wanted.loaded = None,
                     Err(_) => {}
                 }
             }
-            answer.map(|signed| signed.signature).map_err(|_| Refused::SignerRefused)
+            answer.map(|signed| signed.signature).map_err(|_| SignRefusal::SignerRefused)
         };
         let mut answers: Vec<_> =
             requests.iter().zip(service.session.sign(latest_slot(), requests)).map(note).collect();
@@ -152,12 +152,12 @@ impl Client {
     }
 }
 
-impl Remote for Client {
+impl RemoteSigning for Client {
     fn hold(&self, EncryptedShare { signer, .. }: EncryptedShare, watermarks: Watermarks) {
         self.shares().insert(signer.share, Wanted { signer, watermarks, loaded: None });
     }
 
-    fn release(&self, signer: vault::Signer) {
+    fn release(&self, signer: vault::SignerId) {
         self.shares().remove(&signer.share);
         if let Some(service) = service() {
             service.vault.unload(signer);
@@ -176,7 +176,7 @@ impl Remote for Client {
 
 impl MessageSigner for Client {
     fn sign_message(&self, message: &SsvMessage) -> Result<RsaSignature, SignError> {
-        service().ok_or_else(|| SignError::Remote(Refused::SignerDown.into()))?;
+        service().ok_or_else(|| SignError::Remote(SignRefusal::SignerDown.into()))?;
         let signature = OperatorPrivateKey(EQUIPPED).sign(&message.signed_bytes())?;
         ByteList::new(signature.to_vec()).map_err(|_| SignError::Length)
     }

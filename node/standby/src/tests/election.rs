@@ -2,7 +2,7 @@ use std::sync::Mutex;
 use std::sync::atomic::Ordering;
 
 use health::{ClockOffset, Code, Reason};
-use operator::{JustifiedEpoch, Lease as _, ShareArmer, SlotClaim, SlotClock, TimeEvidence};
+use operator::{BeaconTimes, JustifiedEpoch, Lease as _, ShareLoader, SlotClaim, SlotClock};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
@@ -22,7 +22,9 @@ impl Machine for Host {
     }
 
     fn raise_to_present(&self) -> Result<(), String> {
-        self.1.raise_all(Floor::now(Epoch(7), Slot(224), None)).map_err(|error| error.to_string())
+        self.1
+            .raise_all_watermarks(WatermarkFloor::at_current_slot(Epoch(7), Slot(224), None))
+            .map_err(|error| error.to_string())
     }
 
     fn is_busy(&self, _: Slot) -> bool {
@@ -181,7 +183,8 @@ async fn founder_after_a_pause(server: &Server, prepare_first: impl FnOnce(&Vaul
 #[tokio::test(flavor = "multi_thread")]
 async fn the_floor_after_a_pause_reaches_a_share_that_the_first_holder_lacked() {
     let server = Server::start().await;
-    let founder = founder_after_a_pause(&server, |vault| vault.disarm(&[share().signer()]).unwrap()).await;
+    let founder =
+        founder_after_a_pause(&server, |vault| vault.unload_shares(&[share().signer()]).unwrap()).await;
     assert!(vote(&founder.node.vault, (6, 7), 1).is_err(), "a copy may have voted in the pause");
 }
 
@@ -189,16 +192,22 @@ async fn the_floor_after_a_pause_reaches_a_share_that_the_first_holder_lacked() 
 async fn the_floor_after_a_pause_is_not_raised_again_for_a_share_that_has_it() {
     let server = Server::start().await;
     let epoch = SlotClock::new(chain()).epoch();
-    let raise = |vault: &Vault| vault.raise_all(Floor::known(epoch, epoch.next(), Slot(0))).unwrap();
+    let raise = |vault: &Vault| {
+        vault.raise_all_watermarks(WatermarkFloor::new_final(epoch, epoch.next(), Slot(0))).unwrap()
+    };
     let founder = founder_after_a_pause(&server, raise).await;
-    assert_eq!(founder.node.vault.count_open_floors(vault::Certainty::OpenSource), 0, "raising opens it");
+    assert_eq!(
+        founder.node.vault.count_temporary_floors(vault::FloorStatus::OpenSource),
+        0,
+        "raising opens it"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_machine_that_dissolves_the_group_keeps_the_floor_after_a_pause() {
     let server = Server::start().await;
     let founder = founder(&server).await;
-    let lacks_the_share = |vault: &Vault| vault.disarm(&[share().signer()]).unwrap();
+    let lacks_the_share = |vault: &Vault| vault.unload_shares(&[share().signer()]).unwrap();
     let first = Candidate::start_after(&server, folder(), LONG, lacks_the_share).await;
     until("the first machine is active", async || first.node.member.status().is_active).await;
     first.stop.cancel();
@@ -213,15 +222,15 @@ async fn the_floor_after_a_pause_reaches_shares_that_a_failed_write_has_stopped(
     let (vault, is_broken) = Vault::on_faulty_disk(chain()).unwrap();
     let (vault, clock) = (Arc::new(armed(vault)), SlotClock::new(chain()));
     is_broken.store(true, Ordering::SeqCst);
-    assert_eq!(vote(&vault, (0, 1), 1), Err(Refused::Stopped));
+    assert_eq!(vote(&vault, (0, 1), 1), Err(SignRefusal::Stopped));
     is_broken.store(false, Ordering::SeqCst);
     let (epoch, head) = (clock.epoch(), Some(clock.slot()));
-    let witness = move || TimeEvidence { newest_block: head, common_block: head, ..TimeEvidence::default() };
-    ShareArmer::new(Arc::clone(&vault), clock, JustifiedEpoch::default(), witness)
-        .raise_to_present()
+    let witness = move || BeaconTimes { newest_block: head, common_block: head, ..BeaconTimes::default() };
+    ShareLoader::new(Arc::clone(&vault), clock, JustifiedEpoch::default(), witness)
+        .raise_watermarks_to_now()
         .unwrap();
     vault.recover().unwrap();
-    assert!(!vault.has_target_below(epoch).unwrap());
+    assert!(!vault.has_target_watermark_below(epoch).unwrap());
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -237,7 +246,7 @@ async fn the_lease_of_a_machine_that_is_cut_off_or_dead_expires() {
     first.line.set(Fault::None);
     second.task.abort();
     until("a dead holder is replaced", async || first.node.member.status().is_active).await;
-    assert_eq!(vote(&second.node.vault, (7, 8), 1), Err(Refused::Fenced));
+    assert_eq!(vote(&second.node.vault, (7, 8), 1), Err(SignRefusal::Fenced));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -245,7 +254,9 @@ async fn a_holder_whose_disk_or_schedule_hangs_is_replaced() {
     let server = Server::start().await;
     let (first, second) = pair(&server, Duration::from_secs(2)).await;
     let (vault, (disk, hangs)) = (first.node.vault.clone(), std::sync::mpsc::sync_channel::<()>(1));
-    tokio::task::spawn_blocking(move || vault.history().transact(|_| Ok::<_, HistoryError>(hangs.recv())));
+    tokio::task::spawn_blocking(move || {
+        vault.slashing_db().transact(|_| Ok::<_, HistoryError>(hangs.recv()))
+    });
     until("a holder whose write hangs is replaced", async || second.node.member.status().is_active).await;
     drop(disk);
     second.node.member.tick();

@@ -12,7 +12,7 @@ async fn an_old_holder_is_refused_and_its_successor_knows_all_that_it_signed() {
     let server = Server::start().await;
     let (old, new) = (server.node(founder(&server).await), server.node(folder()));
     for standby in [&old, &new] {
-        assert_eq!(vote(&standby.vault, (1, 2), 1), Err(Refused::Fenced));
+        assert_eq!(vote(&standby.vault, (1, 2), 1), Err(SignRefusal::Fenced));
     }
     let requests: [fn(&Vault, u64, u8) -> bool; 3] = [
         |vault, at, root| vote(vault, (1, at), root).is_ok(),
@@ -28,7 +28,7 @@ async fn an_old_holder_is_refused_and_its_successor_knows_all_that_it_signed() {
         assert!(old.take_over(&server).await.unwrap());
         assert!(!is_granted(&old.vault, 3, 1), "what the fence refused is not signed later as a repetition");
     }
-    assert_eq!((old.member.status().fenced, old.vault.stopped()), (4, vec![]));
+    assert_eq!((old.member.status().fenced, old.vault.disabled_shares()), (4, vec![]));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -43,7 +43,7 @@ async fn a_lost_answer_costs_nothing_and_a_late_request_lowers_no_watermark() {
     line.replay().await;
     let new = server.node(folder());
     new.take_over(&server).await.unwrap();
-    assert!(matches!(vote(&new.vault, (2, 3), 2), Err(Refused::Slashable(_))));
+    assert!(matches!(vote(&new.vault, (2, 3), 2), Err(SignRefusal::Slashable(_))));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -59,7 +59,7 @@ async fn more_rows_than_a_transaction_or_a_page_holds_all_arrive() {
         follower.replica.follow(&server.group().state().await.unwrap().head.unwrap()).await.unwrap();
     }
     new.take_over(&server).await.unwrap();
-    let rows = |node: &Node| vault::group::rows(node.vault.history()).unwrap();
+    let rows = |node: &Node| vault::group::replicated_rows(node.vault.slashing_db()).unwrap();
     assert!(rows(&old) == rows(&new) && rows(&old) == rows(&follower));
 }
 
@@ -145,11 +145,14 @@ async fn no_order_of_takeovers_losses_and_crashes_grants_a_conflict() {
 async fn an_open_source_floor_holds_for_the_successor_and_a_closed_one_costs_it_no_vote() {
     let server = Server::start().await;
     let (first, second) = (server.node(founder(&server).await), server.node(folder()));
-    block_in_place(|| first.vault.raise_all(Floor::now(Epoch(20), Slot(640), None))).unwrap();
+    block_in_place(|| {
+        first.vault.raise_all_watermarks(WatermarkFloor::at_current_slot(Epoch(20), Slot(640), None))
+    })
+    .unwrap();
     assert!(first.take_over_sharing(&server, true).await.unwrap());
     assert!(second.take_over(&server).await.unwrap());
     assert!(vote(&second.vault, (3, 21), 1).is_err(), "it would surround a vote made in the pause");
-    block_in_place(|| second.vault.complete_floors(None, Some(Epoch(3)))).unwrap();
+    block_in_place(|| second.vault.finalize_watermark_floors(None, Some(Epoch(3)))).unwrap();
     vote(&second.vault, (3, 21), 1).unwrap();
 
     let third = server.node(folder());

@@ -6,7 +6,7 @@ use crate::etcd::{delete_prefix, put};
 async fn a_group_begins_and_ends_with_a_complete_history() {
     let server = Server::start().await;
     let (group, unused) = (server.group(), folder());
-    assert!(matches!(found(&group, alone(&unused).history()).await, Err(StandbyError::Incomplete)));
+    assert!(matches!(found(&group, alone(&unused).slashing_db()).await, Err(StandbyError::Incomplete)));
     let second = server.node(unused);
     assert!(matches!(second.take_over(&server).await, Err(StandbyError::NoGroup)));
 
@@ -21,11 +21,11 @@ async fn a_group_begins_and_ends_with_a_complete_history() {
     assert!(matches!(dissolve(&group, &db(&first), true).await, Err(StandbyError::Running(_))));
     group.etcd.revoke(lease).await.unwrap();
     assert!(dissolve(&group, &db(&first), false).await.unwrap());
-    assert_eq!(vote(&second.vault, (2, 3), 2), Err(Refused::Fenced));
+    assert_eq!(vote(&second.vault, (2, 3), 2), Err(SignRefusal::Fenced));
     let first = alone(&first);
     assert!(vote(&first, (1, 2), 1).is_err() && vote(&first, (2, 3), 1).is_ok());
 
-    found(&group, first.history()).await.unwrap();
+    found(&group, first.slashing_db()).await.unwrap();
     assert!(second.take_over(&server).await.unwrap());
     assert!(vote(&second.vault, (2, 3), 2).is_err() && vote(&second.vault, (3, 4), 2).is_ok());
 }
@@ -39,13 +39,13 @@ async fn nothing_is_signed_over_an_etcd_that_has_lost_data() {
     vote(&node.vault, (1, 2), 1).unwrap();
     for loss in [put(&group.key("state/head"), &earlier, None), delete_prefix(&group.key(""))] {
         group.etcd.transact(&[], &[loss]).await.unwrap();
-        assert_eq!(vote(&node.vault, (2, 3), 1), Err(Refused::Fenced));
+        assert_eq!(vote(&node.vault, (2, 3), 1), Err(SignRefusal::Fenced));
         assert!(matches!(node.take_over(&server).await, Err(StandbyError::Lost)));
         assert!(
             server.node(folder()).take_over(&server).await.is_err(),
             "nor by a machine that has seen nothing"
         );
-        assert!(matches!(dissolve(&group, node.vault.history(), false).await, Err(StandbyError::Lost)));
+        assert!(matches!(dissolve(&group, node.vault.slashing_db(), false).await, Err(StandbyError::Lost)));
     }
     let folder = node.stop();
     assert!(matches!(found(&group, &db(&folder)).await, Err(StandbyError::Lost)));
@@ -83,7 +83,7 @@ async fn only_the_machine_that_dissolved_the_group_leaves_it_after_a_lost_answer
     vote(&second.vault, (1, 2), 2).unwrap();
     assert!(matches!(dissolve(&group(&[&line.url]), &db(&first), false).await, Err(StandbyError::Etcd(_))));
     assert!(matches!(
-        dissolve(&server.group(), second.vault.history(), false).await,
+        dissolve(&server.group(), second.vault.slashing_db(), false).await,
         Err(StandbyError::Lost)
     ));
     assert!(dissolve(&server.group(), &db(&first), false).await.unwrap());
@@ -95,7 +95,10 @@ async fn only_the_machine_that_dissolved_the_group_leaves_it_after_a_lost_answer
 async fn a_machine_that_dissolves_the_group_keeps_a_source_floor_that_another_had_open() {
     let server = Server::start().await;
     let (first, second) = (founder(&server).await, server.node(folder()));
-    block_in_place(|| second.vault.raise_all(Floor::now(Epoch(20), Slot(640), None))).unwrap();
+    block_in_place(|| {
+        second.vault.raise_all_watermarks(WatermarkFloor::at_current_slot(Epoch(20), Slot(640), None))
+    })
+    .unwrap();
     assert!(second.take_over_sharing(&server, true).await.unwrap());
     dissolve(&server.group(), &db(&first), false).await.unwrap();
     let first = alone_in(&first, 20);

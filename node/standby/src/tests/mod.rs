@@ -23,8 +23,8 @@ use types::{
 };
 use url::Url;
 use vault::{
-    ArmReason, AttestationRequest, BlockRequest, ConsensusStart, Floor, HistoryError, Refused, SecretShare,
-    Vault,
+    AttestationRequest, BlockRequest, ConsensusStart, HistoryError, LoadReason, SecretShare, SignRefusal,
+    Vault, WatermarkFloor,
 };
 
 use self::servers::{Fault, Line, Server};
@@ -54,7 +54,13 @@ fn share() -> SecretShare {
 }
 
 fn armed(vault: Vault) -> Vault {
-    vault.arm(vec![share()], Floor::now(Epoch(0), Slot(0), Some(Epoch(0))), ArmReason::Resume).unwrap();
+    vault
+        .load_shares(
+            vec![share()],
+            WatermarkFloor::at_current_slot(Epoch(0), Slot(0), Some(Epoch(0))),
+            LoadReason::Resume,
+        )
+        .unwrap();
     vault
 }
 
@@ -74,7 +80,13 @@ fn alone(folder: &TempDir) -> Vault {
 /// The same, started in this epoch without knowing the justified one.
 fn alone_in(folder: &TempDir, epoch: u64) -> Vault {
     let vault = Vault::open(db(folder), chain()).unwrap();
-    vault.arm(vec![share()], Floor::now(Epoch(epoch), Slot(epoch * 32), None), ArmReason::Resume).unwrap();
+    vault
+        .load_shares(
+            vec![share()],
+            WatermarkFloor::at_current_slot(Epoch(epoch), Slot(epoch * 32), None),
+            LoadReason::Resume,
+        )
+        .unwrap();
     vault
 }
 
@@ -84,11 +96,11 @@ async fn founder(server: &Server) -> TempDir {
     let vault = alone(&folder);
     vote(&vault, (0, 1), 0).unwrap();
     assert!(speaks(&vault, 1));
-    found(&server.group(), vault.history()).await.unwrap();
+    found(&server.group(), vault.slashing_db()).await.unwrap();
     folder
 }
 
-fn vote(vault: &Vault, (source, target): (u64, u64), block: u8) -> Result<(), Refused> {
+fn vote(vault: &Vault, (source, target): (u64, u64), block: u8) -> Result<(), SignRefusal> {
     let root = Root::repeat_byte(block);
     let at = |epoch| Checkpoint { epoch: Epoch(epoch), root };
     let data = AttestationData {
@@ -105,7 +117,7 @@ fn vote(vault: &Vault, (source, target): (u64, u64), block: u8) -> Result<(), Re
     .map(drop)
 }
 
-fn propose(vault: &Vault, slot: u64, body: u8) -> Result<(), Refused> {
+fn propose(vault: &Vault, slot: u64, body: u8) -> Result<(), SignRefusal> {
     let root = Root::repeat_byte(body);
     let header = BeaconBlockHeader {
         slot: Slot(slot),
@@ -137,7 +149,8 @@ struct Node {
 impl Node {
     fn start(group: Group, folder: TempDir, lease_length: Duration) -> Self {
         let member = Arc::new(Member::new(group, "machine".to_owned(), lease_length, SLOT));
-        let vault = Arc::new(armed(Vault::open_fenced(db(&folder), chain(), Some(member.clone())).unwrap()));
+        let vault =
+            Arc::new(armed(Vault::open_replicated(db(&folder), chain(), Some(member.clone())).unwrap()));
         Self { replica: Replica::new(Arc::clone(&member), Arc::clone(&vault)), member, vault, folder }
     }
 

@@ -16,21 +16,21 @@ fn a_restored_share_signs_nothing_that_the_old_machine_may_have_signed() {
     old.begin_consensus(&[(CommitteeId([1; 32]), RunnerRole::Committee)], Slot(352)).unwrap();
     old.put_exit(PendingExit { validator: signer(1).validator, slot: Slot(400) }).unwrap();
     assert!(!old.may_have_run_elsewhere().unwrap());
-    let backup = HistoryBackup::of(old.history()).unwrap();
+    let backup = HistoryBackup::from_db(old.slashing_db()).unwrap();
     assert!(signs(&old, 19, 20));
 
     backup.restore(&HistoryDb::open(here.path()).unwrap()).unwrap();
     let new = open(here.path());
-    assert_eq!(HistoryBackup::of(new.history()).unwrap(), backup);
-    new.arm(vec![share(1)], floor(19, 20), ArmReason::Resume).unwrap();
+    assert_eq!(HistoryBackup::from_db(new.slashing_db()).unwrap(), backup);
+    new.load_shares(vec![share(1)], floor(19, 20), LoadReason::Resume).unwrap();
     assert!(!signs(&new, 19, 20) && !signs(&new, 18, 21), "a double and a surrounding attestation");
 
     // That start found the old node at work, which then went on for ten epochs.
     drop(new);
     let new = open(here.path());
-    new.arm(vec![share(1)], floor(29, 30), ArmReason::Resume).unwrap();
+    new.load_shares(vec![share(1)], floor(29, 30), LoadReason::Resume).unwrap();
     assert!(new.may_have_run_elsewhere().unwrap());
-    new.raise_all(floor(29, 30)).unwrap();
+    new.raise_all_watermarks(floor(29, 30)).unwrap();
     new.confirm_restore().unwrap();
     assert!(!signs(&new, 29, 30) && signs(&new, 30, 31) && !new.may_have_run_elsewhere().unwrap());
 }
@@ -39,16 +39,16 @@ fn a_restored_share_signs_nothing_that_the_old_machine_may_have_signed() {
 fn an_older_backup_is_recognised_and_lowers_no_watermark() {
     let (folder, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let vault = armed(folder.path(), 2);
-    let backup = HistoryBackup::of(vault.history()).unwrap();
-    assert_eq!(backup.count_newer_shares(vault.history()).unwrap(), 0);
+    let backup = HistoryBackup::from_db(vault.slashing_db()).unwrap();
+    assert_eq!(backup.count_newer_shares(vault.slashing_db()).unwrap(), 0);
     assert!(signs(&vault, 19, 20));
-    vault.arm(vec![share(3)], floor(0, 1), ArmReason::Anew).unwrap();
-    assert_eq!(backup.count_newer_shares(vault.history()).unwrap(), 2);
-    backup.restore(vault.history()).unwrap();
+    vault.load_shares(vec![share(3)], floor(0, 1), LoadReason::Anew).unwrap();
+    assert_eq!(backup.count_newer_shares(vault.slashing_db()).unwrap(), 2);
+    backup.restore(vault.slashing_db()).unwrap();
     assert!(!signs(&vault, 18, 19));
 
     let foreign = Vault::open(HistoryDb::open(other.path()).unwrap(), chain(8)).unwrap();
-    assert!(matches!(backup.restore(foreign.history()), Err(HistoryError::OtherChain { .. })));
+    assert!(matches!(backup.restore(foreign.slashing_db()), Err(HistoryError::OtherChain { .. })));
 }
 
 #[test]
@@ -57,11 +57,11 @@ fn watermarks_imported_for_a_validator_hold_for_its_share() {
         let (there, here) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let old = armed(there.path(), 1);
         assert!(signs(&old, 19, 20));
-        let mut document = interchange::export(old.history()).unwrap();
+        let mut document = interchange::export(old.slashing_db()).unwrap();
         document.data[0].pubkey = signer(1).validator;
         let vault = armed(here.path(), u8::from(!imports_first));
-        interchange::import(vault.history(), &document, 1_000_000).unwrap();
-        vault.arm(vec![share(1)], floor(9, 10), ArmReason::Resume).unwrap();
+        interchange::import(vault.slashing_db(), &document, 1_000_000).unwrap();
+        vault.load_shares(vec![share(1)], floor(9, 10), LoadReason::Resume).unwrap();
         assert!(!signs(&vault, 19, 20) && signs(&vault, 20, 21));
     }
 }
@@ -73,11 +73,11 @@ fn a_backup_carries_the_shares_the_last_consensus_and_the_pending_exits() {
     let exit = PendingExit { validator: signer(1).validator, slot: Slot(400) };
     old.begin_consensus(&[(committee, RunnerRole::Committee)], Slot(352)).unwrap();
     old.put_exit(exit).unwrap();
-    let backup = HistoryBackup::of(old.history()).unwrap();
-    assert_eq!(backup.shares(), 2);
+    let backup = HistoryBackup::from_db(old.slashing_db()).unwrap();
+    assert_eq!(backup.share_count(), 2);
 
     let new = open(here.path());
-    backup.restore(new.history()).unwrap();
-    assert_eq!(new.last_consensus_of(committee, RunnerRole::Committee).unwrap(), Some(Slot(352)));
+    backup.restore(new.slashing_db()).unwrap();
+    assert_eq!(new.last_consensus_slot_of(committee, RunnerRole::Committee).unwrap(), Some(Slot(352)));
     assert_eq!(new.pending_exits().unwrap(), [exit]);
 }

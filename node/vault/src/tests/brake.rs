@@ -5,7 +5,7 @@ use std::sync::Mutex;
 use types::Address;
 
 use super::*;
-use crate::group::{self, Fence, Position, SharedRow};
+use crate::group::{self, FencedWriter, Position, ReplicatedRow};
 use crate::{HistoryBackup, HistoryError};
 
 const OWNER: Address = Address::repeat_byte(2);
@@ -45,23 +45,23 @@ fn a_brake_holds_one_owner_through_restarts_until_it_is_released_for_good() {
 fn a_backup_carries_a_brake_and_undoes_no_release() {
     let [first, second] = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let vault = braked(first.path());
-    let text = serde_json::to_string(&HistoryBackup::of(vault.history()).unwrap()).unwrap();
+    let text = serde_json::to_string(&HistoryBackup::from_db(vault.slashing_db()).unwrap()).unwrap();
     let backup: HistoryBackup = serde_json::from_str(&text).unwrap();
     backup.restore(&HistoryDb::open(second.path()).unwrap()).unwrap();
     assert!(open(second.path()).is_owner_paused(OWNER));
 
     vault.release_pauses(OWNER).unwrap();
-    backup.restore(vault.history()).unwrap();
+    backup.restore(vault.slashing_db()).unwrap();
     drop(vault);
     assert!(!open(first.path()).is_owner_paused(OWNER));
 }
 
 /// The shared rows; none while this machine does not hold the lease.
 #[derive(Default)]
-struct Shared(Mutex<Option<Vec<SharedRow>>>);
+struct Shared(Mutex<Option<Vec<ReplicatedRow>>>);
 
-impl Fence for Shared {
-    fn record(&self, position: Position, rows: Vec<SharedRow>) -> Option<Position> {
+impl FencedWriter for Shared {
+    fn record(&self, position: Position, rows: Vec<ReplicatedRow>) -> Option<Position> {
         self.0.lock().unwrap().as_mut()?.extend(rows);
         Some(position)
     }
@@ -73,13 +73,19 @@ fn a_standby_group_shares_brakes_and_only_its_active_machine_releases_them() {
     let root = Root::repeat_byte(7);
     let member = |folder: &Path, shared: &Arc<Shared>| {
         let db = HistoryDb::open(folder).unwrap();
-        group::merge(&db, root, START, &[]).unwrap();
-        Vault::open_fenced(db, chain(7), Some(Arc::clone(shared) as _)).unwrap()
+        group::merge_replicated_rows(&db, root, START, &[]).unwrap();
+        Vault::open_replicated(db, chain(7), Some(Arc::clone(shared) as _)).unwrap()
     };
     let shared = Arc::new(Shared::default());
     let (active, spare) = (member(first.path(), &shared), member(second.path(), &Arc::default()));
     let follow = || {
-        group::merge(spare.history(), root, START, shared.0.lock().unwrap().as_ref().unwrap()).unwrap();
+        group::merge_replicated_rows(
+            spare.slashing_db(),
+            root,
+            START,
+            shared.0.lock().unwrap().as_ref().unwrap(),
+        )
+        .unwrap();
         spare.load_pauses().unwrap();
         spare.is_owner_paused(OWNER)
     };
@@ -89,7 +95,7 @@ fn a_standby_group_shares_brakes_and_only_its_active_machine_releases_them() {
     active.save_pauses().unwrap();
     assert!(follow());
     assert!(matches!(spare.release_pauses(OWNER), Err(HistoryError::Fenced)) && spare.is_owner_paused(OWNER));
-    let founded = group::rows(braked(third.path()).history()).unwrap();
+    let founded = group::replicated_rows(braked(third.path()).slashing_db()).unwrap();
     assert_eq!(Some(founded), *shared.0.lock().unwrap(), "a new group begins with the brakes of its founder");
 
     active.release_pauses(OWNER).unwrap();
@@ -103,7 +109,7 @@ fn a_brake_that_is_saved_needs_no_working_disk() {
     vault.pause_owner(OWNER, SLASHED);
     vault.save_pauses().unwrap();
     broken.store(true, std::sync::atomic::Ordering::SeqCst);
-    assert!(vault.record_slot(LATE, 0).is_err());
+    assert!(vault.record_send_slot(LATE, 0).is_err());
     vault.save_pauses().unwrap();
 }
 
@@ -113,7 +119,8 @@ fn a_release_that_the_group_has_already_is_not_written_to_it_again() {
     let (vault, shared) = super::group::member(folder.path());
     vault.pause_owner(OWNER, SLASHED);
     let released = crate::SlashingPause { owner: OWNER, validator: SLASHED, is_released: true };
-    group::merge(vault.history(), Root::repeat_byte(7), START, &[released.encode_shared_row()]).unwrap();
+    group::merge_replicated_rows(vault.slashing_db(), Root::repeat_byte(7), START, &[released.to_etcd_row()])
+        .unwrap();
     assert_eq!(vault.release_pauses(OWNER).unwrap(), [SLASHED]);
     assert_eq!(*shared.0.lock().unwrap(), Some(Vec::new()));
 }

@@ -24,7 +24,9 @@ use types::{
 
 use super::{LATE, armed, attestation, chain_with, floor, secret, share, signer};
 use crate::rules::RuleViolation;
-use crate::{ArmReason, AttestationRequest, NonSlashable, NonSlashableRequest, Refused, Signed, Vault};
+use crate::{
+    AttestationRequest, LoadReason, NonSlashable, NonSlashableRequest, ShareSignature, SignRefusal, Vault,
+};
 
 /// The first slot of Gloas.
 const SLOT: Slot = Slot(16_000_000);
@@ -38,7 +40,7 @@ fn gloas_vault(folder: &Path) -> Vault {
         ("GLOAS_FORK_VERSION", "0x07000000"),
     ];
     let vault = Vault::open(HistoryDb::open(folder).unwrap(), chain_with(genesis, &forks)).unwrap();
-    vault.arm(vec![share(1)], floor(9, 10), ArmReason::Anew).unwrap();
+    vault.load_shares(vec![share(1)], floor(9, 10), LoadReason::Anew).unwrap();
     vault
 }
 
@@ -113,7 +115,7 @@ fn each_kind_is_signed_over_the_root_of_its_domain() {
     ];
     for (object, root) in examples {
         let root: Root = root.parse().unwrap();
-        let expected = Signed { signer: signer(1), root, signature: bls::sign(&secret(1), root) };
+        let expected = ShareSignature { signer: signer(1), root, signature: bls::sign(&secret(1), root) };
         let request = NonSlashableRequest { signer: signer(1), slot: SLOT, object };
         assert_eq!(vault.sign_non_slashable(std::slice::from_ref(&request)), [Ok(expected)], "{request:?}");
     }
@@ -165,7 +167,7 @@ fn attestations_that_differ_in_the_payload_status_alone_are_slashable() {
         }
     };
     let violation =
-        Refused::Slashable(RuleViolation::TargetNotAbove { target: Epoch(11), highest: Epoch(11) });
+        SignRefusal::Slashable(RuleViolation::TargetNotAbove { target: Epoch(11), highest: Epoch(11) });
     let answers = vault.permit_attestations(LATE, &[with(0), with(1)]);
     assert!(answers[0].is_ok());
     assert_eq!(*answers[1].as_ref().unwrap_err(), violation, "in one batch");

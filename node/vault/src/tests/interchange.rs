@@ -14,7 +14,7 @@ use types::{Epoch, PublicKeyBytes, Root, Slot};
 
 use super::{LATE, armed, attestation};
 use crate::HistoryError;
-use crate::history::{AttestationRecord, Tables};
+use crate::history::{AttestationRecord, SlashingDbTxn};
 use crate::interchange::{self, ImportError, Interchange};
 use crate::rules::Safe;
 
@@ -61,7 +61,7 @@ struct VoteAttempt {
 
 fn bound(folder: &Path, chain: Root) -> HistoryDb {
     let db = HistoryDb::open(folder).unwrap();
-    db.transact(|transaction| Tables(transaction).store_or_check_genesis(chain)).unwrap();
+    db.transact(|transaction| SlashingDbTxn(transaction).store_or_check_genesis(chain)).unwrap();
     db
 }
 
@@ -80,7 +80,7 @@ fn run(vector: &Vector) {
         for attempt in &step.blocks {
             let answer = db
                 .transact(|transaction| {
-                    Tables(transaction).check_and_record_block(
+                    SlashingDbTxn(transaction).check_and_record_block(
                         &attempt.pubkey,
                         attempt.slot,
                         &attempt.signing_root,
@@ -99,7 +99,7 @@ fn run(vector: &Vector) {
             let attestation = AttestationRecord { source, target, root: attempt.signing_root };
             let answer = db
                 .transact(|transaction| {
-                    Tables(transaction).check_and_record_attestation(&attempt.pubkey, attestation)
+                    SlashingDbTxn(transaction).check_and_record_attestation(&attempt.pubkey, attestation)
                 })
                 .unwrap();
             let granted = answer.unwrap() == Ok(Safe::New);
@@ -126,13 +126,13 @@ fn an_exported_history_protects_another_one_as_well() {
     let (from, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let vault = armed(from.path(), 2);
     assert!(vault.permit_attestations(LATE, &[attestation(1, 12, 20, 1)])[0].is_ok());
-    let text = serde_json::to_string(&interchange::export(vault.history()).unwrap()).unwrap();
+    let text = serde_json::to_string(&interchange::export(vault.slashing_db()).unwrap()).unwrap();
 
     let db = bound(to.path(), Root::repeat_byte(7));
     let document: Interchange = serde_json::from_str(&text).unwrap();
     assert_eq!(interchange::import(&db, &document, NOW).unwrap(), 2);
     assert_eq!(interchange::export(&db).unwrap().data, document.data);
-    let accounts = interchange::show(&db).unwrap();
+    let accounts = interchange::share_reports(&db).unwrap();
     assert!(accounts.iter().all(|account| !account.armed && account.validator.is_none()));
     let again = db.generation();
     interchange::import(&db, &document, NOW).unwrap();
@@ -146,16 +146,17 @@ fn documents_that_do_not_fit_are_refused_whole() {
     let db = HistoryDb::open(folder.path()).unwrap();
     assert!(matches!(interchange::export(&db), Err(ImportError::Unbound)));
     let other = tempfile::tempdir().unwrap();
-    let document = interchange::export(armed(other.path(), 1).history()).unwrap();
+    let document = interchange::export(armed(other.path(), 1).slashing_db()).unwrap();
     assert!(matches!(interchange::import(&db, &document, NOW), Err(ImportError::Unbound)));
-    assert_eq!(interchange::chain(&db).unwrap(), None);
-    db.transact(|transaction| Tables(transaction).store_or_check_genesis(Root::repeat_byte(8))).unwrap();
+    assert_eq!(interchange::stored_genesis_root(&db).unwrap(), None);
+    db.transact(|transaction| SlashingDbTxn(transaction).store_or_check_genesis(Root::repeat_byte(8)))
+        .unwrap();
     assert!(matches!(interchange::import(&db, &document, NOW), Err(ImportError::OtherChain { .. })));
-    assert_eq!(interchange::chain(&db).unwrap(), Some(Root::repeat_byte(8)));
+    assert_eq!(interchange::stored_genesis_root(&db).unwrap(), Some(Root::repeat_byte(8)));
     let mut newer = document;
     newer.metadata.interchange_format_version = "6".to_owned();
     assert!(matches!(interchange::import(&db, &newer, NOW), Err(ImportError::Version(_))));
-    assert!(interchange::show(&db).unwrap().is_empty());
+    assert!(interchange::share_reports(&db).unwrap().is_empty());
 }
 
 #[test]
@@ -165,16 +166,16 @@ fn the_account_finds_a_planted_second_attestation() {
     for target in 11..15 {
         assert!(vault.permit_attestations(LATE, &[attestation(1, 9, target, 1)])[0].is_ok());
     }
-    let account = interchange::show(vault.history()).unwrap().remove(0);
+    let account = interchange::share_reports(vault.slashing_db()).unwrap().remove(0);
     assert_eq!((account.attestations.len(), account.slashable_pairs), (4, 0));
 
     let key = [&account.share.0[..], &12_u64.to_be_bytes(), Root::repeat_byte(0xee).as_slice()].concat();
-    let planted = vault.history().transact(|transaction| {
+    let planted = vault.slashing_db().transact(|transaction| {
         transaction.put(store::HistoryTable::Attestations, &key, &9_u64.to_le_bytes())?;
         Ok::<(), HistoryError>(())
     });
     planted.unwrap();
-    let account = interchange::show(vault.history()).unwrap().remove(0);
+    let account = interchange::share_reports(vault.slashing_db()).unwrap().remove(0);
     assert_eq!((account.attestations.len(), account.slashable_pairs), (5, 1));
 }
 
@@ -183,7 +184,7 @@ fn the_account_finds_a_planted_second_attestation() {
 fn a_document_of_the_future_is_refused_whole() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 2);
-    let before = interchange::export(vault.history()).unwrap();
+    let before = interchange::export(vault.slashing_db()).unwrap();
     // The chain of the tests began in 1970, and its epochs take 384 seconds.
     let present = Epoch(20);
     let now = present.get() * 384;
@@ -195,13 +196,13 @@ fn a_document_of_the_future_is_refused_whole() {
     };
     for document in [with(Epoch(u64::MAX), Slot(1)), with(Epoch(22), Slot(1)), with(Epoch(1), Slot(22 * 32))]
     {
-        let refused = interchange::import(vault.history(), &document, now).unwrap_err();
+        let refused = interchange::import(vault.slashing_db(), &document, now).unwrap_err();
         assert!(matches!(refused, ImportError::Future { present: Epoch(20), .. }), "{refused}");
         assert!(refused.to_string().contains("this machine's clock"), "{refused}");
-        assert_eq!(interchange::export(vault.history()).unwrap().data, before.data);
+        assert_eq!(interchange::export(vault.slashing_db()).unwrap().data, before.data);
     }
     // As far as the watermarks of a share that was armed a moment ago.
-    interchange::import(vault.history(), &with(Epoch(21), Slot(22 * 32 - 1)), now).unwrap();
+    interchange::import(vault.slashing_db(), &with(Epoch(21), Slot(22 * 32 - 1)), now).unwrap();
     assert!(
         vault
             .permit_attestations(LATE, &[attestation(1, 12, 22, 1), attestation(2, 12, 22, 1)])
@@ -215,7 +216,7 @@ fn a_document_of_the_future_is_refused_whole() {
 fn without_a_clock_only_what_no_chain_can_have_reached_is_refused() {
     let (folder, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let db = bound(folder.path(), Root::repeat_byte(7));
-    let mut document = interchange::export(armed(other.path(), 1).history()).unwrap();
+    let mut document = interchange::export(armed(other.path(), 1).slashing_db()).unwrap();
     assert_eq!(interchange::import(&db, &document, NOW).unwrap(), 1);
     document.data[0].signed_attestations[0].source_epoch = Epoch(u64::MAX);
     assert!(matches!(interchange::import(&db, &document, NOW), Err(ImportError::Future { .. })));

@@ -25,7 +25,7 @@ use types::beacon::AttestationData;
 use types::rules::ChainRules;
 use types::{Checkpoint, CommitteeIndex, Epoch, PublicKeyBytes, Root, Slot};
 
-use crate::{ArmReason, AttestationRequest, Floor, SecretShare, Signer, Vault};
+use crate::{AttestationRequest, LoadReason, SecretShare, SignerId, Vault, WatermarkFloor};
 
 thread_local! {
     /// Batches that went through our own arithmetic. The signatures do not show it.
@@ -56,18 +56,18 @@ fn share(number: u8) -> SecretShare {
     SecretShare { validator: PublicKeyBytes([number; 48]), share: secret.public_key().to_bytes(), secret }
 }
 
-fn signer(number: u8) -> Signer {
+fn signer(number: u8) -> SignerId {
     share(number).signer()
 }
 
-fn floor(source: u64, target: u64) -> Floor {
-    Floor::known(Epoch(source), Epoch(target), Slot(target * 32))
+fn floor(source: u64, target: u64) -> WatermarkFloor {
+    WatermarkFloor::new_final(Epoch(source), Epoch(target), Slot(target * 32))
 }
 
 /// A vault with shares 1 to `count` armed at the floor (9, 10).
 fn armed(folder: &Path, count: u8) -> Vault {
     let vault = open(folder);
-    vault.arm((1..=count).map(share).collect(), floor(9, 10), ArmReason::Anew).unwrap();
+    vault.load_shares((1..=count).map(share).collect(), floor(9, 10), LoadReason::Anew).unwrap();
     vault
 }
 

@@ -5,7 +5,10 @@ use types::{Epoch, Slot};
 
 use super::{LATE, armed, attestation, open, share, signer};
 use crate::rules::is_slashable_pair;
-use crate::{ArmReason, Floor, NonSlashable, NonSlashableRequest, PendingExit, Refused, SecretShare, Vault};
+use crate::{
+    LoadReason, NonSlashable, NonSlashableRequest, PendingExit, SecretShare, SignRefusal, Vault,
+    WatermarkFloor,
+};
 
 fn attests(vault: &Vault, number: u8, source: u64, target: u64) -> bool {
     vault.permit_attestations(LATE, &[attestation(number, source, target, number)]).remove(0).is_ok()
@@ -21,10 +24,10 @@ fn of_two_shares_of_one_validator_the_new_one_waits_for_a_whole_epoch() {
     let network = NetworkRules::builtin("mainnet").unwrap();
     // Registered in the last slot of epoch 20, and noticed in the next.
     let now = network.first_slot(Epoch(21));
-    let floor = Floor::assigned(&network, Epoch(20), now, Some(Epoch(19)));
-    vault.arm(vec![new], floor, ArmReason::Anew).unwrap();
+    let floor = WatermarkFloor::for_new_share(&network, Epoch(20), now, Some(Epoch(19)));
+    vault.load_shares(vec![new], floor, LoadReason::Anew).unwrap();
     let request = |source, target| crate::AttestationRequest {
-        signer: crate::Signer { validator: signer(1).validator, share: signer(2).share },
+        signer: crate::SignerId { validator: signer(1).validator, share: signer(2).share },
         ..attestation(2, source, target, 2)
     };
     let may = |source, target| vault.permit_attestations(LATE, &[request(source, target)]).remove(0).is_ok();
@@ -34,7 +37,13 @@ fn of_two_shares_of_one_validator_the_new_one_waits_for_a_whole_epoch() {
     drop(vault);
     // A restart neither shortens the wait nor begins it anew.
     let vault = open(folder.path());
-    vault.arm(vec![share(2)], Floor::now(Epoch(50), Slot(1_600), None), ArmReason::Resume).unwrap();
+    vault
+        .load_shares(
+            vec![share(2)],
+            WatermarkFloor::at_current_slot(Epoch(50), Slot(1_600), None),
+            LoadReason::Resume,
+        )
+        .unwrap();
     assert!(!attests(&vault, 2, 20, 21) && attests(&vault, 2, 20, 23));
 }
 
@@ -45,8 +54,8 @@ fn a_share_that_is_assigned_at_the_border_of_an_epoch_contradicts_no_attestation
     let folder = tempfile::tempdir().unwrap();
     let vault = open(folder.path());
     let network = NetworkRules::builtin("mainnet").unwrap();
-    let floor = Floor::assigned(&network, Epoch(10), Slot(320), Some(Epoch(8)));
-    vault.arm(vec![share(1)], floor, ArmReason::Anew).unwrap();
+    let floor = WatermarkFloor::for_new_share(&network, Epoch(10), Slot(320), Some(Epoch(8)));
+    vault.load_shares(vec![share(1)], floor, LoadReason::Anew).unwrap();
     assert!(is_slashable_pair((Epoch(9), Epoch(10)), (Epoch(8), Epoch(11))));
     assert!(!attests(&vault, 1, 8, 11));
 }
@@ -60,19 +69,19 @@ fn an_exit_is_not_signed_under_the_next_registration() {
         vault.put_exit(PendingExit { slot, validator: signer(number).validator }).unwrap();
     }
     vault.remove_exits(&[signer(1).validator]).unwrap();
-    vault.disarm(&[signer(1)]).unwrap();
+    vault.unload_shares(&[signer(1)]).unwrap();
     drop(vault);
     let vault = open(folder.path());
     let next = SecretShare { validator: signer(1).validator, ..share(3) };
     let signers = [next.signer(), signer(2)];
-    vault.arm(vec![next, share(2)], super::floor(8_999, 9_000), ArmReason::Anew).unwrap();
+    vault.load_shares(vec![next, share(2)], super::floor(8_999, 9_000), LoadReason::Anew).unwrap();
     let exit = |signer| {
         let exit =
             types::beacon::VoluntaryExit { epoch: Epoch(11), validator_index: types::ValidatorIndex(77) };
         NonSlashableRequest { signer, slot, object: NonSlashable::Exit(exit) }
     };
     let signed = vault.sign_non_slashable(&signers.map(exit));
-    assert_eq!(signed[0], Err(Refused::NotRequested));
+    assert_eq!(signed[0], Err(SignRefusal::NotRequested));
     assert!(signed[1].is_ok(), "of a validator that stayed");
 }
 
@@ -81,10 +90,13 @@ fn only_shares_that_the_history_has_as_armed_need_no_floor() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 2);
     let shares = |numbers: &[u8]| numbers.iter().map(|number| signer(*number).share).collect::<Vec<_>>();
-    assert!(vault.are_armed(&shares(&[1, 2])).unwrap());
-    assert!(!vault.are_armed(&shares(&[1, 3])).unwrap(), "never seen");
-    vault.disarm(&[signer(2)]).unwrap();
-    assert!(vault.are_armed(&shares(&[1])).unwrap() && !vault.are_armed(&shares(&[1, 2])).unwrap());
+    assert!(vault.are_shares_loaded(&shares(&[1, 2])).unwrap());
+    assert!(!vault.are_shares_loaded(&shares(&[1, 3])).unwrap(), "never seen");
+    vault.unload_shares(&[signer(2)]).unwrap();
+    assert!(
+        vault.are_shares_loaded(&shares(&[1])).unwrap()
+            && !vault.are_shares_loaded(&shares(&[1, 2])).unwrap()
+    );
 }
 
 /// An attestation does not name its validator: what a share signs for another one is a partial signature of
@@ -94,17 +106,17 @@ fn a_share_belongs_to_its_first_validator_for_ever() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 1);
     let watermarks = vault.watermarks(&[signer(1).share]).unwrap();
-    let strangers = |number| crate::Signer { validator: signer(9).validator, ..signer(number) };
+    let strangers = |number| crate::SignerId { validator: signer(9).validator, ..signer(number) };
     let given = [signer(1), strangers(1), strangers(2), signer(2)];
     assert_eq!(vault.bind_shares(&given).unwrap(), [strangers(1), signer(2)]);
-    vault.disarm(&[signer(1)]).unwrap();
+    vault.unload_shares(&[signer(1)]).unwrap();
     drop(vault);
     let vault = open(folder.path());
     assert_eq!(vault.bind_shares(&given).unwrap(), [strangers(1), signer(2)], "after it left, and a restart");
     assert_eq!(vault.watermarks(&[signer(1).share]).unwrap(), watermarks);
 
     // Only the audit of a checkpoint says otherwise.
-    vault.rebind(&[strangers(1), signer(7)]).unwrap();
+    vault.rebind_shares(&[strangers(1), signer(7)]).unwrap();
     drop(vault);
     let vault = open(folder.path());
     let given = [signer(1), strangers(1), strangers(7), signer(7)];

@@ -14,7 +14,7 @@ use types::beacon::{
 use types::{Checkpoint, CommitteeIndex, Epoch, Root, SignatureBytes, Slot, ValidatorIndex};
 
 use super::{armed, secret, signer};
-use crate::{NonSlashable, NonSlashableRequest, PendingExit, Refused, Signed};
+use crate::{NonSlashable, NonSlashableRequest, PendingExit, ShareSignature, SignRefusal};
 
 /// In Deneb.
 const SLOT: Slot = Slot(4500 * 32 + 3);
@@ -123,7 +123,7 @@ fn each_kind_is_signed_over_the_root_of_its_domain() {
     ];
     for (slot, object, root) in examples {
         let root: Root = root.parse().unwrap();
-        let expected = Signed { signer: signer(1), root, signature: bls::sign(&secret(1), root) };
+        let expected = ShareSignature { signer: signer(1), root, signature: bls::sign(&secret(1), root) };
         assert_eq!(
             vault.sign_non_slashable(&[request(1, slot, object.clone())]),
             [Ok(expected)],
@@ -166,7 +166,7 @@ fn a_batch_is_answered_in_order_and_needs_no_record() {
     let signed = vault.sign_non_slashable(&requests);
     for (number, (request, answer)) in (1..).zip(requests.iter().zip(&signed)) {
         if number > 9 {
-            assert_eq!(*answer, Err(Refused::NotArmed));
+            assert_eq!(*answer, Err(SignRefusal::NotArmed));
             continue;
         }
         let alone = vault.sign_non_slashable(std::slice::from_ref(request));

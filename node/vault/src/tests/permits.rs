@@ -5,9 +5,9 @@ use types::{Epoch, PublicKeyBytes, Root, Slot, ValidatorIndex};
 
 use super::{LATE, armed, attestation, data, open, signer};
 use crate::rules::RuleViolation;
-use crate::{ArmReason, AttestationRequest, BlockRequest, Permit, Refused, interchange};
+use crate::{AttestationRequest, BlockRequest, LoadReason, Permit, SignRefusal, interchange};
 
-fn refusal(answer: &Result<Permit, Refused>) -> Refused {
+fn refusal(answer: &Result<Permit, SignRefusal>) -> SignRefusal {
     *answer.as_ref().unwrap_err()
 }
 
@@ -27,15 +27,15 @@ fn one_refusal_does_not_cost_the_others_their_permit() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 3);
     let unknown = AttestationRequest {
-        signer: crate::Signer { validator: PublicKeyBytes([1; 48]), share: PublicKeyBytes([2; 48]) },
+        signer: crate::SignerId { validator: PublicKeyBytes([1; 48]), share: PublicKeyBytes([2; 48]) },
         data: data(9, 11, 1),
     };
     let requests = [attestation(1, 9, 11, 1), attestation(2, 8, 11, 1), unknown, attestation(3, 9, 11, 1)];
     let permits = vault.permit_attestations(LATE, &requests);
     assert!(permits[0].is_ok() && permits[3].is_ok());
     let below = RuleViolation::SourceBelow { source_epoch: Epoch(8), highest: Epoch(9) };
-    assert_eq!(refusal(&permits[1]), Refused::Slashable(below));
-    assert_eq!(refusal(&permits[2]), Refused::NotArmed);
+    assert_eq!(refusal(&permits[1]), SignRefusal::Slashable(below));
+    assert_eq!(refusal(&permits[2]), SignRefusal::NotArmed);
 }
 
 #[test]
@@ -45,11 +45,11 @@ fn the_same_attestation_is_permitted_again_without_a_write_another_is_not() {
     let first = vault.permit_attestations(LATE, &[attestation(1, 9, 11, 1)]).remove(0).unwrap();
     let generation = vault.history_version().generation;
     let again = vault.permit_attestations(LATE, &[attestation(1, 9, 11, 1)]).remove(0).unwrap();
-    assert_eq!(first.root(), again.root());
+    assert_eq!(first.signing_root(), again.signing_root());
     assert_eq!(vault.history_version().generation, generation);
     let double = vault.permit_attestations(LATE, &[attestation(1, 9, 11, 2)]);
     let violation = RuleViolation::TargetNotAbove { target: Epoch(11), highest: Epoch(11) };
-    assert_eq!(refusal(&double[0]), Refused::Slashable(violation));
+    assert_eq!(refusal(&double[0]), SignRefusal::Slashable(violation));
 }
 
 #[test]
@@ -70,7 +70,7 @@ fn records_survive_a_restart() {
     assert!(vault.permit_attestations(LATE, &[attestation(1, 9, 11, 1)])[0].is_ok());
     drop(vault);
     let vault = open(folder.path());
-    vault.arm(vec![super::share(1)], super::floor(0, 0), ArmReason::Resume).unwrap();
+    vault.load_shares(vec![super::share(1)], super::floor(0, 0), LoadReason::Resume).unwrap();
     assert!(vault.permit_attestations(LATE, &[attestation(1, 9, 11, 2)])[0].is_err());
     assert!(vault.permit_attestations(LATE, &[attestation(1, 9, 11, 1)])[0].is_ok());
 }
@@ -94,11 +94,11 @@ fn attestations_of_the_future_and_of_another_epoch_are_refused_unrecorded() {
     let generation = vault.history_version().generation;
     let now = Slot(11 * 32 - 1);
     let future = vault.permit_attestations(now, &[attestation(1, 9, 11, 1)]);
-    assert_eq!(refusal(&future[0]), Refused::Future { slot: Slot(11 * 32), now });
+    assert_eq!(refusal(&future[0]), SignRefusal::Future { slot: Slot(11 * 32), now });
     let mut crooked = attestation(1, 9, 11, 1);
     crooked.data.target.epoch = Epoch(12);
     let answer = vault.permit_attestations(LATE, &[crooked]);
-    assert_eq!(refusal(&answer[0]), Refused::TargetNotOfSlot { target: Epoch(12), slot: Slot(11 * 32) });
+    assert_eq!(refusal(&answer[0]), SignRefusal::TargetNotOfSlot { target: Epoch(12), slot: Slot(11 * 32) });
     assert_eq!(vault.history_version().generation, generation);
 }
 
@@ -110,7 +110,7 @@ fn old_attestations_are_dropped_and_still_refused() {
     for target in [11, 12, far] {
         assert!(vault.permit_attestations(LATE, &[attestation(1, 9, target, 1)])[0].is_ok());
     }
-    let account = interchange::show(vault.history()).unwrap().remove(0);
+    let account = interchange::share_reports(vault.slashing_db()).unwrap().remove(0);
     let targets: Vec<u64> =
         account.attestations.iter().map(|attestation| attestation.target_epoch.get()).collect();
     assert_eq!(targets, [12, far]);
@@ -140,7 +140,7 @@ fn a_slot_has_one_block() {
     let now = Slot(slot);
     assert_eq!(
         refusal(&vault.permit_blocks(now, &[block(slot + 2, 1)])[0]),
-        Refused::Future { slot: Slot(slot + 2), now }
+        SignRefusal::Future { slot: Slot(slot + 2), now }
     );
 }
 
@@ -170,6 +170,6 @@ fn the_last_target_is_that_of_an_attestation_and_never_a_floor() {
             .iter()
             .all(Result::is_ok)
     );
-    vault.raise_all(super::floor(19, 20)).unwrap();
+    vault.raise_all_watermarks(super::floor(19, 20)).unwrap();
     assert_eq!(vault.last_attested_epoch(&signer(1).share).unwrap(), Some(Epoch(12)));
 }

@@ -8,26 +8,26 @@ use types::SignatureBytes;
 use types::beacon::BeaconBlockHeader;
 
 use super::*;
-use crate::{EncryptedShare, Message, PendingSignatures, Refused, Remote, Request, Watermarks};
+use crate::{EncryptedShare, Message, PendingSignatures, RemoteSigning, Request, SignRefusal, Watermarks};
 
 /// Signs whatever it is asked, with the number of the validator.
 #[derive(Default)]
 struct Obliging {
     keeps_history: bool,
-    held: Mutex<Vec<(Signer, Watermarks)>>,
+    held: Mutex<Vec<(SignerId, Watermarks)>>,
     asked: Mutex<Vec<Request>>,
 }
 
-fn signature_of(signer: Signer) -> SignatureBytes {
+fn signature_of(signer: SignerId) -> SignatureBytes {
     SignatureBytes([signer.validator.0[0]; 96])
 }
 
-impl Remote for Obliging {
+impl RemoteSigning for Obliging {
     fn hold(&self, share: EncryptedShare, watermarks: Watermarks) {
         self.held.lock().unwrap().push((share.signer, watermarks));
     }
 
-    fn release(&self, signer: Signer) {
+    fn release(&self, signer: SignerId) {
         self.held.lock().unwrap().retain(|(held, _)| *held != signer);
     }
 
@@ -44,10 +44,10 @@ impl Remote for Obliging {
 /// Shares 1 and 2 are at the signer, with the floor (9, 10).
 fn with_signer(vault: Vault, keeps_history: bool) -> (Vault, Arc<Obliging>) {
     let remote = Arc::new(Obliging { keeps_history, ..Obliging::default() });
-    let vault = vault.with_remote(Some(Arc::clone(&remote) as _));
+    let vault = vault.with_remote_signer(Some(Arc::clone(&remote) as _));
     let encrypted =
         |number| (EncryptedShare { signer: signer(number), ciphertext: vec![number] }, floor(9, 10));
-    vault.arm_encrypted(vec![encrypted(1), encrypted(2)], ArmReason::Anew).unwrap();
+    vault.load_encrypted_shares(vec![encrypted(1), encrypted(2)], LoadReason::Anew).unwrap();
     (vault, remote)
 }
 
@@ -55,7 +55,7 @@ fn with_signer(vault: Vault, keeps_history: bool) -> (Vault, Arc<Obliging>) {
 fn the_signer_holds_the_armed_shares_with_their_watermarks() {
     let folder = tempfile::tempdir().unwrap();
     let (vault, remote) = with_signer(open(folder.path()), true);
-    vault.disarm(&[signer(1)]).unwrap();
+    vault.unload_shares(&[signer(1)]).unwrap();
     let watermarks = Watermarks { source: Epoch(9), target: Epoch(10), slot: Slot(320) };
     assert_eq!(*remote.held.lock().unwrap(), [(signer(2), watermarks)]);
 }
@@ -66,11 +66,11 @@ fn each_signature_of_the_signer_goes_to_its_request() {
         let folder = tempfile::tempdir().unwrap();
         let (vault, _) = with_signer(open(folder.path()), keeps_history);
         let permits = vault.permit_attestations(LATE, &[attestation(2, 9, 11, 1), attestation(1, 9, 11, 1)]);
-        let mut signed = vault.sign_many(permits.into_iter().map(Result::unwrap).collect());
+        let mut signed = vault.sign_permitted(permits.into_iter().map(Result::unwrap).collect());
         signed.extend(vault.sign_sync_messages(LATE, Root::ZERO, &[3, 2].map(signer)));
         let signatures: Vec<_> = signed.into_iter().map(|one| one.map(|one| one.signature)).collect();
         let of = |number| Ok(signature_of(signer(number)));
-        assert_eq!(signatures, [of(2), of(1), Err(Refused::NotArmed), of(2)]);
+        assert_eq!(signatures, [of(2), of(1), Err(SignRefusal::NotArmed), of(2)]);
     }
 }
 
@@ -107,9 +107,12 @@ fn a_signed_message_raises_its_own_watermarks_and_lowers_none() {
         |source, target, slot| Watermarks { source: Epoch(source), target: Epoch(target), slot: Slot(slot) };
     let block = |slot| Message::Block(BeaconBlockHeader { slot: Slot(slot), ..permits::block(0, 1).header });
     let before = watermarks(9, 10, 320);
-    assert_eq!(Message::Attestation(data(10, 12, 1)).watermarks_after(before), watermarks(10, 12, 320));
-    assert_eq!(block(321).watermarks_after(before), watermarks(9, 10, 321));
+    assert_eq!(
+        Message::Attestation(data(10, 12, 1)).watermarks_after_signing(before),
+        watermarks(10, 12, 320)
+    );
+    assert_eq!(block(321).watermarks_after_signing(before), watermarks(9, 10, 321));
     for message in [Message::Attestation(data(3, 4, 1)), block(5), Message::Sync(LATE, Root::ZERO)] {
-        assert_eq!(message.watermarks_after(before), before);
+        assert_eq!(message.watermarks_after_signing(before), before);
     }
 }

@@ -5,17 +5,17 @@ use types::signing::{compute_domain, signing_root};
 use types::{BeaconDomainType, Root, Slot, TreeHash};
 
 use super::{LATE, armed, attestation, data, secret, signer};
-use crate::{Permit, Refused, Signed, Vault};
+use crate::{Permit, ShareSignature, SignRefusal, Vault};
 
 fn permits(vault: &Vault, requests: &[crate::AttestationRequest]) -> Vec<Permit> {
     vault.permit_attestations(LATE, requests).into_iter().map(Result::unwrap).collect()
 }
 
 /// What share `number` should sign, computed apart from the vault; epoch 11 is in the first fork.
-fn expected(number: u8, object: Root, kind: BeaconDomainType) -> Signed {
+fn expected(number: u8, object: Root, kind: BeaconDomainType) -> ShareSignature {
     let version = "0x00000000".parse().unwrap();
     let root = signing_root(object, compute_domain(kind, version, Root::repeat_byte(7)));
-    Signed { signer: signer(number), root, signature: bls::sign(&secret(number), root) }
+    ShareSignature { signer: signer(number), root, signature: bls::sign(&secret(number), root) }
 }
 
 #[test]
@@ -24,7 +24,7 @@ fn shares_pass_through_our_arithmetic_only_by_choice_and_sign_the_same() {
         let folder = tempfile::tempdir().unwrap();
         let vault = choose(armed(folder.path(), 3));
         let mut signed =
-            vault.sign_many(permits(&vault, &[1, 2, 3].map(|number| attestation(number, 9, 11, 1))));
+            vault.sign_permitted(permits(&vault, &[1, 2, 3].map(|number| attestation(number, 9, 11, 1))));
         signed.extend(vault.sign_sync_messages(LATE, Root::ZERO, &[1, 2, 3].map(signer)));
         (signed.into_iter().map(Result::unwrap).collect::<Vec<_>>(), super::SHARED_BATCHES.take())
     };
@@ -45,7 +45,7 @@ fn attestations_are_signed_in_order_under_the_attester_domain() {
         attestation(4, 9, 11, 3),
         attestation(5, 9, 11, 2),
     ];
-    let signed = vault.sign_many(permits(&vault, &requests));
+    let signed = vault.sign_permitted(permits(&vault, &requests));
     let wanted: Vec<_> = (1..)
         .zip(&requests)
         .map(|(number, request)| {
@@ -65,7 +65,7 @@ fn sync_messages_are_signed_over_the_block_root() {
     let domain = BeaconDomainType::SyncCommittee;
     assert_eq!(
         signed,
-        [Ok(expected(1, root, domain)), Err(Refused::NotArmed), Ok(expected(3, root, domain))]
+        [Ok(expected(1, root, domain)), Err(SignRefusal::NotArmed), Ok(expected(3, root, domain))]
     );
     assert_eq!(vault.history_version().generation, generation, "nothing to record");
 }
@@ -85,9 +85,9 @@ fn a_share_disarmed_after_the_permit_does_not_sign() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 2);
     let granted = permits(&vault, &[attestation(1, 9, 11, 1), attestation(2, 9, 11, 1)]);
-    vault.disarm(&[signer(1)]).unwrap();
-    let signed = vault.sign_many(granted);
-    assert_eq!(signed[0], Err(Refused::NotArmed));
+    vault.unload_shares(&[signer(1)]).unwrap();
+    let signed = vault.sign_permitted(granted);
+    assert_eq!(signed[0], Err(SignRefusal::NotArmed));
     assert_eq!(signed[1], Ok(expected(2, data(9, 11, 1).tree_hash_root(), BeaconDomainType::Attester)));
 }
 
@@ -96,5 +96,5 @@ fn an_empty_batch_is_empty() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 1);
     assert!(vault.permit_attestations(LATE, &[]).is_empty());
-    assert!(vault.sign_many(Vec::new()).is_empty());
+    assert!(vault.sign_permitted(Vec::new()).is_empty());
 }

@@ -242,7 +242,7 @@ impl Restored {
             )));
         }
         saved.restore(&db)?;
-        self.shares = saved.shares();
+        self.shares = saved.share_count();
         self.written.push(path);
         Ok(Some(db))
     }

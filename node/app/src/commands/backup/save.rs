@@ -101,7 +101,7 @@ pub fn run(args: &BackupArgs, out: Output) -> anyhow::Result<()> {
         Some(mut node) => (node.ask(&Request::History)?, HistoryDb::witnessed(&folder)),
         None if has_history => {
             let db = history::open(&folder, out)?;
-            (Some(HistoryBackup::of(&db)?), Some((db.id(), db.generation())))
+            (Some(HistoryBackup::from_db(&db)?), Some((db.id(), db.generation())))
         }
         None => (None, None),
     };
@@ -142,7 +142,7 @@ pub fn run(args: &BackupArgs, out: Output) -> anyhow::Result<()> {
     let file = writer.finish()?;
     Archive::open(file.path()).context("backup verification failed after writing: try again")?;
     files::publish_new(file.path(), &args.out)?;
-    let shares = history.as_ref().map_or(0, HistoryBackup::shares);
+    let shares = history.as_ref().map_or(0, HistoryBackup::share_count);
     let saved = Saved {
         file: &args.out,
         shares,

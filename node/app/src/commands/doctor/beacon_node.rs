@@ -220,7 +220,7 @@ async fn check_together(config: &NodeConfig, rules: &NetworkRules) -> anyhow::Re
 
 fn clock(offsets: &[ClockOffset], slot_millis: u64) -> Finding {
     let advice = "check that chrony or systemd-timesyncd runs here and on the beacon nodes (timedatectl)";
-    let state = ClockState::default().next_state(offsets);
+    let state = ClockState::default().with_measurements(offsets);
     let Some(ahead) = state.ahead_millis else {
         return Grade::Skipped.of("clock", "too few beacon node responses have a usable Date header", advice);
     };
@@ -229,7 +229,7 @@ fn clock(offsets: &[ClockOffset], slot_millis: u64) -> Finding {
         .when(state.is_off)
         .max(Grade::Failed.when(state.exceeds_gossip_disparity()))
         .of("clock", detail, advice)
-        .because(state.reason(slot_millis))
+        .because(state.readiness_problem(slot_millis))
 }
 
 #[cfg(test)]

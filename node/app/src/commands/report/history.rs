@@ -34,7 +34,7 @@ pub(super) async fn collect(subject: &Subject, configuration: &Configuration, co
             let told =
                 ask::<Option<HistoryBackup>>(subject.folder.as_deref(), Request::History, subject.timeout)
                     .await;
-            let watermarks = told.ok().flatten().flatten().and_then(|history| history.interchange());
+            let watermarks = told.ok().flatten().flatten().and_then(|history| history.to_interchange());
             (watermarks.with_context(|| crate::output::distinct_causes(&error).join(": ")), Err(error))
         }
     };
@@ -95,8 +95,9 @@ async fn read(subject: &Subject) -> anyhow::Result<(Option<Interchange>, Vec<Sha
     let work = move || {
         let open = || open_history_copy(&folder, &to);
         let db = (1..attempts).fold(open(), |opened, _| opened.or_else(|_| open()))?;
-        let watermarks = interchange::chain(&db)?.map(|_| interchange::export(&db)).transpose()?;
-        Ok((watermarks, interchange::show(&db)?))
+        let watermarks =
+            interchange::stored_genesis_root(&db)?.map(|_| interchange::export(&db)).transpose()?;
+        Ok((watermarks, interchange::share_reports(&db)?))
     };
     within(subject.database_timeout(), "copying the slashing protection database", work).await
 }

@@ -130,7 +130,7 @@ fn duties(tally: &DryRunResults) -> Vec<Finding> {
     let mut findings = Vec::new();
     for role in DutyRole::ALL {
         let counts @ [done, late, refused, missed, excused] =
-            Outcome::ALL.map(|outcome| tally.count(role, outcome));
+            Outcome::ALL.map(|outcome| tally.duty_count(role, outcome));
         let wrong = late + refused + missed;
         let is_vote = role == DutyRole::Attester;
         if done + wrong + excused == 0 && !is_vote {

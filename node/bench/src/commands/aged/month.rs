@@ -23,7 +23,7 @@ use store::HistoryDb;
 use tokio::runtime::Runtime;
 use types::beacon::AttestationData;
 use types::{ChainRules, Checkpoint, CommitteeId, CommitteeIndex, Epoch, PublicKeyBytes, RunnerRole, Slot};
-use vault::{ArmReason, AttestationRequest, Floor, SecretShare, Signer, Vault};
+use vault::{AttestationRequest, LoadReason, SecretShare, SignerId, Vault, WatermarkFloor};
 
 use super::diary::{Diary, MISSED_ONE_IN, SLOTS_PER_EPOCH};
 use super::{bytes, mib};
@@ -116,7 +116,7 @@ fn growth(days: &BTreeMap<u64, Peaks>) -> Peaks {
 
 struct History {
     vault: Vault,
-    signers: Vec<Signer>,
+    signers: Vec<SignerId>,
 }
 
 impl History {
@@ -132,7 +132,11 @@ impl History {
         let shares = (1..=VALIDATORS).map(share).collect::<Result<Vec<_>>>()?;
         let (vault, signers) =
             (Vault::open(HistoryDb::open(folder)?, rules)?, shares.iter().map(SecretShare::signer).collect());
-        vault.arm(shares, Floor::known(Epoch(0), Epoch(0), Slot(0)), ArmReason::Anew)?;
+        vault.load_shares(
+            shares,
+            WatermarkFloor::new_final(Epoch(0), Epoch(0), Slot(0)),
+            LoadReason::Anew,
+        )?;
         Ok(Self { vault, signers })
     }
 

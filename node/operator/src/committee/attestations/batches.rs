@@ -6,35 +6,37 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use beacon::BeaconNodes;
-use duty::{Recombined, Signed, Watermark};
+use duty::{RecombineResult, SigningResult, Watermark};
 use futures::future::join_all;
 use tokio::time::Instant;
 use types::{PublicKeyBytes, RunnerRole, Slot};
 
 use crate::batching::group_by;
-use crate::batching::slot_batcher::{MaxWait, PendingRequest, Reservation, SlotBatcher, answer_in_order};
+use crate::batching::slot_batcher::{
+    MaxBatchDelay, PendingRequest, Reservation, SlotBatcher, run_batch_and_reply,
+};
 use crate::clock::{SlotClock, unix_millis};
 use crate::committee::attestations::submit::{SubmissionBatcher, submit_batch};
 use crate::committee::duties::deadlines;
 use crate::committee::signing::recombiner::{MAX_SEPARATE_ROOTS, RecombineJob, RecombineWorker};
-use crate::committee::signing::signer::{AttestationJob, Signer};
-use crate::committee::{EffectInterpreter, Run};
+use crate::committee::signing::signer::{AttestationJob, DutySigner};
+use crate::committee::{DutyRun, EffectExecutor};
 use crate::pool::Priority;
-use crate::state::ranks::Rank;
+use crate::state::ranks::PriorityTier;
 
 /// Maximum time for which a batch of attestations waits for further committees before it is signed,
 /// recombined or submitted.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct BatchWaits {
-    pub signing: MaxWait,
-    pub recombining: MaxWait,
+pub(crate) struct BatchDelays {
+    pub signing: MaxBatchDelay,
+    pub recombining: MaxBatchDelay,
     /// How long a batch waits for more committees before its attestations are submitted. This is shorter than
     /// the waits before signing and recombining, because the awaited committees already have their full
     /// signatures and will join almost at once.
-    pub submitting: MaxWait,
+    pub submitting: MaxBatchDelay,
 }
 
-impl BatchWaits {
+impl BatchDelays {
     /// Computes how long each attestation batch may wait for more committees, given the slot length.
     ///
     /// With slots of 12 s, a batch waits 40 ms for each committee that has not joined it yet. In total it
@@ -42,7 +44,7 @@ impl BatchWaits {
     /// waits less than recombining, because late partial signatures delay the other operators too.
     pub(crate) fn new(slot_millis: u64) -> Self {
         let part = |part: u32| Duration::from_millis(slot_millis) / part;
-        let at_most = |longest| MaxWait { per_missing: part(300), total: part(longest) };
+        let at_most = |longest| MaxBatchDelay { per_missing: part(300), total: part(longest) };
         Self { signing: at_most(80), recombining: at_most(48), submitting: at_most(240) }
     }
 }
@@ -56,42 +58,42 @@ pub(crate) struct BatchReservations {
 }
 
 /// A committee's recombination job with its slot, and the channel for the result.
-type RecombineRequest = PendingRequest<(Slot, RecombineJob), (Vec<Recombined>, Reservation)>;
+type RecombineRequest = PendingRequest<(Slot, RecombineJob), (Vec<RecombineResult>, Reservation)>;
 
 /// The batchers that all committees share for attestations and sync committee messages: reading watermarks,
 /// signing, recombining and submitting.
-pub(crate) struct AttestationBatches {
+pub(crate) struct AttestationBatchers {
     /// Reads the highest source and target epochs that shares have signed (their watermarks). This batcher
     /// never waits for further committees.
     pub watermarks: SlotBatcher<Vec<PublicKeyBytes>, Vec<Watermark>>,
-    pub signing: SlotBatcher<AttestationJob, Vec<Signed>>,
+    pub signing: SlotBatcher<AttestationJob, Vec<SigningResult>>,
     /// Recombines partial signatures into full signatures and verifies them. For each committee that it
     /// finishes, it reserves a place in the submission batch, so that this batch waits for the committee's
     /// attestations.
-    pub recombining: SlotBatcher<(Slot, RecombineJob), (Vec<Recombined>, Reservation)>,
+    pub recombining: SlotBatcher<(Slot, RecombineJob), (Vec<RecombineResult>, Reservation)>,
     pub submitting: SubmissionBatcher,
     clock: Arc<SlotClock>,
 }
 
-impl AttestationBatches {
+impl AttestationBatchers {
     /// Starts the four batching tasks: for watermarks, signing, recombining and submitting. The tasks end
     /// when the returned value is dropped.
     pub(crate) fn start(
-        batch_waits: BatchWaits,
+        batch_waits: BatchDelays,
         clock: Arc<SlotClock>,
-        signer: &Signer,
+        signer: &DutySigner,
         worker: RecombineWorker,
         beacon: BeaconNodes,
     ) -> Self {
         let reader = signer.clone();
         let watermarks = SlotBatcher::start(batch_waits.submitting, move |batch| {
             let reader = reader.clone();
-            answer_in_order(batch, move |shares| async move { reader.read_watermarks(shares).await })
+            run_batch_and_reply(batch, move |shares| async move { reader.read_watermarks(shares).await })
         });
         let signer = signer.clone();
         let signing = SlotBatcher::start(batch_waits.signing, move |batch| {
             let signer = signer.clone();
-            answer_in_order(batch, move |jobs| async move { signer.sign_committee_duties(jobs).await })
+            run_batch_and_reply(batch, move |jobs| async move { signer.sign_committee_duties(jobs).await })
         });
         let rules = Arc::clone(clock.rules());
         let submitting = SlotBatcher::start(batch_waits.submitting, move |batch| {
@@ -109,7 +111,7 @@ impl AttestationBatches {
                     let reservations = slots.into_iter().map(|slot| submitters.reserve(slot, until));
                     results.into_iter().zip(reservations).collect()
                 };
-                join_all(split_by_root(batch).into_iter().map(|group| answer_in_order(group, recombine)))
+                join_all(split_by_root(batch).into_iter().map(|group| run_batch_and_reply(group, recombine)))
                     .await;
             }
         });
@@ -120,8 +122,8 @@ impl AttestationBatches {
     /// that they wait for it. The reservations expire halfway between the attestation deadline and the
     /// aggregation deadline.
     pub(crate) fn reserve(&self, slot: Slot) -> BatchReservations {
-        let due = deadlines::due_millis(self.clock.rules(), RunnerRole::Committee, slot);
-        let last = self.clock.start_of(slot).saturating_add(due).saturating_add(due / 2);
+        let due = deadlines::due_offset_millis(self.clock.rules(), RunnerRole::Committee, slot);
+        let last = self.clock.slot_start_ms(slot).saturating_add(due).saturating_add(due / 2);
         let until = Instant::now() + Duration::from_millis(last.saturating_sub(unix_millis()));
         BatchReservations {
             signing: Some(self.signing.reservations().reserve(slot, until)),
@@ -137,13 +139,13 @@ fn split_by_root(batch: Vec<RecombineRequest>) -> Vec<Vec<RecombineRequest>> {
     if groups.len() > MAX_SEPARATE_ROOTS { vec![groups.into_iter().flatten().collect()] } else { groups }
 }
 
-impl EffectInterpreter {
+impl EffectExecutor {
     /// Marks a committee's attestations as in progress, so that its aggregation duties and queued outgoing
     /// messages wait for them. If the duty has the highest scheduling priority, also makes the signing and
     /// recombination batches, which all committees share, wait for it.
-    pub(crate) fn mark_attestations_in_progress(&self, run: &mut Run) {
+    pub(crate) fn mark_attestations_in_progress(&self, run: &mut DutyRun) {
         self.decided.mark_in_progress(run.id.slot);
-        if run.duty.rank == Rank::Established {
+        if run.duty.rank == PriorityTier::Established {
             run.reservations = self.context.batches.reserve(run.id.slot);
         }
         run.reservations.recombining.take_if(|_| run.id.slot < self.isolated_until);

@@ -45,7 +45,7 @@ impl AttestationDataCache {
 
     /// Returns a stand-in beacon vote for `slot`, built from the attestation data of an earlier slot of the
     /// same epoch. Returns `None` if no such data are known.
-    pub(crate) fn earlier_beacon_vote(&self, slot: Slot) -> Option<AnyBeaconVote> {
+    pub(crate) fn fallback_beacon_vote(&self, slot: Slot) -> Option<AnyBeaconVote> {
         let epoch = |slot| self.clock.rules().network.epoch_of(slot);
         let last = self.last.load();
         last.as_deref()
@@ -61,19 +61,19 @@ impl AttestationDataCache {
 
     /// Returns `true` if `slot` has ended and no beacon node has provided attestation data for it or a later
     /// slot.
-    pub(crate) fn has_missed_slot(&self, slot: Slot) -> bool {
+    pub(crate) fn slot_ended_without_data(&self, slot: Slot) -> bool {
         slot < self.clock.slot() && self.last.load().as_deref().is_none_or(|data| data.slot < slot)
     }
 
     /// Fetches the attestation data for `slot` and returns them as a beacon vote. Returns `None` if no beacon
     /// node provided data before the duty expired.
-    pub(crate) async fn beacon_vote(
+    pub(crate) async fn fetch_beacon_vote(
         &self,
         slot: Slot,
         head_source: Option<NodeId>,
         note: &ErrorRecorder<'_>,
     ) -> Option<AnyBeaconVote> {
-        self.get(slot, head_source, note).await.as_ref().map(|data| self.to_beacon_vote(data, slot))
+        self.get_or_fetch(slot, head_source, note).await.as_ref().map(|data| self.to_beacon_vote(data, slot))
     }
 
     /// Converts attestation data to a beacon vote. From Gloas on, the vote includes the data's `index`.
@@ -88,39 +88,39 @@ impl AttestationDataCache {
     /// request. If the slot ends without data, the callback `note` gets the beacon node's last error, to
     /// store in the duty's record. Later errors are not stored, because they may only say that the slot has
     /// passed.
-    pub(crate) async fn get(
+    pub(crate) async fn get_or_fetch(
         &self,
         slot: Slot,
         head_source: Option<NodeId>,
         note: &ErrorRecorder<'_>,
     ) -> Option<AttestationData> {
         let last = slot.saturating_add(self.clock.rules().network.slots_per_epoch());
-        if unix_millis() >= self.clock.start_of(last) {
+        if unix_millis() >= self.clock.slot_start_ms(last) {
             return None;
         }
-        let in_time = self.request_until(slot, head_source, slot.next());
-        let why = match self.requests.get((slot, slot.next()), in_time).await {
+        let in_time = self.fetch_until_slot(slot, head_source, slot.next());
+        let why = match self.requests.get_or_fetch((slot, slot.next()), in_time).await {
             Ok(data) => return Some(data),
             Err(why) => why,
         };
         note(&why);
         let late = async {
-            let answer = self.request_until(slot, head_source, last).await;
+            let answer = self.fetch_until_slot(slot, head_source, last).await;
             answer.inspect_err(|_| tracing::warn!(%slot, why, "no beacon node returned attestation data"))
         };
-        self.requests.get((slot, last), late).await.ok()
+        self.requests.get_or_fetch((slot, last), late).await.ok()
     }
 
     /// Requests attestation data, with retries until slot `end` begins. The committee index in the request is
     /// 0 in every fork, because the beacon vote does not depend on it.
-    async fn request_until(
+    async fn fetch_until_slot(
         &self,
         slot: Slot,
         head_source: Option<NodeId>,
         end: Slot,
     ) -> Result<AttestationData, String> {
         let (mut backoff, mut min_delay) = (Backoff::new(MIN_RETRY_DELAY, MAX_RETRY_DELAY), Duration::ZERO);
-        let is_over = || unix_millis() >= self.clock.start_of(end);
+        let is_over = || unix_millis() >= self.clock.slot_start_ms(end);
         loop {
             let error = match self.beacon.attestation_data(slot, CommitteeIndex(0), head_source).await {
                 Ok(answer) => {
@@ -179,7 +179,8 @@ mod tests {
         let noted = std::sync::Mutex::new(Vec::new());
         let note = |said: &str| noted.lock().unwrap().push(said.contains("not the current slot"));
         let answers =
-            futures::future::join_all((0..20).map(|_| attestation_data.get(past, None, &note))).await;
+            futures::future::join_all((0..20).map(|_| attestation_data.get_or_fetch(past, None, &note)))
+                .await;
         assert_eq!((answers, noted.into_inner().unwrap()), (vec![None; 20], vec![true; 20]));
         assert_eq!(node.seen(PATH_DATA).len(), 2);
     }
@@ -191,7 +192,7 @@ mod tests {
         let beacon = BeaconNodes::start(&settings, Expectations::default()).unwrap();
         let clock = Arc::new(SlotClock::new(Arc::new(crate::schedule::plan::tests::chain())));
         let attestation_data = AttestationDataCache::new(beacon, clock);
-        assert_eq!(attestation_data.earlier_beacon_vote(Slot(65)), None);
+        assert_eq!(attestation_data.fallback_beacon_vote(Slot(65)), None);
         let data = |slot, byte| AttestationData {
             slot: Slot(slot),
             beacon_block_root: Root::repeat_byte(byte),
@@ -200,11 +201,11 @@ mod tests {
         attestation_data.store_if_newest(data(64, 1));
         attestation_data.store_if_newest(data(63, 2));
         assert_eq!(
-            attestation_data.earlier_beacon_vote(Slot(65)).unwrap().beacon.block_root,
+            attestation_data.fallback_beacon_vote(Slot(65)).unwrap().beacon.block_root,
             Root::repeat_byte(1)
         );
-        assert!(attestation_data.earlier_beacon_vote(Slot(95)).is_some());
-        assert_eq!(attestation_data.earlier_beacon_vote(Slot(96)), None, "the next epoch");
-        assert_eq!(attestation_data.earlier_beacon_vote(Slot(64)), None, "its own slot has an answer");
+        assert!(attestation_data.fallback_beacon_vote(Slot(95)).is_some());
+        assert_eq!(attestation_data.fallback_beacon_vote(Slot(96)), None, "the next epoch");
+        assert_eq!(attestation_data.fallback_beacon_vote(Slot(64)), None, "its own slot has an answer");
     }
 }

@@ -103,7 +103,7 @@ impl DecidedAttestations {
     }
 
     /// Returns the head block root that the committee decided in each of its recent slots.
-    pub(crate) fn heads(&self) -> Vec<(Slot, Root)> {
+    pub(crate) fn decided_head_roots(&self) -> Vec<(Slot, Root)> {
         self.by_slot.lock().iter().map(|(slot, decided)| (*slot, decided.head)).collect()
     }
 }

@@ -14,8 +14,8 @@ use types::{BeaconRole, ChainRules, RunnerRole, Slot};
 use crate::batching::slot_batcher::{PendingRequest, Reservation, SlotBatcher};
 use crate::batching::submissions::{self, Refused};
 use crate::committee::duties::deadlines;
-use crate::committee::submit::{group_results, is_unanswered};
-use crate::committee::{Context, EffectInterpreter, RunId};
+use crate::committee::submit::{group_ids_by_result, is_no_response};
+use crate::committee::{Context, DutyId, EffectExecutor};
 
 /// Batches the submissions of all committees. Each submission contains only attestations, or only sync
 /// committee messages.
@@ -24,16 +24,16 @@ pub(crate) type SubmissionBatcher = SlotBatcher<Arc<[SignedObject]>, Result<Refu
 /// beacon node's response.
 type SubmitRequest = PendingRequest<Arc<[SignedObject]>, Result<Refused, BeaconError>>;
 
-impl EffectInterpreter {
+impl EffectExecutor {
     /// Submits a committee duty's attestations or sync committee messages in the background, and sends the
     /// result for each validator to the runner.
     pub(crate) fn submit_committee_duty(
         &self,
-        id: RunId,
+        id: DutyId,
         submission: CommitteeSubmission,
         reservation: Option<Reservation>,
     ) {
-        let now = Some(self.context.micros_since(id.slot));
+        let now = Some(self.context.micros_into_slot(id.slot));
         let duties: Vec<_> =
             submission.objects.iter().map(|one| (one.duty.validator_index, one.duty.role)).collect();
         for duty in &duties {
@@ -46,13 +46,13 @@ impl EffectInterpreter {
             let (slot, objects) = (submission.slot, Arc::<[_]>::from(submission.objects));
             let stopping =
                 BeaconError::Unsendable { call: Call::SubmitAttestations, why: "the node is stopping" };
-            let result = context.batches.submitting.call(slot, Arc::clone(&objects), reservation).await;
+            let result = context.batches.submitting.request(slot, Arc::clone(&objects), reservation).await;
             let result = result.unwrap_or(Err(stopping));
-            if !are_sync_messages(&objects) && result.as_ref().is_err_and(is_unanswered) {
+            if !are_sync_messages(&objects) && result.as_ref().is_err_and(is_no_response) {
                 tokio::spawn(retry_attestations(Arc::clone(&context), slot, objects));
             }
             let has_attestations = duties.iter().any(|(_, role)| *role == BeaconRole::Attester);
-            let results = group_results(duties, result, |duty, error| {
+            let results = group_ids_by_result(duties, result, |duty, error| {
                 context.ledger.update_record(slot, duty, |record| record.note_answer(error));
             });
             if has_attestations {
@@ -86,13 +86,13 @@ pub(crate) fn submit_batch(beacon: &BeaconNodes, rules: &Arc<ChainRules>, batch:
         groups.entry(key).or_default().push(request);
     }
     for group in groups.into_values() {
-        tokio::spawn(submit_group(beacon.clone(), Arc::clone(rules), group));
+        tokio::spawn(submit_in_one_request(beacon.clone(), Arc::clone(rules), group));
     }
 }
 
 /// Sends several committees' attestations or sync committee messages in one request, and gives each committee
 /// its part of the response.
-async fn submit_group(beacon: BeaconNodes, rules: Arc<ChainRules>, group: Vec<SubmitRequest>) {
+async fn submit_in_one_request(beacon: BeaconNodes, rules: Arc<ChainRules>, group: Vec<SubmitRequest>) {
     let all: Vec<_> = group.iter().flat_map(|(objects, _)| objects.iter().cloned()).collect();
     let result = send_to_beacon(&beacon, &rules, &all).await;
     if group.len() > 1 && result.as_ref().is_err_and(BeaconError::may_be_about_one) {
@@ -137,14 +137,14 @@ async fn retry_attestations(context: Arc<Context>, slot: Slot, objects: Arc<[Sig
     for _ in 0..network.slots_per_epoch() {
         tokio::time::sleep(Duration::from_millis(network.slot_millis())).await;
         let is_replaced = context.identity.claimed_slots().is_some_and(|own| !own.lease.is_held());
-        if is_replaced || deadlines::expired(network, RunnerRole::Committee, slot, context.clock.slot()) {
+        if is_replaced || deadlines::is_expired(network, RunnerRole::Committee, slot, context.clock.slot()) {
             return;
         }
         if !context.beacon.status().is_ready() {
             continue;
         }
         let result = send_attestations(&context.beacon, context.clock.rules(), &objects).await;
-        if !result.as_ref().is_err_and(is_unanswered) {
+        if !result.as_ref().is_err_and(is_no_response) {
             tracing::info!(%slot, count = objects.len(), "attestations submitted again after an outage");
             return;
         }

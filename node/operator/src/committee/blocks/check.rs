@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use beacon::PayloadFacts;
-use duty::runner::Fetched;
+use duty::runner::FetchedData;
 use journal::Flaw;
 use types::beacon::AnyProposedBlock;
 use types::beacon::gloas::proposal::OwnPayload;
@@ -14,7 +14,7 @@ use types::{Address, OperatorId, Root, Round, Slot, Thresholds};
 use crate::committee::Context;
 use crate::committee::attestations::decided::DecidedAttestations;
 use crate::committee::blocks::settings::REGISTRATION_EPOCHS;
-use crate::safety::clock_check::TimeEvidence;
+use crate::safety::clock_check::BeaconTimes;
 use crate::state::directory::OwnValidator;
 use crate::state::recent_heads::ParentCheck;
 
@@ -24,7 +24,7 @@ const FORMER_RECIPIENT_EPOCHS: u64 = REGISTRATION_EPOCHS + 2;
 
 /// Why this operator objects to a proposed block: the block has the wrong parent or the wrong fee recipient.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Objection {
+pub enum BlockObjection {
     /// The block builds on a parent that is no longer the head.
     OldParent,
     /// Our beacon nodes have the previous slot's block, but have never reported the proposed block's parent
@@ -34,10 +34,10 @@ pub enum Objection {
     Payee,
 }
 
-impl Objection {
+impl BlockObjection {
     /// Converts this objection to the `Flaw` (wrong parent or wrong fee recipient) that is stored in the
     /// duty's record.
-    pub(crate) const fn to_flaw(self) -> Flaw {
+    pub(crate) const fn to_journal_flaw(self) -> Flaw {
         match self {
             Self::OldParent | Self::UnknownParent => Flaw::Parent,
             Self::Payee => Flaw::FeeRecipient,
@@ -66,11 +66,11 @@ impl BlockSummary {
 
     /// Reads the parent and fee recipient of a block that our beacon node returned. Returns `None` if
     /// `fetched` contains aggregates instead.
-    pub(crate) fn from_fetched(fetched: &Fetched) -> Option<Self> {
+    pub(crate) fn from_fetched(fetched: &FetchedData) -> Option<Self> {
         match fetched {
-            Fetched::Block(block) => Some(Self::from_block(block, None)),
-            Fetched::SelfBuilt(block, payload) => Some(Self::from_block(block, Some(payload))),
-            Fetched::Aggregates { .. } => None,
+            FetchedData::Block(block) => Some(Self::from_block(block, None)),
+            FetchedData::SelfBuilt(block, payload) => Some(Self::from_block(block, Some(payload))),
+            FetchedData::Aggregates { .. } => None,
         }
     }
 
@@ -87,8 +87,9 @@ impl Context {
     /// change earlier or later than this node.
     pub(crate) fn accepted_fee_recipients(&self, own: &OwnValidator, slot: Slot) -> Vec<Address> {
         let window = self.clock.rules().network.slots_per_epoch().saturating_mul(FORMER_RECIPIENT_EPOCHS);
-        let former = self.guards.recipients.used_since(own.owner, slot.saturating_sub(window));
-        let coming = self.freshness.pending_recipients().into_iter().filter(|(owner, _)| *owner == own.owner);
+        let former = self.guards.recipients.recipients_since(own.owner, slot.saturating_sub(window));
+        let coming =
+            self.freshness.pending_fee_recipients().into_iter().filter(|(owner, _)| *owner == own.owner);
         let mut others: BTreeSet<_> = coming.map(|(_, recipient)| recipient).chain(former).collect();
         others.remove(&own.fee_recipient);
         std::iter::once(own.fee_recipient).chain(others).collect()
@@ -103,11 +104,11 @@ impl Context {
 
     /// Checks `parent`, the parent of a block proposed in `slot`, against the heads that our beacon nodes
     /// have reported. Returns why it looks wrong, or `None` if it is plausible.
-    pub(crate) fn parent_objection(&self, parent: Root, slot: Slot) -> Option<Objection> {
+    pub(crate) fn check_block_parent(&self, parent: Root, slot: Slot) -> Option<BlockObjection> {
         match self.guards.heads.check_parent(parent, slot) {
             ParentCheck::Plausible => None,
-            ParentCheck::Old => Some(Objection::OldParent),
-            ParentCheck::Unknown => Some(Objection::UnknownParent),
+            ParentCheck::Old => Some(BlockObjection::OldParent),
+            ParentCheck::Unknown => Some(BlockObjection::UnknownParent),
         }
     }
 
@@ -116,15 +117,16 @@ impl Context {
     /// To the beacon nodes, a stall looks like a run of empty slots. So the evidence is that the committee
     /// attested to other heads in slots after their newest block. Those slots must have at least f + 1
     /// different first-round QBFT leaders, so that at least one of these leaders is honest.
-    pub(crate) fn has_stalled_at(
+    pub(crate) fn is_head_stuck_at(
         &self,
         parent: Root,
         members: &[OperatorId],
         decided: &DecidedAttestations,
     ) -> bool {
-        let Some(newest) = TimeEvidence::of(&self.beacon.status()).newest_block else { return false };
+        let Some(newest) = BeaconTimes::from_status(&self.beacon.status()).newest_block else { return false };
         let network = &self.clock.rules().network;
-        let beyond = decided.heads().into_iter().filter(|(slot, head)| *slot > newest && *head != parent);
+        let beyond =
+            decided.decided_head_roots().into_iter().filter(|(slot, head)| *slot > newest && *head != parent);
         let leaders: BTreeSet<_> = beyond
             .filter_map(|(slot, _)| types::leader(network.fork_at(slot), members, slot, Round::FIRST))
             .collect();

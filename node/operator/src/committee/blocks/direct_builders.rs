@@ -15,8 +15,8 @@ use types::beacon::gloas::preferences::SignedBuilderRequestAuth;
 use types::{Slot, ValidatorIndex};
 
 use crate::committee::Context;
-use crate::committee::blocks::settings::Proposals;
-use crate::ledger::scope::Scope;
+use crate::committee::blocks::settings::ProposalConfig;
+use crate::ledger::scope::DutyScope;
 
 /// Signed authorisations by slot and proposer. The proposer is part of the key because a reorg can change it.
 type ByProposal = BTreeMap<(Slot, ValidatorIndex), Vec<SignedBuilderRequestAuth>>;
@@ -39,7 +39,12 @@ impl BuilderAuthorisations {
     }
 
     /// Returns the builder configuration for a block request. Builders without an authorisation are skipped.
-    fn builder_config(&self, settings: &Proposals, slot: Slot, validator: ValidatorIndex) -> BuilderConfig {
+    fn builder_config(
+        &self,
+        settings: &ProposalConfig,
+        slot: Slot,
+        validator: ValidatorIndex,
+    ) -> BuilderConfig {
         let held = self.0.lock().get(&(slot, validator)).cloned().unwrap_or_default();
         let mut builders = Vec::new();
         for builder in &settings.builders {
@@ -65,7 +70,7 @@ impl BuilderAuthorisations {
 
 impl Context {
     /// Returns the builders to query for this duty's block. Before Gloas there are none.
-    pub(crate) fn builders_for(&self, Scope { slot, validator, .. }: Scope) -> BuilderConfig {
+    pub(crate) fn builder_config_for(&self, DutyScope { slot, validator, .. }: DutyScope) -> BuilderConfig {
         let proposer = validator.filter(|_| self.clock.rules().forks_at(slot).beacon.is_gloas());
         proposer
             .map(|proposer| self.authorisations.builder_config(&self.proposals, slot, proposer))
@@ -75,7 +80,7 @@ impl Context {
     /// Stores a proposer's signed authorisation for a builder, to be used when the block is requested. Also
     /// sends the proposer's builder preferences to that builder, through our beacon nodes. The builder is
     /// later asked for a bid even if sending the preferences failed.
-    pub(crate) fn store_auth(&self, validator: ValidatorIndex, auth: &SignedBuilderRequestAuth) {
+    pub(crate) fn store_builder_auth(&self, validator: ValidatorIndex, auth: &SignedBuilderRequestAuth) {
         self.authorisations.store(self.clock.slot(), validator, auth);
         let (directory, slot) = (self.directory.load_full(), auth.message.slot);
         let is_proposer = |key: &_| self.statuses.get(key).is_some_and(|known| known.index == validator);
@@ -109,7 +114,7 @@ impl Context {
                     if is_final || clock.slot().next() >= slot {
                         return;
                     }
-                    clock.sleep_into_next_slot().await;
+                    clock.sleep_to_mid_next_slot().await;
                 }
             });
         }
@@ -141,8 +146,9 @@ mod tests {
     fn a_block_names_the_builders_that_its_proposer_has_authorised_for_its_slot() {
         let own_terms = DirectBuilder { min_bid: Some(0), boost_factor: Some(120), ..builder("c", 1) };
         let builders = vec![builder("a", 1), builder("b", 2), own_terms];
-        let settings = Proposals { min_bid: 5, builder_boost_factor: 90, builders, ..Proposals::default() };
-        assert_eq!(settings.auth_data().len(), 2, "peers count a repeated root as an offence");
+        let settings =
+            ProposalConfig { min_bid: 5, builder_boost_factor: 90, builders, ..ProposalConfig::default() };
+        assert_eq!(settings.builder_auth_data().len(), 2, "peers count a repeated root as an offence");
         let (held, proposer) = (BuilderAuthorisations::default(), ValidatorIndex(7));
         held.store(Slot(3), proposer, &auth(1, 9));
         held.store(Slot(3), proposer, &auth(2, 10));

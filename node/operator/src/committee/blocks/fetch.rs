@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use beacon::{BlockRequest, ProducedBlock};
-use duty::runner::Fetched;
+use duty::runner::FetchedData;
 use duty::{Input, Warning};
 use tokio::time::timeout;
 use types::{Address, SignatureBytes, Slot};
@@ -19,43 +19,44 @@ use types::{Address, SignatureBytes, Slot};
 use crate::clock::unix_millis;
 use crate::committee::attestations::data::ErrorRecorder;
 use crate::committee::blocks::check::BlockSummary;
-use crate::committee::blocks::record::note_offered_blocks;
+use crate::committee::blocks::record::record_offered_blocks;
 use crate::committee::blocks::request_times::BlockRequestTimes;
-use crate::committee::blocks::round_times::RoundTimes;
-use crate::committee::{CommitteeEvent, Context, EffectInterpreter, Run};
-use crate::ledger::scope::Scope;
+use crate::committee::blocks::round_times::RoundDeadlines;
+use crate::committee::{CommitteeEvent, Context, DutyRun, EffectExecutor};
+use crate::ledger::scope::DutyScope;
 use crate::state::directory::OwnValidator;
 
 /// Delay before a failed block request is repeated.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
-impl EffectInterpreter {
+impl EffectExecutor {
     /// Requests a block in the background, and sends the result to the runner.
-    pub(crate) fn fetch_block(&self, run: &Run, slot: Slot, randao: SignatureBytes) {
-        let Run { id, scope, .. } = *run;
+    pub(crate) fn fetch_block(&self, run: &DutyRun, slot: Slot, randao: SignatureBytes) {
+        let DutyRun { id, scope, .. } = *run;
         let is_decided = Arc::clone(&run.is_decided);
         let is_only_leader =
             run.block_watch.as_ref().map(|watch| watch.sole_online_leader_flag()).unwrap_or_default();
         let mailbox = self.mailbox.clone();
         let directory = self.context.directory.load();
-        let own = run.duty.signers.values().find_map(|signer| directory.own(&signer.validator).cloned());
+        let own =
+            run.duty.signers.values().find_map(|signer| directory.own_validator(&signer.validator).cloned());
         self.spawn_input_task(id, |context| async move {
-            let note = |error: &str| context.note_beacon_error(scope, error);
-            // Tell the proposal's `BlockWatch` when we discard our first block and request a second. If the
-            // committee's mailbox is full, this event is lost, and `BlockWatch` uses the second block's
-            // arrival time in place of the first's.
+            let note = |error: &str| context.record_beacon_error(scope, error);
+            // Tell the proposal's `ProposalMonitor` when we discard our first block and request a second. If
+            // the committee's mailbox is full, this event is lost, and `ProposalMonitor` uses the second
+            // block's arrival time in place of the first's.
             let on_retry = || mailbox.try_send(CommitteeEvent::BlockRequestedAgain(id));
             let fetch =
-                BlockFetch { context: &context, scope, slot, randao, is_decided: &is_decided, note: &note };
+                BlockFetcher { context: &context, scope, slot, randao, is_decided: &is_decided, note: &note };
             Some(Input::Fetched(fetch.fetch_and_check_block(own.as_deref(), &is_only_leader, on_retry).await))
         });
     }
 }
 
 /// The parameters for requesting one proposal's block from our beacon nodes.
-pub(crate) struct BlockFetch<'a> {
+pub(crate) struct BlockFetcher<'a> {
     pub context: &'a Context,
-    pub scope: Scope,
+    pub scope: DutyScope,
     pub slot: Slot,
     pub randao: SignatureBytes,
     /// Set when the committee has decided on a block, after which no request is sent.
@@ -63,7 +64,7 @@ pub(crate) struct BlockFetch<'a> {
     pub note: &'a ErrorRecorder<'a>,
 }
 
-impl BlockFetch<'_> {
+impl BlockFetcher<'_> {
     /// Fetches a block for the validator `own`, and checks the block's fee recipient. If the recipient is
     /// wrong and time allows, calls `on_retry`, resends the right recipient to the beacon nodes, and requests
     /// a second block.
@@ -72,7 +73,7 @@ impl BlockFetch<'_> {
         own: Option<&OwnValidator>,
         is_only_leader: &AtomicBool,
         on_retry: impl FnOnce(),
-    ) -> Option<Fetched> {
+    ) -> Option<FetchedData> {
         let Self { context, scope, slot, .. } = *self;
         let (rules, began) = (context.clock.rules(), context.millis_into_slot(slot));
         let first = self.fetch_best_block(own.map(|own| own.fee_recipient)).await?;
@@ -81,13 +82,13 @@ impl BlockFetch<'_> {
             .and_then(|block| block.wrong_fee_recipient(&context.accepted_fee_recipients(own, slot)));
         let Some(paid) = paid else { return Some(first) };
         context.guards.report_wrong_recipient(own, slot, paid);
-        context.note_warning(scope, Warning::OtherFeeRecipient);
+        context.record_warning(scope, Warning::OtherFeeRecipient);
         context.beacon.tell_again();
 
         let (fork, now) = (rules.forks_at(slot).beacon, context.millis_into_slot(slot));
         let delay = BlockRequestTimes::new(&rules.network, fork, &context.proposals).delay;
         let took = now.saturating_sub(began.max(delay));
-        let times = RoundTimes::of(&rules.network, fork, began);
+        let times = RoundDeadlines::for_proposal(&rules.network, fork, began);
         // Operators that run the Go SSV node leave the first QBFT round when their timers expire, even if the
         // second round's leader is offline. If that leader seems offline, only the first round can succeed,
         // so we must propose our block before those timers expire.
@@ -99,13 +100,16 @@ impl BlockFetch<'_> {
         }
         on_retry();
         let second = async {
-            let mut preferences = context.preferences.upcoming(slot);
+            let mut preferences = context.preferences.upcoming_preferences(slot);
             preferences.retain(|one| one.message.proposal_slot == slot);
             let recipients = [(validator, own.fee_recipient)];
             // Resend the fee recipient to the beacon nodes with a timeout, so that an unresponsive fallback
             // beacon node cannot delay the second block request.
-            let _ = timeout(Duration::from_millis(times.hops(2)), context.resend(&recipients, &preferences))
-                .await;
+            let _ = timeout(
+                Duration::from_millis(times.network_delay_ms(2)),
+                context.resend_proposer_prep(&recipients, &preferences),
+            )
+            .await;
             self.fetch_best_block(Some(own.fee_recipient)).await
         };
         timeout(Duration::from_millis(left), second).await.ok().flatten().or(Some(first))
@@ -113,10 +117,10 @@ impl BlockFetch<'_> {
 
     /// Requests a block from our beacon nodes and returns the best. Returns `None` if none arrived in time,
     /// or if the committee decided first.
-    pub(crate) async fn fetch_best_block(&self, fee_recipient: Option<Address>) -> Option<Fetched> {
+    pub(crate) async fn fetch_best_block(&self, fee_recipient: Option<Address>) -> Option<FetchedData> {
         let Self { context, scope, slot, randao, is_decided, note } = *self;
         let (clock, settings) = (&context.clock, &context.proposals);
-        let (start, rules) = (clock.start_of(slot), clock.rules());
+        let (start, rules) = (clock.slot_start_ms(slot), clock.rules());
         let times = BlockRequestTimes::new(&rules.network, rules.forks_at(slot).beacon, settings);
         clock.sleep_until(start.saturating_add(times.delay)).await;
         // Stop requesting a block once our beacon nodes have imported one for this slot. That means that the
@@ -127,7 +131,7 @@ impl BlockFetch<'_> {
             let request = BlockRequest {
                 graffiti: settings.graffiti,
                 boost: settings.boost_factor(),
-                builders: context.builders_for(scope),
+                builders: context.builder_config_for(scope),
                 fee_recipient,
                 wait: Duration::from_millis(times.best_block_wait_millis(elapsed)),
                 last_resort: Duration::from_millis(times.local_fallback_millis(elapsed)),
@@ -136,11 +140,11 @@ impl BlockFetch<'_> {
             match context.time_beacon_request(scope, Box::pin(context.beacon.produce_block(&request))).await {
                 Ok(ProducedBlock { proposal, payload, node, offers }) => {
                     tracing::debug!(%slot, %node, blinded = proposal.is_blinded(), "a block to propose");
-                    context.ledger.update_records(scope, |record| note_offered_blocks(record, &offers));
+                    context.ledger.update_records(scope, |record| record_offered_blocks(record, &offers));
                     let block = Box::new(proposal);
                     return Some(match payload {
-                        Some(payload) => Fetched::SelfBuilt(block, payload),
-                        None => Fetched::Block(block),
+                        Some(payload) => FetchedData::SelfBuilt(block, payload),
+                        None => FetchedData::Block(block),
                     });
                 }
                 Err(error) if is_wanted() => {

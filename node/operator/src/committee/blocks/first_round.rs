@@ -9,8 +9,8 @@ use std::collections::BTreeSet;
 
 use types::{OperatorId, Thresholds};
 
-use crate::committee::blocks::check::Objection;
-use crate::committee::blocks::round_times::RoundTimes;
+use crate::committee::blocks::check::BlockObjection;
+use crate::committee::blocks::round_times::RoundDeadlines;
 
 /// The operators from which we have received a message during one block proposal, listed by type of message.
 #[derive(Debug, Default)]
@@ -33,7 +33,7 @@ pub struct SeenOperators {
 #[derive(Debug, Clone, Copy)]
 pub struct WithheldBlock {
     /// Why this operator considers the block wrong: its parent or its fee recipient.
-    pub objection: Objection,
+    pub objection: BlockObjection,
     /// When the proposal or our beacon node's first block arrived, in milliseconds after the start of the
     /// slot.
     pub since: u64,
@@ -42,7 +42,7 @@ pub struct WithheldBlock {
 /// The state of this operator's own block, which it requests from its beacon node: missing, on an outdated
 /// parent, paying the wrong fee recipient, or fit to propose.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum OwnBlock {
+pub enum OwnBlockStatus {
     /// Our beacon node has not returned a block yet.
     #[default]
     Missing,
@@ -57,7 +57,7 @@ pub enum OwnBlock {
 /// What an operator should do in a block proposal's first QBFT round: stay, accept a withheld block, or send
 /// a round change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Verdict {
+pub enum RoundAction {
     /// Stay in the first QBFT round. If a block's parent or fee recipient looks wrong, keep withholding that
     /// block from our QBFT instance.
     Stay,
@@ -68,7 +68,7 @@ pub enum Verdict {
 }
 
 /// A snapshot of a block proposal's first QBFT round, as this operator sees it.
-pub struct FirstRound<'a> {
+pub struct FirstRoundState<'a> {
     /// The operators of the committee.
     pub members: &'a [OperatorId],
     /// This operator.
@@ -83,7 +83,7 @@ pub struct FirstRound<'a> {
     pub heard: &'a SeenOperators,
     /// Whether our beacon node has returned a block for this operator to propose, and whether that block's
     /// parent and fee recipient are acceptable.
-    pub own_block: OwnBlock,
+    pub own_block: OwnBlockStatus,
     /// The first-round leader's block, if we withhold it from our QBFT instance because its parent or fee
     /// recipient looks wrong.
     pub held: Option<WithheldBlock>,
@@ -92,79 +92,89 @@ pub struct FirstRound<'a> {
     /// The current time, in milliseconds after the start of the slot.
     pub now: u64,
     /// The deadlines of this proposal.
-    pub times: RoundTimes,
+    pub times: RoundDeadlines,
 }
 
-impl FirstRound<'_> {
+impl FirstRoundState<'_> {
     /// Decides whether to stay in a proposal's first QBFT round, move to the second, or accept the leader's
     /// block although its parent or fee recipient looks wrong.
-    pub fn verdict(&self) -> Verdict {
-        match self.held.map_or(Verdict::Stay, |held| self.verdict_on_held_block(held)) {
-            Verdict::Stay if self.is_round_lost() || self.should_leave_expired_round() => Verdict::Leave,
-            verdict @ (Verdict::Stay | Verdict::Release | Verdict::Leave) => verdict,
+    pub fn next_action(&self) -> RoundAction {
+        match self.held.map_or(RoundAction::Stay, |held| self.action_for_withheld_block(held)) {
+            RoundAction::Stay if self.is_quorum_unreachable() || self.should_leave_expired_round() => {
+                RoundAction::Leave
+            }
+            verdict @ (RoundAction::Stay | RoundAction::Release | RoundAction::Leave) => verdict,
         }
     }
 
     /// Returns `true` if the decision to stay in the first QBFT round can change as time passes, even if no
     /// new message arrives.
-    pub fn depends_on_time(&self) -> bool {
+    pub fn needs_recheck_timer(&self) -> bool {
         let waits = self.held.is_some() || self.is_overdue || !self.heard.left.is_empty();
         waits && self.now < self.times.due.max(self.times.round)
     }
 
     /// Decides what to do about a block that we hold back for a wrong parent or fee recipient: keep holding
     /// it, accept it anyway, or move to the second QBFT round for a better block.
-    fn verdict_on_held_block(&self, WithheldBlock { objection, since }: WithheldBlock) -> Verdict {
+    fn action_for_withheld_block(&self, WithheldBlock { objection, since }: WithheldBlock) -> RoundAction {
         // A block on an outdated parent will be orphaned, so refusing it loses nothing. A block with a wrong
         // fee recipient or an unknown parent can still earn the proposer's consensus-layer reward. Refusing
         // such a block risks that reward, because the second QBFT round may finish too late.
-        let is_worthless = objection == Objection::OldParent;
+        let is_worthless = objection == BlockObjection::OldParent;
         let is_next_no_better = self.own == self.next_leader
-            && (self.own_block == OwnBlock::Stale || (self.own_block == OwnBlock::Unpaid && !is_worthless));
+            && (self.own_block == OwnBlockStatus::Stale
+                || (self.own_block == OwnBlockStatus::Unpaid && !is_worthless));
         let thresholds = self.thresholds();
         if !self.is_online(self.next_leader)
             || is_next_no_better
             || thresholds.has_quorum(self.heard.prepared.len())
             || (!is_worthless && self.now > self.times.round_change_deadline())
         {
-            return Verdict::Release;
+            return RoundAction::Release;
         }
         if self.own == self.leader {
             // We lead the first QBFT round and our own block is faulty. Operators that run the Go SSV node
             // would ignore our lone round change, and join the second round only when their timers expire. If
             // that would be too late for the slot, propose the faulty block anyway.
-            if !is_worthless && !self.times.leaves_time_for_go_nodes(since) {
-                return Verdict::Release;
+            if !is_worthless && !self.times.go_timeout_fits_slot(since) {
+                return RoundAction::Release;
             }
-            return if self.heard.alive.contains(&self.next_leader) { Verdict::Leave } else { Verdict::Stay };
+            return if self.heard.alive.contains(&self.next_leader) {
+                RoundAction::Leave
+            } else {
+                RoundAction::Stay
+            };
         }
         // Leave the first QBFT round only if the second round's leader has a block to propose. Its prepare
         // message is evidence of that, because the Go SSV node prepares only once it has fetched its own
         // block. But a Capstan node also prepares when its beacon node chose the same parent as the proposed
         // block. Ours may do so too, so we wait for our own block before we refuse the proposed one for its
         // parent.
-        let is_confirmed = objection == Objection::Payee || self.own_block != OwnBlock::Missing;
+        let is_confirmed = objection == BlockObjection::Payee || self.own_block != OwnBlockStatus::Missing;
         let is_ready =
-            self.next_has_block() || (self.heard.prepared.contains(&self.next_leader) && is_confirmed);
+            self.next_leader_has_block() || (self.heard.prepared.contains(&self.next_leader) && is_confirmed);
         if is_worthless {
-            return if is_ready { Verdict::Leave } else { Verdict::Stay };
+            return if is_ready { RoundAction::Leave } else { RoundAction::Stay };
         }
         // Accept the leader's block if fewer than f + 1 operators object to it (are online but have sent no
         // prepare). It takes f + 1 round changes to make the other operators move to the second round, and f
         // or fewer objectors could all be faulty.
         let objectors = self.count_online(|one| one != self.leader && !self.heard.prepared.contains(&one));
         if !thresholds.has_partial_quorum(objectors) {
-            return Verdict::Release;
+            return RoundAction::Release;
         }
-        let are_counted = self.now >= since.saturating_add(self.times.hops(2))
+        let are_counted = self.now >= since.saturating_add(self.times.network_delay_ms(2))
             || thresholds.has_partial_quorum(self.heard.left.len().saturating_add(1));
-        if is_ready && are_counted { Verdict::Leave } else { Verdict::Stay }
+        if is_ready && are_counted { RoundAction::Leave } else { RoundAction::Stay }
     }
 
     /// Returns `true` if the first QBFT round can no longer reach a decision because operators have left it,
     /// while the second round still can.
-    fn is_round_lost(&self) -> bool {
-        if self.heard.left.contains(&self.leader) && self.heard.proposed.is_none() && self.next_has_block() {
+    fn is_quorum_unreachable(&self) -> bool {
+        if self.heard.left.contains(&self.leader)
+            && self.heard.proposed.is_none()
+            && self.next_leader_has_block()
+        {
             return true;
         }
         let remaining =
@@ -186,16 +196,16 @@ impl FirstRound<'_> {
         let is_needed = !self.thresholds().has_quorum(self.count_online(|one| one != self.own));
         let settled = self.heard.proposed.map_or(0, |proposed| self.times.commits_due_millis(proposed));
         let waits_for_leader = is_leader_at_work
-            && (is_needed || !self.next_has_block())
+            && (is_needed || !self.next_leader_has_block())
             && self.now < self.times.round_change_deadline().max(settled);
         self.is_overdue && self.is_online(self.next_leader) && !waits_for_leader
     }
 
     /// Returns `true` if the leader of the next (second) QBFT round has a block to propose. If that leader is
     /// another operator, we assume that it has a block once it has sent a round change.
-    fn next_has_block(&self) -> bool {
+    fn next_leader_has_block(&self) -> bool {
         if self.own == self.next_leader {
-            return matches!(self.own_block, OwnBlock::Unpaid | OwnBlock::Sound);
+            return matches!(self.own_block, OwnBlockStatus::Unpaid | OwnBlockStatus::Sound);
         }
         self.heard.left.contains(&self.next_leader)
     }

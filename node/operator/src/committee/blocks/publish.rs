@@ -11,7 +11,7 @@ use types::{Root, Slot, ValidatorIndex};
 use crate::batching::submissions::Refused;
 use crate::clock::{SlotClock, unix_millis};
 use crate::committee::Context;
-use crate::committee::submit::is_unanswered;
+use crate::committee::submit::is_no_response;
 
 /// Milliseconds between two checks whether a beacon node has the block or the payload.
 const POLL_MILLIS: u64 = 100;
@@ -31,35 +31,35 @@ pub(crate) async fn publish_block(
     let (polls, was_unanswered) = (AtomicU32::new(0), AtomicBool::new(false));
     let publish = || async {
         let answer = context.beacon.publish_block(proposal).await;
-        was_unanswered.store(answer.as_ref().is_err_and(is_unanswered), Ordering::Relaxed);
+        was_unanswered.store(answer.as_ref().is_err_and(is_no_response), Ordering::Relaxed);
         answer
     };
     let is_known = || async {
-        let may_retry = count_poll_for_retry(&polls) && was_unanswered.load(Ordering::Relaxed);
+        let may_retry = is_republish_due(&polls) && was_unanswered.load(Ordering::Relaxed);
         context.beacon.block_votes(root).await.is_ok() || may_retry && publish().await.is_ok()
     };
     let wait = || wait_for_next_poll(&context.clock, slot);
-    publish_or_confirm(publish(), is_known, wait).await?;
+    ensure_published(publish(), is_known, wait).await?;
     tracing::info!(%slot, %validator, %root, blinded = proposal.is_blinded(), "block published");
     Ok(Refused::new())
 }
 
 /// Counts one poll of whether a beacon node has our block or payload. Returns `true` if publishing should be
 /// retried now, which is at polls 1, 2, 4, 8 and so on (exponential backoff).
-fn count_poll_for_retry(polls: &AtomicU32) -> bool {
+fn is_republish_due(polls: &AtomicU32) -> bool {
     polls.fetch_add(1, Ordering::Relaxed).saturating_add(1).is_power_of_two()
 }
 
 /// Sleeps for [`POLL_MILLIS`], at most until the end of `slot`. Returns `true` if the slot has not ended.
 async fn wait_for_next_poll(clock: &SlotClock, slot: Slot) -> bool {
-    let end = clock.start_of(slot.next());
+    let end = clock.slot_start_ms(slot.next());
     clock.sleep_until(unix_millis().saturating_add(POLL_MILLIS).min(end)).await;
     unix_millis() < end
 }
 
 /// Publishes a block or payload. If that fails, polls `is_known` to check whether a beacon node has it
 /// anyway, for as long as `wait` returns `true`.
-async fn publish_or_confirm<E: fmt::Display, K: Future<Output = bool>, W: Future<Output = bool>>(
+async fn ensure_published<E: fmt::Display, K: Future<Output = bool>, W: Future<Output = bool>>(
     publish: impl Future<Output = Result<(), E>>,
     is_known: impl Fn() -> K,
     wait: impl Fn() -> W,
@@ -89,12 +89,12 @@ pub(crate) async fn publish_payload(
     // because a payload may be several megabytes.
     let polls = AtomicU32::new(0);
     let is_known = || async {
-        let may_retry = count_poll_for_retry(&polls);
+        let may_retry = is_republish_due(&polls);
         context.beacon.has_payload(root).await
             || may_retry && context.beacon.publish_payload(contents.clone()).await.is_ok()
     };
     let wait = || wait_for_next_poll(&context.clock, slot);
-    publish_or_confirm(context.beacon.publish_payload(contents.clone()), is_known, wait).await?;
+    ensure_published(context.beacon.publish_payload(contents.clone()), is_known, wait).await?;
     tracing::info!(%slot, %root, "payload published");
     Ok(Refused::new())
 }
@@ -114,7 +114,7 @@ mod tests {
             count.set(count.get() + 1);
             ready(count.get() >= known)
         };
-        let is_published = publish_or_confirm(ready(answer), is_known, || ready(count.get() < polls)).await;
+        let is_published = ensure_published(ready(answer), is_known, || ready(count.get() < polls)).await;
         assert!(is_published.is_ok() || is_published == answer);
         (is_published.is_ok(), count.get())
     }

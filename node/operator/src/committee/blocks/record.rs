@@ -10,7 +10,7 @@ const fn block_origin(is_builders: bool) -> Origin {
 }
 
 /// Records the blocks that our beacon nodes offered for a proposal.
-pub(crate) fn note_offered_blocks(record: &mut DutyRecord, offers: &[BlockOffer]) {
+pub(crate) fn record_offered_blocks(record: &mut DutyRecord, offers: &[BlockOffer]) {
     let kept = |offer: &BlockOffer| Offer {
         beacon_node: offer.node.to_string(),
         payload_hash: offer.facts.hash,
@@ -23,7 +23,7 @@ pub(crate) fn note_offered_blocks(record: &mut DutyRecord, offers: &[BlockOffer]
 
 /// Stores the root, fee recipient, origin and value of the block that the committee signed in the duty's
 /// record. `facts` holds the details of the block's execution payload.
-pub(crate) fn note_signed_block(record: &mut DutyRecord, root: Root, facts: PayloadFacts) {
+pub(crate) fn record_signed_block(record: &mut DutyRecord, root: Root, facts: PayloadFacts) {
     let block = record.block.get_or_insert_default();
     block.root = Some(root);
     block.fee_recipient = facts.fee_recipient;

@@ -11,7 +11,7 @@
 use types::BeaconFork;
 use types::rules::NetworkRules;
 
-use crate::committee::blocks::settings::{LOCAL, Proposals};
+use crate::committee::blocks::settings::{LOCAL, ProposalConfig};
 
 /// Time reserved for QBFT, signing and the block's propagation to attesters: 1/8 of a slot (1.5 s of 12 s).
 const PROPAGATION_SLOT_DIVISOR: u64 = 8;
@@ -40,7 +40,7 @@ pub(crate) struct BlockRequestTimes {
 
 impl BlockRequestTimes {
     /// Returns when to request a block and how long to wait for it, in a slot of `fork` under these settings.
-    pub(crate) fn new(rules: &NetworkRules, fork: BeaconFork, settings: &Proposals) -> Self {
+    pub(crate) fn new(rules: &NetworkRules, fork: BeaconFork, settings: &ProposalConfig) -> Self {
         let deadline =
             rules.votes_due_millis(fork).saturating_sub(rules.slot_millis() / PROPAGATION_SLOT_DIVISOR);
         let building = rules.slot_millis() / BUILD_SLOT_DIVISOR;
@@ -74,7 +74,7 @@ impl BlockRequestTimes {
 mod tests {
     use super::*;
 
-    fn times(fork: BeaconFork, settings: &Proposals) -> BlockRequestTimes {
+    fn times(fork: BeaconFork, settings: &ProposalConfig) -> BlockRequestTimes {
         BlockRequestTimes::new(&NetworkRules::builtin("mainnet").unwrap(), fork, settings)
     }
 
@@ -82,17 +82,17 @@ mod tests {
     fn the_delay_is_cut_to_what_the_fork_allows() {
         let delays =
             |settings| [BeaconFork::Fulu, BeaconFork::Gloas].map(|fork| times(fork, &settings).delay);
-        let longest = Proposals { delay_millis: 2_000, ..Proposals::default() };
+        let longest = ProposalConfig { delay_millis: 2_000, ..ProposalConfig::default() };
         assert_eq!(delays(longest.clone()), [2_000, 1_000]);
-        assert_eq!(delays(Proposals { gloas_delay_millis: Some(0), ..longest }), [2_000, 0]);
-        assert_eq!(delays(Proposals { delay_millis: 300, ..Proposals::default() }), [300, 300]);
+        assert_eq!(delays(ProposalConfig { gloas_delay_millis: Some(0), ..longest }), [2_000, 0]);
+        assert_eq!(delays(ProposalConfig { delay_millis: 300, ..ProposalConfig::default() }), [300, 300]);
     }
 
     #[test]
     fn a_node_is_asked_again_only_a_second_before_the_attestations_and_never_within_a_round() {
         let given = |fork| {
             [100, 1_000, 2_000]
-                .map(|elapsed| times(fork, &Proposals::default()).local_fallback_millis(elapsed))
+                .map(|elapsed| times(fork, &ProposalConfig::default()).local_fallback_millis(elapsed))
         };
         assert_eq!(given(BeaconFork::Fulu), [2_900, 2_000, 1_500]);
         assert_eq!(given(BeaconFork::Gloas), [1_900, 1_500, 1_500]);
@@ -102,11 +102,11 @@ mod tests {
     fn the_wait_ends_within_the_round_and_before_the_forks_deadline() {
         let waits = |fork| {
             [100, 1_000, 2_000, 3_000]
-                .map(|elapsed| times(fork, &Proposals::default()).best_block_wait_millis(elapsed))
+                .map(|elapsed| times(fork, &ProposalConfig::default()).best_block_wait_millis(elapsed))
         };
         assert_eq!(waits(BeaconFork::Fulu), [1_250, 1_250, 500, 0]);
         assert_eq!(waits(BeaconFork::Gloas), [1_250, 500, 0, 0]);
-        let local = Proposals { builder: false, ..Proposals::default() };
+        let local = ProposalConfig { builder: false, ..ProposalConfig::default() };
         assert_eq!(times(BeaconFork::Fulu, &local).best_block_wait_millis(100), 250);
     }
 }

@@ -25,7 +25,7 @@ const CHANGE_HOPS: u64 = 3;
 /// The timing of one block proposal's QBFT rounds, in milliseconds. Deadlines count from the start of the
 /// slot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct RoundTimes {
+pub struct RoundDeadlines {
     /// The length of a proposer's QBFT round.
     pub round: u64,
     /// When attestations are due.
@@ -35,11 +35,11 @@ pub struct RoundTimes {
     slot: u64,
 }
 
-impl RoundTimes {
+impl RoundDeadlines {
     /// Computes the QBFT round times of a block proposal in a slot of `fork`. `quorum_millis` is the time
     /// into the slot by which a quorum of operators' first messages had arrived. Operators send those at the
     /// start of the slot, so it serves as an estimate of the network latency.
-    pub fn of(rules: &NetworkRules, fork: BeaconFork, quorum_millis: u64) -> Self {
+    pub fn for_proposal(rules: &NetworkRules, fork: BeaconFork, quorum_millis: u64) -> Self {
         let slot = rules.slot_millis();
         let hop = quorum_millis.max(slot / MIN_HOP_SLOT_DIVISOR);
         Self { round: rules.timeouts.proposer_ms, due: rules.votes_due_millis(fork), hop, slot }
@@ -48,38 +48,42 @@ impl RoundTimes {
     /// Returns the latest time at which a leader can send its QBFT proposal, if the block is to reach the
     /// attesters before their deadline.
     pub(crate) const fn proposal_deadline(self) -> u64 {
-        self.due.saturating_sub(self.slot / PROPAGATION_SLOT_DIVISOR).saturating_sub(self.hops(ROUND_HOPS))
+        self.due
+            .saturating_sub(self.slot / PROPAGATION_SLOT_DIVISOR)
+            .saturating_sub(self.network_delay_ms(ROUND_HOPS))
     }
 
     /// Returns the latest time to send a round change, if the second QBFT round's block is to reach the
     /// attesters before their deadline.
     pub(crate) const fn round_change_deadline(self) -> u64 {
-        self.proposal_deadline().saturating_sub(self.hops(CHANGE_HOPS))
+        self.proposal_deadline().saturating_sub(self.network_delay_ms(CHANGE_HOPS))
     }
 
     /// Returns when the QBFT commits should have arrived, given that the leader's proposal arrived at time
     /// `proposed`. The result includes the latency of one more message as a margin.
     pub(crate) const fn commits_due_millis(self, proposed: u64) -> u64 {
-        proposed.saturating_add(self.hops(ROUND_HOPS - 1))
+        proposed.saturating_add(self.network_delay_ms(ROUND_HOPS - 1))
     }
 
     /// Returns `true` if the slot leaves time for Go SSV nodes to time out of the first QBFT round and finish
     /// a second before attestations are due. Their timers are assumed to start `built` milliseconds into the
     /// slot, when they got their own blocks.
-    pub(crate) const fn leaves_time_for_go_nodes(self, built: u64) -> bool {
-        built.saturating_add(self.slot / GO_ROUND_SLOT_DIVISOR).saturating_add(self.hops(ROUND_HOPS + 1))
+    pub(crate) const fn go_timeout_fits_slot(self, built: u64) -> bool {
+        built
+            .saturating_add(self.slot / GO_ROUND_SLOT_DIVISOR)
+            .saturating_add(self.network_delay_ms(ROUND_HOPS + 1))
             <= self.due
     }
 
     /// Returns the latest time at which the first QBFT round's leader can send its proposal, so that the
     /// round decides before the round timer of any operator that runs the Go SSV node expires.
     pub(crate) const fn go_node_proposal_deadline(self) -> u64 {
-        (self.slot / GO_ROUND_SLOT_DIVISOR).saturating_sub(self.hops(ROUND_HOPS - 1))
+        (self.slot / GO_ROUND_SLOT_DIVISOR).saturating_sub(self.network_delay_ms(ROUND_HOPS - 1))
     }
 
     /// Returns the estimated duration of `count` network hops in milliseconds. A hop is one message's trip
     /// from an operator to the others.
-    pub(crate) const fn hops(self, count: u64) -> u64 {
+    pub(crate) const fn network_delay_ms(self, count: u64) -> u64 {
         self.hop.saturating_mul(count)
     }
 }

@@ -18,7 +18,7 @@ pub const DEFAULT_GAS_LIMIT: u64 = 36_000_000;
 
 /// This operator's settings for block production: graffiti, gas limit, builders and timing.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Proposals {
+pub struct ProposalConfig {
     /// The graffiti of blocks that this operator requests, padded with zeroes.
     pub graffiti: [u8; 32],
     /// The gas limit in registrations and proposer preferences, or `None` to adopt the one that the other
@@ -56,9 +56,9 @@ pub struct DirectBuilder {
     pub public_keys: Vec<PublicKeyBytes>,
     /// The maximum execution-layer payment, in gwei, that is counted when this builder's bid is valued.
     pub max_execution_payment: u64,
-    /// Overrides [`Proposals::min_bid`] for this builder.
+    /// Overrides [`ProposalConfig::min_bid`] for this builder.
     pub min_bid: Option<u64>,
-    /// Overrides [`Proposals::builder_boost_factor`] for this builder.
+    /// Overrides [`ProposalConfig::builder_boost_factor`] for this builder.
     pub boost_factor: Option<u64>,
 }
 
@@ -74,7 +74,7 @@ impl fmt::Debug for DirectBuilder {
     }
 }
 
-impl Default for Proposals {
+impl Default for ProposalConfig {
     fn default() -> Self {
         let mut graffiti = [0; 32];
         graffiti.iter_mut().zip(b"capstan").for_each(|(place, byte)| *place = *byte);
@@ -91,7 +91,7 @@ impl Default for Proposals {
     }
 }
 
-impl Proposals {
+impl ProposalConfig {
     /// Returns the builder boost factor for block requests, which is 0 if builders are disabled.
     pub(crate) const fn boost_factor(&self) -> u64 {
         if self.builder { self.builder_boost_factor } else { LOCAL }
@@ -99,7 +99,7 @@ impl Proposals {
 
     /// Returns the distinct authentication data of the direct builders, in order. Builders with the same data
     /// share one authorisation.
-    pub(crate) fn auth_data(&self) -> Vec<AuthData> {
+    pub(crate) fn builder_auth_data(&self) -> Vec<AuthData> {
         let mut all = Vec::new();
         for builder in self.builders.iter().take(DirectBuilder::MOST) {
             if !all.contains(&builder.auth_data) {
@@ -134,8 +134,8 @@ mod tests {
     #[test]
     fn the_gas_limit_is_the_networks_unless_one_is_given() {
         let rules = NetworkRules::builtin("mainnet").unwrap();
-        let own = Proposals { gas_limit: Some(1), ..Proposals::default() };
-        let network = Proposals::default();
+        let own = ProposalConfig { gas_limit: Some(1), ..ProposalConfig::default() };
+        let network = ProposalConfig::default();
         assert_eq!(network.gas_limit_at(&rules, Epoch(385_149)), 30_000_000);
         assert_eq!(network.gas_limit_at(&rules, Epoch(385_150)), 36_000_000);
         assert_eq!(own.gas_limit_at(&rules, Epoch(385_150)), 1);
@@ -143,8 +143,8 @@ mod tests {
 
     #[test]
     fn without_builders_nobody_waits_for_one() {
-        let proposals = Proposals { builder: false, ..Proposals::default() };
-        assert_eq!((proposals.boost_factor(), Proposals::default().boost_factor()), (LOCAL, 100));
+        let proposals = ProposalConfig { builder: false, ..ProposalConfig::default() };
+        assert_eq!((proposals.boost_factor(), ProposalConfig::default().boost_factor()), (LOCAL, 100));
         assert!(proposals.graffiti.starts_with(b"capstan\0"));
     }
 }

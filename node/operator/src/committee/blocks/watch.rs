@@ -1,6 +1,6 @@
 //! Filters the inputs of a block proposal's runner. It tracks the operators' messages, and keeps a block that
-//! fails its checks from the first QBFT round. It carries out the decisions of [`FirstRound`], and records
-//! which leaders proposed such blocks.
+//! fails its checks from the first QBFT round. It carries out the decisions of [`FirstRoundState`], and
+//! records which leaders proposed such blocks.
 //!
 //! **Bound**: one withheld block and [`MAX_PROPOSALS`] proposed blocks for each running proposal.
 
@@ -15,11 +15,13 @@ use types::{Decode, MsgType, OperatorId, QbftMessage, QbftMessageType, Root, Rou
 
 use crate::committee::Context;
 use crate::committee::attestations::decided::DecidedAttestations;
-use crate::committee::blocks::check::{BlockSummary, Objection};
-use crate::committee::blocks::first_round::{FirstRound, OwnBlock, SeenOperators, Verdict, WithheldBlock};
-use crate::committee::blocks::round_times::RoundTimes;
+use crate::committee::blocks::check::{BlockObjection, BlockSummary};
+use crate::committee::blocks::first_round::{
+    FirstRoundState, OwnBlockStatus, RoundAction, SeenOperators, WithheldBlock,
+};
+use crate::committee::blocks::round_times::RoundDeadlines;
 use crate::committee::consensus::silent_leaders::SlotLeaders;
-use crate::ledger::scope::Scope;
+use crate::ledger::scope::DutyScope;
 use crate::state::directory::{Committee, OwnValidator};
 
 /// Maximum number of proposed blocks kept for one duty. There are two QBFT rounds, and gossip relays at most
@@ -35,11 +37,11 @@ struct ProposedBlock {
     leader: OperatorId,
     value: Value,
     claims: BlockSummary,
-    objection: Option<Objection>,
+    objection: Option<BlockObjection>,
 }
 
-/// What the committee's task must do next for a block proposal, as decided by its [`BlockWatch`].
-pub(crate) enum WatchAction {
+/// What the committee's task must do next for a block proposal, as decided by its [`ProposalMonitor`].
+pub(crate) enum ProposalAction {
     Nothing,
     /// Do nothing now, but decide again after this many milliseconds whether to leave the first round.
     RecheckBlock(u64),
@@ -48,9 +50,9 @@ pub(crate) enum WatchAction {
 
 /// Watches one block proposal: checks each block's parent and fee recipient, and decides when to leave the
 /// first QBFT round.
-pub(crate) struct BlockWatch {
+pub(crate) struct ProposalMonitor {
     context: Arc<Context>,
-    scope: Scope,
+    scope: DutyScope,
     validator: Arc<OwnValidator>,
     committee: Arc<Committee>,
     heard: SeenOperators,
@@ -59,7 +61,7 @@ pub(crate) struct BlockWatch {
     /// Set while this operator leads the first QBFT round and the second round's leader seems offline (has
     /// sent no message).
     is_only_leader: Arc<AtomicBool>,
-    own_block: OwnBlock,
+    own_block: OwnBlockStatus,
     /// The time, in milliseconds into the slot, at which our beacon node returned its first block. Set only
     /// if that block had the wrong fee recipient and we requested a second one.
     first_built: Option<u64>,
@@ -74,20 +76,20 @@ pub(crate) struct BlockWatch {
     is_reported: bool,
 }
 
-impl BlockWatch {
+impl ProposalMonitor {
     /// Creates the watcher that checks the blocks of one proposal duty. Returns `None` if this operator no
     /// longer runs the validator.
-    pub(crate) fn new(context: &Arc<Context>, scope: Scope, key: types::PublicKeyBytes) -> Option<Self> {
+    pub(crate) fn new(context: &Arc<Context>, scope: DutyScope, key: types::PublicKeyBytes) -> Option<Self> {
         let directory = context.directory.load();
         let watch = Self {
             context: Arc::clone(context),
             scope,
-            validator: Arc::clone(directory.own(&key)?),
+            validator: Arc::clone(directory.own_validator(&key)?),
             committee: Arc::clone(directory.committee(scope.committee)?),
             heard: SeenOperators::default(),
             quorum_millis: None,
             is_only_leader: Arc::default(),
-            own_block: OwnBlock::Missing,
+            own_block: OwnBlockStatus::Missing,
             first_built: None,
             own_parent: None,
             held: None,
@@ -108,9 +110,9 @@ impl BlockWatch {
 
     /// Returns `input` if it may be passed to the duty's runner now. An input with a first-round block whose
     /// parent or fee recipient looks wrong is withheld: it is stored, and `None` is returned.
-    pub(crate) fn filter_input(&mut self, input: Input, decided: &DecidedAttestations) -> Option<Input> {
+    pub(crate) fn pass_or_withhold(&mut self, input: Input, decided: &DecidedAttestations) -> Option<Input> {
         let objection = if let Input::Message(message) = &input {
-            self.note_message(message)
+            self.inspect_message(message)
         } else if let Input::Fetched(Some(fetched)) = &input {
             BlockSummary::from_fetched(fetched).and_then(|claims| self.check_our_block(claims, decided))
         } else {
@@ -119,8 +121,10 @@ impl BlockWatch {
         let Some(objection) = objection.filter(|_| self.held.is_none() && !self.is_over) else {
             return Some(input);
         };
-        let since =
-            self.first_built.filter(|_| matches!(input, Input::Fetched(_))).unwrap_or_else(|| self.now());
+        let since = self
+            .first_built
+            .filter(|_| matches!(input, Input::Fetched(_)))
+            .unwrap_or_else(|| self.millis_into_slot());
         self.held = Some((WithheldBlock { objection, since }, input));
         None
     }
@@ -128,35 +132,35 @@ impl BlockWatch {
     /// Records when our beacon node returned its first block, which had the wrong fee recipient and is being
     /// requested again. The other operators get their blocks and start their QBFT round timers at about this
     /// time, so it lets us estimate when those timers expire.
-    pub(crate) fn note_first_block_built(&mut self) {
-        self.first_built = Some(self.now());
+    pub(crate) fn record_first_build_time(&mut self) {
+        self.first_built = Some(self.millis_into_slot());
     }
 
     /// Records that the round timer has expired. Returns `true` if the first round is still open: then this
-    /// [`BlockWatch`] decides when to leave it, and the runner must not receive the timeout.
-    pub(crate) const fn intercept_timeout(&mut self) -> bool {
+    /// [`ProposalMonitor`] decides when to leave it, and the runner must not receive the timeout.
+    pub(crate) const fn try_defer_timeout(&mut self) -> bool {
         self.is_overdue = true;
         !self.is_over
     }
 
     /// Decides whether to pass a withheld block to the runner, leave the first QBFT round, or wait. `round`
     /// is the current QBFT round, if consensus has begun.
-    pub(crate) fn next_action(&mut self, round: Option<Round>) -> WatchAction {
+    pub(crate) fn next_action(&mut self, round: Option<Round>) -> ProposalAction {
         self.is_over |= round > Some(Round::FIRST);
         // After the first QBFT round, stop withholding the block whose parent or fee recipient looked wrong.
         // If it is the leader's proposal, QBFT now rejects it as outdated. If it is our own block, QBFT needs
         // it for the next round.
-        if self.is_over || self.is_held_block_on_our_parent() {
-            return self.release_held_input();
+        if self.is_over || self.withheld_block_has_our_parent() {
+            return self.release_withheld_block();
         }
         if self.held.is_none() && !self.is_overdue && self.heard.left.is_empty() {
-            return WatchAction::Nothing;
+            return ProposalAction::Nothing;
         }
         let (context, slot) = (&self.context, self.scope.slot);
         let rules = context.clock.rules();
-        let leaders = SlotLeaders::if_any_silent(context, self.scope.committee, slot);
+        let leaders = SlotLeaders::new_if_any_silent(context, self.scope.committee, slot);
         let fork = rules.forks_at(slot).beacon;
-        let first = FirstRound {
+        let first = FirstRoundState {
             members: &self.committee.members,
             own: context.identity.id,
             leader: self.leader(Round::FIRST),
@@ -166,21 +170,21 @@ impl BlockWatch {
             own_block: self.own_block,
             held: self.held.as_ref().map(|(held, _)| *held),
             is_overdue: self.is_overdue,
-            now: self.now(),
-            times: RoundTimes::of(&rules.network, fork, self.quorum_millis.unwrap_or(0)),
+            now: self.millis_into_slot(),
+            times: RoundDeadlines::for_proposal(&rules.network, fork, self.quorum_millis.unwrap_or(0)),
         };
-        match first.verdict() {
-            Verdict::Stay if first.depends_on_time() => {
-                WatchAction::RecheckBlock(rules.network.slot_millis() / RECHECKS_PER_SLOT)
+        match first.next_action() {
+            RoundAction::Stay if first.needs_recheck_timer() => {
+                ProposalAction::RecheckBlock(rules.network.slot_millis() / RECHECKS_PER_SLOT)
             }
-            Verdict::Stay => WatchAction::Nothing,
-            Verdict::Release => self.release_held_input(),
-            Verdict::Leave => {
+            RoundAction::Stay => ProposalAction::Nothing,
+            RoundAction::Release => self.release_withheld_block(),
+            RoundAction::Leave => {
                 if let Some(WithheldBlock { objection, .. }) = first.held {
                     tracing::warn!(%slot, leader = %first.leader, ?objection, "wrong block refused: asking for the second round");
                 }
                 self.is_over = true;
-                WatchAction::Feed(Input::SkipFirstRound)
+                ProposalAction::Feed(Input::SkipFirstRound)
             }
         }
     }
@@ -208,16 +212,20 @@ impl BlockWatch {
             // record a wrong parent as the leader's fault only if our beacon node also built its own block on
             // a different parent.
             let has_other_parent = self.own_parent.is_some_and(|parent| parent != claims.parent);
-            let is_proven = |objection: &Objection| match objection {
-                Objection::Payee => true,
-                Objection::OldParent => has_other_parent,
+            let is_proven = |objection: &BlockObjection| match objection {
+                BlockObjection::Payee => true,
+                BlockObjection::OldParent => has_other_parent,
                 // If we do not know the block's parent, our beacon nodes may be the ones on the wrong fork.
                 // So blame the leader only if the committee also decided on a different block.
-                Objection::UnknownParent => has_other_parent && decided.is_some() && !was_signed,
+                BlockObjection::UnknownParent => has_other_parent && decided.is_some() && !was_signed,
             };
             if let Some(objection) = objection.filter(is_proven) {
-                let fault =
-                    BlockFault { leader, flaw: objection.to_flaw(), was_signed, fee_recipient: claims.payee };
+                let fault = BlockFault {
+                    leader,
+                    flaw: objection.to_journal_flaw(),
+                    was_signed,
+                    fee_recipient: claims.payee,
+                };
                 ledger.record_block_fault(self.scope, fault);
             }
         }
@@ -225,14 +233,14 @@ impl BlockWatch {
 
     /// Records which operators sent this message. If it is another operator's first-round proposal, returns
     /// what is wrong with its block, if anything.
-    fn note_message(&mut self, message: &SignedSsvMessage) -> Option<Objection> {
+    fn inspect_message(&mut self, message: &SignedSsvMessage) -> Option<BlockObjection> {
         let signers = message.operator_ids.iter().copied().filter(|one| self.committee.members.contains(one));
         self.heard.alive.extend(signers.clone());
         if self.heard.alive.contains(&self.leader(Round::FIRST.next())) {
             self.is_only_leader.store(false, Ordering::Relaxed);
         }
         if self.quorum_millis.is_none() && self.thresholds().has_quorum(self.heard.alive.len()) {
-            self.quorum_millis = Some(self.now());
+            self.quorum_millis = Some(self.millis_into_slot());
         }
         let data = Some(&message.ssv_message).filter(|message| message.msg_type == MsgType::Consensus)?;
         let QbftMessage { msg_type, round, .. } = QbftMessage::from_ssz_bytes(&data.data).ok()?;
@@ -241,7 +249,7 @@ impl BlockWatch {
             QbftMessageType::Proposal if message.operator_ids.as_slice() == [self.leader(round)] => {
                 let is_new = is_first && self.heard.proposed.is_none();
                 if is_new {
-                    self.heard.proposed = Some(self.now());
+                    self.heard.proposed = Some(self.millis_into_slot());
                 }
                 let objection = self.check_proposed_block(self.leader(round), &message.full_data);
                 return objection.filter(|_| is_new && self.leader(round) != self.context.identity.id);
@@ -266,7 +274,7 @@ impl BlockWatch {
 
     /// Checks the parent and fee recipient of a leader's block, and caches the result. If the second round's
     /// leader proposes the same block again, it stays attributed to the first leader.
-    fn check_proposed_block(&mut self, leader: OperatorId, value: &Value) -> Option<Objection> {
+    fn check_proposed_block(&mut self, leader: OperatorId, value: &Value) -> Option<BlockObjection> {
         if let Some(known) = self.proposed.iter().find(|known| known.value == *value) {
             return known.objection;
         }
@@ -275,9 +283,9 @@ impl BlockWatch {
         let block = data.block(context.clock.rules().network.preset).ok()?;
         let claims = BlockSummary::from_block(&block, None);
         let owed_to = context.enforceable_fee_recipients(&self.validator, slot);
-        let payee = claims.wrong_fee_recipient(&owed_to).map(|_| Objection::Payee);
-        let objection = match context.parent_objection(claims.parent, slot) {
-            Some(Objection::OldParent) => Some(Objection::OldParent),
+        let payee = claims.wrong_fee_recipient(&owed_to).map(|_| BlockObjection::Payee);
+        let objection = match context.check_block_parent(claims.parent, slot) {
+            Some(BlockObjection::OldParent) => Some(BlockObjection::OldParent),
             parent => payee.or(parent),
         };
         if self.proposed.len() < MAX_PROPOSALS {
@@ -289,38 +297,42 @@ impl BlockWatch {
     /// Checks the parent and fee recipient of the block that our beacon node built, and stores the result.
     /// Returns an objection only if this operator leads the first QBFT round, and so would propose that
     /// block.
-    fn check_our_block(&mut self, claims: BlockSummary, decided: &DecidedAttestations) -> Option<Objection> {
+    fn check_our_block(
+        &mut self,
+        claims: BlockSummary,
+        decided: &DecidedAttestations,
+    ) -> Option<BlockObjection> {
         let (context, slot) = (&self.context, self.scope.slot);
-        let objection = if context.has_stalled_at(claims.parent, &self.committee.members, decided) {
+        let objection = if context.is_head_stuck_at(claims.parent, &self.committee.members, decided) {
             tracing::warn!(%slot, parent = %claims.parent, "beacon node stalled: it lacks the blocks that the committee attests to; check its peers, or add another to beacon.urls");
-            Some(Objection::OldParent)
+            Some(BlockObjection::OldParent)
         } else {
             let accepted = context.accepted_fee_recipients(&self.validator, slot);
-            claims.wrong_fee_recipient(&accepted).map(|_| Objection::Payee)
+            claims.wrong_fee_recipient(&accepted).map(|_| BlockObjection::Payee)
         };
         self.own_block = match objection {
-            None => OwnBlock::Sound,
-            Some(Objection::Payee) => OwnBlock::Unpaid,
-            Some(Objection::OldParent | Objection::UnknownParent) => OwnBlock::Stale,
+            None => OwnBlockStatus::Sound,
+            Some(BlockObjection::Payee) => OwnBlockStatus::Unpaid,
+            Some(BlockObjection::OldParent | BlockObjection::UnknownParent) => OwnBlockStatus::Stale,
         };
-        self.own_parent = (objection != Some(Objection::OldParent)).then_some(claims.parent);
+        self.own_parent = (objection != Some(BlockObjection::OldParent)).then_some(claims.parent);
         objection.filter(|_| self.leader(Round::FIRST) == context.identity.id)
     }
 
     /// Returns `true` if the leader's block, which we hold back for a doubtful parent, has the same parent as
     /// our own block. The doubt came from head events, and the parent that our beacon node builds on is
     /// better evidence of its head. So the leader's block can be accepted.
-    fn is_held_block_on_our_parent(&self) -> bool {
+    fn withheld_block_has_our_parent(&self) -> bool {
         let is_of_parent = |one: &ProposedBlock| {
-            one.objection.is_some_and(|objection| objection != Objection::Payee)
+            one.objection.is_some_and(|objection| objection != BlockObjection::Payee)
                 && self.own_parent == Some(one.claims.parent)
         };
         matches!(self.held, Some((_, Input::Message(_)))) && self.proposed.iter().any(is_of_parent)
     }
 
     /// Returns the action that passes the withheld block to the runner, if a block is withheld.
-    fn release_held_input(&mut self) -> WatchAction {
-        self.held.take().map_or(WatchAction::Nothing, |(_, input)| WatchAction::Feed(input))
+    fn release_withheld_block(&mut self) -> ProposalAction {
+        self.held.take().map_or(ProposalAction::Nothing, |(_, input)| ProposalAction::Feed(input))
     }
 
     /// Returns the QBFT leader of a round of this proposal.
@@ -336,7 +348,7 @@ impl BlockWatch {
     }
 
     /// Returns the current time in milliseconds after the start of the slot.
-    fn now(&self) -> u64 {
+    fn millis_into_slot(&self) -> u64 {
         self.context.millis_into_slot(self.scope.slot)
     }
 }

@@ -12,8 +12,8 @@ use types::rules::{ChainRules, RoundEnd};
 use types::{CommitteeId, OperatorId, Round, RunnerRole, Slot, SsvFork};
 
 use crate::clock::unix_millis;
-use crate::committee::duties::deadlines::cut_off;
-use crate::committee::{CommitteeEvent, Context, EffectInterpreter, Run};
+use crate::committee::duties::deadlines::cutoff_round;
+use crate::committee::{CommitteeEvent, Context, DutyRun, EffectExecutor};
 use crate::state::directory::Committee;
 
 /// Two operators' clocks are assumed to differ by at most half of a short QBFT round (1 s of 2 s).
@@ -33,7 +33,7 @@ pub(crate) fn is_before_first_timeout(rules: &ChainRules, slot: Slot, millis: u6
 
 /// A QBFT round that may be skipped because its leader has sent no message for many slots.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Skip {
+pub(crate) struct SkippableRound {
     pub round: Round,
     pub leader: OperatorId,
     /// The earliest time to leave the round, in milliseconds after the start of the slot. `None` means at
@@ -56,7 +56,7 @@ pub(crate) struct SlotLeaders {
 impl SlotLeaders {
     /// Returns the QBFT leaders of `slot` if any other operator is silent (sent no message in the committee's
     /// latest duties). Returns `None` if none is, or if skipping the rounds of silent leaders is disabled.
-    pub(crate) fn if_any_silent(context: &Context, committee: CommitteeId, slot: Slot) -> Option<Self> {
+    pub(crate) fn new_if_any_silent(context: &Context, committee: CommitteeId, slot: Slot) -> Option<Self> {
         if !context.skips_silent_leaders {
             return None;
         }
@@ -76,22 +76,27 @@ impl SlotLeaders {
 
     /// Returns the current QBFT round if it may be skipped because its leader has been silent for many slots.
     /// Returns `None` if this operator must wait for the round's timeout.
-    pub(crate) fn skip(&self, rules: &ChainRules, role: RunnerRole, instance: &Instance) -> Option<Skip> {
+    pub(crate) fn round_to_skip(
+        &self,
+        rules: &ChainRules,
+        role: RunnerRole,
+        instance: &Instance,
+    ) -> Option<SkippableRound> {
         let round = instance.state().round;
         let leader = self.leader_of(round);
-        if !self.silent.contains(&leader) || round.next() >= cut_off(rules, role, self.slot) {
+        if !self.silent.contains(&leader) || round.next() >= cutoff_round(rules, role, self.slot) {
             return None;
         }
         if round == Round::FIRST {
             let is_ready = role != RunnerRole::Proposer || self.is_next_leader_ready(instance);
-            return is_ready.then_some(Skip { round, leader, from: None });
+            return is_ready.then_some(SkippableRound { round, leader, from: None });
         }
         // Do not skip a silent leader's later QBFT round before the time at which it would normally begin.
         // Peers ignore a round change that is more than one round ahead of what their clock expects, and we
         // would not send ours again.
         let begins = self.round_end_millis(rules, role, Round(round.get().saturating_sub(1)))?;
         let from = begins.saturating_add(rules.network.timeouts.quick_ms / CLOCK_MARGIN_ROUND_DIVISOR);
-        Some(Skip { round, leader, from: Some(from) })
+        Some(SkippableRound { round, leader, from: Some(from) })
     }
 
     /// Returns when our own QBFT round (the one we lead) would start if no round were skipped, in
@@ -124,7 +129,7 @@ impl SlotLeaders {
         if leader == self.own {
             return instance.start_value().is_some();
         }
-        instance.state().round_changes.of_round(second).iter().any(|asked| asked.signers() == [leader])
+        instance.state().round_changes.round_messages(second).iter().any(|asked| asked.signers() == [leader])
     }
 
     /// Returns when a round times out, in milliseconds after the start of the slot, if its timer is tied to
@@ -137,29 +142,29 @@ impl SlotLeaders {
     }
 }
 
-impl EffectInterpreter {
+impl EffectExecutor {
     /// Returns the duty's current round if it has no proposal yet, its leader is silent, and it may be
     /// skipped.
-    pub(crate) fn skippable_round(&self, run: &Run) -> Option<Skip> {
+    pub(crate) fn skippable_round(&self, run: &DutyRun) -> Option<SkippableRound> {
         let instance = run.duty.runner.instance()?;
         if instance.state().decided || instance.state().accepted_proposal.is_some() {
             return None;
         }
-        let leaders = SlotLeaders::if_any_silent(&self.context, self.committee, run.id.slot)?;
-        leaders.skip(self.context.clock.rules(), run.id.role(), instance)
+        let leaders = SlotLeaders::new_if_any_silent(&self.context, self.committee, run.id.slot)?;
+        leaders.round_to_skip(self.context.clock.rules(), run.id.role(), instance)
     }
 
     /// Skips the QBFT round of a leader that has been silent for many slots, by returning an early timeout
     /// for the runner. If the round may be skipped only later, schedules a [`CommitteeEvent::MaySkip`] for
     /// that time and returns `None`.
-    pub(crate) fn skip_silent_leader(&self, run: &mut Run) -> Option<Input> {
-        let Skip { round, leader, from } =
+    pub(crate) fn skip_silent_leader(&self, run: &mut DutyRun) -> Option<Input> {
+        let SkippableRound { round, leader, from } =
             self.skippable_round(run).filter(|skip| skip.round > run.skipped)?;
         run.skipped = round;
         let id = run.id;
         tracing::debug!(slot = %id.slot, role = ?id.role(), committee = %self.committee, %round, %leader, "skipping a silent leader");
         let Some(millis) = from else { return Some(Input::Timeout { round }) };
-        let at = self.context.clock.start_of(id.slot).saturating_add(millis);
+        let at = self.context.clock.slot_start_ms(id.slot).saturating_add(millis);
         self.send_at(at, CommitteeEvent::MaySkip { id, round });
         None
     }
@@ -167,14 +172,14 @@ impl EffectInterpreter {
     /// Records that a committee duty decided, and whether skipping a silent leader's QBFT round made it
     /// decide sooner. From these records the node learns which operators are offline, and whether the other
     /// operators also skip the rounds of offline leaders.
-    pub(crate) fn note_decided_round(&self, run: &Run, round: Round) {
+    pub(crate) fn record_decided_round(&self, run: &DutyRun, round: Round) {
         if run.id.role() != RunnerRole::Committee {
             return;
         }
         let (clock, quorums, slot) = (&self.context.clock, &self.context.guards.quorums, run.id.slot);
         quorums.record_decision(self.committee, slot);
         if run.skipped >= Round::FIRST {
-            let millis = unix_millis().saturating_sub(clock.start_of(slot));
+            let millis = unix_millis().saturating_sub(clock.slot_start_ms(slot));
             let together = round > Round::FIRST && is_before_first_timeout(clock.rules(), slot, millis);
             quorums.record_leader_skip(self.committee, slot, together);
         }

@@ -7,14 +7,14 @@
 
 use std::collections::BTreeMap;
 
-use duty::{End, FailureReason, Input};
+use duty::{DutyEnd, FailureReason, Input};
 use sha2::{Digest, Sha256};
 use tokio::sync::{mpsc, oneshot};
 use types::{CommitteeId, MessageId, RunnerRole, Slot};
 use vault::ConsensusStart;
 
-use crate::committee::signing::signer::Signer;
-use crate::committee::{EffectInterpreter, Run, ScheduledDuty};
+use crate::committee::signing::signer::DutySigner;
+use crate::committee::{DutyRun, EffectExecutor, ScheduledDuty};
 
 /// Maximum number of queued requests to record a consensus start.
 const QUEUE_CAPACITY: usize = 1024;
@@ -24,7 +24,7 @@ const MAX_BATCH_SIZE: usize = 256;
 /// Identifies a consensus instance in the slashing protection database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ConsensusKey {
-    /// The committee's ID, or for a single validator's duty the [`validator_record_id`].
+    /// The committee's ID, or for a single validator's duty the [`validator_consensus_id`].
     pub record_id: CommitteeId,
     pub role: RunnerRole,
     pub slot: Slot,
@@ -35,14 +35,15 @@ impl ConsensusKey {
     /// validator, because several validators of a committee may aggregate in the same slot.
     pub(crate) fn for_duty(slot: Slot, committee: CommitteeId, id: &MessageId) -> Self {
         let role = id.role();
-        let record_id = if role.is_committee_role() { committee } else { validator_record_id(committee, id) };
+        let record_id =
+            if role.is_committee_role() { committee } else { validator_consensus_id(committee, id) };
         Self { record_id, role, slot }
     }
 }
 
 /// Returns the ID under which one validator's consensus is recorded: a hash of the committee ID and the
 /// validator's key, stored where a committee ID would be.
-fn validator_record_id(committee: CommitteeId, id: &MessageId) -> CommitteeId {
+fn validator_consensus_id(committee: CommitteeId, id: &MessageId) -> CommitteeId {
     let digest = Sha256::new().chain_update(committee.0).chain_update(id.executor()).finalize();
     CommitteeId(digest.into())
 }
@@ -51,7 +52,7 @@ fn validator_record_id(committee: CommitteeId, id: &MessageId) -> CommitteeId {
 /// Sets `is_start_recorded` in each duty that may send QBFT messages. If `slots_ahead` is given, the write
 /// also records that this node sends messages in `slot`, so that it does not do so again after a restart.
 pub(crate) async fn record_consensus_starts(
-    signer: &Signer,
+    signer: &DutySigner,
     slot: Slot,
     slots_ahead: Option<u64>,
     duties: Vec<(CommitteeId, &mut ScheduledDuty)>,
@@ -82,7 +83,7 @@ pub(crate) struct ConsensusStartRecorder(mpsc::Sender<Request>);
 
 impl ConsensusStartRecorder {
     /// Starts the recording task, which ends when the last handle is dropped.
-    pub(crate) fn start(signer: Signer) -> Self {
+    pub(crate) fn start(signer: DutySigner) -> Self {
         let (sender, requests) = mpsc::channel(QUEUE_CAPACITY);
         tokio::spawn(write_batches(signer, requests));
         Self(sender)
@@ -98,7 +99,7 @@ impl ConsensusStartRecorder {
 
 /// Writes the queued consensus starts to the slashing protection database, in one write per slot. Replies to
 /// each duty whether it may send consensus messages.
-async fn write_batches(signer: Signer, mut requests: mpsc::Receiver<Request>) {
+async fn write_batches(signer: DutySigner, mut requests: mpsc::Receiver<Request>) {
     let mut batch = Vec::with_capacity(MAX_BATCH_SIZE);
     while requests.recv_many(&mut batch, MAX_BATCH_SIZE).await > 0 {
         let mut by_slot: BTreeMap<Slot, Vec<Request>> = BTreeMap::new();
@@ -120,16 +121,16 @@ async fn write_batches(signer: Signer, mut requests: mpsc::Receiver<Request>) {
     }
 }
 
-impl EffectInterpreter {
+impl EffectExecutor {
     /// Records on disk, in the background, that this node joins a duty's consensus. Then tells the runner
     /// whether it may take part.
-    pub(crate) fn record_consensus_start(&self, run: &Run) {
+    pub(crate) fn record_consensus_start(&self, run: &DutyRun) {
         let committee = self.committee;
         let key = ConsensusKey::for_duty(run.id.slot, committee, &run.id.message_id);
         self.spawn_input_task(run.id, |context| async move {
             let may_participate = context.starts.try_join_consensus(key).await;
             if !may_participate && key.role == RunnerRole::Committee {
-                let refused = End::Failed(FailureReason::SigningRefused);
+                let refused = DutyEnd::Failed(FailureReason::SigningRefused);
                 context.record_committee_duty_result(key.slot, committee, refused);
             }
             Some(Input::ConsensusPermitted(may_participate))

@@ -10,7 +10,7 @@ use types::rules::RoundEnd;
 
 use crate::clock::unix_millis;
 use crate::committee::duties::deadlines;
-use crate::committee::{Committee, CommitteeEvent, EffectInterpreter, Origin, Run, RunId};
+use crate::committee::{CommitteeEvent, CommitteeTask, DutyId, DutyRun, EffectExecutor, InputOrigin};
 
 /// A running timer, which is cancelled when this handle is dropped.
 pub(crate) struct Timer(pub AbortHandle);
@@ -21,7 +21,7 @@ impl Drop for Timer {
     }
 }
 
-impl EffectInterpreter {
+impl EffectExecutor {
     /// Sends `event` to the mailbox after `delay`. Jumps of the wall clock do not affect the delay.
     pub(crate) fn send_after(&self, delay: Duration, event: CommitteeEvent) -> AbortHandle {
         let mailbox = self.mailbox.clone();
@@ -44,16 +44,18 @@ impl EffectInterpreter {
 
     /// Starts the timer of a QBFT round in place of the previous one, and adds the round to the duty's
     /// record.
-    pub(crate) fn start_round_timer(&self, run: &mut Run, round: Round) {
+    pub(crate) fn start_round_timer(&self, run: &mut DutyRun, round: Round) {
         let id = run.id;
         let Some(end) = self.context.clock.rules().round_end(id.slot, id.role(), round) else { return };
         let at = match end {
-            RoundEnd::SinceSlotStart(millis) => self.context.clock.start_of(id.slot).saturating_add(millis),
+            RoundEnd::SinceSlotStart(millis) => {
+                self.context.clock.slot_start_ms(id.slot).saturating_add(millis)
+            }
             RoundEnd::SinceRoundEntry(millis) => unix_millis().saturating_add(millis),
         };
-        let end_micros = self.context.clock.micros_into(id.slot, at.saturating_mul(1_000));
-        let span = RoundSpan::new(self.context.micros_since(id.slot), end_micros);
-        self.context.ledger.enter_round(id.slot, &id.message_id, round, span);
+        let end_micros = self.context.clock.micros_into_slot(id.slot, at.saturating_mul(1_000));
+        let span = RoundSpan::new(self.context.micros_into_slot(id.slot), end_micros);
+        self.context.ledger.record_round_start(id.slot, &id.message_id, round, span);
         let timeout = CommitteeEvent::Timeout { id, round };
         run.timer = Some(Timer(match end {
             RoundEnd::SinceSlotStart(_) => self.send_at(at, timeout),
@@ -62,24 +64,24 @@ impl EffectInterpreter {
     }
 }
 
-impl Committee {
+impl CommitteeTask {
     /// Handles the timeout of a QBFT round, normally by telling the duty's runner to change rounds.
     ///
     /// The timeout of a duty's last round is ignored, because peers accept no later round and the missing
     /// operators may still join this one. A duty that is past its deadline does not change rounds either, and
     /// ends at the next slot tick. This keeps a late sync committee contribution from using CPU time that the
     /// next slot's attestations need.
-    pub(crate) async fn handle_timeout(&mut self, id: RunId, round: Round) {
+    pub(crate) async fn handle_timeout(&mut self, id: DutyId, round: Round) {
         let (clock, rules) = (&self.context.clock, self.context.clock.rules());
-        let is_last = round.next() >= deadlines::cut_off(rules, id.role(), id.slot);
+        let is_last = round.next() >= deadlines::cutoff_round(rules, id.role(), id.slot);
         let Some(run) = self.runs.get_mut(&id).filter(|_| !is_last) else { return };
-        if deadlines::expired(&rules.network, id.role(), id.slot, clock.slot()) {
+        if deadlines::is_expired(&rules.network, id.role(), id.slot, clock.slot()) {
             // The duty has expired by the wall clock, but that clock may have jumped ahead by mistake. Check
             // again later, in case it is corrected.
             let delay = Duration::from_millis(rules.network.timeouts.quick_ms);
             self.interpreter.send_after(delay, CommitteeEvent::Timeout { id, round });
-        } else if run.block_watch.as_mut().is_some_and(|watch| watch.intercept_timeout()) {
-            self.drive_runner(id, None, Origin::default()).await;
+        } else if run.block_watch.as_mut().is_some_and(|watch| watch.try_defer_timeout()) {
+            self.drive_runner(id, None, InputOrigin::default()).await;
         } else {
             self.feed_input(id, Input::Timeout { round }).await;
         }

@@ -5,16 +5,16 @@ use std::time::Duration;
 
 use duty::Input;
 
-use crate::committee::blocks::watch::WatchAction;
-use crate::committee::duties::deferrable::can_wait;
-use crate::committee::effects::Followup;
-use crate::committee::{Committee, CommitteeEvent, EffectInterpreter, Origin, Run, RunId};
+use crate::committee::blocks::watch::ProposalAction;
+use crate::committee::duties::deferrable::is_deferrable;
+use crate::committee::effects::EffectResult;
+use crate::committee::{CommitteeEvent, CommitteeTask, DutyId, DutyRun, EffectExecutor, InputOrigin};
 
-impl Committee {
+impl CommitteeTask {
     /// Feeds one input to the runner of duty `id`. Executes the effects that the runner returns, and feeds
     /// their immediate results back to it.
-    pub(crate) async fn feed_input(&mut self, id: RunId, input: Input) {
-        self.drive_runner(id, Some(input), Origin::default()).await;
+    pub(crate) async fn feed_input(&mut self, id: DutyId, input: Input) {
+        self.drive_runner(id, Some(input), InputOrigin::default()).await;
     }
 
     /// Drives the runner of duty `id`: feeds it inputs and executes its effects until none are left. Removes
@@ -22,23 +22,24 @@ impl Committee {
     ///
     /// If `input` is `None`, the runner may still get one of two inputs: an early timeout that skips the
     /// current QBFT round, or a leader's block proposal whose delivery we had delayed.
-    pub(crate) async fn drive_runner(&mut self, id: RunId, input: Option<Input>, origin: Origin<'_>) {
+    pub(crate) async fn drive_runner(&mut self, id: DutyId, input: Option<Input>, origin: InputOrigin<'_>) {
         let Some(run) = self.runs.get_mut(&id) else { return };
         let mut inputs = VecDeque::from_iter(input);
         let mut has_outcome = false;
         while let Some(input) = self.interpreter.next_input(run, &mut inputs) {
-            let is_deferrable = matches!(input, Input::Signed { stage, .. } if can_wait(id.role(), stage));
-            self.interpreter.isolate_on_bad_signature(id.slot, &input, &run.duty.lower_ranked);
+            let is_deferrable =
+                matches!(input, Input::Signed { stage, .. } if is_deferrable(id.role(), stage));
+            self.interpreter.unbatch_on_bad_signature(id.slot, &input, &run.duty.lower_ranked);
             let step = run.step(input);
             if let Some(refusal) = &step.refusal {
                 tracing::debug!(slot = %id.slot, role = ?id.role(), committee = %self.id, %refusal, "input refused");
             }
-            let origin = Origin { is_deferrable, data: run.data_status(), ..origin };
+            let origin = InputOrigin { is_deferrable, data: run.data_arrival(), ..origin };
             for effect in step.effects {
                 match self.interpreter.run_effect(run, effect, origin).await {
-                    Followup::Nothing => {}
-                    Followup::Input(input) => inputs.push_back(input),
-                    Followup::Outcome => has_outcome = true,
+                    EffectResult::Nothing => {}
+                    EffectResult::Input(input) => inputs.push_back(input),
+                    EffectResult::Outcome => has_outcome = true,
                 }
             }
         }
@@ -46,20 +47,20 @@ impl Committee {
         if runner.has_ended() && !run.is_signing {
             self.remove_ended_duty(id);
         } else if runner.has_ended() || (has_outcome && runner.is_sign_only()) {
-            self.context.journal.write(id.slot, self.id);
+            self.context.journal.queue_write(id.slot, self.id);
         }
     }
 }
 
-impl EffectInterpreter {
+impl EffectExecutor {
     /// Returns the next input for a duty's runner, or `None` if there is none. Queued inputs come first,
     /// except that a leader's block with a wrong parent or fee recipient is held back. With an empty queue,
     /// the input is an early round timeout if the leader is offline, or else the result of
     /// [`Self::next_block_input`].
-    fn next_input(&self, run: &mut Run, queued: &mut VecDeque<Input>) -> Option<Input> {
+    fn next_input(&self, run: &mut DutyRun, queued: &mut VecDeque<Input>) -> Option<Input> {
         while let Some(input) = queued.pop_front() {
             let Some(watch) = &mut run.block_watch else { return Some(input) };
-            if let Some(input) = watch.filter_input(input, &self.decided) {
+            if let Some(input) = watch.pass_or_withhold(input, &self.decided) {
                 return Some(input);
             }
         }
@@ -69,7 +70,7 @@ impl EffectInterpreter {
     /// Returns the next input for a block proposal's runner: a timeout that skips the first QBFT round, or
     /// the leader's proposal if we had delayed its delivery. If neither is due yet, it may set a timer to
     /// check again.
-    fn next_block_input(&self, run: &mut Run) -> Option<Input> {
+    fn next_block_input(&self, run: &mut DutyRun) -> Option<Input> {
         // Until the runner is told whether it may join consensus, it cannot skip a round. If it got the
         // leader's proposal now, it would send a prepare even for a block with a wrong parent or fee
         // recipient. So deliver nothing yet.
@@ -78,12 +79,12 @@ impl EffectInterpreter {
         }
         let round = run.duty.runner.instance().map(|instance| instance.state().round);
         match run.block_watch.as_mut()?.next_action(round) {
-            WatchAction::Feed(input) => return Some(input),
-            WatchAction::RecheckBlock(millis) if !run.is_recheck_pending => {
+            ProposalAction::Feed(input) => return Some(input),
+            ProposalAction::RecheckBlock(millis) if !run.is_recheck_pending => {
                 run.is_recheck_pending = true;
                 self.send_after(Duration::from_millis(millis), CommitteeEvent::RecheckBlock(run.id));
             }
-            WatchAction::RecheckBlock(_) | WatchAction::Nothing => {}
+            ProposalAction::RecheckBlock(_) | ProposalAction::Nothing => {}
         }
         None
     }

@@ -32,14 +32,14 @@ const fn lifetime_slots(rules: &NetworkRules, role: RunnerRole) -> Option<u64> {
 }
 
 /// Returns `true` if a duty of `slot` has expired by slot `now`.
-pub(crate) fn expired(rules: &NetworkRules, role: RunnerRole, slot: Slot, now: Slot) -> bool {
+pub(crate) fn is_expired(rules: &NetworkRules, role: RunnerRole, slot: Slot, now: Slot) -> bool {
     lifetime_slots(rules, role).is_some_and(|slots| now > slot.saturating_add(slots))
 }
 
 /// Returns how many milliseconds into the slot a duty of this role is due. At that time the beacon node has
 /// the duty's data, and QBFT should begin. Returns 0 for a role whose QBFT rounds are not timed from the
 /// start of the slot.
-pub(crate) fn due_millis(rules: &ChainRules, role: RunnerRole, slot: Slot) -> u64 {
+pub(crate) fn due_offset_millis(rules: &ChainRules, role: RunnerRole, slot: Slot) -> u64 {
     match rules.role_rules(slot, role).and_then(|rules| rules.round_base) {
         Some(RoundBase::SlotStart(millis)) => millis,
         Some(RoundBase::RoundEntry) | None => 0,
@@ -48,7 +48,7 @@ pub(crate) fn due_millis(rules: &ChainRules, role: RunnerRole, slot: Slot) -> u6
 
 /// Returns the cutoff round, at which a duty's QBFT instance stops. Peers accept a role's messages only up to
 /// a maximum round, so the cutoff is at most that maximum plus one.
-pub fn cut_off(rules: &ChainRules, role: RunnerRole, slot: Slot) -> Round {
+pub fn cutoff_round(rules: &ChainRules, role: RunnerRole, slot: Slot) -> Round {
     let last = rules.role_rules(slot, role).and_then(|rules| rules.max_round);
     let cut_off = rules.network.timeouts.cutoff_round;
     last.map_or(cut_off, |last| cut_off.min(Round(last.get().saturating_add(1))))
@@ -62,7 +62,7 @@ mod tests {
     #[test]
     fn duties_end_when_they_help_nobody() {
         let rules = NetworkRules::builtin("mainnet").unwrap();
-        let over = |role, now| expired(&rules, role, Slot(100), Slot(now));
+        let over = |role, now| is_expired(&rules, role, Slot(100), Slot(now));
         assert!(!over(RunnerRole::Proposer, 101) && over(RunnerRole::Proposer, 102));
         assert!(!over(RunnerRole::SyncCommitteeContribution, 100));
         assert!(over(RunnerRole::SyncCommitteeContribution, 101));
@@ -77,7 +77,7 @@ mod tests {
     fn attestations_and_aggregates_are_due_earlier_from_gloas_on() {
         let rules = gloas_chain(10);
         let roles = [RunnerRole::Committee, RunnerRole::Aggregator, RunnerRole::Proposer];
-        let due = AROUND_GLOAS.map(|slot| roles.map(|role| due_millis(&rules, role, slot)));
+        let due = AROUND_GLOAS.map(|slot| roles.map(|role| due_offset_millis(&rules, role, slot)));
         assert_eq!(due, [[4_000, 8_000, 0], [3_000, 6_000, 0]]);
     }
 
@@ -85,7 +85,7 @@ mod tests {
     fn consensus_stops_at_the_last_useful_round() {
         let rules = gloas_chain(10);
         for slot in AROUND_GLOAS {
-            let cut = |role| cut_off(&rules, role, slot);
+            let cut = |role| cutoff_round(&rules, role, slot);
             assert_eq!([cut(RunnerRole::Committee), cut(RunnerRole::Aggregator)], [Round(12); 2]);
             assert_eq!(cut(RunnerRole::Proposer), Round(3));
             assert_eq!(cut(RunnerRole::SyncCommitteeContribution), Round(7));

@@ -18,7 +18,7 @@ pub(crate) const fn batching_delay(slot_millis: u64) -> Duration {
 
 /// Returns `true` if this stage of a duty can be delayed by a few hundred milliseconds without harm. That
 /// holds for aggregators' selection proofs and for validator registrations.
-pub(crate) const fn can_wait(role: RunnerRole, stage: Stage) -> bool {
+pub(crate) const fn is_deferrable(role: RunnerRole, stage: Stage) -> bool {
     match role {
         RunnerRole::Aggregator | RunnerRole::SyncCommitteeContribution | RunnerRole::AggregatorCommittee => {
             matches!(stage, Stage::Pre)
@@ -40,9 +40,11 @@ mod tests {
     #[test]
     fn attestations_and_blocks_never_wait() {
         for stage in [Stage::Pre, Stage::Post] {
-            assert!(!can_wait(RunnerRole::Committee, stage) && !can_wait(RunnerRole::Proposer, stage));
+            assert!(
+                !is_deferrable(RunnerRole::Committee, stage) && !is_deferrable(RunnerRole::Proposer, stage)
+            );
         }
-        let aggregator = |stage| can_wait(RunnerRole::Aggregator, stage);
+        let aggregator = |stage| is_deferrable(RunnerRole::Aggregator, stage);
         assert_eq!([aggregator(Stage::Pre), aggregator(Stage::Post)], [true, false]);
     }
 }

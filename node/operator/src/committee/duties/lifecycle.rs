@@ -4,23 +4,23 @@
 use std::collections::btree_map::Entry;
 use std::sync::Arc;
 
-use duty::{End, FailureReason, Input};
+use duty::{DutyEnd, FailureReason, Input};
 use types::{RunnerRole, SignedSsvMessage, Slot};
 
-use crate::committee::blocks::watch::BlockWatch;
+use crate::committee::blocks::watch::ProposalMonitor;
 use crate::committee::duties::deadlines;
-use crate::committee::{Committee, Origin, Run, RunId, ScheduledDuty, StartTrigger};
+use crate::committee::{CommitteeTask, DutyId, DutyRun, InputOrigin, ScheduledDuty, StartTrigger};
 use crate::drops::DropReason;
 
-impl Committee {
+impl CommitteeTask {
     /// Registers these duties with the committee's task without starting them, and delivers the messages that
     /// arrived for them early. A duty that is already registered is updated.
     pub(crate) async fn prepare_duties(&mut self, slot: Slot, duties: Vec<ScheduledDuty>) {
         for assignment in duties {
-            let mut run = Run::new(self.id, assignment);
+            let mut run = DutyRun::new(self.id, assignment);
             if run.id.role() == RunnerRole::Proposer {
                 run.block_watch =
-                    BlockWatch::new(&self.context, run.scope, run.id.message_id.validator_key())
+                    ProposalMonitor::new(&self.context, run.scope, run.id.message_id.validator_key())
                         .map(Box::new);
             }
             match self.runs.entry(run.id) {
@@ -36,21 +36,26 @@ impl Committee {
     }
 
     /// Starts a duty that [`Self::prepare_duties`] has registered, and records what triggered the start.
-    pub(crate) async fn begin_duty(&mut self, id: RunId, start: StartTrigger) {
+    pub(crate) async fn begin_duty(&mut self, id: DutyId, start: StartTrigger) {
         let Some(run) = self.runs.get(&id) else { return };
-        self.context.note_start(run.scope, start);
+        self.context.record_duty_start(run.scope, start);
         if run.duty.gas_limit_votes.is_some() {
             self.begin_with_gas_limit_votes(id).await;
         } else {
-            let origin = Origin { head_source: start.head_source, ..Origin::default() };
+            let origin = InputOrigin { head_source: start.head_source, ..InputOrigin::default() };
             self.drive_runner(id, Some(Input::Begin), origin).await;
         }
     }
 
     /// Feeds a message from the network to its duty, or buffers it if that duty has not been created yet.
-    pub(crate) async fn receive_message(&mut self, id: RunId, message: SignedSsvMessage) {
-        self.context.ledger.record_message(id.slot, self.id, &message, self.context.micros_since(id.slot));
-        self.interpreter.exits.note_received(&id);
+    pub(crate) async fn receive_message(&mut self, id: DutyId, message: SignedSsvMessage) {
+        self.context.ledger.record_message(
+            id.slot,
+            self.id,
+            &message,
+            self.context.micros_into_slot(id.slot),
+        );
+        self.interpreter.exits.on_partial_received(&id);
         if let Some(has_gas_votes) = self.runs.get(&id).map(|run| run.duty.gas_limit_votes.is_some()) {
             self.feed_input(id, Input::Message(message)).await;
             if has_gas_votes {
@@ -69,30 +74,30 @@ impl Committee {
         // duties in all earlier slots, not only the previous one.
         for run in self.runs.values_mut().filter(|run| run.id.slot < slot) {
             if let Some(reason) = run.take_delay_reason() {
-                self.context.report_duty_health(run, End::Failed(reason));
+                self.context.report_duty_health(run, DutyEnd::Failed(reason));
             }
         }
-        let is_over = |id: &&RunId| deadlines::expired(&rules, id.role(), id.slot, slot);
+        let is_over = |id: &&DutyId| deadlines::is_expired(&rules, id.role(), id.slot, slot);
         for id in self.runs.keys().filter(is_over).copied().collect::<Vec<_>>() {
             self.feed_input(id, Input::GiveUp).await;
         }
         // All duties up to this slot have been created, so the messages still buffered for those slots belong
         // to no duty.
         let _unclaimed = self.early.take_for_created_duties(slot, |_| false);
-        self.early.drop_before(slot.saturating_sub(rules.slots_per_epoch()));
+        self.early.prune_before_slot(slot.saturating_sub(rules.slots_per_epoch()));
         self.resend_due_exit();
     }
 
-    /// Removes the state (`Run`) of a duty that has ended, and writes the duty's records to disk.
-    pub(crate) fn remove_ended_duty(&mut self, id: RunId) {
+    /// Removes the state (`DutyRun`) of a duty that has ended, and writes the duty's records to disk.
+    pub(crate) fn remove_ended_duty(&mut self, id: DutyId) {
         if let Some(mut run) = self.runs.remove(&id) {
             run.record_proposed_blocks();
             self.context.drops.add(DropReason::TooManyWaiting, run.duty.runner.dropped_messages());
             if id.role() == RunnerRole::Committee {
                 self.interpreter.decided.mark_finished(id.slot);
             }
-            self.early.note_ended(id);
-            self.context.journal.write(id.slot, self.id);
+            self.early.mark_duty_ended(id);
+            self.context.journal.queue_write(id.slot, self.id);
         }
     }
 
@@ -107,7 +112,7 @@ impl Committee {
         }
         for (id, run) in std::mem::take(&mut self.runs) {
             self.context.drops.add(DropReason::TooManyWaiting, run.duty.runner.dropped_messages());
-            self.early.note_ended(id);
+            self.early.mark_duty_ended(id);
         }
         self.context.fail_all_duties(self.id, reason);
     }

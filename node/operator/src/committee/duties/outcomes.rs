@@ -3,15 +3,15 @@
 
 use std::time::Duration;
 
-use duty::{DutyPhase, End, FailureReason, Outcome};
+use duty::{DutyEnd, DutyPhase, FailureReason, Outcome};
 use journal::{DutyRecord, Waited};
 use types::{CommitteeId, OperatorId, RunnerRole, Slot, ValidatorIndex};
 
-use crate::committee::duties::run::DataStatus;
-use crate::committee::{Context, EffectInterpreter, Run};
-use crate::safety::results::Failure;
+use crate::committee::duties::run::DataArrival;
+use crate::committee::{Context, DutyRun, EffectExecutor};
+use crate::safety::results::DutyFailure;
 use crate::safety::slowness::SlowDependency;
-use crate::state::ranks::Rank;
+use crate::state::ranks::PriorityTier;
 
 /// The duties that failed while a batch of events was handled, collected for logging. Each entry has the
 /// number of affected validators and the first one's validator index.
@@ -39,15 +39,15 @@ impl Context {
     /// Reports a committee duty's result to the node's health checks. While other duties succeed, failures of
     /// low-priority validators (of new or failing clusters, for example) are left out. Otherwise any owner
     /// could make this node look unhealthy by registering validators that cannot attest.
-    pub(crate) fn report_duty_health(&self, run: &Run, end: End) {
+    pub(crate) fn report_duty_health(&self, run: &DutyRun, end: DutyEnd) {
         let (slot, committee) = (run.id.slot, run.scope.committee);
-        if let End::Failed(reason @ (FailureReason::NoProposal | FailureReason::NotDecided)) = end
+        if let DutyEnd::Failed(reason @ (FailureReason::NoProposal | FailureReason::NotDecided)) = end
             && !self.attribute_failure(reason, slot, committee).is_own
         {
             self.guards.quorums.record_no_decision(committee, slot);
         }
         let counts = || self.counts_as_node_failure(run.duty.rank, slot) && !run.may_be_partly_submitted();
-        if end == End::Submitted || counts() {
+        if end == DutyEnd::Submitted || counts() {
             self.record_committee_duty_result(slot, committee, end);
         }
     }
@@ -55,31 +55,32 @@ impl Context {
     /// Returns `true` if a failed committee duty counts as a failure of this node, rather than of the
     /// cluster.
     ///
-    /// It always counts if the cluster had been attesting successfully (`Rank::Established`). For other
-    /// clusters it does not count if this node serves several owners and has completed a committee duty in
-    /// the last two epochs, since that success shows that the node works.
-    pub(crate) fn counts_as_node_failure(&self, rank: Rank, slot: Slot) -> bool {
+    /// It always counts if the cluster had been attesting successfully (`PriorityTier::Established`). For
+    /// other clusters it does not count if this node serves several owners and has completed a committee duty
+    /// in the last two epochs, since that success shows that the node works.
+    pub(crate) fn counts_as_node_failure(&self, rank: PriorityTier, slot: Slot) -> bool {
         let lately = slot.saturating_sub(self.clock.rules().network.slots_per_epoch().saturating_mul(2));
-        rank == Rank::Established || !self.ranks.table().any_succeeded_after(lately)
+        rank == PriorityTier::Established || !self.ranks.table().any_duty_succeeded_after(lately)
     }
 
     /// Returns `true` if a warning about this committee may be logged. Warnings about low-priority
     /// committees, such as new or failing ones, are rate-limited.
-    pub(crate) fn may_warn_about(&self, committee: CommitteeId) -> bool {
-        self.ranks.try_claim_warning(self.ranks.table().committee_rank(committee))
+    pub(crate) fn may_log_warning(&self, committee: CommitteeId) -> bool {
+        self.ranks.try_spend_warning_budget(self.ranks.table().committee_priority(committee))
     }
 
     /// Reports to the health checks how a committee duty ended, or why it is overdue.
-    pub(crate) fn record_committee_duty_result(&self, slot: Slot, committee: CommitteeId, end: End) {
-        if end != End::Submitted && self.guards.committees.latest().1.explains_failures(committee) {
+    pub(crate) fn record_committee_duty_result(&self, slot: Slot, committee: CommitteeId, end: DutyEnd) {
+        if end != DutyEnd::Submitted && self.guards.committees.latest_health().1.explains_failures(committee)
+        {
             return;
         }
         let failure = match end {
             // These outcomes say nothing about the node's health. Separate readiness checks cover validators
             // that wait for doppelganger protection, or that wait after a move from other operators. Duties
             // are also expected to abort when their committee is removed or the node stops.
-            End::NotSelected
-            | End::Failed(
+            DutyEnd::NotSelected
+            | DutyEnd::Failed(
                 FailureReason::Doppelganger
                 | FailureReason::HeldAfterMove
                 | FailureReason::CommitteeLeft
@@ -87,27 +88,28 @@ impl Context {
             ) => return,
             // Our beacon nodes gave us no attestation data for this slot. Report that as the cause: the
             // signer's later refusal (optimistic head or stale registry) is only a symptom.
-            End::Failed(FailureReason::HeadUnverified | FailureReason::RegistryTooOld)
-                if self.attestation_data.has_missed_slot(slot) && !self.freshness.age().is_too_old() =>
+            DutyEnd::Failed(FailureReason::HeadUnverified | FailureReason::RegistryTooOld)
+                if self.attestation_data.slot_ended_without_data(slot)
+                    && !self.freshness.age().is_too_old() =>
             {
-                Some(Failure::own_fault(FailureReason::NoAttestationData))
+                Some(DutyFailure::own_fault(FailureReason::NoAttestationData))
             }
             // The signer gives `RegistryTooOld` both for a stale SSV registry and for a validator that is
             // being removed from this operator. The registry is fresh here, so this is a removal and not a
             // failure of this node.
-            End::Failed(FailureReason::RegistryTooOld) if !self.freshness.age().is_too_old() => return,
-            End::Submitted => None,
-            End::Failed(reason) => Some(self.attribute_failure(reason, slot, committee)),
+            DutyEnd::Failed(FailureReason::RegistryTooOld) if !self.freshness.age().is_too_old() => return,
+            DutyEnd::Submitted => None,
+            DutyEnd::Failed(reason) => Some(self.attribute_failure(reason, slot, committee)),
         };
         self.guards.results.record(slot, committee, failure);
     }
 
     /// Determines whether this node, a slow dependency, the leader or missing operators caused a failure.
-    fn attribute_failure(&self, reason: FailureReason, slot: Slot, committee: CommitteeId) -> Failure {
+    fn attribute_failure(&self, reason: FailureReason, slot: Slot, committee: CommitteeId) -> DutyFailure {
         let Some(record) = self.ledger.committee_duty_record(slot, committee) else {
-            return Failure {
-                slow: self.slow_dependency(reason, slot, None, false),
-                ..Failure::own_fault(reason)
+            return DutyFailure {
+                slow: self.find_slow_dependency(reason, slot, None, false),
+                ..DutyFailure::own_fault(reason)
             };
         };
         let DutyRecord { operators, leader, heard, micros, .. } = &record;
@@ -116,11 +118,11 @@ impl Context {
             matches!(reason, FailureReason::SubmissionRefused | FailureReason::HeadUnverified);
         let tolerated = operators.len().saturating_sub(record.quorum().unwrap_or(0));
         if let Some(leader) = leader.filter(|leader| is_about_head && is_other(leader)) {
-            return Failure {
+            return DutyFailure {
                 is_own: false,
                 missing: vec![leader],
                 tolerated_leaders: Some(tolerated),
-                ..Failure::own_fault(reason)
+                ..DutyFailure::own_fault(reason)
             };
         }
         let has_participated = |operator: &OperatorId| match micros.decided {
@@ -135,27 +137,29 @@ impl Context {
         // If more than f operators are missing, no quorum was possible, so our disk and beacon node are not
         // to blame. Our CPU or remote signer still may be: when they are slow, we read messages late, and
         // their senders only appear to be missing.
-        let lacks_quorum = !reason.is_own() && missing.len() > tolerated;
-        let slow = self.slow_dependency(reason, slot, Some(&record), lacks_quorum);
-        let since_the_slot = Duration::from_micros(self.micros_since(slot));
-        if reason.is_own() || slow.is_some() || (!lacks_quorum && self.signer.had_slow_write(since_the_slot))
+        let lacks_quorum = !reason.is_own_fault() && missing.len() > tolerated;
+        let slow = self.find_slow_dependency(reason, slot, Some(&record), lacks_quorum);
+        let since_the_slot = Duration::from_micros(self.micros_into_slot(slot));
+        if reason.is_own_fault()
+            || slow.is_some()
+            || (!lacks_quorum && self.signer.had_slow_write(since_the_slot))
         {
-            return Failure { slow, ..Failure::own_fault(reason) };
+            return DutyFailure { slow, ..DutyFailure::own_fault(reason) };
         }
-        Failure { is_own: false, missing, ..Failure::own_fault(reason) }
+        DutyFailure { is_own: false, missing, ..DutyFailure::own_fault(reason) }
     }
 
     /// Returns the slow dependency (such as the disk, beacon node or remote signer) that explains why this
     /// slot's committee duty failed, if any. A call that is still running counts with its duration so far.
-    pub(crate) fn slow_dependency(
+    pub(crate) fn find_slow_dependency(
         &self,
         reason: FailureReason,
         slot: Slot,
         record: Option<&DutyRecord>,
         lacks_quorum: bool,
     ) -> Option<SlowDependency> {
-        let (now, lag) = (self.micros_since(slot), self.guards.lag());
-        let mut waited = self.signer.times.longest_waits(Duration::from_micros(now), lag);
+        let (now, lag) = (self.micros_into_slot(slot), self.guards.cpu_lag());
+        let mut waited = self.signer.times.max_latencies(Duration::from_micros(now), lag);
         // A beacon node that answered with an error is failing rather than slow.
         if let Some(record) =
             record.filter(|record| record.beacon_answer.is_none() || record.micros.data.is_some())
@@ -170,36 +174,36 @@ impl Context {
         if lacks_quorum {
             waited = Waited { cpu: waited.cpu, remote_signer: waited.remote_signer, ..Waited::default() };
         }
-        SlowDependency::find(reason, waited, lag, self.clock.rules().network.slot_millis())
+        SlowDependency::find_for_failure(reason, waited, lag, self.clock.rules().network.slot_millis())
     }
 }
 
-impl EffectInterpreter {
+impl EffectExecutor {
     /// Records the outcome of one validator's duty in the duty ledger and the log. The first success and the
     /// first failure of a committee duty are also reported to the node's health checks.
-    pub(crate) fn note_outcome(&mut self, run: &mut Run, outcome: Outcome, data: DataStatus) {
+    pub(crate) fn record_outcome(&mut self, run: &mut DutyRun, outcome: Outcome, data: DataArrival) {
         let Outcome { validator, role, mut end } = outcome;
         let (ledger, slot) = (&self.context.ledger, run.id.slot);
-        let now = Some(self.context.micros_since(slot));
-        if let End::Failed(reason) = &mut end {
+        let now = Some(self.context.micros_into_slot(slot));
+        if let DutyEnd::Failed(reason) = &mut end {
             *reason = data.root_cause(*reason);
         }
-        if end == End::Submitted {
+        if end == DutyEnd::Submitted {
             ledger.update_record(slot, (validator, role), |record| record.micros.submitted = now);
-        } else if matches!(end, End::Failed(reason) if reason.phase() == DutyPhase::Submission) {
+        } else if matches!(end, DutyEnd::Failed(reason) if reason.phase() == DutyPhase::Submission) {
             ledger.update_record(slot, (validator, role), |record| record.micros.failed = now);
         }
-        ledger.end(slot, validator, role, end);
+        ledger.end_duty(slot, validator, role, end);
         match end {
-            End::Submitted => tracing::debug!(%slot, %validator, ?role, "duty submitted"),
-            End::NotSelected => tracing::trace!(%slot, %validator, ?role, "not selected"),
-            End::Failed(reason) => {
+            DutyEnd::Submitted => tracing::debug!(%slot, %validator, ?role, "duty submitted"),
+            DutyEnd::NotSelected => tracing::trace!(%slot, %validator, ?role, "not selected"),
+            DutyEnd::Failed(reason) => {
                 tracing::debug!(%slot, %validator, ?role, %reason, "not submitted");
                 self.failed.add(slot, run.id.role(), reason, validator);
             }
         }
         if run.try_mark_reported(end) {
-            self.context.precedence.end_attesting(slot, self.committee);
+            self.context.precedence.mark_attested(slot, self.committee);
             self.context.report_duty_health(run, end);
         }
     }

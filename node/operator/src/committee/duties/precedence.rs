@@ -12,17 +12,18 @@ use tokio::sync::{Semaphore, SemaphorePermit, watch};
 use tokio::time::{Instant, timeout_at};
 use types::{CommitteeId, Slot};
 
-use crate::state::ranks::Rank;
+use crate::state::ranks::PriorityTier;
 
 /// Low-priority validators wait at most 1/12 of a slot (1 s of 12 s) for other committees' attestations. The
 /// first QBFT round lasts 2 s from the time that attestations are due, so a duty that starts at that time
 /// still has 1 s of it left.
 const YIELD_SLOT_DIVISOR: u32 = 12;
-/// Maximum number of concurrent signing jobs for each of the two low priority levels (`Rank::Unproven` and
-/// `Rank::Last`).
+/// Maximum number of concurrent signing jobs for each of the two low priority levels
+/// (`PriorityTier::Unproven` and `PriorityTier::Last`).
 const MAX_CONCURRENT_JOBS: usize = 2;
 
-/// The top-priority committees (`Rank::Established`) whose attestations of one slot are still in progress.
+/// The top-priority committees (`PriorityTier::Established`) whose attestations of one slot are still in
+/// progress.
 struct AttestingCommittees {
     slot: Slot,
     committees: BTreeSet<CommitteeId>,
@@ -35,7 +36,7 @@ struct AttestingCommittees {
 /// Gives the attestations of working clusters precedence in signing: it delays and limits the signing jobs of
 /// low-priority validators, such as those of new or failing clusters.
 #[derive(Default)]
-pub(crate) struct SigningPrecedence {
+pub(crate) struct SigningThrottle {
     attesting: watch::Sender<Option<AttestingCommittees>>,
     for_attestations: JobSemaphores,
     for_other_duties: JobSemaphores,
@@ -54,17 +55,17 @@ impl Default for JobSemaphores {
     }
 }
 
-impl SigningPrecedence {
+impl SigningThrottle {
     /// Records that these top-priority committees begin to attest, so that low-priority signing jobs wait for
     /// them.
-    pub(crate) fn begin_attesting(&self, slot: Slot, committees: BTreeSet<CommitteeId>, slot_millis: u64) {
+    pub(crate) fn mark_attesting(&self, slot: Slot, committees: BTreeSet<CommitteeId>, slot_millis: u64) {
         let until = Instant::now() + Duration::from_millis(slot_millis) / YIELD_SLOT_DIVISOR;
         self.attesting.send_replace(Some(AttestingCommittees { slot, committees, until }));
     }
 
     /// Records that a committee's attestations were submitted or have failed, so that low-priority signing
     /// jobs stop waiting for them.
-    pub(crate) fn end_attesting(&self, slot: Slot, committee: CommitteeId) {
+    pub(crate) fn mark_attested(&self, slot: Slot, committee: CommitteeId) {
         self.attesting.send_if_modified(|attesting| {
             let attesting = attesting.as_mut().filter(|attesting| attesting.slot == slot);
             attesting.is_some_and(|attesting| {
@@ -90,25 +91,29 @@ impl SigningPrecedence {
 
     /// Waits until a signing job with the scheduling priority `rank` may run. Returns the semaphore permit to
     /// keep while it runs. Top-priority jobs never wait, and get `None`.
-    pub(crate) async fn acquire(&self, rank: Rank) -> Option<SemaphorePermit<'_>> {
-        self.acquire_from(&self.for_other_duties, rank).await
+    pub(crate) async fn acquire_permit(&self, rank: PriorityTier) -> Option<SemaphorePermit<'_>> {
+        self.acquire_permit_from(&self.for_other_duties, rank).await
     }
 
     /// Acquires a semaphore permit to sign an urgent SSV message, that of an attestation or block duty.
     /// Urgent messages have their own semaphores, because hundreds of selection proofs or exits may be queued
-    /// for those of [`Self::acquire`]. Waiting behind them would block the committee's task until the QBFT
-    /// round might have expired.
-    pub(crate) async fn acquire_for_urgent_message(&self, rank: Rank) -> Option<SemaphorePermit<'_>> {
-        self.acquire_from(&self.for_attestations, rank).await
+    /// for those of [`Self::acquire_permit`]. Waiting behind them would block the committee's task until the
+    /// QBFT round might have expired.
+    pub(crate) async fn acquire_for_urgent_message(&self, rank: PriorityTier) -> Option<SemaphorePermit<'_>> {
+        self.acquire_permit_from(&self.for_attestations, rank).await
     }
 
     /// Acquires a permit from the semaphore for the scheduling priority `rank`, then waits until the
     /// top-priority committees have attested. Returns `None` at once for a top-priority job.
-    async fn acquire_from<'a>(&self, permits: &'a JobSemaphores, rank: Rank) -> Option<SemaphorePermit<'a>> {
+    async fn acquire_permit_from<'a>(
+        &self,
+        permits: &'a JobSemaphores,
+        rank: PriorityTier,
+    ) -> Option<SemaphorePermit<'a>> {
         let permits = match rank {
-            Rank::Established => return None,
-            Rank::Unproven => &permits.unproven,
-            Rank::Last => &permits.last,
+            PriorityTier::Established => return None,
+            PriorityTier::Unproven => &permits.unproven,
+            PriorityTier::Last => &permits.last,
         };
         let permit = permits.acquire().await.ok();
         self.yield_to_attestations().await;
@@ -123,20 +128,20 @@ mod tests {
     use super::*;
     use crate::state::ranks::tests::committee;
 
-    fn while_two_attest() -> SigningPrecedence {
-        let precedence = SigningPrecedence::default();
-        precedence.begin_attesting(Slot(5), [committee(1), committee(2)].into(), 12_000);
+    fn while_two_attest() -> SigningThrottle {
+        let precedence = SigningThrottle::default();
+        precedence.mark_attesting(Slot(5), [committee(1), committee(2)].into(), 12_000);
         precedence
     }
 
     #[tokio::test(start_paused = true)]
     async fn lower_ranks_go_on_with_the_last_established_attestation() {
         let precedence = while_two_attest();
-        let mut waiting = Box::pin(precedence.acquire(Rank::Unproven));
-        assert!(precedence.acquire(Rank::Established).now_or_never().is_some());
+        let mut waiting = Box::pin(precedence.acquire_permit(PriorityTier::Unproven));
+        assert!(precedence.acquire_permit(PriorityTier::Established).now_or_never().is_some());
         for (slot, number) in [(5, 1), (4, 2), (5, 2)] {
             assert!(futures::poll!(&mut waiting).is_pending());
-            precedence.end_attesting(Slot(slot), committee(number));
+            precedence.mark_attested(Slot(slot), committee(number));
         }
         assert!(futures::poll!(&mut waiting).is_ready());
     }
@@ -144,16 +149,19 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn an_attestation_that_hangs_holds_them_for_a_second() {
         let (precedence, began) = (while_two_attest(), Instant::now());
-        precedence.acquire(Rank::Last).await;
-        precedence.acquire(Rank::Last).await;
+        precedence.acquire_permit(PriorityTier::Last).await;
+        precedence.acquire_permit(PriorityTier::Last).await;
         assert_eq!(began.elapsed(), Duration::from_secs(1));
     }
 
     #[tokio::test]
     async fn those_served_last_take_no_place_from_a_newcomer() {
-        let precedence = SigningPrecedence::default();
-        let _signing = [precedence.acquire(Rank::Last).await, precedence.acquire(Rank::Last).await];
-        assert!(precedence.acquire(Rank::Last).now_or_never().is_none());
-        assert!(precedence.acquire(Rank::Unproven).now_or_never().is_some());
+        let precedence = SigningThrottle::default();
+        let _signing = [
+            precedence.acquire_permit(PriorityTier::Last).await,
+            precedence.acquire_permit(PriorityTier::Last).await,
+        ];
+        assert!(precedence.acquire_permit(PriorityTier::Last).now_or_never().is_none());
+        assert!(precedence.acquire_permit(PriorityTier::Unproven).now_or_never().is_some());
     }
 }

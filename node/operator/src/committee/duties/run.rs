@@ -4,28 +4,28 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use duty::{CommitteeKeys, End, FailureReason, Input, Step};
+use duty::{CommitteeKeys, DutyEnd, FailureReason, Input, Step};
 use types::{BeaconRole, CommitteeId, MessageId, PublicKeyBytes, Round, RunnerRole, Slot, ValidatorIndex};
 
 use crate::committee::attestations::batches::BatchReservations;
-use crate::committee::blocks::watch::BlockWatch;
+use crate::committee::blocks::watch::ProposalMonitor;
 use crate::committee::consensus::timers::Timer;
 use crate::committee::duties::runner::DutyRunner;
 use crate::committee::gas_limit::poll::GasLimitVotes;
 use crate::committee::signing::signer::Shares;
-use crate::ledger::scope::Scope;
-use crate::state::directory::Directory;
-use crate::state::ranks::{Rank, RankTable};
+use crate::ledger::scope::DutyScope;
+use crate::state::directory::RegistrySnapshot;
+use crate::state::ranks::{PriorityTable, PriorityTier};
 
-/// Identifies a running duty (`Run`) by its slot and the ID of its SSV messages (role, and committee or
+/// Identifies a running duty (`DutyRun`) by its slot and the ID of its SSV messages (role, and committee or
 /// validator).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) struct RunId {
+pub(crate) struct DutyId {
     pub slot: Slot,
     pub message_id: MessageId,
 }
 
-impl RunId {
+impl DutyId {
     /// Returns the duty's role, which is part of its message ID.
     pub(crate) const fn role(&self) -> RunnerRole {
         self.message_id.role()
@@ -46,7 +46,7 @@ pub(crate) struct ScheduledDuty {
     /// preferences. `None` unless this node may sign their gas limit instead of its own.
     pub gas_limit_votes: Option<Box<GasLimitVotes>>,
     /// The duty's scheduling priority, which is the highest priority among its validators.
-    pub rank: Rank,
+    pub rank: PriorityTier,
     /// The duty's validators whose scheduling priority is below `rank`. They share the duty's consensus and
     /// messages, but their signatures are recombined separately.
     pub lower_ranked: BTreeSet<ValidatorIndex>,
@@ -54,24 +54,24 @@ pub(crate) struct ScheduledDuty {
 
 impl ScheduledDuty {
     pub(crate) fn new(runner: DutyRunner, keys: Arc<CommitteeKeys>, signers: Shares) -> Self {
-        let (rank, lower_ranked) = (Rank::Established, BTreeSet::new());
+        let (rank, lower_ranked) = (PriorityTier::Established, BTreeSet::new());
         Self { runner, keys, signers, is_start_recorded: false, gas_limit_votes: None, rank, lower_ranked }
     }
 
     /// Sets the duty's scheduling priority to the highest current priority of its validators. It stays fixed
     /// until the duty ends.
-    pub(crate) fn set_priority(&mut self, order: &RankTable, directory: &Directory) {
+    pub(crate) fn set_priority(&mut self, order: &PriorityTable, directory: &RegistrySnapshot) {
         let role = self.id().role();
         let rank_of =
-            |signer: &vault::Signer| order.validator_rank(directory, &signer.validator).for_role(role);
+            |signer: &vault::SignerId| order.validator_priority(directory, &signer.validator).for_role(role);
         let best = self.signers.values().map(rank_of).min().unwrap_or_default();
         let lower_ranked = self.signers.iter().filter(|(_, signer)| rank_of(signer) > best);
         (self.rank, self.lower_ranked) = (best, lower_ranked.map(|(index, _)| *index).collect());
     }
 
     /// Returns the ID by which the committee's task identifies this duty.
-    pub(crate) fn id(&self) -> RunId {
-        RunId { slot: self.runner.slot(), message_id: self.runner.message_id() }
+    pub(crate) fn id(&self) -> DutyId {
+        DutyId { slot: self.runner.slot(), message_id: self.runner.message_id() }
     }
 
     /// Returns the public keys of this operator's shares of the duty's attesters.
@@ -85,7 +85,7 @@ impl ScheduledDuty {
     pub(crate) fn update_after_reorg(&mut self, newer: &Self) {
         let DutyRunner::SignOnly(runner) = &mut self.runner else { return };
         if let DutyRunner::SignOnly(newer) = &newer.runner {
-            runner.renew(newer);
+            runner.update_preferences(newer);
         }
         if let (Some(poll), Some(newer)) = (&mut self.gas_limit_votes, &newer.gas_limit_votes) {
             poll.restart_after_reorg(newer);
@@ -95,13 +95,13 @@ impl ScheduledDuty {
 
 /// One run of a duty: its runner, timer and progress flags, which the committee's task keeps until the duty
 /// ends.
-pub(crate) struct Run {
+pub(crate) struct DutyRun {
     /// The QBFT round timer, or the timer that ends the wait for the other operators' gas limit. Replacing or
     /// dropping the handle cancels the timer.
     pub timer: Option<Timer>,
-    pub id: RunId,
+    pub id: DutyId,
     /// The key of this duty's records in the duty ledger.
-    pub scope: Scope,
+    pub scope: DutyScope,
     pub duty: ScheduledDuty,
     /// All committees sign and recombine their attestations in shared batches. These reservations make those
     /// batches wait for this duty's request.
@@ -112,7 +112,7 @@ pub(crate) struct Run {
     /// The latest QBFT round that this node has skipped, or is about to skip, because its leader is offline.
     pub skipped: Round,
     /// Present for block proposals.
-    pub block_watch: Option<Box<BlockWatch>>,
+    pub block_watch: Option<Box<ProposalMonitor>>,
     /// Whether a [`crate::committee::CommitteeEvent::RecheckBlock`] is already scheduled.
     pub is_recheck_pending: bool,
     /// Whether the runner has received [`Input::ConsensusPermitted`], which either allows or forbids it to
@@ -124,12 +124,12 @@ pub(crate) struct Run {
     /// task.
     pub is_data_late: Arc<AtomicBool>,
     has_data: bool,
-    reported: ReportedResults,
+    reported: HealthReportFlags,
 }
 
 /// Which results of a committee duty have been reported to the node's health checks. Each is reported once.
 #[derive(Default)]
-struct ReportedResults {
+struct HealthReportFlags {
     submission: bool,
     failure_or_delay: bool,
     local_cause: bool,
@@ -138,14 +138,14 @@ struct ReportedResults {
 /// Whether a duty received its attestation data in time, late or not at all. Duties that need none count as
 /// `InTime`.
 #[derive(Clone, Copy, Default)]
-pub(crate) enum DataStatus {
+pub(crate) enum DataArrival {
     #[default]
     InTime,
     Missing,
     Late,
 }
 
-impl DataStatus {
+impl DataArrival {
     /// Returns `NoAttestationData` if missing or late data explain the failure, and `reason` otherwise.
     ///
     /// A runner has no clock, so it cannot tell that its data are late. After a beacon node outage, it may
@@ -162,7 +162,7 @@ impl DataStatus {
     }
 }
 
-impl Run {
+impl DutyRun {
     pub(crate) fn new(committee: CommitteeId, duty: ScheduledDuty) -> Self {
         let id = duty.id();
         let only_entry = duty.runner.duties().first().filter(|_| !id.role().is_committee_role());
@@ -170,7 +170,7 @@ impl Run {
         Self {
             timer: None,
             id,
-            scope: Scope { slot: id.slot, committee, role: id.role(), validator },
+            scope: DutyScope { slot: id.slot, committee, role: id.role(), validator },
             duty,
             reservations: BatchReservations::default(),
             is_signing: false,
@@ -181,7 +181,7 @@ impl Run {
             is_decided: Arc::default(),
             is_data_late: Arc::default(),
             has_data: false,
-            reported: ReportedResults::default(),
+            reported: HealthReportFlags::default(),
         }
     }
 
@@ -196,15 +196,15 @@ impl Run {
 
     /// Marks a committee duty's success or failure as reported to the health checks. Returns `true` only for
     /// the first success and the first failure among its validators.
-    pub(crate) fn try_mark_reported(&mut self, end: End) -> bool {
+    pub(crate) fn try_mark_reported(&mut self, end: DutyEnd) -> bool {
         // After a slashing, we pause signing for all validators of the same owner. Do not report a failure
         // due to that pause: this node is healthy, and since only a duty's first failure is reported, it
         // would hide those of other owners' validators.
-        if end == End::Failed(FailureReason::SlashingBrake) {
+        if end == DutyEnd::Failed(FailureReason::SlashingBrake) {
             return false;
         }
-        let ReportedResults { submission, failure_or_delay, .. } = &mut self.reported;
-        let is_reported = if end == End::Submitted { submission } else { failure_or_delay };
+        let HealthReportFlags { submission, failure_or_delay, .. } = &mut self.reported;
+        let is_reported = if end == DutyEnd::Submitted { submission } else { failure_or_delay };
         matches!(self.duty.runner, DutyRunner::Committee(_)) && !std::mem::replace(is_reported, true)
     }
 
@@ -221,19 +221,21 @@ impl Run {
     pub(crate) fn take_delay_reason(&mut self) -> Option<FailureReason> {
         let DutyRunner::Committee(runner) = &self.duty.runner else { return None };
         let obstacles = runner.pending_failures().filter(|reason| *reason != FailureReason::SlashingBrake);
-        let data = self.data_status();
-        let reason = obstacles.map(|reason| data.root_cause(reason)).max_by_key(|reason| reason.is_own())?;
-        let is_first_local = reason.is_own() && !std::mem::replace(&mut self.reported.local_cause, true);
-        (self.try_mark_reported(End::Failed(reason)) || is_first_local).then_some(reason)
+        let data = self.data_arrival();
+        let reason =
+            obstacles.map(|reason| data.root_cause(reason)).max_by_key(|reason| reason.is_own_fault())?;
+        let is_first_local =
+            reason.is_own_fault() && !std::mem::replace(&mut self.reported.local_cause, true);
+        (self.try_mark_reported(DutyEnd::Failed(reason)) || is_first_local).then_some(reason)
     }
 
     /// Returns whether the duty's attestation data arrived in time, late, or not yet.
-    pub(crate) fn data_status(&self) -> DataStatus {
+    pub(crate) fn data_arrival(&self) -> DataArrival {
         let is_missing = !self.has_data && matches!(self.duty.runner, DutyRunner::Committee(_));
         match self.is_data_late.load(Ordering::Relaxed) {
-            true => DataStatus::Late,
-            false if is_missing => DataStatus::Missing,
-            false => DataStatus::InTime,
+            true => DataArrival::Late,
+            false if is_missing => DataArrival::Missing,
+            false => DataArrival::InTime,
         }
     }
 

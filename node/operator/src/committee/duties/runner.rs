@@ -23,7 +23,7 @@ impl DutyRunner {
         match self {
             Self::Committee(runner) => runner.duty().slot,
             Self::SignOnly(runner) => runner.duty().slot,
-            Self::Other(runner) => runner.plan().slot(),
+            Self::Other(runner) => runner.duty_spec().slot(),
         }
     }
 
@@ -51,7 +51,7 @@ impl DutyRunner {
         match self {
             Self::Committee(runner) => &runner.duty().validator_duties,
             Self::SignOnly(runner) => std::slice::from_ref(runner.duty()),
-            Self::Other(runner) => runner.plan().entries(),
+            Self::Other(runner) => runner.duty_spec().validator_duties(),
         }
     }
 
@@ -60,7 +60,9 @@ impl DutyRunner {
         match self {
             Self::Committee(_) => true,
             Self::SignOnly(_) => false,
-            Self::Other(runner) => !matches!(runner.plan(), DutySpec::Registration(..) | DutySpec::Exit(..)),
+            Self::Other(runner) => {
+                !matches!(runner.duty_spec(), DutySpec::Registration(..) | DutySpec::Exit(..))
+            }
         }
     }
 
@@ -73,7 +75,11 @@ impl DutyRunner {
     /// Returns the validator registration to be signed, if this is a registration duty.
     pub(crate) const fn registration(&self) -> Option<&ValidatorRegistration> {
         let Self::Other(runner) = self else { return None };
-        if let DutySpec::Registration(_, registration) = runner.plan() { Some(registration) } else { None }
+        if let DutySpec::Registration(_, registration) = runner.duty_spec() {
+            Some(registration)
+        } else {
+            None
+        }
     }
 
     /// Returns the proposer preferences to be signed, if this is a preferences duty.

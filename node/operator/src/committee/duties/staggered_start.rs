@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use types::RunnerRole;
 
-use crate::committee::{CommitteeEvent, Mailbox, RunId, StartTrigger};
+use crate::committee::{CommitteeEvent, DutyId, Mailbox, StartTrigger};
 
 /// Number of registrations and exits that start together.
 const BATCH_SIZE: usize = 64;
@@ -15,13 +15,13 @@ const BATCH_SIZE: usize = 64;
 const BATCHES_PER_SLOT: u64 = 96;
 
 /// Returns `true` for validator registrations and exits, which an event of the SSV contract can trigger.
-pub(crate) const fn is_contract_triggered(id: &RunId) -> bool {
+pub(crate) const fn is_contract_triggered(id: &DutyId) -> bool {
     matches!(id.role(), RunnerRole::ValidatorRegistration | RunnerRole::VoluntaryExit)
 }
 
 /// Starts a committee's duties. Validator registrations and exits start in batches: the first batch
 /// immediately, and the others at intervals from a background task. All other duties start immediately.
-pub(crate) async fn begin_duties(mailbox: &Mailbox, duties: Vec<RunId>, slot_millis: u64) {
+pub(crate) async fn begin_duties(mailbox: &Mailbox, duties: Vec<DutyId>, slot_millis: u64) {
     let (following, mut at_once): (Vec<_>, Vec<_>) = duties.into_iter().partition(is_contract_triggered);
     let (first, rest) = following.split_at(following.len().min(BATCH_SIZE));
     at_once.extend(first);
@@ -29,7 +29,7 @@ pub(crate) async fn begin_duties(mailbox: &Mailbox, duties: Vec<RunId>, slot_mil
     if rest.is_empty() {
         return;
     }
-    let batches: Vec<_> = rest.chunks(BATCH_SIZE).map(<[RunId]>::to_vec).collect();
+    let batches: Vec<_> = rest.chunks(BATCH_SIZE).map(<[DutyId]>::to_vec).collect();
     let (mailbox, pause) = (mailbox.clone(), Duration::from_millis(slot_millis / BATCHES_PER_SLOT));
     tokio::spawn(async move {
         for batch in batches {
@@ -46,10 +46,10 @@ mod tests {
 
     use super::*;
 
-    fn id(role: RunnerRole, number: usize) -> RunId {
+    fn id(role: RunnerRole, number: usize) -> DutyId {
         let mut key = [0; 48];
         key[..8].copy_from_slice(&number.to_be_bytes());
-        RunId {
+        DutyId {
             slot: Slot(9),
             message_id: MessageId::validator(DomainType([0; 4]), role, &PublicKeyBytes(key)),
         }

@@ -14,7 +14,7 @@ use crate::clock::unix_millis;
 use crate::committee::consensus::timers::Timer;
 use crate::committee::gas_limit::poll::{GasLimitVotes, GasVoteAction};
 use crate::committee::gas_limit::search::GasLimitSearch;
-use crate::committee::{Committee, CommitteeEvent, RunId};
+use crate::committee::{CommitteeEvent, CommitteeTask, DutyId};
 
 /// An event for a duty that waits for the other operators' gas limit.
 #[derive(Debug, Clone, Copy)]
@@ -29,22 +29,22 @@ pub(crate) enum GasLimitEvent {
 /// It affects how long a registration or proposer preferences duty waits for them, but never which gas limit
 /// the duty signs.
 #[derive(Default)]
-pub(crate) struct GasLimitAdoption {
+pub(crate) struct GasLimitFollower {
     search: GasLimitSearch,
     /// The gas limit that f + 1 other operators signed in the last duty, if it was not the default.
     last: Option<u64>,
 }
 
-impl Committee {
+impl CommitteeTask {
     /// Returns the other operators' gas limit votes for a running duty, if that duty counts them.
-    fn gas_limit_votes(&mut self, id: RunId) -> Option<&mut GasLimitVotes> {
+    fn gas_limit_votes(&mut self, id: DutyId) -> Option<&mut GasLimitVotes> {
         self.runs.get_mut(&id)?.duty.gas_limit_votes.as_deref_mut()
     }
 
     /// Starts a duty that may adopt the other operators' gas limit. With a configured gas limit it starts at
     /// once. Otherwise it waits until f + 1 other operators agree on one, or until a timeout.
-    pub(crate) async fn begin_with_gas_limit_votes(&mut self, id: RunId) {
-        if self.gas_limit_votes(id).is_some_and(GasLimitVotes::begin) {
+    pub(crate) async fn begin_with_gas_limit_votes(&mut self, id: DutyId) {
+        if self.gas_limit_votes(id).is_some_and(GasLimitVotes::mark_duty_started) {
             let expired = CommitteeEvent::GasLimit { id, event: GasLimitEvent::WaitExpired };
             let timer = Timer(self.interpreter.send_after(self.max_gas_limit_wait(id), expired));
             self.runs.entry(id).and_modify(|run| run.timer = Some(timer));
@@ -60,7 +60,7 @@ impl Committee {
     /// waits up to half an epoch if the other operators signed a non-default gas limit last time. A change of
     /// fee recipient triggers a registration, and they may see that change later than we do. Proposer
     /// preferences wait at most until the building of the proposal's payload begins.
-    fn max_gas_limit_wait(&self, id: RunId) -> Duration {
+    fn max_gas_limit_wait(&self, id: DutyId) -> Duration {
         let (network, now) = (&self.context.clock.rules().network, self.context.clock.slot());
         let is_long = self.gas.last.is_some() && id.role() == RunnerRole::ValidatorRegistration;
         let last = id.slot.saturating_add(network.slots_per_epoch() / 2);
@@ -69,16 +69,18 @@ impl Committee {
         if id.role() == RunnerRole::ValidatorRegistration {
             return Duration::from_millis(millis);
         }
-        let payload_begins = self.context.clock.start_of(id.slot).saturating_sub(network.slot_millis() / 3);
+        let payload_begins =
+            self.context.clock.slot_start_ms(id.slot).saturating_sub(network.slot_millis() / 3);
         Duration::from_millis(millis.min(payload_begins.saturating_sub(unix_millis())))
     }
 
     /// Acts on the gas limit votes once f + 1 other operators have signed the same registration or
     /// preferences root. If their signing root equals ours, this node signs with its default gas limit.
     /// Otherwise it starts a search for the gas limit that produces their root.
-    pub(crate) async fn act_on_gas_limit_votes(&mut self, id: RunId) {
-        while let Some((action, draft)) =
-            self.gas_limit_votes(id).and_then(|poll| Some((poll.take_next_action()?, poll.draft())))
+    pub(crate) async fn act_on_gas_limit_votes(&mut self, id: DutyId) {
+        while let Some((action, draft)) = self
+            .gas_limit_votes(id)
+            .and_then(|poll| Some((poll.take_next_action()?, poll.unsigned_message())))
         {
             let GasVoteAction::Search(root) = action else {
                 self.sign_default_gas_limit(id).await;
@@ -86,9 +88,9 @@ impl Committee {
             };
             let (context, mailbox) = (Arc::clone(&self.context), self.interpreter.mailbox.clone());
             let search = self.gas.search.clone();
-            let rank = context.ranks.table().committee_rank(self.id);
+            let rank = context.ranks.table().committee_priority(self.id);
             tokio::spawn(async move {
-                if let Some(gas_limit) = search.find(&context, draft, root, rank).await {
+                if let Some(gas_limit) = search.find_gas_limit(&context, draft, root, rank).await {
                     mailbox
                         .send(CommitteeEvent::GasLimit { id, event: GasLimitEvent::Found(gas_limit) })
                         .await;
@@ -99,7 +101,7 @@ impl Committee {
 
     /// Starts a duty that was waiting for the other operators' gas limit. It signs their gas limit if that
     /// was found, or the default if the wait has expired.
-    pub(crate) async fn handle_gas_limit_event(&mut self, id: RunId, event: GasLimitEvent) {
+    pub(crate) async fn handle_gas_limit_event(&mut self, id: DutyId, event: GasLimitEvent) {
         match event {
             GasLimitEvent::WaitExpired => {
                 if self.gas_limit_votes(id).is_some_and(GasLimitVotes::stop_waiting) {
@@ -122,7 +124,7 @@ impl Committee {
 
     /// Starts a duty that was waiting for the other operators' gas limit, and lets it sign the default gas
     /// limit.
-    async fn sign_default_gas_limit(&mut self, id: RunId) {
+    async fn sign_default_gas_limit(&mut self, id: DutyId) {
         if let Some(before) = self.gas.last.take() {
             tracing::info!(committee = %self.id, before, "reverting to the default gas limit: too few operators sign another value");
         }

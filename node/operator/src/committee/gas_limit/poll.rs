@@ -22,12 +22,12 @@ use types::{
 /// A draft (unsigned) validator registration or proposer preferences message with our own gas limit, and its
 /// signing domain. This node signs it unless it adopts the other operators' gas limit.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Draft {
+pub(crate) enum GasLimitMessage {
     Registration(ValidatorRegistration, BeaconDomain),
     Preferences(ProposerPreferences, BeaconDomain),
 }
 
-impl Draft {
+impl GasLimitMessage {
     /// Returns the signing root that the registration or proposer preferences would have with this gas limit.
     pub(crate) fn root_with_gas_limit(&self, gas_limit: u64) -> Root {
         match *self {
@@ -42,7 +42,7 @@ impl Draft {
     }
 
     /// Returns the signing root of the registration or proposer preferences with this node's own gas limit.
-    fn root(&self) -> Root {
+    fn signing_root(&self) -> Root {
         self.root_with_gas_limit(match self {
             Self::Registration(ours, _) => ours.gas_limit,
             Self::Preferences(ours, _) => ours.target_gas_limit,
@@ -87,7 +87,7 @@ pub(crate) enum GasVoteAction {
 /// signing root that an operator has signed.
 #[derive(Debug)]
 pub(crate) struct GasLimitVotes {
-    draft: Draft,
+    draft: GasLimitMessage,
     stage: GasLimitStage,
     /// Whether this operator has configured a gas limit. If so, the duty signs it without waiting for the
     /// other operators.
@@ -101,7 +101,7 @@ pub(crate) struct GasLimitVotes {
 
 impl GasLimitVotes {
     /// Creates an empty tally of the gas limit votes of the committee's `members`, except our `own` operator.
-    pub(crate) fn new(draft: Draft, own: OperatorId, members: &[OperatorId]) -> Self {
+    pub(crate) fn new(draft: GasLimitMessage, own: OperatorId, members: &[OperatorId]) -> Self {
         let others = members.iter().filter(|member| **member != own);
         Self {
             draft,
@@ -119,13 +119,13 @@ impl GasLimitVotes {
     /// preferences are signed with the configured gas limit first, and again with a different one if f + 1
     /// other operators sign that. Without a quorum on one gas limit, the fee recipient in the preferences
     /// would not be published either.
-    pub(crate) fn for_fixed_limit(self) -> Option<Self> {
-        matches!(self.draft, Draft::Preferences(..)).then_some(Self { is_configured: true, ..self })
+    pub(crate) fn with_fixed_gas_limit(self) -> Option<Self> {
+        matches!(self.draft, GasLimitMessage::Preferences(..)).then_some(Self { is_configured: true, ..self })
     }
 
     /// Returns the unsigned registration or proposer preferences that this node signs unless it adopts
     /// another gas limit.
-    pub(crate) const fn draft(&self) -> Draft {
+    pub(crate) const fn unsigned_message(&self) -> GasLimitMessage {
         self.draft
     }
 
@@ -159,8 +159,8 @@ impl GasLimitVotes {
 
     /// Marks the duty as started. Returns `true` if it must now wait to learn which gas limit the other
     /// operators sign, and `false` if it can sign at once.
-    pub(crate) fn begin(&mut self) -> bool {
-        self.change_stage(
+    pub(crate) fn mark_duty_started(&mut self) -> bool {
+        self.try_transition(
             GasLimitStage::Prepared,
             if self.is_configured { GasLimitStage::Signed } else { GasLimitStage::Waiting },
         ) && !self.is_configured
@@ -169,12 +169,12 @@ impl GasLimitVotes {
     /// Stops waiting for the other operators' gas limit. Returns `true` if the duty was still waiting, and so
     /// must now sign with the default gas limit.
     pub(crate) fn stop_waiting(&mut self) -> bool {
-        self.change_stage(GasLimitStage::Waiting, GasLimitStage::Signed)
+        self.try_transition(GasLimitStage::Waiting, GasLimitStage::Signed)
     }
 
     /// Moves the choice of the gas limit from stage `from` to stage `to`. Returns `false`, and changes
     /// nothing, if it is in another stage.
-    fn change_stage(&mut self, from: GasLimitStage, to: GasLimitStage) -> bool {
+    fn try_transition(&mut self, from: GasLimitStage, to: GasLimitStage) -> bool {
         let is_there = self.stage == from;
         if is_there {
             self.stage = to;
@@ -191,7 +191,7 @@ impl GasLimitVotes {
         }
         let signers = |root: &Root| self.roots.values().filter(|roots| roots.contains(root)).count();
         let is_backed = |root: &Root| self.thresholds.has_partial_quorum(signers(root));
-        let ours = self.draft.root();
+        let ours = self.draft.signing_root();
         let mut all = self.roots.values().flatten().copied();
         if let Some(root) = all.find(|root| *root != ours && is_backed(root) && !self.searched.contains(root))
         {
@@ -210,9 +210,9 @@ impl GasLimitVotes {
         if !self.searched.contains(&self.draft.root_with_gas_limit(gas_limit)) {
             return false;
         }
-        self.change_stage(GasLimitStage::Waiting, GasLimitStage::Closed)
-            || (self.change_stage(GasLimitStage::Signed, GasLimitStage::Closed)
-                && matches!(self.draft, Draft::Preferences(..)))
+        self.try_transition(GasLimitStage::Waiting, GasLimitStage::Closed)
+            || (self.try_transition(GasLimitStage::Signed, GasLimitStage::Closed)
+                && matches!(self.draft, GasLimitMessage::Preferences(..)))
     }
 }
 
@@ -225,13 +225,13 @@ mod tests {
     const DEFAULT: u64 = 36_000_000;
     const OTHER: u64 = 60_000_000;
 
-    fn registration() -> Draft {
+    fn registration() -> GasLimitMessage {
         let (fee_recipient, pubkey) = (Address::ZERO, PublicKeyBytes([7; 48]));
         let ours = ValidatorRegistration { fee_recipient, gas_limit: DEFAULT, timestamp: 1, pubkey };
-        Draft::Registration(ours, BeaconDomain([1; 32]))
+        GasLimitMessage::Registration(ours, BeaconDomain([1; 32]))
     }
 
-    fn preferences(dependent: u8) -> Draft {
+    fn preferences(dependent: u8) -> GasLimitMessage {
         let ours = ProposerPreferences {
             dependent_root: Root::repeat_byte(dependent),
             proposal_slot: Slot(9),
@@ -239,14 +239,14 @@ mod tests {
             fee_recipient: Address::ZERO,
             target_gas_limit: DEFAULT,
         };
-        Draft::Preferences(ours, BeaconDomain([1; 32]))
+        GasLimitMessage::Preferences(ours, BeaconDomain([1; 32]))
     }
 
     /// Of operator 1, begun.
-    fn begun(draft: Draft, size: u64) -> GasLimitVotes {
+    fn begun(draft: GasLimitMessage, size: u64) -> GasLimitVotes {
         let mut poll =
             GasLimitVotes::new(draft, OperatorId(1), &(1..=size).map(OperatorId).collect::<Vec<_>>());
-        assert!(poll.begin() && !poll.begin());
+        assert!(poll.mark_duty_started() && !poll.mark_duty_started());
         poll
     }
 
@@ -274,8 +274,8 @@ mod tests {
     #[test]
     fn the_default_is_signed_as_soon_as_enough_others_sign_it() {
         let mut poll = begun(registration(), 4);
-        assert_eq!(sign(&mut poll, [2], registration().root()), None);
-        assert_eq!(sign(&mut poll, [3], registration().root()), Some(GasVoteAction::SignDefault));
+        assert_eq!(sign(&mut poll, [2], registration().signing_root()), None);
+        assert_eq!(sign(&mut poll, [3], registration().signing_root()), Some(GasVoteAction::SignDefault));
         assert!(poll.take_next_action().is_none() && !poll.stop_waiting());
     }
 
@@ -297,7 +297,7 @@ mod tests {
         assert_eq!(sign(&mut poll, [2, 3], root), Some(GasVoteAction::Search(root)));
         assert!(!poll.adopt_gas_limit(OTHER));
         poll.restart_after_reorg(&begun(preferences(2), 4));
-        assert!(poll.take_next_action().is_none() && poll.begin());
+        assert!(poll.take_next_action().is_none() && poll.mark_duty_started());
         assert_eq!(poll.take_next_action(), Some(GasVoteAction::Search(root)));
         assert!(poll.adopt_gas_limit(OTHER));
     }

@@ -11,10 +11,10 @@ use tokio::sync::Mutex;
 use types::{Root, Slot};
 
 use crate::committee::Context;
-use crate::committee::gas_limit::poll::Draft;
+use crate::committee::gas_limit::poll::GasLimitMessage;
 use crate::pool::Priority;
 use crate::safety::registration_mismatch::GAS_LIMITS;
-use crate::state::ranks::Rank;
+use crate::state::ranks::PriorityTier;
 
 /// The highest gas limit that the search tries.
 const MAX_GAS_LIMIT: u64 = 1_000_000_000;
@@ -26,11 +26,11 @@ const VALUES_PER_JOB: u64 = 1_000;
 /// Finds the gas limit that other operators signed, by trying values until the signing root matches. Each
 /// committee runs one search at a time.
 #[derive(Clone, Default)]
-pub(crate) struct GasLimitSearch(Arc<Mutex<PastSearchResults>>);
+pub(crate) struct GasLimitSearch(Arc<Mutex<GasLimitSearchCache>>);
 
 /// The results of a committee's earlier gas limit searches.
 #[derive(Default)]
-struct PastSearchResults {
+struct GasLimitSearchCache {
     found: Option<u64>,
     /// The slot in which all candidate gas limits were last tried, if none of them matched.
     failed: Option<Slot>,
@@ -39,7 +39,13 @@ struct PastSearchResults {
 impl GasLimitSearch {
     /// Searches for the gas limit that gives our unsigned registration or preferences (`draft`) the signing
     /// root `root`. Returns `None` if no candidate matches. `rank` is the committee's scheduling priority.
-    pub(crate) async fn find(&self, context: &Context, draft: Draft, root: Root, rank: Rank) -> Option<u64> {
+    pub(crate) async fn find_gas_limit(
+        &self,
+        context: &Context,
+        draft: GasLimitMessage,
+        root: Root,
+        rank: PriorityTier,
+    ) -> Option<u64> {
         let mut history = self.0.lock().await;
         let (rules, now) = (context.clock.rules(), context.clock.slot());
         let fits = move |gas_limit: &u64| draft.root_with_gas_limit(*gas_limit) == root;
@@ -51,7 +57,7 @@ impl GasLimitSearch {
             .failed
             .is_some_and(|slot| now.get().abs_diff(slot.get()) < rules.network.slots_per_epoch());
         if found.is_none() && !rests {
-            found = search_round_numbers(context, rank.priority(Priority::Later), fits).await;
+            found = brute_force_gas_limit(context, rank.pool_priority(Priority::Later), fits).await;
             history.failed = found.is_none().then_some(now);
         }
         history.found = found.or(history.found);
@@ -61,7 +67,7 @@ impl GasLimitSearch {
 
 /// Tries round gas limits (multiples of the [`STEPS`], up to [`MAX_GAS_LIMIT`]), and returns the first for
 /// which `fits` returns `true`.
-async fn search_round_numbers(
+async fn brute_force_gas_limit(
     context: &Context,
     priority: Priority,
     fits: impl Fn(&u64) -> bool + Copy + Send + 'static,
@@ -70,7 +76,7 @@ async fn search_round_numbers(
         for job in 0..MAX_GAS_LIMIT / step / VALUES_PER_JOB {
             let work =
                 move || (1..=VALUES_PER_JOB).map(|place| (job * VALUES_PER_JOB + place) * step).find(fits);
-            if let Some(found) = context.pool.run_at(priority, work).await.ok()? {
+            if let Some(found) = context.pool.run_at_priority(priority, work).await.ok()? {
                 return Some(found);
             }
         }

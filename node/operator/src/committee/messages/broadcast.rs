@@ -8,12 +8,12 @@ use journal::Party;
 use network::{PublishError, Topic};
 use types::{CommitteeId, Decode, MsgType, QbftMessage, Round, RunnerRole, SignedSsvMessage, Slot, Wire};
 
-use crate::committee::{Context, Run, RunId};
-use crate::ledger::scope::Scope;
+use crate::committee::{Context, DutyId, DutyRun};
+use crate::ledger::scope::DutyScope;
 use crate::pool::Priority;
 use crate::safety::waits::CallTimer;
 use crate::state::costs::DutyCost;
-use crate::state::ranks::Rank;
+use crate::state::ranks::PriorityTier;
 
 /// Number of messages signed in one job of the crypto pool. Jobs are kept short, so that an attestation waits
 /// only a few milliseconds when all threads are busy.
@@ -21,25 +21,25 @@ pub(crate) const MESSAGES_PER_JOB: usize = 8;
 
 /// An outgoing SSV message that is not signed yet, and the duty that it belongs to.
 pub(crate) struct OutgoingMsg {
-    pub id: RunId,
-    scope: Scope,
-    message: qbft::Unsigned,
+    pub id: DutyId,
+    scope: DutyScope,
+    message: qbft::UnsignedMessage,
     /// Whether the message is not urgent. It is then sent after urgent ones, and shares network writes with
     /// other committees' messages.
     pub can_wait: bool,
-    pub rank: Rank,
+    pub rank: PriorityTier,
 }
 
 impl OutgoingMsg {
     /// Creates an outgoing message for the duty `run`. `can_wait` marks it as not urgent.
-    pub(crate) const fn new(run: &Run, message: qbft::Unsigned, can_wait: bool) -> Self {
+    pub(crate) const fn new(run: &DutyRun, message: qbft::UnsignedMessage, can_wait: bool) -> Self {
         Self { id: run.id, scope: run.scope, message, can_wait, rank: run.duty.rank }
     }
 
     /// Adds a warning to the duty's record that this node dropped the message without sending it. Without
     /// that warning, a failure of the duty would be blamed on the other operators.
-    pub(crate) fn note_unsent(&self, context: &Context) {
-        context.note_warning(self.scope, Warning::NotPublished);
+    pub(crate) fn record_dropped(&self, context: &Context) {
+        context.record_warning(self.scope, Warning::NotPublished);
     }
 
     /// Returns the round of a QBFT message, or `None` for partial signatures.
@@ -50,7 +50,7 @@ impl OutgoingMsg {
 }
 
 /// Our signed messages, to be fed back to their runners, which count them like any other operator's.
-pub(crate) type SignedMessages = Vec<(RunId, SignedSsvMessage)>;
+pub(crate) type SignedMessages = Vec<(DutyId, SignedSsvMessage)>;
 
 /// Signs and publishes the SSV messages of one committee.
 #[derive(Clone)]
@@ -75,9 +75,14 @@ impl Broadcaster {
         let messages: Vec<_> = sent.iter().map(|(id, _, message)| (id.slot, message)).collect();
         for ((id, scope, message), is_published) in sent.iter().zip(self.publish(messages, can_wait).await) {
             if is_published {
-                ledger.record_message(id.slot, self.committee, message, self.context.micros_since(id.slot));
+                ledger.record_message(
+                    id.slot,
+                    self.committee,
+                    message,
+                    self.context.micros_into_slot(id.slot),
+                );
             } else {
-                self.context.note_warning(*scope, Warning::NotPublished);
+                self.context.record_warning(*scope, Warning::NotPublished);
             }
         }
         sent.into_iter().map(|(id, _, message)| (id, message)).collect()
@@ -86,37 +91,46 @@ impl Broadcaster {
     /// Signs SSV messages with the operator key. A committee may serve several owners with different
     /// scheduling priorities. The signing job gets the highest of them, because that owner's messages may be
     /// queued behind these.
-    async fn sign(&self, all: Vec<OutgoingMsg>, priority: Priority) -> Vec<(RunId, Scope, SignedSsvMessage)> {
-        let of_committee = self.context.ranks.table().committee_rank(self.committee);
-        let rank = all.iter().map(|one| one.rank).fold(of_committee, Rank::min);
+    async fn sign(
+        &self,
+        all: Vec<OutgoingMsg>,
+        priority: Priority,
+    ) -> Vec<(DutyId, DutyScope, SignedSsvMessage)> {
+        let of_committee = self.context.ranks.table().committee_priority(self.committee);
+        let rank = all.iter().map(|one| one.rank).fold(of_committee, PriorityTier::min);
         let precedence = &self.context.precedence;
         let _turn = if priority == Priority::First {
             precedence.acquire_for_urgent_message(rank).await
         } else {
-            precedence.acquire(rank).await
+            precedence.acquire_permit(rank).await
         };
-        let priority = rank.priority(priority);
+        let priority = rank.pool_priority(priority);
         let identity = self.context.identity.clone();
         let remote = (!identity.is_local()).then(|| self.context.signer.times.remote_signer.clone());
         let sign = move |one: OutgoingMsg| {
-            let (began, _wait) = (Instant::now(), remote.as_ref().map(CallTimer::begin));
+            let (began, _wait) = (Instant::now(), remote.as_ref().map(CallTimer::start_call));
             (one.id, one.scope, identity.sign(one.message), began.elapsed())
         };
         let sign_all = move || all.into_iter().map(sign).collect::<Vec<_>>();
-        let answers = self.context.identity.run(&self.context.pool, priority, sign_all).await;
+        let answers = self.context.identity.run_signing_job(&self.context.pool, priority, sign_all).await;
         let answers = answers.inspect_err(|closed| tracing::debug!(%closed, "cannot sign outgoing messages"));
         let mut signed = Vec::new();
         let (now, directory) = (self.context.clock.slot(), self.context.directory.load());
         for (id, scope, message, took) in answers.unwrap_or_default() {
-            self.context.costs.charge_message(now, &directory, &id.message_id, DutyCost::for_sending(took));
+            self.context.costs.add_message_cost(
+                now,
+                &directory,
+                &id.message_id,
+                DutyCost::of_sent_message(took),
+            );
             if !self.context.identity.is_local() && id.role() != RunnerRole::ValidatorRegistration {
-                self.context.note_wait(scope, Party::RemoteSigner, took);
+                self.context.record_latency(scope, Party::RemoteSigner, took);
             }
             match message {
                 Ok(message) => signed.push((id, scope, message)),
                 Err(error) => {
                     tracing::error!(slot = %id.slot, committee = %self.committee, %error, "cannot sign outgoing message");
-                    self.context.note_warning(scope, Warning::NotPublished);
+                    self.context.record_warning(scope, Warning::NotPublished);
                 }
             }
         }
@@ -147,7 +161,7 @@ impl Broadcaster {
                 true
             }
             Err(error) => {
-                if self.context.may_warn_about(committee) {
+                if self.context.may_log_warning(committee) {
                     tracing::warn!(%slot, %committee, %error, "message not published");
                 }
                 false

@@ -13,10 +13,10 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use duty::{Quota, Quotas};
+use duty::{BufferQuotas, Quota};
 use types::{SignedSsvMessage, Slot};
 
-use crate::committee::RunId;
+use crate::committee::DutyId;
 use crate::committee::duties::staggered_start::is_contract_triggered;
 
 /// Limit on the messages buffered from one operator for duties that this node has not created yet. It is
@@ -41,24 +41,24 @@ pub(crate) struct EarlyMessages {
     /// The slot for which this node most recently created duties. It decreases if the clock is set back.
     prepared: Option<Slot>,
     /// The registration and exit duties that have ended, ordered by slot.
-    ended: BTreeSet<RunId>,
+    ended: BTreeSet<DutyId>,
 }
 
 /// Buffered early messages in order of arrival, counted against a quota for each operator.
 struct MessageQueue {
-    messages: VecDeque<(RunId, SignedSsvMessage)>,
-    quotas: Quotas,
+    messages: VecDeque<(DutyId, SignedSsvMessage)>,
+    quotas: BufferQuotas,
 }
 
 impl MessageQueue {
     /// Creates an empty queue in which each operator's messages are limited by `quota`.
     const fn with_quota(quota: Quota) -> Self {
-        Self { messages: VecDeque::new(), quotas: Quotas::of(quota) }
+        Self { messages: VecDeque::new(), quotas: BufferQuotas::per_operator(quota) }
     }
 
     /// Appends a message, or returns `false` if its sender's quota is full.
-    fn try_push(&mut self, id: RunId, message: SignedSsvMessage) -> bool {
-        let has_room = self.quotas.take(&message);
+    fn try_push(&mut self, id: DutyId, message: SignedSsvMessage) -> bool {
+        let has_room = self.quotas.try_reserve(&message);
         if has_room {
             self.messages.push_back((id, message));
         }
@@ -69,16 +69,16 @@ impl MessageQueue {
     fn drop_oldest_from_same_sender(&mut self, message: &SignedSsvMessage) {
         let oldest = self.messages.iter().position(|(_, held)| held.operator_ids == message.operator_ids);
         if let Some((_, held)) = oldest.and_then(|at| self.messages.remove(at)) {
-            self.quotas.give_back(&held);
+            self.quotas.release(&held);
         }
     }
 
     /// Removes and returns the messages whose duty matches `should_take`, in order of arrival.
-    fn take(&mut self, should_take: impl Fn(&RunId) -> bool) -> Vec<(RunId, SignedSsvMessage)> {
+    fn take_matching(&mut self, should_take: impl Fn(&DutyId) -> bool) -> Vec<(DutyId, SignedSsvMessage)> {
         let held = std::mem::take(&mut self.messages).into_iter();
         let (taken, rest): (Vec<_>, Vec<_>) = held.partition(|(id, _)| should_take(id));
         self.messages = rest.into();
-        taken.iter().for_each(|(_, message)| self.quotas.give_back(message));
+        taken.iter().for_each(|(_, message)| self.quotas.release(message));
         taken
     }
 }
@@ -98,7 +98,7 @@ impl EarlyMessages {
     /// Buffers a message until its duty is created. Returns `false` if this or an older message was dropped
     /// because the sender's quota is full. A message whose duty has ended or will never be created is
     /// discarded, but that returns `true`.
-    pub(crate) fn buffer(&mut self, id: RunId, message: SignedSsvMessage, now: Slot) -> bool {
+    pub(crate) fn buffer(&mut self, id: DutyId, message: SignedSsvMessage, now: Slot) -> bool {
         let is_useless = if is_contract_triggered(&id) {
             self.ended.contains(&id)
         } else {
@@ -128,19 +128,19 @@ impl EarlyMessages {
     pub(crate) fn take_for_created_duties(
         &mut self,
         slot: Slot,
-        is_prepared: impl Fn(&RunId) -> bool,
-    ) -> Vec<(RunId, SignedSsvMessage)> {
+        is_prepared: impl Fn(&DutyId) -> bool,
+    ) -> Vec<(DutyId, SignedSsvMessage)> {
         self.prepared = Some(slot);
-        let mut ready = self.messages.take(&is_prepared);
+        let mut ready = self.messages.take_matching(&is_prepared);
         // All duties up to this slot have been created, so the messages still buffered for those slots belong
         // to no duty.
-        self.messages.take(|id| id.slot <= slot);
-        ready.extend(self.contract_triggered.take(&is_prepared));
+        self.messages.take_matching(|id| id.slot <= slot);
+        ready.extend(self.contract_triggered.take_matching(&is_prepared));
         ready
     }
 
     /// Remembers that a registration or exit has ended, so that its late messages are not buffered.
-    pub(crate) fn note_ended(&mut self, id: RunId) {
+    pub(crate) fn mark_duty_ended(&mut self, id: DutyId) {
         if !is_contract_triggered(&id) {
             return;
         }
@@ -151,9 +151,9 @@ impl EarlyMessages {
     }
 
     /// Drops the buffered messages of all slots before `before`.
-    pub(crate) fn drop_before(&mut self, before: Slot) {
-        self.messages.take(|id| id.slot < before);
-        self.contract_triggered.take(|id| id.slot < before);
+    pub(crate) fn prune_before_slot(&mut self, before: Slot) {
+        self.messages.take_matching(|id| id.slot < before);
+        self.contract_triggered.take_matching(|id| id.slot < before);
     }
 
     /// Returns the number of buffered messages.
@@ -170,17 +170,17 @@ mod tests {
         ByteList, DomainType, List, MessageId, MsgType, OperatorId, PublicKeyBytes, RunnerRole, SsvMessage,
     };
 
-    fn id(slot: u64, role: RunnerRole, validator: usize) -> RunId {
+    fn id(slot: u64, role: RunnerRole, validator: usize) -> DutyId {
         let mut key = PublicKeyBytes([0; 48]);
         key.0[..8].copy_from_slice(&validator.to_be_bytes());
-        RunId { slot: Slot(slot), message_id: MessageId::validator(DomainType([0; 4]), role, &key) }
+        DutyId { slot: Slot(slot), message_id: MessageId::validator(DomainType([0; 4]), role, &key) }
     }
 
-    fn message(id: RunId) -> SignedSsvMessage {
+    fn message(id: DutyId) -> SignedSsvMessage {
         message_of(1, id, 1)
     }
 
-    fn message_of(signer: u64, id: RunId, bytes: usize) -> SignedSsvMessage {
+    fn message_of(signer: u64, id: DutyId, bytes: usize) -> SignedSsvMessage {
         let ssv_message = SsvMessage {
             msg_type: MsgType::PartialSignature,
             msg_id: id.message_id,
@@ -194,7 +194,7 @@ mod tests {
         }
     }
 
-    fn keep(early: &mut EarlyMessages, id: RunId) {
+    fn keep(early: &mut EarlyMessages, id: DutyId) {
         assert!(early.buffer(id, message(id), Slot(9)));
     }
 
@@ -231,11 +231,11 @@ mod tests {
         keep(&mut early, exit);
         assert!(early.take_for_created_duties(Slot(10), |_| false).is_empty());
         assert_eq!(early.take_for_created_duties(Slot(11), |id| *id == exit).len(), 1);
-        early.note_ended(exit);
+        early.mark_duty_ended(exit);
         keep(&mut early, exit);
         assert_eq!(early.len(), 0);
         keep(&mut early, id(7, RunnerRole::VoluntaryExit, 2));
-        early.drop_before(Slot(8));
+        early.prune_before_slot(Slot(8));
         assert_eq!(early.len(), 0);
     }
 

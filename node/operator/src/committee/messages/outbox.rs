@@ -14,13 +14,13 @@ use tokio::task::JoinHandle;
 use types::Round;
 
 use crate::committee::attestations::decided::DecidedAttestations;
-use crate::committee::duties::deadlines::expired;
+use crate::committee::duties::deadlines::is_expired;
 use crate::committee::messages::broadcast::{Broadcaster, MESSAGES_PER_JOB, OutgoingMsg, SignedMessages};
 use crate::committee::messages::early::MAX_VALIDATORS;
-use crate::committee::{Context, RunId};
+use crate::committee::{Context, DutyId};
 use crate::drops::DropReason;
 use crate::pool::Priority;
-use crate::state::ranks::Rank;
+use crate::state::ranks::PriorityTier;
 
 /// Maximum number of messages in each outgoing queue. It allows two for every validator of the largest
 /// committee: one registration or exit, and one aggregation message.
@@ -60,7 +60,7 @@ impl Outbox {
     /// message is dropped.
     pub(crate) fn push(&mut self, message: OutgoingMsg) {
         let [urgent, deferrable, lower_urgent, lower_deferrable] = &mut self.queues;
-        let queue = match (message.rank == Rank::Established, message.can_wait) {
+        let queue = match (message.rank == PriorityTier::Established, message.can_wait) {
             (true, false) => urgent,
             (true, true) => deferrable,
             (false, false) => lower_urgent,
@@ -69,7 +69,7 @@ impl Outbox {
         if queue.len() >= QUEUE_CAPACITY
             && let Some(oldest) = queue.pop_front()
         {
-            oldest.note_unsent(&self.context);
+            oldest.record_dropped(&self.context);
             self.context.drops.add(DropReason::OutboxFull, 1);
         }
         queue.push_back(message);
@@ -78,7 +78,7 @@ impl Outbox {
     /// Drops a duty's queued QBFT messages of rounds before `round`. The duties that use this queue time
     /// their rounds from the start of the slot. So the other operators have left those rounds too, and no
     /// longer need the messages.
-    pub(crate) fn drop_rounds_before(&mut self, id: RunId, round: Round) {
+    pub(crate) fn drop_rounds_before(&mut self, id: DutyId, round: Round) {
         let is_stale = |one: &OutgoingMsg| one.id == id && one.round().is_some_and(|own| own < round);
         let [urgent, _, lower_urgent, _] = &mut self.queues;
         drop_stale(urgent, &self.context, is_stale);
@@ -86,7 +86,7 @@ impl Outbox {
     }
 
     /// Drops the messages of a duty that was cancelled.
-    pub(crate) fn drop_duty(&mut self, id: RunId) {
+    pub(crate) fn drop_duty_messages(&mut self, id: DutyId) {
         self.queues.iter_mut().for_each(|queue| queue.retain(|one| one.id != id));
     }
 
@@ -100,7 +100,7 @@ impl Outbox {
 
     /// Signs and publishes the next group of queued messages, or waits for the group in progress. Returns
     /// `None` if there is nothing to send. This method is cancel safe.
-    pub(crate) async fn send_next_group(&mut self) -> Option<SignedMessages> {
+    pub(crate) async fn send_next_batch(&mut self) -> Option<SignedMessages> {
         if self.sending.is_none() && !self.queues.iter().all(VecDeque::is_empty) {
             // Let the committee finish attesting before we send other duties' messages. Our peers are
             // attesting at the same time, and verifying our messages would take CPU time from their
@@ -108,7 +108,7 @@ impl Outbox {
             // become obsolete.
             let slot_millis = self.context.clock.rules().network.slot_millis();
             self.decided.yield_to_attestations(Duration::from_millis(slot_millis / YIELD_SLOT_DIVISOR)).await;
-            let (burst, broadcaster) = (self.take_next_group(), self.broadcaster.clone());
+            let (burst, broadcaster) = (self.take_next_batch(), self.broadcaster.clone());
             self.sending = (!burst.is_empty())
                 .then(|| tokio::spawn(async move { broadcaster.broadcast(burst, Priority::Later).await }));
         }
@@ -121,10 +121,10 @@ impl Outbox {
     /// of expired duties. Groups are small, because no message of a group is published until all are signed.
     /// The exception is the queue of top-priority validators' non-urgent messages, which is sent in groups of
     /// up to [`MAX_BURST`].
-    fn take_next_group(&mut self) -> Vec<OutgoingMsg> {
+    fn take_next_batch(&mut self) -> Vec<OutgoingMsg> {
         let (rules, now) = (&self.context.clock.rules().network, self.context.clock.slot());
         for queue in &mut self.queues {
-            drop_stale(queue, &self.context, |one| expired(rules, one.id.role(), one.id.slot, now));
+            drop_stale(queue, &self.context, |one| is_expired(rules, one.id.role(), one.id.slot, now));
         }
         let next = self
             .queues
@@ -141,7 +141,7 @@ fn drop_stale(queue: &mut VecDeque<OutgoingMsg>, context: &Context, is_stale: im
     queue.retain(|one| {
         let is_stale = is_stale(one);
         if is_stale {
-            one.note_unsent(context);
+            one.record_dropped(context);
             context.drops.add(DropReason::OutboxLate, 1);
         }
         !is_stale

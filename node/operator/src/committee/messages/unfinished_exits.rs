@@ -11,12 +11,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use qbft::Unsigned;
+use qbft::UnsignedMessage;
 use tokio::time::Instant;
 use types::RunnerRole;
 
 use crate::committee::messages::broadcast::OutgoingMsg;
-use crate::committee::{Committee, RunId};
+use crate::committee::{CommitteeTask, DutyId};
 
 /// Time after which peers have forgotten a voluntary exit's messages, and so no longer penalise a repeat as a
 /// duplicate. This is 100 slots of 12 s; the Go SSV node remembers messages for 34 slots, and Anchor for 64.
@@ -32,15 +32,15 @@ const OVERDUE: Duration = Duration::from_hours(1);
 /// Our partial signature messages for the voluntary exits of one committee that have no quorum yet.
 #[derive(Default)]
 pub(crate) struct UnfinishedExits {
-    waiting: BTreeMap<RunId, UnfinishedExit>,
+    waiting: BTreeMap<DutyId, UnfinishedExit>,
     /// The exits that have a quorum of partial signatures. The other operators may reach that quorum before
     /// we have sent our own partial signature.
-    complete: BTreeSet<RunId>,
+    complete: BTreeSet<DutyId>,
 }
 
 /// Our partial signature message for one exit, and the times that decide when it is repeated.
 struct UnfinishedExit {
-    message: Unsigned,
+    message: UnsignedMessage,
     sent: Instant,
     /// When any operator's message for this exit was last sent or received.
     last: Instant,
@@ -51,14 +51,14 @@ struct UnfinishedExit {
 
 impl UnfinishedExits {
     /// Records that we sent our partial signature for a voluntary exit, and stores the message for resending.
-    pub(crate) fn note_sent(&mut self, id: RunId, message: Unsigned) {
+    pub(crate) fn on_partial_sent(&mut self, id: DutyId, message: UnsignedMessage) {
         let now = Instant::now();
         self.waiting.insert(id, UnfinishedExit { message, sent: now, last: now, is_silence_broken: false });
     }
 
     /// Records that another operator's message for a voluntary exit was received. We relay that message,
     /// which restarts the period in which peers would penalise a repeat of our own.
-    pub(crate) fn note_received(&mut self, id: &RunId) {
+    pub(crate) fn on_partial_received(&mut self, id: &DutyId) {
         if let Some(exit) = self.waiting.get_mut(id) {
             let now = Instant::now();
             exit.is_silence_broken |= exit.last + PEER_MEMORY <= now;
@@ -68,7 +68,7 @@ impl UnfinishedExits {
 
     /// Records that an exit's signature is recombined, so that our message is not repeated. Ignores other
     /// duties.
-    pub(crate) fn note_finished(&mut self, id: &RunId) {
+    pub(crate) fn on_exit_signed(&mut self, id: &DutyId) {
         if id.role() == RunnerRole::VoluntaryExit {
             self.complete.insert(*id);
         }
@@ -76,7 +76,10 @@ impl UnfinishedExits {
 
     /// Returns our partial signature message for the voluntary exit that is next due for resending, if any.
     /// Also removes the exits that are complete, or for which `is_wanted` returns `false`.
-    pub(crate) fn next_resend(&mut self, is_wanted: impl Fn(&RunId) -> bool) -> Option<(RunId, Unsigned)> {
+    pub(crate) fn next_due_for_resend(
+        &mut self,
+        is_wanted: impl Fn(&DutyId) -> bool,
+    ) -> Option<(DutyId, UnsignedMessage)> {
         self.waiting.retain(|id, _| is_wanted(id) && !self.complete.contains(id));
         self.complete.retain(is_wanted);
         let due_at = |exit: &UnfinishedExit| Instant::min(exit.last + PAUSE, exit.sent + OVERDUE);
@@ -86,18 +89,18 @@ impl UnfinishedExits {
     }
 }
 
-impl Committee {
+impl CommitteeTask {
     /// Sends the partial signature of one unfinished exit again, if one is due and the node-wide rate limit
     /// on such resends allows it.
     pub(crate) fn resend_due_exit(&mut self) {
-        let is_wanted = |id: &RunId| {
+        let is_wanted = |id: &DutyId| {
             let request = vault::PendingExit { slot: id.slot, validator: id.message_id.validator_key() };
             self.runs.contains_key(id) && self.context.exits.is_pending(request)
         };
-        if let Some((id, message)) = self.interpreter.exits.next_resend(is_wanted)
-            && self.context.exits.try_claim_resend()
+        if let Some((id, message)) = self.interpreter.exits.next_due_for_resend(is_wanted)
+            && self.context.exits.try_take_resend_permit()
         {
-            self.interpreter.exits.note_sent(id, message.clone());
+            self.interpreter.exits.on_partial_sent(id, message.clone());
             if let Some(run) = self.runs.get(&id) {
                 self.interpreter.outbox.push(OutgoingMsg::new(run, message, true));
             }

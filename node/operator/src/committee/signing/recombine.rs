@@ -7,30 +7,30 @@ use duty::{Input, RecombineTask, Stage};
 use types::{RunnerRole, Slot, ValidatorIndex};
 
 use crate::batching::group_by;
-use crate::committee::duties::deferrable::can_wait;
+use crate::committee::duties::deferrable::is_deferrable;
 use crate::committee::signing::recombiner::{MAX_SEPARATE_ROOTS, RecombineJob};
-use crate::committee::{CommitteeEvent, EffectInterpreter, Run};
+use crate::committee::{CommitteeEvent, DutyRun, EffectExecutor};
 use crate::pool::Priority;
-use crate::state::ranks::Rank;
+use crate::state::ranks::PriorityTier;
 
 /// After an invalid signature, a committee's signatures are verified apart from other committees' for this
 /// many epochs. A validator attests every epoch, so one that keeps producing invalid signatures keeps its
 /// committee isolated.
 const ISOLATION_EPOCHS: u64 = 64;
 
-impl EffectInterpreter {
+impl EffectExecutor {
     /// Isolates this committee if `input` reports a bad signature: for [`ISOLATION_EPOCHS`], its signatures
     /// are verified apart from other committees'. In a shared batch, the search for the bad partial signature
     /// would delay every committee. Bad signatures of low-priority validators do not count, because they are
     /// never in the shared batch.
-    pub(crate) fn isolate_on_bad_signature(
+    pub(crate) fn unbatch_on_bad_signature(
         &mut self,
         slot: Slot,
         input: &Input,
         lower_ranked: &BTreeSet<ValidatorIndex>,
     ) {
         let counts =
-            |one: &duty::Recombined| one.result.is_err() && !lower_ranked.contains(&one.id.validator);
+            |one: &duty::RecombineResult| one.result.is_err() && !lower_ranked.contains(&one.id.validator);
         if matches!(input, Input::Recombined { results, .. } if results.iter().any(counts)) {
             let slots = self.context.clock.rules().network.slots_per_epoch().saturating_mul(ISOLATION_EPOCHS);
             self.isolated_until = self.isolated_until.max(slot.saturating_add(slots));
@@ -40,7 +40,7 @@ impl EffectInterpreter {
     /// Recombines partial signatures and verifies the results in the background. In a committee duty,
     /// low-priority validators (of new or failing clusters, for example) get their own batch. Their owner may
     /// have registered invalid shares, and finding the bad signatures would delay the other validators.
-    pub(crate) fn recombine(&self, run: &mut Run, stage: Stage, mut tasks: Vec<RecombineTask>) {
+    pub(crate) fn recombine(&self, run: &mut DutyRun, stage: Stage, mut tasks: Vec<RecombineTask>) {
         let is_lower = |task: &mut RecombineTask| {
             run.id.role() == RunnerRole::Committee && run.duty.lower_ranked.contains(&task.id.validator)
         };
@@ -49,7 +49,7 @@ impl EffectInterpreter {
             self.recombine_at_priority(run.duty.rank, run, stage, tasks);
         }
         if !lower_ranked.is_empty() {
-            self.recombine_at_priority(run.duty.rank.max(Rank::Unproven), run, stage, lower_ranked);
+            self.recombine_at_priority(run.duty.rank.max(PriorityTier::Unproven), run, stage, lower_ranked);
         }
     }
 
@@ -58,12 +58,18 @@ impl EffectInterpreter {
     ///
     /// Pre-consensus signatures are never split into several jobs. The runner determines the aggregators from
     /// the first result that it receives, so that result must contain all selection proofs.
-    fn recombine_at_priority(&self, rank: Rank, run: &mut Run, stage: Stage, tasks: Vec<RecombineTask>) {
+    fn recombine_at_priority(
+        &self,
+        rank: PriorityTier,
+        run: &mut DutyRun,
+        stage: Stage,
+        tasks: Vec<RecombineTask>,
+    ) {
         let batches = if stage == Stage::Pre { vec![tasks] } else { split_by_root(tasks) };
         let id = run.id;
-        let is_established = rank == Rank::Established;
-        let can_wait = is_established && can_wait(id.role(), stage);
-        let priority = rank.priority(Priority::for_role(id.role()));
+        let is_established = rank == PriorityTier::Established;
+        let can_wait = is_established && is_deferrable(id.role(), stage);
+        let priority = rank.pool_priority(Priority::for_role(id.role()));
         let reservation = run.reservations.recombining.take_if(|_| is_established);
         let is_shared =
             is_established && id.role() == RunnerRole::Committee && id.slot >= self.isolated_until;
@@ -79,7 +85,7 @@ impl EffectInterpreter {
             let (context, mailbox) = (Arc::clone(&self.context), self.mailbox.clone());
             let reservation = reservation.clone();
             tokio::spawn(async move {
-                let answer = context.batches.recombining.call(id.slot, (id.slot, job), reservation).await;
+                let answer = context.batches.recombining.request(id.slot, (id.slot, job), reservation).await;
                 if let Some((results, reservation)) = answer {
                     let input = Input::Recombined { stage, results };
                     mailbox.send(CommitteeEvent::BatchRecombined { id, input, reservation }).await;

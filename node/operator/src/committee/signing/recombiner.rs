@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use common::sync::Mutex;
 use crypto::threshold::CoefficientCache;
-use duty::{CommitteeKeys, RecombineTask, Recombined, recombine_each};
+use duty::{CommitteeKeys, RecombineResult, RecombineTask, recombine_with_keys};
 use types::CommitteeId;
 
 use crate::batching::batcher::Batcher;
@@ -27,7 +27,7 @@ pub(crate) struct RecombineJob {
 /// Verifying many signatures of one root costs little more than verifying one.
 pub(crate) struct Recombiner {
     worker: RecombineWorker,
-    batcher: Batcher<RecombineJob, Vec<Recombined>>,
+    batcher: Batcher<RecombineJob, Vec<RecombineResult>>,
 }
 
 impl Recombiner {
@@ -48,9 +48,9 @@ impl Recombiner {
         parts: RecombineJob,
         can_wait: bool,
         priority: Priority,
-    ) -> Option<Vec<Recombined>> {
+    ) -> Option<Vec<RecombineResult>> {
         if can_wait {
-            self.batcher.call(parts).await
+            self.batcher.request(parts).await
         } else {
             self.worker.recombine(vec![parts], priority).await?.pop()
         }
@@ -82,9 +82,9 @@ impl RecombineWorker {
         &self,
         all: Vec<RecombineJob>,
         priority: Priority,
-    ) -> Option<Vec<Vec<Recombined>>> {
+    ) -> Option<Vec<Vec<RecombineResult>>> {
         let worker = self.clone();
-        self.pool.run_at(priority, move || worker.recombine_isolating_failures(&all)).await.ok()
+        self.pool.run_at_priority(priority, move || worker.recombine_isolating_failures(&all)).await.ok()
     }
 
     /// Recombines all jobs in one batch, then isolates failures: if several committees had any, each retries
@@ -93,7 +93,7 @@ impl RecombineWorker {
     /// A batch stops using an operator's partial signatures once many of them are invalid. So bad signatures
     /// in one committee can exclude that operator's valid ones in another, which without the retry could miss
     /// its quorum.
-    fn recombine_isolating_failures(&self, all: &[RecombineJob]) -> Vec<Vec<Recombined>> {
+    fn recombine_isolating_failures(&self, all: &[RecombineJob]) -> Vec<Vec<RecombineResult>> {
         let mut results = self.recombine_batch(&all.iter().collect::<Vec<_>>());
         let failed = all.iter().zip(&results).filter(|(_, results)| has_failure(results));
         let failed: BTreeSet<_> = failed.map(|(parts, _)| parts.committee).collect();
@@ -114,20 +114,20 @@ impl RecombineWorker {
     }
 
     /// Recombines and verifies the signatures of all these jobs together, blocking the thread.
-    fn recombine_batch(&self, all: &[&RecombineJob]) -> Vec<Vec<Recombined>> {
+    fn recombine_batch(&self, all: &[&RecombineJob]) -> Vec<Vec<RecombineResult>> {
         let tasks: Vec<_> =
             all.iter().flat_map(|parts| parts.tasks.iter().map(|task| (parts.keys.as_ref(), task))).collect();
         #[cfg(test)]
         self.batches.lock().push(tasks.len());
-        let mut cache = self.coefficients.take();
-        let mut made = recombine_each(&tasks, &mut cache, &mut rand::rng()).into_iter();
-        self.coefficients.give_back(cache);
+        let mut cache = self.coefficients.take_or_create();
+        let mut made = recombine_with_keys(&tasks, &mut cache, &mut rand::rng()).into_iter();
+        self.coefficients.return_to_pool(cache);
         all.iter().map(|parts| made.by_ref().take(parts.tasks.len()).collect()).collect()
     }
 }
 
 /// Returns `true` if any recombined signature failed to verify.
-fn has_failure(results: &[Recombined]) -> bool {
+fn has_failure(results: &[RecombineResult]) -> bool {
     results.iter().any(|one| one.result.is_err())
 }
 
@@ -143,12 +143,12 @@ impl CoefficientCaches {
     const CAPACITY: usize = 8;
 
     /// Takes a Lagrange coefficient cache from the pool, or creates an empty one.
-    fn take(&self) -> CoefficientCache {
+    fn take_or_create(&self) -> CoefficientCache {
         self.0.lock().pop().unwrap_or_default()
     }
 
     /// Puts a Lagrange coefficient cache back into the pool, or drops it if the pool is full.
-    fn give_back(&self, cache: CoefficientCache) {
+    fn return_to_pool(&self, cache: CoefficientCache) {
         let mut kept = self.0.lock();
         if kept.len() < Self::CAPACITY {
             kept.push(cache);

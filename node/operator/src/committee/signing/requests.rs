@@ -4,24 +4,24 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use duty::runner::ShareRequest;
-use duty::{End, Input, SignRequest, Withheld};
+use duty::runner::ShareSignRequest;
+use duty::{DutyEnd, Input, SignRequest, WithholdReason};
 use tokio::time::Instant;
 use types::{BeaconRole, RunnerRole, Slot, ValidatorIndex};
 
-use crate::committee::duties::deferrable::can_wait;
+use crate::committee::duties::deferrable::is_deferrable;
 use crate::committee::duties::record::add_warning;
 use crate::committee::signing::signer::{SignJob, SignResult};
-use crate::committee::{Context, EffectInterpreter, Run, RunId, ScheduledDuty, WeakMailbox};
-use crate::safety::doppelganger::withheld_role;
-use crate::state::ranks::Rank;
+use crate::committee::{Context, DutyId, DutyRun, EffectExecutor, ScheduledDuty, WeakMailbox};
+use crate::safety::doppelganger::doppelganger_gated_role;
+use crate::state::ranks::PriorityTier;
 
-impl EffectInterpreter {
+impl EffectExecutor {
     /// Requests the partial signatures for a decided beacon vote, in one batch with other committees.
-    pub(crate) fn sign_committee_duty(&self, run: &mut Run, request: SignRequest) {
+    pub(crate) fn sign_committee_duty(&self, run: &mut DutyRun, request: SignRequest) {
         self.decided.record(&request);
         run.is_signing = true;
-        let Run { id: RunId { slot, .. }, scope, duty: ScheduledDuty { rank, .. }, .. } = *run;
+        let DutyRun { id: DutyId { slot, .. }, scope, duty: ScheduledDuty { rank, .. }, .. } = *run;
         let signers = Arc::clone(&run.duty.signers);
         let mut reservation = run.reservations.signing.take();
         self.spawn_input_task(run.id, |context| async move {
@@ -29,23 +29,27 @@ impl EffectInterpreter {
                 // Release our reservation in the signing batch, so that other committees do not wait while
                 // the execution client verifies our head block.
                 reservation = None;
-                context.signer.wait_until_verified(&request).await;
+                context.signer.wait_until_not_optimistic(&request).await;
             }
             let began = Instant::now();
             let job = (signers, request);
-            let signed = context.batches.signing.call(slot, job, reservation).await.unwrap_or_default();
-            context.note_recent_latencies(scope, began.elapsed());
+            let signed = context.batches.signing.request(slot, job, reservation).await.unwrap_or_default();
+            context.record_recent_latencies(scope, began.elapsed());
             // If our signer refused to sign, report a failure to the health checks even if the other
             // operators complete the duty. This node then already is one of the f faulty operators that the
             // committee can tolerate.
             let mut withheld = signed.iter().filter_map(|one| one.signature.err());
-            if let Some(withheld) = withheld.find(|why| *why != Withheld::SlashingBrake)
+            if let Some(withheld) = withheld.find(|why| *why != WithholdReason::SlashingBrake)
                 && context.counts_as_node_failure(rank, slot)
             {
-                context.record_committee_duty_result(slot, scope.committee, End::Failed(withheld.reason()));
+                context.record_committee_duty_result(
+                    slot,
+                    scope.committee,
+                    DutyEnd::Failed(withheld.failure_reason()),
+                );
             }
             for one in &signed {
-                note_refusal(&context, slot, (one.validator, one.role), &one.signature);
+                record_refusal(&context, slot, (one.validator, one.role), &one.signature);
             }
             Some(Input::CommitteeDutySigned(signed))
         });
@@ -53,29 +57,32 @@ impl EffectInterpreter {
 
     /// Requests the partial signatures of a duty's objects: anything but attestations and sync committee
     /// messages, such as a block, a selection proof or an exit.
-    pub(crate) fn sign_objects(&self, run: &Run, request: ShareRequest) {
-        let Run { id, scope, duty: ScheduledDuty { rank, .. }, .. } = *run;
+    pub(crate) fn request_partials(&self, run: &DutyRun, request: ShareSignRequest) {
+        let DutyRun { id, scope, duty: ScheduledDuty { rank, .. }, .. } = *run;
         let (signers, mailbox) = (Arc::clone(&run.duty.signers), self.mailbox.clone());
         let is_sign_only = run.duty.runner.is_sign_only();
         self.spawn_input_task(id, |context| async move {
             let stage = request.stage;
-            let can_wait = can_wait(id.role(), stage);
-            let duties: Vec<_> =
-                request.tasks.iter().map(|task| (task.validator, withheld_role(&task.object))).collect();
+            let can_wait = is_deferrable(id.role(), stage);
+            let duties: Vec<_> = request
+                .tasks
+                .iter()
+                .map(|task| (task.validator, doppelganger_gated_role(&task.object)))
+                .collect();
             let objects: Option<Vec<_>> =
                 is_sign_only.then(|| request.tasks.iter().map(|task| task.object.clone()).collect());
             let began = Instant::now();
             let signatures = if id.role() == RunnerRole::VoluntaryExit {
                 sign_exit(&context, &mailbox, id, (signers, request), rank).await
             } else {
-                context.sign((signers, request), can_wait, rank).await
+                context.sign_partials((signers, request), can_wait, rank).await
             };
             if scope.role != RunnerRole::ValidatorRegistration {
-                context.note_recent_latencies(scope, began.elapsed());
+                context.record_recent_latencies(scope, began.elapsed());
             }
             for ((validator, role), signature) in duties.into_iter().zip(&signatures) {
                 if let Some(role) = role {
-                    note_refusal(&context, id.slot, (validator, role), signature);
+                    record_refusal(&context, id.slot, (validator, role), signature);
                 }
             }
             Some(match objects {
@@ -89,8 +96,8 @@ impl EffectInterpreter {
 /// Adds a warning to a validator duty's record if this node refused to make its partial signature because of
 /// doppelganger protection, a stale SSV registry, a recent move from other operators, or the signing pause
 /// after a slashing.
-fn note_refusal(context: &Context, slot: Slot, duty: (ValidatorIndex, BeaconRole), signature: &SignResult) {
-    if let Some(warning) = signature.err().and_then(Withheld::warning) {
+fn record_refusal(context: &Context, slot: Slot, duty: (ValidatorIndex, BeaconRole), signature: &SignResult) {
+    if let Some(warning) = signature.err().and_then(WithholdReason::warning) {
         context.ledger.update_record(slot, duty, |record| add_warning(record, warning));
     }
 }
@@ -101,15 +108,15 @@ fn note_refusal(context: &Context, slot: Slot, duty: (ValidatorIndex, BeaconRole
 async fn sign_exit(
     context: &Context,
     mailbox: &WeakMailbox,
-    id: RunId,
+    id: DutyId,
     job: SignJob,
-    rank: Rank,
+    rank: PriorityTier,
 ) -> Vec<SignResult> {
     let exit = vault::PendingExit { slot: id.slot, validator: id.message_id.validator_key() };
     let network = &context.clock.rules().network;
     let epoch = Duration::from_millis(network.slot_millis().saturating_mul(network.slots_per_epoch()));
     loop {
-        let signatures = context.sign(job.clone(), false, rank).await;
+        let signatures = context.sign_partials(job.clone(), false, rank).await;
         let is_wanted = context.exits.is_pending(exit) && mailbox.is_open();
         if !is_wanted || signatures.iter().all(Result::is_ok) {
             return signatures;

@@ -15,76 +15,76 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use beacon::BeaconNodes;
-use duty::runner::ShareRequest;
-use duty::{SignRequest, Withheld};
+use duty::runner::ShareSignRequest;
+use duty::{SignRequest, WithholdReason};
 use types::{Epoch, PublicKeyBytes, Root, SignatureBytes, Slot, ValidatorIndex};
-use vault::{Certainty, Vault};
+use vault::{FloorStatus, Vault};
 
 use crate::clock::{SlotClock, unix_millis};
 use crate::pool::CryptoPool;
-use crate::safety::clock_check::{self, REACH_EPOCHS, SigningHorizon, TimeEvidence};
-use crate::safety::doppelganger::DoppelgangerWatch;
+use crate::safety::clock_check::{self, BeaconTimes, MaxSignableSlots, REACH_EPOCHS};
+use crate::safety::doppelganger::DoppelgangerHandle;
 use crate::safety::freshness::RegistryFreshness;
-use crate::safety::handover::Handovers;
-use crate::safety::slowness::{SLOW_SLOT_DIVISOR, SigningTimes};
+use crate::safety::handover::HandoverTracker;
+use crate::safety::slowness::{SLOW_SLOT_DIVISOR, SigningIoTimers};
 use crate::safety::waits::CallTimer;
-use crate::state::directory::Directory;
+use crate::state::directory::RegistrySnapshot;
 
 pub(crate) use attestations::{MAX_VERIFICATION_POLLS, VERIFICATION_POLLS_PER_SLOT};
 pub(crate) use database::ShareWatermarks;
 
 /// This operator's key share for each validator of a duty.
-pub(crate) type Shares = Arc<HashMap<ValidatorIndex, vault::Signer>>;
+pub(crate) type Shares = Arc<HashMap<ValidatorIndex, vault::SignerId>>;
 /// A partial signature from the vault, or the vault's reason for refusing it.
-type VaultResult = Result<vault::Signed, vault::Refused>;
+type VaultResult = Result<vault::ShareSignature, vault::SignRefusal>;
 /// A request to sign anything other than attestations and sync committee messages, with the key shares to
 /// use.
-pub(crate) type SignJob = (Shares, ShareRequest);
+pub(crate) type SignJob = (Shares, ShareSignRequest);
 /// A request to sign the attestations and sync committee messages that QBFT has decided, with the key shares
 /// to use.
 pub(crate) type AttestationJob = (Shares, SignRequest);
 /// A partial signature, or the reason why this node did not make it.
-pub(crate) type SignResult = Result<SignatureBytes, Withheld>;
+pub(crate) type SignResult = Result<SignatureBytes, WithholdReason>;
 
 /// Makes partial signatures with validator key shares, after slashing protection and the other safety checks,
 /// such as doppelganger protection.
 #[derive(Clone)]
-pub(crate) struct Signer {
+pub(crate) struct DutySigner {
     vault: Arc<Vault>,
     clock: Arc<SlotClock>,
-    watch: DoppelgangerWatch,
+    watch: DoppelgangerHandle,
     freshness: RegistryFreshness,
-    handovers: Handovers,
+    handovers: HandoverTracker,
     beacon: Option<BeaconNodes>,
     /// Maps validators to their owners. After a slashing, signing is paused for all validators of that owner.
-    directory: Arc<ArcSwap<Directory>>,
+    directory: Arc<ArcSwap<RegistrySnapshot>>,
     /// The thread pool for non-urgent signatures, or `None` if a remote signer makes them.
     pool: Option<CryptoPool>,
     /// Measures the duration of slashing protection database writes, including any etcd and remote signer
     /// calls that are part of them.
     waits: CallTimer,
     /// Measures the duration of calls to the disk, etcd and the remote signer separately.
-    pub times: SigningTimes,
+    pub times: SigningIoTimers,
 }
 
-impl Signer {
+impl DutySigner {
     /// Creates a signer. `watch` tells which validators still wait for doppelganger protection. `freshness`
     /// tells whether our copy of the SSV registry is fresh enough to allow signing.
     pub(crate) fn new(
         vault: Arc<Vault>,
         clock: Arc<SlotClock>,
-        watch: DoppelgangerWatch,
+        watch: DoppelgangerHandle,
         freshness: RegistryFreshness,
     ) -> Self {
         let (directory, waits) = (Arc::default(), CallTimer::default());
-        let (handovers, times) = (freshness.handovers(), SigningTimes::default());
-        vault.set_stopwatch(Arc::new(times.clone()));
+        let (handovers, times) = (freshness.handover_tracker(), SigningIoTimers::default());
+        vault.set_io_timer(Arc::new(times.clone()));
         Self { vault, clock, watch, freshness, handovers, beacon: None, directory, pool: None, waits, times }
     }
 
     /// Sets the map from validators to their owners. After a slashing, signing is paused for all validators
     /// of the same owner, and the signer needs this map to refuse their attestations and blocks.
-    pub(crate) fn with_validator_owners(self, directory: Arc<ArcSwap<Directory>>) -> Self {
+    pub(crate) fn with_validator_owners(self, directory: Arc<ArcSwap<RegistrySnapshot>>) -> Self {
         Self { directory, ..self }
     }
 
@@ -103,35 +103,38 @@ impl Signer {
 
     /// Returns `true` if signing is paused for this validator's owner after a slashing (the slashing brake).
     fn is_owner_paused(&self, validator: &PublicKeyBytes) -> bool {
-        self.directory.load().own(validator).is_some_and(|own| self.vault.is_owner_paused(own.owner))
+        self.directory
+            .load()
+            .own_validator(validator)
+            .is_some_and(|own| self.vault.is_owner_paused(own.owner))
     }
 
     /// Returns the evidence of the current time: the beacon nodes' head slots and clock offsets. The local
     /// clock is checked against it before signing.
-    fn time_evidence(&self) -> TimeEvidence {
-        self.beacon.as_ref().map(|beacon| TimeEvidence::of(&beacon.status())).unwrap_or_default()
+    fn beacon_time_reports(&self) -> BeaconTimes {
+        self.beacon.as_ref().map(|beacon| BeaconTimes::from_status(&beacon.status())).unwrap_or_default()
     }
 
     /// Returns the signing horizon: the highest slots for which attestations and blocks may be signed at
     /// present.
-    pub(crate) fn signing_horizon(&self) -> SigningHorizon {
-        SigningHorizon::at(self.clock.rules(), unix_millis(), &self.time_evidence())
+    pub(crate) fn max_signable_slots(&self) -> MaxSignableSlots {
+        MaxSignableSlots::at_time(self.clock.rules(), unix_millis(), &self.beacon_time_reports())
     }
 
     /// Returns the latest slot that is plausible in a stored record of consensus: two epochs after the latest
     /// slot that our clock or a beacon node reports. A record with a later slot was written while our clock
     /// was wrong, and is ignored.
     pub(crate) fn latest_plausible_slot(&self) -> Slot {
-        clock_check::max_plausible_slot(self.clock.rules(), unix_millis(), &self.time_evidence())
+        clock_check::max_plausible_slot(self.clock.rules(), unix_millis(), &self.beacon_time_reports())
     }
 
     /// Returns `true` if the beacon nodes confirm that `slot` is not far in the future: their clocks allow
     /// signing for it, and it is at most two epochs after their newest block. This protects against a local
     /// clock that is far ahead.
-    pub(crate) fn is_slot_confirmed(&self, slot: Slot) -> bool {
+    pub(crate) fn is_slot_near_chain_time(&self, slot: Slot) -> bool {
         let near = REACH_EPOCHS.saturating_mul(self.clock.rules().network.slots_per_epoch());
-        self.signing_horizon().includes(slot)
-            && self.time_evidence().newest_block.is_none_or(|block| slot <= block.saturating_add(near))
+        self.max_signable_slots().allows_slot(slot)
+            && self.beacon_time_reports().newest_block.is_none_or(|block| slot <= block.saturating_add(near))
     }
 
     /// Returns `true` if our beacon nodes have imported this block only optimistically, without a verified
@@ -143,41 +146,46 @@ impl Signer {
     /// Returns `true` unless the validator must still wait after its move here from other operators. It waits
     /// while they could be signing for it on another branch of the chain, where the move never happened.
     /// `source` is the source epoch of an attestation, and `None` for a block.
-    fn may_sign_after_move(&self, signer: Option<&vault::Signer>, slot: Slot, source: Option<Epoch>) -> bool {
+    fn is_handover_complete(
+        &self,
+        signer: Option<&vault::SignerId>,
+        slot: Slot,
+        source: Option<Epoch>,
+    ) -> bool {
         let last_target = |share: &PublicKeyBytes| self.vault.last_attested_epoch(share).ok().flatten();
         signer.is_none_or(|signer| self.handovers.may_sign(signer, (slot, source), last_target))
     }
 
     /// Returns how many key shares are loaded and allowed to sign.
     pub(crate) fn ready_share_count(&self) -> usize {
-        self.vault.ready()
+        self.vault.ready_share_count()
     }
 
     /// Returns how many key shares cannot sign until a beacon node confirms that the local clock is right.
-    pub(crate) fn shares_awaiting_clock(&self) -> usize {
-        self.vault.count_open_floors(Certainty::OpenTime)
+    pub(crate) fn count_awaiting_clock_check(&self) -> usize {
+        self.vault.count_temporary_floors(FloorStatus::OpenTime)
     }
 
     /// Returns how many key shares still wait for a beacon node to report the justified epoch. Until then,
     /// the lowest source epoch that they may sign is an estimate.
-    pub(crate) fn shares_awaiting_justified_epoch(&self) -> usize {
-        self.vault.count_open_floors(Certainty::OpenSource)
+    pub(crate) fn count_awaiting_justified_epoch(&self) -> usize {
+        self.vault.count_temporary_floors(FloorStatus::OpenSource)
     }
 
     /// Returns how many validators that moved here from other operators must still wait before they sign.
-    pub(crate) fn waiting_moved_validators(&self) -> usize {
+    pub(crate) fn pending_handover_count(&self) -> usize {
         self.handovers.waiting_count()
     }
 
     /// Returns the key shares that stopped signing because their slashing protection watermarks could not be
     /// written.
-    pub(crate) fn stopped_shares(&self) -> HashSet<PublicKeyBytes> {
-        self.vault.stopped().into_iter().collect()
+    pub(crate) fn disabled_shares(&self) -> HashSet<PublicKeyBytes> {
+        self.vault.disabled_shares().into_iter().collect()
     }
 
     /// Returns why the slashing protection database cannot be written at the moment, or `None` if it works.
     pub(crate) fn database_failure(&self) -> Option<String> {
-        self.vault.failure().or_else(|| self.stalled_write_error())
+        self.vault.database_failure().or_else(|| self.stalled_write_error())
     }
 
     /// Returns an error message if a write to the slashing protection database has been running for more than
@@ -185,7 +193,7 @@ impl Signer {
     pub(crate) fn stalled_write_error(&self) -> Option<String> {
         let waited = self
             .waits
-            .oldest_age_excluding(&self.times.etcd)
+            .oldest_call_age_excluding(&self.times.etcd)
             .saturating_sub(self.times.remote_signer.oldest_call_age());
         (waited > Duration::from_millis(self.clock.rules().network.slot_millis())).then(|| {
             format!("a write to the slashing protection database has been stuck for {} s", waited.as_secs())
@@ -195,20 +203,20 @@ impl Signer {
     /// Returns `true` if a slashing protection write, including its signing, took more than 1/12 of a slot
     /// during the last `within`. That is slow enough to explain a late duty.
     pub(crate) fn had_slow_write(&self, within: Duration) -> bool {
-        self.waits.longest(within)
+        self.waits.longest_call(within)
             > Some(Duration::from_millis(self.clock.rules().network.slot_millis() / SLOW_SLOT_DIVISOR))
     }
 }
 
-/// Converts the key vault's reason for refusing to sign into `Withheld`, the duty runner's type for it.
+/// Converts the key vault's reason for refusing to sign into `WithholdReason`, the duty runner's type for it.
 /// Remote signer failures become `SignerFailed`, and all others `Refused`.
-const fn to_withheld(why: vault::Refused) -> Withheld {
-    let is_remote = matches!(why, vault::Refused::SignerDown | vault::Refused::SignerRefused);
-    if is_remote { Withheld::SignerFailed } else { Withheld::Refused }
+const fn to_withhold_reason(why: vault::SignRefusal) -> WithholdReason {
+    let is_remote = matches!(why, vault::SignRefusal::SignerDown | vault::SignRefusal::SignerRefused);
+    if is_remote { WithholdReason::SignerFailed } else { WithholdReason::Refused }
 }
 
 /// Logs one warning for all signatures that the vault refused in one request.
-fn log_refusals<T>(what: &'static str, answers: &[Result<T, vault::Refused>]) {
+fn log_refusals<T>(what: &'static str, answers: &[Result<T, vault::SignRefusal>]) {
     let mut refusals = answers.iter().filter_map(|answer| answer.as_ref().err());
     if let Some(refused) = refusals.next() {
         tracing::warn!(what, count = refusals.count().saturating_add(1), %refused, "signature refused");
@@ -221,8 +229,9 @@ mod tests {
 
     #[test]
     fn a_remote_signer_that_fails_is_not_taken_for_slashing_protection() {
-        let refusals = [vault::Refused::SignerDown, vault::Refused::SignerRefused, vault::Refused::Stopped];
-        let reasons = refusals.map(|why| to_withheld(why).reason().name());
+        let refusals =
+            [vault::SignRefusal::SignerDown, vault::SignRefusal::SignerRefused, vault::SignRefusal::Stopped];
+        let reasons = refusals.map(|why| to_withhold_reason(why).failure_reason().name());
         assert_eq!(reasons, ["signer_failed", "signer_failed", "signing_refused"]);
     }
 }

@@ -6,7 +6,7 @@ use types::beacon::{AnyContribution, AttestationData};
 
 use super::promise::run;
 use super::*;
-use crate::committee::aggregates::WantedAggregates;
+use crate::committee::aggregates::AggregatesToFetch;
 use crate::committee::attestations::decided::DecidedAttestations;
 use crate::state::duty_fetcher::tests::{DUTY_DATA, beacon_node};
 
@@ -14,7 +14,7 @@ use crate::state::duty_fetcher::tests::{DUTY_DATA, beacon_node};
 #[tokio::test(flavor = "multi_thread")]
 async fn aggregates_are_of_the_decided_data_whatever_our_beacon_node_sees() {
     let node = beacon_node(public(50)).await;
-    let mut world = World::beside(&node.url, DoppelgangerWatch::default()).await;
+    let mut world = World::beside(&node.url, DoppelgangerHandle::default()).await;
     world.context.beacon.chain().await.unwrap();
     run(&mut world).await;
     let (slot, vote) = (world.slot, world.beacon_vote());
@@ -26,10 +26,10 @@ async fn aggregates_are_of_the_decided_data_whatever_our_beacon_node_sees() {
         seen.map(|seen| format!("{}?{}", seen.path, seen.query)).collect()
     };
 
-    let wanted = WantedAggregates { slot, committees: vec![CommitteeIndex(3)], subcommittees: vec![2] };
+    let wanted = AggregatesToFetch { slot, committees: vec![CommitteeIndex(3)], subcommittees: vec![2] };
     let asked = until("three questions", async || questions().len() >= 3);
     tokio::select! {
-        found = wanted.fetch(&world.context, decided, &|_| ()) => panic!("the node has none: {found:?}"),
+        found = wanted.fetch_for_decided_vote(&world.context, decided, &|_| ()) => panic!("the node has none: {found:?}"),
         () = asked => {}
     }
     let data = AttestationData::of_vote(&vote, slot, CommitteeIndex(0));
@@ -51,14 +51,14 @@ async fn aggregates_are_of_the_decided_data_whatever_our_beacon_node_sees() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_answer_from_before_our_attestations_is_not_shared() {
     let node = beacon_node(public(50)).await;
-    let mut world = World::beside(&node.url, DoppelgangerWatch::default()).await;
+    let mut world = World::beside(&node.url, DoppelgangerHandle::default()).await;
     world.context.beacon.chain().await.unwrap();
     let (context, slot, head) = (Arc::clone(&world.context), world.slot, world.beacon_vote().block_root);
     let given = async |subcommittee| {
         let contribution = AnyContribution::Minimal(ssz::Decode::from_ssz_bytes(&[0; 145]).unwrap());
         context
             .contribution_requests
-            .get((slot, head, subcommittee), async { Ok(contribution) })
+            .get_or_fetch((slot, head, subcommittee), async { Ok(contribution) })
             .await
             .unwrap();
     };
@@ -68,9 +68,11 @@ async fn an_answer_from_before_our_attestations_is_not_shared() {
     given(2).await;
 
     let decided = world.committee.interpreter.decided.get(slot);
-    let wanted = WantedAggregates { slot, committees: Vec::new(), subcommittees: vec![1, 2] };
-    let found = wanted.fetch(&context, decided, &|_| ()).await;
-    let Some(duty::runner::Fetched::Aggregates { contributions, .. }) = found else { panic!("{found:?}") };
+    let wanted = AggregatesToFetch { slot, committees: Vec::new(), subcommittees: vec![1, 2] };
+    let found = wanted.fetch_for_decided_vote(&context, decided, &|_| ()).await;
+    let Some(duty::runner::FetchedData::Aggregates { contributions, .. }) = found else {
+        panic!("{found:?}")
+    };
     assert_eq!(contributions.len(), 1, "the later answer is shared, and the node itself has none");
     let asked = node.seen("/").into_iter().filter(|seen| seen.path.ends_with("sync_committee_contribution"));
     let asked: Vec<_> = asked.map(|seen| seen.query).collect();

@@ -8,7 +8,7 @@ use vault::{SigningIo, SigningIoTimer};
 
 use super::promise::run;
 use super::*;
-use crate::committee::aggregates::WantedAggregates;
+use crate::committee::aggregates::AggregatesToFetch;
 use crate::safety::lag::CpuLag;
 use crate::safety::results::DutyOutcomes;
 
@@ -18,8 +18,8 @@ const TOO_LONG: Duration = Duration::from_millis(300);
 /// The results after the committee duty of the world has failed in this way, and one more that tells nothing.
 fn results(world: &World, reason: FailureReason) -> DutyOutcomes {
     let (context, next) = (&world.context, world.slot.next());
-    context.record_committee_duty_result(world.slot, id(), End::Failed(reason));
-    context.record_committee_duty_result(next, id(), End::Failed(FailureReason::OwnValueRefused));
+    context.record_committee_duty_result(world.slot, id(), DutyEnd::Failed(reason));
+    context.record_committee_duty_result(next, id(), DutyEnd::Failed(FailureReason::OwnValueRefused));
     context.guards.results.summarise(next, 8)
 }
 
@@ -40,7 +40,7 @@ async fn heard(others: usize) -> World {
 }
 
 fn record(world: &World) -> journal::DutyRecord {
-    world.context.ledger.of_slot(world.slot).unwrap().remove(0)
+    world.context.ledger.slot_records(world.slot).unwrap().remove(0)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -62,7 +62,7 @@ async fn the_party_that_keeps_a_signature_waiting_is_named() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_starved_process_is_named() {
     let world = heard(2).await;
-    world.context.guards.set_lag(CpuLag { millis: 900, is_strained: true, is_starved: true });
+    world.context.guards.set_cpu_lag(CpuLag { millis: 900, is_strained: true, is_starved: true });
     assert_eq!(slow(&world, FailureReason::NotDecided), Some(Party::Cpu));
 }
 
@@ -79,7 +79,7 @@ async fn a_slow_disk_is_not_blamed_where_no_quorum_is_there() {
 async fn a_beacon_node_that_does_not_answer_is_slow_and_one_that_refuses_is_not() {
     let node = FakeNode::start().await;
     node.on(PATH_DATA, Answer::Never);
-    let mut world = World::beside(&node.url, DoppelgangerWatch::default()).await;
+    let mut world = World::beside(&node.url, DoppelgangerHandle::default()).await;
     let (prepare, begin) = (world.assignment(), world.begin());
     world.committee.open(prepare).await;
     world.committee.open(begin).await;
@@ -88,8 +88,9 @@ async fn a_beacon_node_that_does_not_answer_is_slow_and_one_that_refuses_is_not(
     }
     tokio::time::sleep(TOO_LONG).await;
     let vote = journal::DutyRecord { beacon_answer: None, ..record(&world) };
-    let named =
-        |vote| world.context.slow_dependency(FailureReason::NoAttestationData, world.slot, Some(vote), false);
+    let named = |vote| {
+        world.context.find_slow_dependency(FailureReason::NoAttestationData, world.slot, Some(vote), false)
+    };
     assert_eq!(named(&vote).map(|slow| slow.party), Some(Party::BeaconNode));
     let refused =
         journal::DutyRecord { beacon_answer: Some("connection refused".to_owned()), ..record(&world) };
@@ -114,13 +115,14 @@ async fn the_wait_until_aggregates_are_due_is_not_the_beacon_nodes() {
     // This makes the duty an aggregation: the interpreter reads the role from the message id.
     run.id.message_id =
         MessageId::validator(context.clock.rules().network.domain_at(slot), role, &public(50));
-    let wanted = WantedAggregates { slot, committees: Vec::new(), subcommittees: Vec::new() };
+    let wanted = AggregatesToFetch { slot, committees: Vec::new(), subcommittees: Vec::new() };
     world.committee.interpreter.fetch_aggregates(run, wanted);
     while record(&world).micros.asked.is_none() {
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
     assert!(
-        record(&world).micros.asked >= Some(deadlines::due_millis(context.clock.rules(), role, slot) * 1_000)
+        record(&world).micros.asked
+            >= Some(deadlines::due_offset_millis(context.clock.rules(), role, slot) * 1_000)
     );
 }
 

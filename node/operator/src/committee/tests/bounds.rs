@@ -7,7 +7,7 @@ use types::Decode;
 
 use super::*;
 use crate::committee::messages::early;
-use crate::committee::routes::Routes;
+use crate::committee::routes::Mailboxes;
 
 fn read(letter: CommitteeEvent) -> SignedSsvMessage {
     let CommitteeEvent::Message { message, .. } = letter else { panic!("it is a message") };
@@ -75,7 +75,7 @@ async fn large_messages_of_one_operator_leave_room_for_those_of_others() {
 async fn early_messages_are_held_up_to_their_bound_and_then_counted() {
     let mut world = World::new().await;
     let (message, later) = (message(&world), Slot(world.slot.get() + 100));
-    let id = RunId { slot: later, ..world.id() };
+    let id = DutyId { slot: later, ..world.id() };
     for _ in 0..early::QUOTA.messages + 3 {
         world.committee.open(CommitteeEvent::Message { id, message: message.clone() }).await;
     }
@@ -100,7 +100,7 @@ async fn a_duty_that_is_prepared_while_its_committee_leaves_is_ended() {
     let world = World::new().await;
     world.mailbox.send(CommitteeEvent::Leave).await;
     world.mailbox.send(world.assignment()).await;
-    assert_eq!(world.context.ledger.balance().running, 1);
+    assert_eq!(world.context.ledger.duty_counts().running, 1);
     assert_eq!(reason_at_the_end(world).await.as_deref(), Some("committee_left"));
 }
 
@@ -117,9 +117,9 @@ async fn reason_at_the_end(world: World) -> Option<String> {
     let World { committee, mailbox, inbox, context, slot, .. } = world;
     drop(mailbox);
     committee.run(inbox).await;
-    let balance = context.ledger.balance();
+    let balance = context.ledger.duty_counts();
     assert_eq!((balance.scheduled, balance.failed, balance.running), (1, 1, 0));
-    context.ledger.of_slot(slot).unwrap().remove(0).reason
+    context.ledger.slot_records(slot).unwrap().remove(0).reason
 }
 
 /// What a duty of another role does must not end the committee duty, and each ends in its time.
@@ -131,9 +131,9 @@ async fn duties_are_given_up_when_they_are_worth_nothing() {
     let epoch = world.context.clock.rules().network.slots_per_epoch();
     let last = world.slot.saturating_add(epoch);
     world.committee.open(CommitteeEvent::Tick { slot: last }).await;
-    assert_eq!(world.context.ledger.balance().running, 1);
+    assert_eq!(world.context.ledger.duty_counts().running, 1);
     world.committee.open(CommitteeEvent::Tick { slot: last.next() }).await;
-    assert_eq!((world.context.ledger.balance().running, world.committee.runs.len()), (0, 0));
+    assert_eq!((world.context.ledger.duty_counts().running, world.committee.runs.len()), (0, 0));
 }
 
 /// A defect in a runner costs the committee its running duties, not the ledger its balance.
@@ -141,11 +141,11 @@ async fn duties_are_given_up_when_they_are_worth_nothing() {
 async fn the_duties_of_a_task_that_failed_are_ended() {
     let world = World::new().await;
     let _prepared = world.assignment();
-    assert_eq!(world.context.ledger.balance().running, 1);
+    assert_eq!(world.context.ledger.duty_counts().running, 1);
     world.context.fail_all_duties(CommitteeId([9; 32]), FailureReason::NodeStopped);
-    assert_eq!(world.context.ledger.balance().running, 1, "another committee");
+    assert_eq!(world.context.ledger.duty_counts().running, 1, "another committee");
     world.context.fail_all_duties(id(), FailureReason::NodeStopped);
-    let balance = world.context.ledger.balance();
+    let balance = world.context.ledger.duty_counts();
     assert_eq!((balance.failed, balance.running), (1, 0));
 }
 
@@ -153,7 +153,7 @@ async fn the_duties_of_a_task_that_failed_are_ended() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_committee_has_one_task() {
     let World { context, inbox, mailbox, .. } = World::new().await;
-    let routes = Routes::default();
+    let routes = Mailboxes::default();
     let first = routes.get_or_spawn(id(), &context);
     assert!(first.events.same_channel(&routes.get_or_spawn(id(), &context).events));
 

@@ -1,8 +1,8 @@
 //! The slashing brake: the node follows its committee, and withholds the attestations and blocks of one
 //! owner.
 
-use duty::runner::{ShareRequest, ShareTask, Signable};
-use duty::{SignRequest, SigningObject, SigningTask, Stage, Withheld};
+use duty::runner::{ShareSignRequest, SignTask, Signable};
+use duty::{SignRequest, SigningObject, SigningTask, Stage, WithholdReason};
 use types::Address;
 use types::beacon::{AttestationData, BeaconBlockHeader};
 
@@ -14,14 +14,14 @@ const OWNER: Address = Address::repeat_byte(1);
 /// In the same committee, of another owner.
 const NEIGHBOUR: ValidatorIndex = ValidatorIndex(8);
 
-fn neighbour() -> vault::Signer {
-    vault::Signer { validator: public(51), share: public(9) }
+fn neighbour() -> vault::SignerId {
+    vault::SignerId { validator: public(51), share: public(9) }
 }
 
 /// A third validator, of [`OWNER`], was slashed.
 async fn braked() -> World {
     let world = World::new().await;
-    let mut directory = Directory::clone(&world.context.directory.load());
+    let mut directory = RegistrySnapshot::clone(&world.context.directory.load());
     for (signer, owner) in [(share(world.own), OWNER), (neighbour(), Address::repeat_byte(2))] {
         let own = OwnValidator {
             public_key: signer.validator,
@@ -45,7 +45,7 @@ async fn braked() -> World {
 async fn the_books_say_why_and_the_node_has_not_failed() {
     let world = braked().await;
     let (context, slot) = (Arc::clone(&world.context), world.slot);
-    assert_withheld(world, Withheld::SlashingBrake, "slashing_brake", "braked").await;
+    assert_withheld(world, WithholdReason::SlashingBrake, "slashing_brake", "braked").await;
     assert_eq!(context.guards.results.summarise(slot, 8).failed_here, 0);
 }
 
@@ -56,12 +56,12 @@ async fn it_hides_no_failure_of_another_owner() {
     let run = world.committee.runs.values_mut().next().unwrap();
     assert_eq!(run.take_delay_reason(), None);
     let reasons = [duty::FailureReason::SlashingBrake, duty::FailureReason::SubmissionRefused];
-    assert_eq!(reasons.map(|reason| run.try_mark_reported(duty::End::Failed(reason))), [false, true]);
+    assert_eq!(reasons.map(|reason| run.try_mark_reported(duty::DutyEnd::Failed(reason))), [false, true]);
 }
 
 /// Why each is withheld: the attestation, the sync committee message, the block and the RANDAO reveal of a
 /// validator.
-async fn withheld(world: &World, validator: ValidatorIndex) -> Vec<Option<Withheld>> {
+async fn withheld(world: &World, validator: ValidatorIndex) -> Vec<Option<WithholdReason>> {
     let (slot, signer) = (world.slot, &world.context.signer);
     let signers = Arc::new(HashMap::from([(VALIDATOR, share(world.own)), (NEIGHBOUR, neighbour())]));
     let data = AttestationData::of_vote(&world.beacon_vote(), slot, CommitteeIndex(0));
@@ -80,23 +80,23 @@ async fn withheld(world: &World, validator: ValidatorIndex) -> Vec<Option<Withhe
 
     let [parent_root, state_root, body_root] = [1, 2, 3].map(Root::repeat_byte);
     let header = BeaconBlockHeader { slot, proposer_index: validator, parent_root, state_root, body_root };
-    let tasks = [Signable::Block(header), Signable::Randao(data.target.epoch)].map(|object| ShareTask {
+    let tasks = [Signable::Block(header), Signable::Randao(data.target.epoch)].map(|object| SignTask {
         public_key: signers[&validator].validator,
         validator,
         object,
     });
     let others =
-        signer.sign_objects((signers, ShareRequest { stage: Stage::Post, slot, tasks: tasks.into() }));
+        signer.sign_urgent_job((signers, ShareSignRequest { stage: Stage::Post, slot, tasks: tasks.into() }));
     votes.iter().map(|one| one.signature).chain(others.await).map(Result::err).collect()
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_what_is_slashable_of_that_owner_is_withheld_until_the_release() {
-    let (world, brake) = (braked().await, Some(Withheld::SlashingBrake));
+    let (world, brake) = (braked().await, Some(WithholdReason::SlashingBrake));
     let epoch = world.context.clock.rules().network.epoch_of(world.slot).get();
-    let floor = Floor::known(Epoch(epoch - 3), Epoch(epoch - 1), Slot(world.slot.get() - 1));
+    let floor = WatermarkFloor::new_final(Epoch(epoch - 3), Epoch(epoch - 1), Slot(world.slot.get() - 1));
     let armed = SecretShare { validator: public(51), share: public(9), secret: secret(9) };
-    world.vault.arm(vec![armed], floor, vault::ArmReason::Anew).unwrap();
+    world.vault.load_shares(vec![armed], floor, vault::LoadReason::Anew).unwrap();
     assert_eq!(withheld(&world, VALIDATOR).await, [brake, None, brake, None]);
     assert_eq!(withheld(&world, NEIGHBOUR).await, [None; 4]);
     world.vault.release_pauses(OWNER).unwrap();

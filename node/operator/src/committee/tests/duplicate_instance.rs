@@ -8,23 +8,23 @@ use types::{
 use validation::SeenState;
 
 use super::*;
-use crate::committee::routes::Routes;
+use crate::committee::routes::Mailboxes;
 use crate::intake::duplicate_search::{DuplicateSearcher, SearchOutcome};
 use crate::intake::probe::tests::probe_request;
-use crate::intake::probe::{Probe, ProbeKind};
+use crate::intake::probe::{DuplicateProbe, ProbeKind};
 use crate::intake::verdicts::VerdictCounters;
-use crate::intake::{GossipIntake, MessageHandler};
+use crate::intake::{GossipProcessor, MessageHandler};
 use crate::safety::duplicate_instance::SearchStage;
 use crate::safety::identity::SignError;
 use crate::safety::lease::{Lease, SlotClaim};
 use crate::state::directory::RegistryEntry;
 use crate::state::duty_cache::DutyCache;
-use crate::state::registry_view::DirectoryView;
+use crate::state::registry_view::GossipRegistryView;
 
 /// The intake of the world's node, which knows the committee and that its validator is at work.
-fn intake(world: &World) -> GossipIntake {
+fn intake(world: &World) -> GossipProcessor {
     let context = &world.context;
-    let mut directory = Directory::clone(&context.directory.load());
+    let mut directory = RegistrySnapshot::clone(&context.directory.load());
     directory.operators = members().into_iter().collect();
     directory.validators.insert(public(50), RegistryEntry { committee: id(), liquidated: false });
     let statuses = ValidatorStatuses::default();
@@ -35,11 +35,11 @@ fn intake(world: &World) -> GossipIntake {
         activation_epoch: Epoch(0),
         exit_epoch: Epoch::FAR_FUTURE,
     }]);
-    let registry_view = DirectoryView::new(&directory, &statuses);
+    let registry_view = GossipRegistryView::new(&directory, &statuses);
     context.directory.store(Arc::new(directory));
-    let routes = Routes::default();
+    let routes = Mailboxes::default();
     routes.insert_mailbox(id(), world.mailbox.clone());
-    GossipIntake {
+    GossipProcessor {
         context: Arc::clone(context),
         duty_cache: Arc::new(DutyCache::default()),
         registry_view: Arc::new(arc_swap::ArcSwap::from_pointee(registry_view)),
@@ -50,7 +50,7 @@ fn intake(world: &World) -> GossipIntake {
 }
 
 /// A step of consensus of this slot that the world's operator could say.
-fn step(world: &World, msg_type: QbftMessageType) -> qbft::Unsigned {
+fn step(world: &World, msg_type: QbftMessageType) -> qbft::UnsignedMessage {
     let msg_id = world.id().message_id;
     let step = QbftMessage {
         msg_type,
@@ -64,17 +64,17 @@ fn step(world: &World, msg_type: QbftMessageType) -> qbft::Unsigned {
     };
     let data = ByteList::new(step.as_ssz_bytes()).unwrap();
     let message = SsvMessage { msg_type: MsgType::Consensus, msg_id, data };
-    qbft::Unsigned { message, full_data: ByteList::empty() }
+    qbft::UnsignedMessage { message, full_data: ByteList::empty() }
 }
 
 /// What another node with the operator's key makes of it.
-fn made_elsewhere(world: &World, unsigned: qbft::Unsigned) -> SignedSsvMessage {
+fn made_elsewhere(world: &World, unsigned: qbft::UnsignedMessage) -> SignedSsvMessage {
     signed_by(world, world.own, unsigned)
 }
 
-fn signed_by(world: &World, signer: OperatorId, unsigned: qbft::Unsigned) -> SignedSsvMessage {
+fn signed_by(world: &World, signer: OperatorId, unsigned: qbft::UnsignedMessage) -> SignedSsvMessage {
     let signature = world.rsa[place(signer)].sign(&unsigned.message.signed_bytes()).unwrap();
-    unsigned.signed(signer, ByteList::new(signature.to_vec()).unwrap())
+    unsigned.with_signature(signer, ByteList::new(signature.to_vec()).unwrap())
 }
 
 /// Another node, from which messages reach ours.
@@ -88,7 +88,7 @@ async fn neighbour(world: &mut World) -> Witness {
 }
 
 /// Publishes a message from the other node, and takes it in at ours.
-async fn bring(world: &mut World, other: &Witness, intake: &GossipIntake, message: &SignedSsvMessage) {
+async fn bring(world: &mut World, other: &Witness, intake: &GossipProcessor, message: &SignedSsvMessage) {
     let sizes = world.context.clock.rules().forks_at(world.slot).sizes();
     other.handle.publish(topic(), message.to_wire(sizes).unwrap()).await.unwrap();
     loop {
@@ -115,14 +115,14 @@ async fn another_live_copy_is_recognised_and_nothing_more_is_said() {
     let other = neighbour(&mut world).await;
     let intake = intake(&world);
     let identity = world.context.identity.clone();
-    identity.duplicate_detector().detect_after(world.slot.saturating_sub(2));
+    identity.duplicate_detector().enable_after_slot(world.slot.saturating_sub(2));
 
     // What this node said itself may come back.
     let own = identity.sign(step(&world, QbftMessageType::Prepare)).unwrap();
     bring(&mut world, &other, &intake, &own).await;
     assert_eq!(intake.verdicts.refusal_counts(), []);
     assert_eq!(delivered(&mut world), [QbftMessageType::Prepare]);
-    assert!(!identity.duplicate_detector().has_detected());
+    assert!(!identity.duplicate_detector().has_found_duplicate());
 
     let foreign = made_elsewhere(&world, step(&world, QbftMessageType::Commit));
     bring(&mut world, &other, &intake, &foreign).await;
@@ -141,23 +141,23 @@ async fn what_was_said_before_the_start_and_what_others_say_is_nobodys_duplicate
     let intake = intake(&world);
     let identity = world.context.identity.clone();
     // Started in this slot: the process before may have spoken in it.
-    identity.duplicate_detector().detect_after(world.slot);
+    identity.duplicate_detector().enable_after_slot(world.slot);
     let before = made_elsewhere(&world, step(&world, QbftMessageType::Prepare));
     bring(&mut world, &other, &intake, &before).await;
 
     // Long at work, and somebody else speaks, or says that we did.
-    identity.duplicate_detector().detect_after(world.slot.saturating_sub(9));
+    identity.duplicate_detector().enable_after_slot(world.slot.saturating_sub(9));
     let next = members().into_iter().find(|member| *member != world.own).unwrap();
     let unsigned = step(&world, QbftMessageType::Commit);
     let signature = world.rsa[place(next)].sign(&unsigned.message.signed_bytes()).unwrap();
     let signature = ByteList::new(signature.to_vec()).unwrap();
-    let theirs = unsigned.clone().signed(next, signature.clone());
+    let theirs = unsigned.clone().with_signature(next, signature.clone());
     bring(&mut world, &other, &intake, &theirs).await;
     assert_eq!(intake.verdicts.refusal_counts(), []);
-    let forged = unsigned.signed(world.own, signature);
+    let forged = unsigned.with_signature(world.own, signature);
     bring(&mut world, &other, &intake, &forged).await;
     assert_eq!(intake.verdicts.refusal_counts().len(), 1, "a signature that does not hold");
-    assert!(!identity.duplicate_detector().has_detected());
+    assert!(!identity.duplicate_detector().has_found_duplicate());
     assert_eq!(delivered(&mut world), [QbftMessageType::Prepare, QbftMessageType::Commit]);
 }
 
@@ -180,7 +180,7 @@ fn wishes_made_elsewhere(world: &World, proposal: Slot) -> SignedSsvMessage {
         msg_id: MessageId::validator(domain, RunnerRole::ProposerPreferences, &public(50)),
         data: ByteList::new(bundle.as_ssz_bytes()).unwrap(),
     };
-    made_elsewhere(world, qbft::Unsigned { message, full_data: ByteList::empty() })
+    made_elsewhere(world, qbft::UnsignedMessage { message, full_data: ByteList::empty() })
 }
 
 /// Preferences are about slots to come: a node that restarts hears what it said of them itself.
@@ -195,12 +195,12 @@ async fn preferences_are_a_duplicate_instances_if_they_cannot_be_from_before_the
         let epoch = network.epoch_of(world.slot);
         // The last slot of an epoch, and the last proposal that can be told of in it.
         let last_of = |epoch: u64| Slot(network.first_slot(Epoch(epoch + 1)).get() - 1);
-        identity.duplicate_detector().detect_after(last_of(epoch.get() - epochs_at_work));
+        identity.duplicate_detector().enable_after_slot(last_of(epoch.get() - epochs_at_work));
         let preferences = wishes_made_elsewhere(&world, last_of(epoch.get() + 1));
         bring(&mut world, &other, &intake, &preferences).await;
         assert_eq!(intake.verdicts.refusal_counts(), []);
         assert_eq!(
-            identity.duplicate_detector().has_detected(),
+            identity.duplicate_detector().has_found_duplicate(),
             is_doubled,
             "{epochs_at_work} epochs at work"
         );
@@ -208,12 +208,12 @@ async fn preferences_are_a_duplicate_instances_if_they_cannot_be_from_before_the
 }
 
 /// The next question or answer that reaches a node, and that it passes on.
-async fn next_probe(node: &mut Witness) -> Probe {
+async fn next_probe(node: &mut Witness) -> DuplicateProbe {
     loop {
         if let NetworkEvent::Message(message) = node.events.recv().await.unwrap() {
             node.handle.verdict(message.receipt, network::Verdict::Accept);
             let signed = SignedSsvMessage::from_wire(&message.data, SsvFork::Alan).unwrap();
-            if let Some(probe) = Probe::parse(&signed.ssv_message) {
+            if let Some(probe) = DuplicateProbe::parse(&signed.ssv_message) {
                 return probe;
             }
         }
@@ -226,19 +226,19 @@ async fn who_is_at_work_answers_a_newcomer_and_goes_on() {
     let mut other = neighbour(&mut world).await;
     let intake = intake(&world);
     let detector = world.context.identity.duplicate_detector().clone();
-    detector.detect_after(world.slot.saturating_sub(2));
+    detector.enable_after_slot(world.slot.saturating_sub(2));
     let asked = probe_request(world.id().message_id, world.slot, Round(1));
     let asked = made_elsewhere(&world, asked);
     bring(&mut world, &other, &intake, &asked).await;
     assert_eq!(intake.verdicts.refusal_counts(), []);
     let answer = next_probe(&mut other).await;
-    assert_eq!(answer, Probe { kind: ProbeKind::Answer, slot: world.slot, round: Round(2) });
-    assert!(!detector.has_detected() && delivered(&mut world).is_empty());
+    assert_eq!(answer, DuplicateProbe { kind: ProbeKind::Answer, slot: world.slot, round: Round(2) });
+    assert!(!detector.has_found_duplicate() && delivered(&mut world).is_empty());
 
     // Of two that are at work neither may go on.
     let answer = made_elsewhere(&world, answer.with_new_nonce(world.id().message_id));
     bring(&mut world, &other, &intake, &answer).await;
-    assert!(detector.has_detected());
+    assert!(detector.has_found_duplicate());
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -247,12 +247,12 @@ async fn of_two_that_ask_at_once_none_goes_on() {
     let other = neighbour(&mut world).await;
     let intake = intake(&world);
     let identity = world.context.identity.clone();
-    identity.duplicate_detector().detect_after(world.slot.saturating_sub(1));
+    identity.duplicate_detector().enable_after_slot(world.slot.saturating_sub(1));
     identity.duplicate_detector().set_stage(SearchStage::Silent);
     let asked = || probe_request(world.id().message_id, world.slot, Round(1));
     let (own, theirs) = (identity.sign(asked()).unwrap(), made_elsewhere(&world, asked()));
     bring(&mut world, &other, &intake, &theirs).await;
-    assert!(identity.duplicate_detector().has_detected());
+    assert!(identity.duplicate_detector().has_found_duplicate());
     assert_ne!(own.ssv_message, theirs.ssv_message, "no echo");
 }
 
@@ -260,7 +260,7 @@ async fn of_two_that_ask_at_once_none_goes_on() {
 async fn newcomer(world: &mut World) -> (DuplicateSearcher, Witness) {
     let other = neighbour(world).await;
     let (context, intake) = (Arc::clone(&world.context), intake(world));
-    context.identity.duplicate_detector().detect_after(context.clock.slot());
+    context.identity.duplicate_detector().enable_after_slot(context.clock.slot());
     let stranger = NetworkConfig { bootnodes: vec![other.handle.local_enr()], ..NetworkConfig::loopback() };
     (
         DuplicateSearcher {
@@ -287,13 +287,20 @@ async fn a_newcomer_asks_and_takes_silence_for_an_answer() {
         }
     };
     assert_eq!(found, SearchOutcome::NoDuplicate);
-    let questions = [1, 3].map(|round| Probe { kind: ProbeKind::Question, slot, round: Round(round) });
+    let questions =
+        [1, 3].map(|round| DuplicateProbe { kind: ProbeKind::Question, slot, round: Round(round) });
     assert_eq!(asked.await.unwrap(), questions);
-    assert_eq!(*world.context.identity.duplicate_detector().search_stage().borrow(), SearchStage::Active);
-    assert!(!world.context.identity.duplicate_detector().has_detected(), "its own words are no other copy's");
+    assert_eq!(
+        *world.context.identity.duplicate_detector().subscribe_to_stage().borrow(),
+        SearchStage::Active
+    );
+    assert!(
+        !world.context.identity.duplicate_detector().has_found_duplicate(),
+        "its own words are no other copy's"
+    );
     // The clock may turn out to have been ahead: what is written down for a slot to come silences the
     // committee until then.
-    assert_eq!(world.vault.last_consensus().unwrap(), None);
+    assert_eq!(world.vault.last_consensus_slot().unwrap(), None);
 }
 
 /// It was at work, and left its peers to search under an unknown peer ID.
@@ -333,7 +340,7 @@ async fn the_nodes_own_peer_id_is_no_peer_of_its_search() {
     for _ in 0..2 {
         assert_eq!(search.search_next_slot().await.1, SearchOutcome::Inconclusive);
         assert_eq!(
-            *world.context.identity.duplicate_detector().search_stage().borrow(),
+            *world.context.identity.duplicate_detector().subscribe_to_stage().borrow(),
             SearchStage::Hidden { peers: 0 }
         );
     }
@@ -347,12 +354,12 @@ async fn a_newcomer_ends_at_an_answer() {
         let mut search = searcher.start_search().await;
         while search.search_next_slot().await.1 == SearchOutcome::Inconclusive {}
     });
-    let answer = next_probe(&mut other).await.answer().with_new_nonce(world.id().message_id);
+    let answer = next_probe(&mut other).await.to_reply().with_new_nonce(world.id().message_id);
     let answer = made_elsewhere(&world, answer).to_wire(SsvFork::Alan).unwrap();
     other.handle.publish(topic(), answer).await.unwrap();
     let detector = world.context.identity.duplicate_detector();
     detector.subscribe().wait_for(Option::is_some).await.unwrap();
-    assert!(!searching.is_finished() && *detector.search_stage().borrow() != SearchStage::Active);
+    assert!(!searching.is_finished() && *detector.subscribe_to_stage().borrow() != SearchStage::Active);
     searching.abort();
 }
 
@@ -382,7 +389,7 @@ impl Lease for Believed {
         self.heard.get_or_init(|| slot);
     }
 
-    fn heard_duplicate_instance(&self) {
+    fn on_duplicate_instance(&self) {
         self.duplicate_instance.set(()).unwrap();
     }
 }
@@ -391,20 +398,24 @@ impl Lease for Believed {
 async fn in_a_standby_group_a_duplicate_instance_is_one_that_speaks_in_our_slot() {
     let lease = Arc::<Believed>::default();
     let mut world =
-        World::with_lease(chain(), &nobody(), DoppelgangerWatch::default(), Some(lease.clone())).await;
+        World::with_lease(chain(), &nobody(), DoppelgangerHandle::default(), Some(lease.clone())).await;
     let other = neighbour(&mut world).await;
     let (intake, identity) = (intake(&world), world.context.identity.clone());
-    identity.duplicate_detector().detect_after(world.slot.saturating_sub(2));
+    identity.duplicate_detector().enable_after_slot(world.slot.saturating_sub(2));
     for (slot, kind, is_copy) in [
         (world.slot.saturating_sub(1), QbftMessageType::Prepare, false),
         (world.slot, QbftMessageType::Commit, true),
     ] {
-        identity.claimed_slots().unwrap().claim(SlotClaim { slot, is_alone: true, cleared: None }).await;
+        identity
+            .claimed_slots()
+            .unwrap()
+            .try_claim_slot(SlotClaim { slot, is_alone: true, cleared: None })
+            .await;
         let message = made_elsewhere(&world, step(&world, kind));
         bring(&mut world, &other, &intake, &message).await;
         assert_eq!(intake.verdicts.refusal_counts(), []);
         assert_eq!(
-            [identity.duplicate_detector().has_detected(), lease.duplicate_instance.get().is_some()],
+            [identity.duplicate_detector().has_found_duplicate(), lease.duplicate_instance.get().is_some()],
             [is_copy; 2]
         );
     }
@@ -414,7 +425,7 @@ async fn in_a_standby_group_a_duplicate_instance_is_one_that_speaks_in_our_slot(
 async fn one_member_alone_does_not_make_a_standby_report_an_attestation() {
     let lease = Arc::<Believed>::default();
     let mut world =
-        World::with_lease(chain(), &nobody(), DoppelgangerWatch::default(), Some(lease.clone())).await;
+        World::with_lease(chain(), &nobody(), DoppelgangerHandle::default(), Some(lease.clone())).await;
     let other = neighbour(&mut world).await;
     let intake = intake(&world);
     let peers: Vec<_> = members().into_iter().filter(|member| *member != world.own).collect();

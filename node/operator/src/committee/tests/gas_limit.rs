@@ -12,7 +12,7 @@ use crate::DEFAULT_GAS_LIMIT;
 use crate::schedule::plan::DutyPlan;
 
 /// The registration of so many slots ago, begun.
-async fn register(world: &mut World, slots_ago: u64) -> RunId {
+async fn register(world: &mut World, slots_ago: u64) -> DutyId {
     let ours = ValidatorRegistration {
         fee_recipient: Address::repeat_byte(1),
         gas_limit: DEFAULT_GAS_LIMIT,
@@ -30,13 +30,13 @@ fn others(world: &World) -> Vec<OperatorId> {
 }
 
 /// These operators sign what we would, but with this gas limit.
-async fn hear(world: &mut World, run: RunId, signers: &[OperatorId], gas_limit: u64) {
+async fn hear(world: &mut World, run: DutyId, signers: &[OperatorId], gas_limit: u64) {
     let signing_root = world.committee.runs[&run]
         .duty
         .gas_limit_votes
         .as_ref()
         .unwrap()
-        .draft()
+        .unsigned_message()
         .root_with_gas_limit(gas_limit);
     let msg_type = if run.role() == RunnerRole::ValidatorRegistration {
         PartialSignatureType::ValidatorRegistration
@@ -55,7 +55,7 @@ async fn hear(world: &mut World, run: RunId, signers: &[OperatorId], gas_limit: 
 }
 
 /// The gas limit that this duty has when our share signs next.
-async fn signed(world: &mut World, run: RunId) -> u64 {
+async fn signed(world: &mut World, run: DutyId) -> u64 {
     let signing = async {
         while !matches!(world.open_answer().await, Input::Signed { .. } | Input::ObjectsSigned(_)) {}
     };
@@ -90,10 +90,10 @@ async fn what_was_followed_in_one_duty_does_not_help_a_liar_in_the_next() {
 async fn an_unusual_gas_limit_is_found_and_a_search_in_vain_is_not_repeated_at_once() {
     let mut world = World::new().await;
     let run = register(&mut world, 0).await;
-    let draft = world.committee.runs[&run].duty.gas_limit_votes.as_ref().unwrap().draft();
+    let draft = world.committee.runs[&run].duty.gas_limit_votes.as_ref().unwrap().unsigned_message();
     let search = crate::committee::gas_limit::search::GasLimitSearch::default();
     let find = |gas_limit| {
-        search.find(&world.context, draft, draft.root_with_gas_limit(gas_limit), Default::default())
+        search.find_gas_limit(&world.context, draft, draft.root_with_gas_limit(gas_limit), Default::default())
     };
     for gas_limit in [1 << 25, 1_000_000_000, 42_500_000, 12_340_000] {
         assert_eq!(find(gas_limit).await, Some(gas_limit));
@@ -125,7 +125,7 @@ async fn preferences_are_signed_anew_for_late_operators_and_who_differs_is_named
     world.committee.open(CommitteeEvent::Tick { slot: proposal_slot.next() }).await;
     let [named] = world.context.guards.disagreements.all().try_into().unwrap();
     assert_eq!((named.operator, named.difference.gas_limit), (others[2], Some(77_000_000)));
-    assert_eq!(world.context.ledger.of_slot(proposal_slot).unwrap()[0].disagreeing, [others[2]]);
+    assert_eq!(world.context.ledger.slot_records(proposal_slot).unwrap()[0].disagreeing, [others[2]]);
 }
 
 /// Two operators have set a gas limit, and one of them is dead: the other two sign the default.

@@ -6,7 +6,7 @@ use super::promise::run;
 use super::*;
 
 fn record(world: &World) -> DutyRecord {
-    world.context.ledger.of_slot(world.slot).unwrap().remove(0)
+    world.context.ledger.slot_records(world.slot).unwrap().remove(0)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -47,7 +47,7 @@ async fn what_comes_after_the_end_of_a_duty_is_noted_and_waits_to_be_written() {
     run(&mut world).await;
     world.give_up().await;
     assert_eq!(record(&world).outcome, Outcome::Failed);
-    let _written = world.context.ledger.take_for_journal(world.slot, id());
+    let _written = world.context.ledger.records_to_persist(world.slot, id());
     assert!(world.context.ledger.unwritten_slots(world.slot).is_empty());
     let heard_before = record(&world).heard.prepares.len();
     let late = world.prepare_of(members().into_iter().find(|id| *id != world.own).unwrap());

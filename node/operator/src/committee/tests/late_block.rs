@@ -4,12 +4,12 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use duty::Milestone;
-use duty::runner::Fetch;
+use duty::runner::FetchRequest;
 use test_support::beacon_node::{Answer, FakeNode, Seen};
 use types::SignatureBytes;
 
 use super::*;
-use crate::committee::blocks::fetch::BlockFetch;
+use crate::committee::blocks::fetch::BlockFetcher;
 use crate::state::duty_fetcher::tests::beacon_node;
 
 const BLOCKS: &str = "/eth/v3/validator/blocks/";
@@ -21,7 +21,7 @@ const SLOTS: usize = 20;
 async fn refusing() -> (World, FakeNode) {
     let node = beacon_node(public(50)).await;
     node.on(BLOCKS, Answer::Json(500, "{}".to_owned()));
-    let mut world = World::beside(&node.url, DoppelgangerWatch::default()).await;
+    let mut world = World::beside(&node.url, DoppelgangerHandle::default()).await;
     world.context.beacon.chain().await.unwrap();
     let prepare = world.assignment();
     world.committee.open(prepare).await;
@@ -34,15 +34,19 @@ async fn a_decision_during_the_delay_leaves_the_beacon_node_alone() {
     let (mut world, node) = refusing().await;
     let (id, slot) = (world.id(), world.context.clock.slot().saturating_add(2));
     let domain = world.context.clock.rules().network.domain_at(slot);
-    let Committee { interpreter, runs, .. } = &mut world.committee;
+    let CommitteeTask { interpreter, runs, .. } = &mut world.committee;
     let run = runs.get_mut(&id).unwrap();
     // This makes the committee duty a proposal: the interpreter reads the role from the message id.
     run.id.message_id = MessageId::validator(domain, RunnerRole::Proposer, &public(50));
     interpreter
-        .run_effect(run, Effect::Fetch(Fetch::Block { slot, randao_reveal: RANDAO }), Origin::default())
+        .run_effect(
+            run,
+            Effect::Fetch(FetchRequest::Block { slot, randao_reveal: RANDAO }),
+            InputOrigin::default(),
+        )
         .await;
     interpreter
-        .run_effect(run, Effect::Reached(Milestone::Decided { round: Round(1) }), Origin::default())
+        .run_effect(run, Effect::Reached(Milestone::Decided { round: Round(1) }), InputOrigin::default())
         .await;
 
     assert!(matches!(world.open_answer().await, Input::Fetched(None)));
@@ -60,7 +64,7 @@ async fn a_failed_request_is_repeated_until_the_decision() {
     };
     for _ in 0..SLOTS {
         let slot = world.context.clock.slot().next();
-        let fetch = BlockFetch {
+        let fetch = BlockFetcher {
             context: &world.context,
             scope,
             slot,
@@ -92,7 +96,7 @@ async fn a_refusal_after_the_decision_is_not_recorded() {
     let note = |said: &str| assert!(!is_decided.load(Ordering::Relaxed), "recorded: {said}");
     for _ in 0..SLOTS {
         let slot = world.context.clock.slot().next();
-        let fetch = BlockFetch {
+        let fetch = BlockFetcher {
             context: &world.context,
             scope,
             slot,

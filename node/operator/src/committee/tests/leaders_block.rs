@@ -1,7 +1,7 @@
 //! The leader's block as an operator sees it that leads the second round. The slot is far ahead, so no time
 //! passes in it.
 
-use duty::runner::Fetched;
+use duty::runner::FetchedData;
 use journal::{BlockFault, BlockRecord, Flaw};
 use types::beacon::{AnyProposedBlock, ProposedBlock};
 use types::consensus_data::ProposerConsensusData;
@@ -10,8 +10,8 @@ use types::{Address, BeaconFork, DataVersion, PresetName};
 use super::registered::own_validator;
 use super::*;
 use crate::committee::attestations::decided::DecidedAttestations;
-use crate::committee::blocks::watch::WatchAction;
-use crate::ledger::scope::Scope;
+use crate::committee::blocks::watch::ProposalAction;
+use crate::ledger::scope::DutyScope;
 use crate::state::recent_heads::RecentHead;
 
 const OWNERS: Address = Address::repeat_byte(1);
@@ -21,8 +21,8 @@ const BEFORE_HEAD: Root = Root::repeat_byte(0xb1);
 
 struct Scene {
     world: World,
-    scope: Scope,
-    watch: BlockWatch,
+    scope: DutyScope,
+    watch: ProposalMonitor,
     votes: DecidedAttestations,
 }
 
@@ -33,13 +33,15 @@ impl Scene {
         let network = NetworkRules::from_toml(&LOCAL.replace("minimal", "mainnet")).unwrap();
         let rules =
             chain_rules(network, unix_millis() / 1_000 - 3_000, Root::repeat_byte(9), &TO_GLOAS[..5], &[]);
-        let world = World::on(Arc::new(rules), &nobody(), DoppelgangerWatch::default()).await;
+        let world = World::on(Arc::new(rules), &nobody(), DoppelgangerHandle::default()).await;
         let (context, slot) = (Arc::clone(&world.context), world.slot.saturating_add(4_001 - round));
-        let mut directory = Directory::default();
+        let mut directory = RegistrySnapshot::default();
         directory.committees.insert(id(), Arc::new(listed(&world.rsa)));
         directory.own.insert(public(50), Arc::new(own_validator(&world)));
         context.directory.store(Arc::new(directory));
-        world.registry.send_modify(|status| status.block_time = Some(context.clock.start_of(slot) / 1_000));
+        world
+            .registry
+            .send_modify(|status| status.block_time = Some(context.clock.slot_start_ms(slot) / 1_000));
         for (back, root) in [(2, BEFORE_HEAD), (1, HEAD)] {
             context.guards.heads.insert(RecentHead {
                 slot: slot.saturating_sub(back),
@@ -49,8 +51,9 @@ impl Scene {
         }
         let duty = ValidatorDuty::without_committee(BeaconRole::Proposer, public(50), VALIDATOR, slot);
         context.ledger.schedule(context.clock.rules().network.epoch_of(slot), id(), &[duty]);
-        let scope = Scope { slot, committee: id(), role: RunnerRole::Proposer, validator: Some(VALIDATOR) };
-        let watch = BlockWatch::new(&context, scope, public(50)).unwrap();
+        let scope =
+            DutyScope { slot, committee: id(), role: RunnerRole::Proposer, validator: Some(VALIDATOR) };
+        let watch = ProposalMonitor::new(&context, scope, public(50)).unwrap();
         let scene = Self { world, scope, watch, votes: DecidedAttestations::default() };
         assert_eq!(scene.leader(round), scene.world.own);
         scene
@@ -93,7 +96,7 @@ impl Scene {
         let event =
             self.world.signed(self.world.id(), MsgType::Consensus, word.as_ssz_bytes(), [from], value);
         let CommitteeEvent::Message { message, .. } = event else { panic!() };
-        self.watch.filter_input(Input::Message(message), &self.votes).is_some()
+        self.watch.pass_or_withhold(Input::Message(message), &self.votes).is_some()
     }
 
     fn hear_proposal(&mut self, round: u64, parent: Root, paid: Address) -> bool {
@@ -102,20 +105,20 @@ impl Scene {
 
     /// Whether our block is passed on to consensus.
     fn fetch(&mut self, parent: Root, paid: Address) -> bool {
-        let fetched = Fetched::Block(Box::new(self.block(parent, paid)));
-        self.watch.filter_input(Input::Fetched(Some(fetched)), &self.votes).is_some()
+        let fetched = FetchedData::Block(Box::new(self.block(parent, paid)));
+        self.watch.pass_or_withhold(Input::Fetched(Some(fetched)), &self.votes).is_some()
     }
 
     fn next_action(&mut self) -> Option<Input> {
         match self.watch.next_action(Some(Round::FIRST)) {
-            WatchAction::Feed(input) => Some(input),
-            WatchAction::Nothing | WatchAction::RecheckBlock(_) => None,
+            ProposalAction::Feed(input) => Some(input),
+            ProposalAction::Nothing | ProposalAction::RecheckBlock(_) => None,
         }
     }
 
     fn decide(&mut self, parent: Root, paid: Address) -> BlockRecord {
         self.watch.record_blocks(Some(&ByteList::new(self.value(parent, paid)).unwrap()));
-        *self.world.context.ledger.of_slot(self.scope.slot).unwrap().remove(0).block.unwrap()
+        *self.world.context.ledger.slot_records(self.scope.slot).unwrap().remove(0).block.unwrap()
     }
 
     fn fault(&self, flaw: Flaw, was_signed: bool, paid: Address) -> BlockFault {

@@ -9,9 +9,9 @@ use types::beacon::VoluntaryExit;
 
 use super::registered::own_validator;
 use super::*;
-use crate::committee::routes::Routes;
+use crate::committee::routes::Mailboxes;
 use crate::committee::submit::submit;
-use crate::ledger::scope::Scope;
+use crate::ledger::scope::DutyScope;
 use crate::schedule::DutyScheduler;
 use crate::schedule::begun_preferences::StartedPreferences;
 use crate::schedule::exits;
@@ -26,10 +26,10 @@ async fn asked() -> (World, DutyScheduler) {
 
 async fn asked_in(world: World) -> (World, DutyScheduler) {
     let context = &world.context;
-    let mut directory = Directory::clone(&context.directory.load());
+    let mut directory = RegistrySnapshot::clone(&context.directory.load());
     directory.own.insert(public(50), Arc::new(own_validator(&world)));
     context.directory.store(Arc::new(directory));
-    let routes = Arc::new(Routes::default());
+    let routes = Arc::new(Mailboxes::default());
     routes.insert_mailbox(id(), world.mailbox.clone());
     let exit = vault::PendingExit { slot: world.slot, validator: public(50) };
     world.vault.put_exit(exit).unwrap();
@@ -37,10 +37,10 @@ async fn asked_in(world: World) -> (World, DutyScheduler) {
         validator: public(50),
         own: true,
         block: BlockRef { number: 7, hash: Root::ZERO },
-        timestamp: context.clock.start_of(world.slot.saturating_sub(4)) / 1_000,
+        timestamp: context.clock.slot_start_ms(world.slot.saturating_sub(4)) / 1_000,
     };
     context.exits.on_request(request).await;
-    assert_eq!(context.exits.pending(), [exit]);
+    assert_eq!(context.exits.pending_exits(), [exit]);
     let duty_cache = Arc::new(DutyCache::default());
     let heads = tokio::sync::watch::channel(None).1;
     let changes = FeeRecipientChanges::new(tokio::sync::broadcast::channel(1).1);
@@ -79,32 +79,32 @@ async fn open_all(world: &mut World) {
 async fn an_exit_that_the_chain_knows_of_is_done() {
     let (mut world, mut schedule) = asked().await;
     says(&world, ValidatorStatus::ActiveOngoing, Epoch::FAR_FUTURE);
-    let votes = schedule.prepare(world.slot).await;
+    let votes = schedule.prepare_slot_duties(world.slot).await;
     open_all(&mut world).await;
     assert!(votes.is_empty());
-    assert_eq!((world.committee.runs.len(), world.context.ledger.balance().running), (1, 1));
+    assert_eq!((world.committee.runs.len(), world.context.ledger.duty_counts().running), (1, 1));
 
     says(&world, ValidatorStatus::ActiveExiting, Epoch(9_000));
     exits::end_finished_exits(&world.context, &schedule.routes).await.unwrap().await.unwrap();
     open_all(&mut world).await;
-    let balance = world.context.ledger.balance();
+    let balance = world.context.ledger.duty_counts();
     assert_eq!((world.committee.runs.len(), balance.running, balance.submitted), (0, 0, 1));
     let reopened = ExitTracker::open(Arc::clone(&world.vault), Arc::clone(&world.context.clock)).unwrap();
-    assert!(world.context.exits.pending().is_empty() && reopened.pending().is_empty());
+    assert!(world.context.exits.pending_exits().is_empty() && reopened.pending_exits().is_empty());
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_validator_that_leaves_already_is_not_asked_to_leave_once_more() {
     let (world, mut schedule) = asked().await;
     says(&world, ValidatorStatus::ExitedUnslashed, Epoch(2));
-    schedule.prepare(world.slot).await;
-    assert!(world.context.exits.pending().is_empty());
-    assert_eq!(world.context.ledger.balance().scheduled, 0);
+    schedule.prepare_slot_duties(world.slot).await;
+    assert!(world.context.exits.pending_exits().is_empty());
+    assert_eq!(world.context.ledger.duty_counts().scheduled, 0);
 }
 
 /// Submits the signed exit while `meanwhile` runs; whether a beacon node took it.
 async fn is_taken(world: &World, meanwhile: impl Future<Output = ()>) -> bool {
-    let scope = Scope {
+    let scope = DutyScope {
         slot: world.slot,
         committee: id(),
         role: RunnerRole::VoluntaryExit,
@@ -124,8 +124,8 @@ async fn is_taken(world: &World, meanwhile: impl Future<Output = ()>) -> bool {
 async fn a_refused_exit_is_not_offered_again_after_its_request_was_cancelled() {
     let (world, mut schedule) = asked().await;
     says(&world, ValidatorStatus::ActiveOngoing, Epoch::FAR_FUTURE);
-    schedule.prepare(world.slot).await;
-    let cancel = async { world.context.exits.complete(world.context.exits.pending()[0]).await };
+    schedule.prepare_slot_duties(world.slot).await;
+    let cancel = async { world.context.exits.complete_exit(world.context.exits.pending_exits()[0]).await };
     // No beacon node answers here, so only the cancellation can end it.
     assert!(!is_taken(&world, cancel).await);
 }
@@ -135,15 +135,15 @@ async fn an_exit_that_is_cancelled_while_it_waits_for_its_turn_is_not_offered() 
     let node = beacon_node(public(50)).await;
     for is_cancelled in [false, true] {
         let (world, mut schedule) =
-            asked_in(World::beside(&node.url, DoppelgangerWatch::default()).await).await;
+            asked_in(World::beside(&node.url, DoppelgangerHandle::default()).await).await;
         world.context.beacon.chain().await.unwrap();
         says(&world, ValidatorStatus::ActiveOngoing, Epoch::FAR_FUTURE);
-        schedule.prepare(world.slot).await;
+        schedule.prepare_slot_duties(world.slot).await;
         let exits = &world.context.exits;
         let turns: Vec<_> = std::iter::from_fn(|| exits.offers.try_acquire().ok()).collect();
         let meanwhile = async {
             if is_cancelled {
-                exits.complete(exits.pending()[0]).await;
+                exits.complete_exit(exits.pending_exits()[0]).await;
             }
             drop(turns);
         };
@@ -155,11 +155,11 @@ async fn an_exit_that_is_cancelled_while_it_waits_for_its_turn_is_not_offered() 
 async fn an_exit_that_reached_the_chain_before_its_request_was_cancelled_is_submitted() {
     let (world, mut schedule) = asked().await;
     says(&world, ValidatorStatus::ActiveOngoing, Epoch::FAR_FUTURE);
-    schedule.prepare(world.slot).await;
+    schedule.prepare_slot_duties(world.slot).await;
     says(&world, ValidatorStatus::ActiveExiting, Epoch(9_000));
     world.vault.remove_exits(&[public(50)]).unwrap();
     exits::end_finished_exits(&world.context, &schedule.routes).await;
-    assert_eq!(world.context.ledger.balance().submitted, 1);
+    assert_eq!(world.context.ledger.duty_counts().submitted, 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -167,13 +167,13 @@ async fn a_running_exit_ends_when_its_request_is_replaced_or_its_validator_remov
     for is_removed in [false, true] {
         let (mut world, mut schedule) = asked().await;
         says(&world, ValidatorStatus::ActiveOngoing, Epoch::FAR_FUTURE);
-        schedule.prepare(world.slot).await;
+        schedule.prepare_slot_duties(world.slot).await;
         open_all(&mut world).await;
-        assert_eq!(world.context.ledger.balance().running, 1);
+        assert_eq!(world.context.ledger.duty_counts().running, 1);
 
         if is_removed {
             world.vault.remove_exits(&[public(50)]).unwrap();
-            let mut directory = Directory::clone(&world.context.directory.load());
+            let mut directory = RegistrySnapshot::clone(&world.context.directory.load());
             directory.own.remove(&public(50));
             world.context.directory.store(Arc::new(directory));
         } else {
@@ -182,8 +182,8 @@ async fn a_running_exit_ends_when_its_request_is_replaced_or_its_validator_remov
         }
         exits::end_finished_exits(&world.context, &schedule.routes).await;
         open_all(&mut world).await;
-        assert_eq!((world.committee.runs.len(), world.context.ledger.balance().running), (0, 0));
-        let records = world.context.ledger.of_slot(world.slot).unwrap();
+        assert_eq!((world.committee.runs.len(), world.context.ledger.duty_counts().running), (0, 0));
+        let records = world.context.ledger.slot_records(world.slot).unwrap();
         assert_eq!(records[0].reason.as_deref(), Some("exit_cancelled"));
     }
 }

@@ -17,13 +17,14 @@ use crate::safety::doppelganger::EpochTick;
 use crate::schedule::ranking::{PriorityUpdater, preferred_subnets};
 use crate::state::directory::{Committee as Listed, OwnValidator};
 use crate::state::duty_cache::DutyCache;
-use crate::state::ranks::Rank;
+use crate::state::ranks::PriorityTier;
 use crate::state::ranks::tests::STRANGER;
 
 /// Only the first committee is established. No wait of this world ends by time.
 async fn among_unknown_peers() -> Slate {
-    let rank =
-        |attester: &Attester| if attester.committee == id() { Rank::Established } else { Rank::Unproven };
+    let rank = |attester: &Attester| {
+        if attester.committee == id() { PriorityTier::Established } else { PriorityTier::Unproven }
+    };
     Slate::ranked(COUNT, None, None, rank).await
 }
 
@@ -33,7 +34,7 @@ async fn nobody_waits_for_the_dead_committees_of_lower_ranks() {
     slate.attesters.truncate(1);
     slate.decide(2, None).await;
     assert_eq!(slate.not_submitted(1).await.len(), usize::from(COUNT) - 1);
-    assert_eq!(slate.world.context.ledger.balance().submitted, 1);
+    assert_eq!(slate.world.context.ledger.duty_counts().submitted, 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -59,9 +60,9 @@ async fn a_lower_ranked_bad_signature_is_verified_apart_and_costs_its_committee_
         duty::RecombineTask { id: slot, parts: parts.take(3).collect() }
     };
     let tasks = vec![task(&host, Root::ZERO), task(&lower, Root::repeat_byte(1))];
-    let (mut run, interpreter) = (Run::new(id(), duty), &mut world.committee.interpreter);
+    let (mut run, interpreter) = (DutyRun::new(id(), duty), &mut world.committee.interpreter);
     interpreter
-        .run_effect(&mut run, Effect::Recombine { stage: duty::Stage::Post, tasks }, Origin::default())
+        .run_effect(&mut run, Effect::Recombine { stage: duty::Stage::Post, tasks }, InputOrigin::default())
         .await;
     for _ in 0..2 {
         let (CommitteeEvent::Answer { input, .. } | CommitteeEvent::BatchRecombined { input, .. }) =
@@ -70,9 +71,9 @@ async fn a_lower_ranked_bad_signature_is_verified_apart_and_costs_its_committee_
             panic!("it is an answer")
         };
         assert!(matches!(&input, Input::Recombined { results, .. } if results.len() == 1));
-        interpreter.isolate_on_bad_signature(world.slot, &input, &run.duty.lower_ranked);
+        interpreter.unbatch_on_bad_signature(world.slot, &input, &run.duty.lower_ranked);
     }
-    interpreter.run_effect(&mut run, Effect::BeginConsensus, Origin::default()).await;
+    interpreter.run_effect(&mut run, Effect::BeginConsensus, InputOrigin::default()).await;
     assert!(run.reservations.recombining.is_some(), "it still shares its verification");
 }
 
@@ -94,7 +95,7 @@ impl Joined {
         let world = world_under(AHEAD).await;
         let (context, members) = (&world.context, theirs(&world));
         let (mut directory, theirs) =
-            (Directory::clone(&context.directory.load()), CommitteeId::of(&members));
+            (RegistrySnapshot::clone(&context.directory.load()), CommitteeId::of(&members));
         let (public_key, joined) = (public(51), Some(1));
         let own =
             OwnValidator { public_key, owner: STRANGER, committee: theirs, joined, ..own_validator(&world) };
@@ -127,7 +128,12 @@ impl Joined {
             if is_submitted {
                 context.guards.quorums.mark_seen(committee, &members(), slot);
                 context.guards.quorums.record_decision(committee, slot);
-                context.ledger.end(slot, ValidatorIndex(index), BeaconRole::Attester, End::Submitted);
+                context.ledger.end_duty(
+                    slot,
+                    ValidatorIndex(index),
+                    BeaconRole::Attester,
+                    DutyEnd::Submitted,
+                );
             }
         }
         self.ranking.update(context, slot.saturating_add(2)).await;
@@ -143,12 +149,12 @@ impl Joined {
             quorums: &context.guards.quorums,
             ledger: &context.ledger,
         };
-        context.guards.committees.evaluate(sources, self.world.slot.saturating_sub(ago));
-        self.overview().status().committee_reasons().iter().map(health::Reason::code).collect()
+        context.guards.committees.update_health(sources, self.world.slot.saturating_sub(ago));
+        self.overview().status().committee_problems().iter().map(health::Reason::code).collect()
     }
 
-    fn rank(&self) -> Rank {
-        self.world.context.ranks.table().committee_rank(self.theirs)
+    fn rank(&self) -> PriorityTier {
+        self.world.context.ranks.table().committee_priority(self.theirs)
     }
 
     fn overview(&self) -> Overview {
@@ -180,12 +186,12 @@ async fn the_ledger_and_the_setting_give_ranks_subnets_and_costs() {
     let ours = SubnetId::of(context.clock.rules().network.fork_at(slot), &members());
     joined.attested(9, [true, false]).await;
     joined.attested(8, [true, true]).await;
-    assert_eq!((joined.rank(), subnets()), (Rank::Unproven, [ours].into()));
+    assert_eq!((joined.rank(), subnets()), (PriorityTier::Unproven, [ours].into()));
     joined.attested(7, [true, true]).await;
-    assert_eq!((joined.rank(), subnets()), (Rank::Established, [].into()));
+    assert_eq!((joined.rank(), subnets()), (PriorityTier::Established, [].into()));
     joined.serve_last.send_replace([STRANGER].into());
     joined.attested(6, [true, true]).await;
-    assert_eq!((joined.rank(), subnets()), (Rank::Last, [ours].into()));
+    assert_eq!((joined.rank(), subnets()), (PriorityTier::Last, [ours].into()));
     let cost = joined.overview().costs_by_owner()[&STRANGER];
     assert_eq!((cost.duties, cost.failed_votes), (4, 1));
 }
@@ -200,8 +206,8 @@ async fn a_dead_committee_is_a_note_while_another_works_also_one_that_seldom_att
     assert_eq!(joined.judged(11), [CommitteeNoQuorum], "the own one has had no duty yet");
     joined.attested(11, [true, false]).await;
     assert_eq!(joined.judged(9), [CommitteeNoQuorum]);
-    assert_eq!(joined.overview().committees().1.get(joined.theirs).unwrap().owners, [STRANGER]);
-    context.record_committee_duty_result(now, joined.theirs, End::Failed(FailureReason::NoProposal));
+    assert_eq!(joined.overview().committee_health().1.get(joined.theirs).unwrap().owners, [STRANGER]);
+    context.record_committee_duty_result(now, joined.theirs, DutyEnd::Failed(FailureReason::NoProposal));
     assert_eq!(context.guards.results.summarise(now, 8).judged, 0, "its failures say nothing of the node");
     for ago in [9, 8] {
         joined.attested(ago, [false, false]).await;
@@ -219,9 +225,9 @@ async fn acknowledged_committees_make_no_obstacle_no_verdict_and_no_silent_subne
     let fork = context.clock.rules().network.fork_at(now);
     let is_due = || joined.overview().hearing(fork).values().any(|subnet| subnet.due.is_some());
     assert!(joined.judged(0).contains(&health::Code::NoCommitteeWorks) && is_due());
-    joined.overview().acknowledge(Arc::new([id(), joined.theirs].into()));
+    joined.overview().set_muted_committees(Arc::new([id(), joined.theirs].into()));
     assert_eq!((joined.judged(0), is_due()), (vec![health::Code::CommitteeAcknowledged; 2], false));
-    context.record_committee_duty_result(now, id(), End::Failed(FailureReason::NoProposal));
+    context.record_committee_duty_result(now, id(), DutyEnd::Failed(FailureReason::NoProposal));
     assert_eq!(context.guards.results.summarise(now, 8).judged, 0);
 }
 
@@ -231,10 +237,11 @@ async fn the_failures_of_lower_ranks_count_only_while_nothing_is_completed() {
         let mut joined = Joined::new().await;
         joined.attested(3, [is_working, false]).await;
         let (world, mut duty) = (&joined.world, Attester::new(&joined.world, 1).assignment(&joined.world));
-        duty.rank = Rank::Unproven;
-        world
-            .context
-            .report_duty_health(&Run::new(joined.theirs, duty), End::Failed(FailureReason::NoProposal));
+        duty.rank = PriorityTier::Unproven;
+        world.context.report_duty_health(
+            &DutyRun::new(joined.theirs, duty),
+            DutyEnd::Failed(FailureReason::NoProposal),
+        );
         assert_eq!(world.context.guards.results.summarise(world.slot, 8).judged, u64::from(!is_working));
     }
 }
@@ -261,14 +268,14 @@ async fn a_lower_ranked_duty_begins_when_the_established_one_is_through() {
         schedule.routes.insert_mailbox(committee, Mailbox::new(sender));
         inbox
     });
-    let votes = schedule.prepare(slot).await;
+    let votes = schedule.prepare_slot_duties(slot).await;
     let mut letters = || inboxes.each_mut().map(|inbox| std::iter::from_fn(|| inbox.try_recv().ok()).count());
     letters();
     tokio::time::pause();
     let mut beginning = Box::pin(schedule.begin_by_priority(slot, votes, StartTrigger::CLOCK));
     assert!((&mut beginning).now_or_never().is_none());
     assert_eq!(letters(), [1, 0]);
-    context.precedence.end_attesting(slot, id());
+    context.precedence.mark_attested(slot, id());
     assert!(beginning.now_or_never().is_some());
     assert_eq!(letters(), [0, 1]);
 }
@@ -279,12 +286,15 @@ async fn a_newcomers_attestation_does_not_queue_behind_other_duties() {
     let joined = Joined::new().await;
     let (world, mut duty) = (&joined.world, Attester::new(&joined.world, 1).assignment(&joined.world));
     let precedence = &world.context.precedence;
-    let _signing = [precedence.acquire(Rank::Unproven).await, precedence.acquire(Rank::Unproven).await];
-    duty.rank = Rank::Unproven;
-    let run = Run::new(joined.theirs, duty);
+    let _signing = [
+        precedence.acquire_permit(PriorityTier::Unproven).await,
+        precedence.acquire_permit(PriorityTier::Unproven).await,
+    ];
+    duty.rank = PriorityTier::Unproven;
+    let run = DutyRun::new(joined.theirs, duty);
     let said = world.said_in(run.id, QbftMessageType::Prepare, [world.own], Vec::new());
     let CommitteeEvent::Message { message, .. } = said else { panic!("it is a message") };
-    let message = qbft::Unsigned { message: message.ssv_message, full_data: qbft::Value::empty() };
+    let message = qbft::UnsignedMessage { message: message.ssv_message, full_data: qbft::Value::empty() };
     let broadcaster = Broadcaster::new(joined.theirs, Arc::clone(&world.context));
     let sending = broadcaster.broadcast(vec![OutgoingMsg::new(&run, message, false)], Priority::First);
     let sent = tokio::time::timeout(Duration::from_secs(20), sending).await;
@@ -294,11 +304,11 @@ async fn a_newcomers_attestation_does_not_queue_behind_other_duties() {
 /// A lower-ranked committee's operators can decide on what this node does not sign.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_signature_withheld_from_a_lower_rank_says_nothing_of_a_node_that_works() {
-    for rank in [Rank::Established, Rank::Unproven] {
+    for rank in [PriorityTier::Established, PriorityTier::Unproven] {
         let mut joined = Joined::new().await;
         joined.attested(3, [true, false]).await;
         let (world, unarmed) = (&mut joined.world, ValidatorIndex(100));
-        let mut run = Run::new(id(), ScheduledDuty { rank, ..Attester::new(world, 0).assignment(world) });
+        let mut run = DutyRun::new(id(), ScheduledDuty { rank, ..Attester::new(world, 0).assignment(world) });
         let data =
             types::beacon::AttestationData::of_vote(&world.beacon_vote(), world.slot, CommitteeIndex(0));
         let object = duty::SigningObject::Attestation(data);
@@ -307,28 +317,28 @@ async fn a_signature_withheld_from_a_lower_rank_says_nothing_of_a_node_that_work
         world
             .committee
             .interpreter
-            .run_effect(&mut run, Effect::SignCommitteeDuty(request), Origin::default())
+            .run_effect(&mut run, Effect::SignCommitteeDuty(request), InputOrigin::default())
             .await;
         world.inbox.recv().await.unwrap();
         let failed = world.context.guards.results.summarise(world.slot, 8).failed_here;
-        assert_eq!(failed, u64::from(rank == Rank::Established), "{rank:?}");
+        assert_eq!(failed, u64::from(rank == PriorityTier::Established), "{rank:?}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_newcomer_in_the_doppelganger_check_is_a_note_while_others_sign() {
     let mut joined = Joined::new().await;
-    for rank in [Rank::Unproven, Rank::Established] {
+    for rank in [PriorityTier::Unproven, PriorityTier::Established] {
         assert_eq!(joined.rank(), rank);
         for (cleared, is_note) in [(None, false), (Some(8), false), (Some(7), true)] {
-            let watch = DoppelgangerWatch::new(true);
+            let watch = DoppelgangerHandle::new(true);
             watch.tick(
                 EpochTick { epoch: Epoch(100), is_last_slot: false },
                 &[7, 8].map(ValidatorIndex).into(),
             );
             cleared.into_iter().for_each(|index| watch.mark_safe_by_quorum(ValidatorIndex(index)));
-            let status = Overview { guards: Arc::new(Guards::new(watch)), ..joined.overview() }.status();
-            let report = health::judge(status.reasons(3), health::Role::Operator);
+            let status = Overview { guards: Arc::new(SafetyState::new(watch)), ..joined.overview() }.status();
+            let report = health::judge(status.readiness_problems(3), health::Role::Operator);
             assert_eq!(
                 (
                     report.has(health::Code::DoppelgangerNewcomers),

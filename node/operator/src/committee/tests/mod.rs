@@ -36,8 +36,8 @@ use crypto::bls::SecretKey;
 use crypto::rsa::OperatorPrivateKey;
 use duty::collector::SignatureId;
 use duty::{
-    AttestationIndex, CommitteeKeys, CommitteeRunner, CommonSetup, Effect, End, LocalAttestationData, Setup,
-    ValidatorKeys, Warning,
+    AttestationIndex, CommitteeKeys, CommitteeRunner, CommitteeSetup, CommonSetup, DutyEnd, Effect,
+    LocalAttestationData, ValidatorKeys, Warning,
 };
 use journal::DutyLog;
 use network::{Network, NetworkConfig, NetworkEvent, NetworkHandle, Topic};
@@ -52,9 +52,9 @@ use types::{
     Epoch, List, MessageId, MsgType, OperatorId, PublicKeyBytes, Root, Round, RunnerRole, SignedSsvMessage,
     Slot, SsvFork, SsvMessage, SubnetId, Thresholds, ValidatorDuty, ValidatorIndex,
 };
-use vault::{Floor, SecretShare, Vault};
+use vault::{SecretShare, Vault, WatermarkFloor};
 
-use super::blocks::watch::BlockWatch;
+use super::blocks::watch::ProposalMonitor;
 use super::duties::deadlines;
 use super::messages::broadcast::OutgoingMsg;
 use super::*;
@@ -62,24 +62,24 @@ use std::collections::HashMap;
 
 use crate::batching::single_flight::SingleFlight;
 use crate::clock::{SlotClock, unix_millis};
-use crate::committee::attestations::batches::{AttestationBatches, BatchWaits};
+use crate::committee::attestations::batches::{AttestationBatchers, BatchDelays};
 use crate::committee::attestations::data::AttestationDataCache;
 use crate::committee::blocks::direct_builders::BuilderAuthorisations;
-use crate::committee::blocks::settings::Proposals;
+use crate::committee::blocks::settings::ProposalConfig;
 use crate::committee::consensus::starts::ConsensusStartRecorder;
 use crate::committee::context::{start_signing_batcher, start_submission_batchers};
 use crate::committee::duties::runner::DutyRunner;
 use crate::committee::signing::recombiner::{RecombineWorker, Recombiner};
-use crate::committee::signing::signer::Signer;
+use crate::committee::signing::signer::DutySigner;
 use crate::drops::DropCounters;
 use crate::ledger::Ledger;
 use crate::ledger::journal_writer::JournalWriter;
 use crate::pool::CryptoPool;
-use crate::safety::doppelganger::DoppelgangerWatch;
-use crate::safety::freshness::tests::read_until;
-use crate::safety::guards::Guards;
+use crate::safety::doppelganger::DoppelgangerHandle;
+use crate::safety::freshness::tests::registry_synced_to;
+use crate::safety::guards::SafetyState;
 use crate::safety::identity::OperatorIdentity;
-use crate::state::directory::Directory;
+use crate::state::directory::RegistrySnapshot;
 use crate::state::exits::ExitTracker;
 use crate::state::registrations::RegistrationCache;
 use crate::state::validator_statuses::ValidatorStatuses;
@@ -130,8 +130,8 @@ fn public(number: u8) -> PublicKeyBytes {
 }
 
 /// The validator's key is number 50, the operators' shares of it are 1 to 4.
-fn share(operator: OperatorId) -> vault::Signer {
-    vault::Signer { validator: public(50), share: public(u8::try_from(operator.get()).unwrap()) }
+fn share(operator: OperatorId) -> vault::SignerId {
+    vault::SignerId { validator: public(50), share: public(u8::try_from(operator.get()).unwrap()) }
 }
 
 /// One operator of four and its committee's task; the task's events come to the test.
@@ -143,7 +143,7 @@ struct World {
     broken: Arc<AtomicBool>,
     /// Says how far the contract is read.
     registry: watch::Sender<registry::RegistryStatus>,
-    committee: Committee,
+    committee: CommitteeTask,
     mailbox: Mailbox,
     inbox: mpsc::Receiver<CommitteeEvent>,
     events: mpsc::Receiver<NetworkEvent>,
@@ -156,32 +156,32 @@ struct World {
 
 impl World {
     async fn new() -> Self {
-        Self::with(DoppelgangerWatch::default()).await
+        Self::with(DoppelgangerHandle::default()).await
     }
 
     /// A world in which `watch` says who is under observation.
-    async fn with(watch: DoppelgangerWatch) -> Self {
+    async fn with(watch: DoppelgangerHandle) -> Self {
         Self::beside(&nobody(), watch).await
     }
 
     /// A world with a beacon node at this address.
-    async fn beside(beacon: &str, watch: DoppelgangerWatch) -> Self {
+    async fn beside(beacon: &str, watch: DoppelgangerHandle) -> Self {
         Self::on(chain(), beacon, watch).await
     }
 
     /// A world whose chain is in Gloas.
     async fn in_gloas() -> Self {
-        Self::on(chain_of(&TO_GLOAS), &nobody(), DoppelgangerWatch::default()).await
+        Self::on(chain_of(&TO_GLOAS), &nobody(), DoppelgangerHandle::default()).await
     }
 
-    async fn on(rules: Arc<ChainRules>, beacon: &str, watch: DoppelgangerWatch) -> Self {
+    async fn on(rules: Arc<ChainRules>, beacon: &str, watch: DoppelgangerHandle) -> Self {
         Self::with_lease(rules, beacon, watch, None).await
     }
 
     async fn with_lease(
         rules: Arc<ChainRules>,
         beacon: &str,
-        watch: DoppelgangerWatch,
+        watch: DoppelgangerHandle,
         lease: Option<Arc<dyn crate::Lease>>,
     ) -> Self {
         Self::with_identity(rules, beacon, watch, |own, key| {
@@ -193,7 +193,7 @@ impl World {
     async fn with_identity(
         rules: Arc<ChainRules>,
         beacon: &str,
-        watch: DoppelgangerWatch,
+        watch: DoppelgangerHandle,
         identity: impl FnOnce(OperatorId, Arc<OperatorPrivateKey>) -> OperatorIdentity,
     ) -> Self {
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
@@ -204,38 +204,40 @@ impl World {
         let own = types::leader(SsvFork::Alan, &members(), slot, Round(1)).unwrap();
         let (vault, broken) = Vault::on_faulty_disk(Arc::clone(&rules)).unwrap();
         let epoch = rules.network.epoch_of(slot);
-        let floor = Floor::known(Epoch(epoch.get() - 3), Epoch(epoch.get() - 1), Slot(slot.get() - 1));
+        let floor =
+            WatermarkFloor::new_final(Epoch(epoch.get() - 3), Epoch(epoch.get() - 1), Slot(slot.get() - 1));
         let signer = share(own);
         let armed = SecretShare {
             validator: signer.validator,
             share: signer.share,
             secret: secret(u8::try_from(own.get()).unwrap()),
         };
-        vault.arm(vec![armed], floor, vault::ArmReason::Anew).unwrap();
+        vault.load_shares(vec![armed], floor, vault::LoadReason::Anew).unwrap();
         let settings = Settings::new(vec![beacon.to_owned()], std::time::Duration::from_secs(3));
         let beacon = BeaconNodes::start(&settings, Expectations::default()).unwrap();
         let (network, events) =
             Network::start(NetworkConfig::loopback(), Arc::clone(&rules.network)).await.unwrap();
         let data_dir = tempfile::tempdir().unwrap();
         let log = DutyLog::open(data_dir.path()).unwrap();
-        let mut directory = Directory::default();
+        let mut directory = RegistrySnapshot::default();
         directory.committees.insert(id(), Arc::new(listed(&rsa)));
         let directory = Arc::new(arc_swap::ArcSwap::from_pointee(directory));
         let ledger = Arc::new(Ledger::new(Some(own), Arc::clone(&directory), Arc::clone(&clock)));
         let vault = Arc::new(vault);
-        let (registry, freshness) = read_until(&rules, Some(unix_millis() / 1_000));
-        let signer = Signer::new(Arc::clone(&vault), Arc::clone(&clock), watch.clone(), freshness.clone())
-            .with_validator_owners(Arc::clone(&directory));
+        let (registry, freshness) = registry_synced_to(&rules, Some(unix_millis() / 1_000));
+        let signer =
+            DutySigner::new(Arc::clone(&vault), Arc::clone(&clock), watch.clone(), freshness.clone())
+                .with_validator_owners(Arc::clone(&directory));
         let (aggregates, contributions, registering) =
             start_submission_batchers(&beacon, rules.network.slot_millis());
         let pool = CryptoPool::start().unwrap();
         let worker = RecombineWorker::new(pool.clone());
         // No wait ends by time: a test that expects a question brings it.
         let long = Duration::from_secs(3_600);
-        let max_wait = crate::batching::slot_batcher::MaxWait { per_missing: long, total: long };
-        let batch_waits = BatchWaits { signing: max_wait, recombining: max_wait, submitting: max_wait };
+        let max_wait = crate::batching::slot_batcher::MaxBatchDelay { per_missing: long, total: long };
+        let batch_waits = BatchDelays { signing: max_wait, recombining: max_wait, submitting: max_wait };
         let context = Arc::new(Context {
-            batches: AttestationBatches::start(
+            batches: AttestationBatchers::start(
                 batch_waits,
                 Arc::clone(&clock),
                 &signer,
@@ -270,15 +272,15 @@ impl World {
             payload_data_requests: SingleFlight::default(),
             exits: Arc::new(ExitTracker::open(Arc::clone(&vault), Arc::clone(&clock)).unwrap()),
             statuses: ValidatorStatuses::default(),
-            proposals: Proposals::default(),
+            proposals: ProposalConfig::default(),
             skips_silent_leaders: true,
-            guards: Arc::new(Guards::new(watch)),
+            guards: Arc::new(SafetyState::new(watch)),
             freshness,
             runtime: tokio::runtime::Handle::current(),
         });
         let (sender, inbox) = mpsc::channel(MAILBOX_CAPACITY);
         let mailbox = Mailbox::new(sender);
-        let committee = Committee::new(id(), Arc::clone(&context), &mailbox);
+        let committee = CommitteeTask::new(id(), Arc::clone(&context), &mailbox);
         Self {
             context,
             vault,
@@ -296,10 +298,10 @@ impl World {
         }
     }
 
-    fn setup(&self, keys: Arc<CommitteeKeys>) -> Setup {
+    fn setup(&self, keys: Arc<CommitteeKeys>) -> CommitteeSetup {
         let rules = self.context.clock.rules();
         let epoch = rules.network.epoch_of(self.slot);
-        Setup {
+        CommitteeSetup {
             common: CommonSetup {
                 fork: SsvFork::Alan,
                 domain: rules.network.domain_at(self.slot),
@@ -307,7 +309,7 @@ impl World {
                 committee: qbft::Committee::new(self.own, members(), Thresholds::of_size(4)),
                 leader: Arc::new(qbft::RoundRobin::new(members(), None)),
                 verifier: Arc::<qbft::CommitteeKeys>::clone(&listed(&self.rsa).keys)
-                    as Arc<dyn qbft::VerifySigner>,
+                    as Arc<dyn qbft::SignatureVerifier>,
                 cut_off: rules.network.timeouts.cutoff_round,
                 keys,
             },
@@ -327,7 +329,12 @@ impl World {
     }
 
     /// The committee duty of one validator in this slot, scheduled.
-    fn assignment_of(&self, setup: Setup, validator: ValidatorIndex, signer: vault::Signer) -> ScheduledDuty {
+    fn assignment_of(
+        &self,
+        setup: CommitteeSetup,
+        validator: ValidatorIndex,
+        signer: vault::SignerId,
+    ) -> ScheduledDuty {
         let duty = ValidatorDuty {
             role: BeaconRole::Attester,
             public_key: signer.validator,
@@ -348,9 +355,9 @@ impl World {
     }
 
     /// The name of the committee duty of this slot.
-    fn id(&self) -> RunId {
+    fn id(&self) -> DutyId {
         let domain = self.context.clock.rules().network.domain_at(self.slot);
-        RunId { slot: self.slot, message_id: MessageId::committee(domain, RunnerRole::Committee, &id()) }
+        DutyId { slot: self.slot, message_id: MessageId::committee(domain, RunnerRole::Committee, &id()) }
     }
 
     fn begin(&self) -> CommitteeEvent {
@@ -398,7 +405,7 @@ impl World {
     /// The same in any committee duty of this slot.
     fn said_in(
         &self,
-        id: RunId,
+        id: DutyId,
         msg_type: QbftMessageType,
         signers: impl IntoIterator<Item = OperatorId>,
         full_data: Vec<u8>,
@@ -419,7 +426,7 @@ impl World {
     /// Any message of these operators.
     fn signed(
         &self,
-        id: RunId,
+        id: DutyId,
         msg_type: MsgType,
         data: Vec<u8>,
         signers: impl IntoIterator<Item = OperatorId>,
@@ -532,15 +539,15 @@ impl Witness {
     }
 }
 
-impl Committee {
+impl CommitteeTask {
     async fn open(&mut self, event: CommitteeEvent) {
         self.handle_events([event]).await;
         self.empty_outbox().await;
     }
 
     async fn empty_outbox(&mut self) {
-        while let Some(sent) = self.interpreter.outbox.send_next_group().await {
-            self.feed_own_messages(sent).await;
+        while let Some(sent) = self.interpreter.outbox.send_next_batch().await {
+            self.loop_back_own_messages(sent).await;
         }
     }
 }

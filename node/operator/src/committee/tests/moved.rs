@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use duty::Withheld;
-use duty::runner::{ShareRequest, ShareTask, Signable};
+use duty::WithholdReason;
+use duty::runner::{ShareSignRequest, SignTask, Signable};
 use registry::{BlockRef, Move};
 use types::beacon::BeaconBlockHeader;
 
@@ -14,7 +14,7 @@ use super::*;
 
 /// The validator moved 40 slots ago, and so many of them are empty.
 fn moved(world: &World, empty: u64) {
-    let time = |slot| world.context.clock.start_of(Slot(slot)) / 1_000;
+    let time = |slot| world.context.clock.slot_start_ms(Slot(slot)) / 1_000;
     let (then, now) = (time(world.slot.get() - 40), time(world.slot.get()));
     let moved = Move { removed_block: 1_000, removed_time: then, registered_time: then };
     world.registry.send_modify(|status| {
@@ -24,23 +24,23 @@ fn moved(world: &World, empty: u64) {
     });
 }
 
-async fn propose(world: &World) -> Result<(), Withheld> {
+async fn propose(world: &World) -> Result<(), WithholdReason> {
     let [parent_root, state_root, body_root] = [1, 2, 3].map(Root::repeat_byte);
     let header =
         BeaconBlockHeader { slot: world.slot, proposer_index: VALIDATOR, parent_root, state_root, body_root };
-    let task = ShareTask { public_key: public(50), validator: VALIDATOR, object: Signable::Block(header) };
-    let request = ShareRequest { stage: duty::Stage::Post, slot: world.slot, tasks: vec![task] };
+    let task = SignTask { public_key: public(50), validator: VALIDATOR, object: Signable::Block(header) };
+    let request = ShareSignRequest { stage: duty::Stage::Post, slot: world.slot, tasks: vec![task] };
     let signers = Arc::new(HashMap::from([(VALIDATOR, share(world.own))]));
-    world.context.signer.sign_objects((signers, request)).await.remove(0).map(|_| ())
+    world.context.signer.sign_urgent_job((signers, request)).await.remove(0).map(|_| ())
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn it_signs_nothing_on_a_branch_that_lacks_a_fifth_of_the_blocks() {
     let world = World::new().await;
     moved(&world, 8);
-    assert_eq!(propose(&world).await, Err(Withheld::HeldAfterMove));
-    assert_eq!(world.context.signer.waiting_moved_validators(), 1);
-    assert_withheld(world, Withheld::HeldAfterMove, "held_after_move", "after_move").await;
+    assert_eq!(propose(&world).await, Err(WithholdReason::HeldAfterMove));
+    assert_eq!(world.context.signer.pending_handover_count(), 1);
+    assert_withheld(world, WithholdReason::HeldAfterMove, "held_after_move", "after_move").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -50,7 +50,7 @@ async fn once_it_has_attested_a_thin_chain_stops_nothing() {
     assert!(run(&mut world).await[0].signature.is_ok());
     // As after a restart, the wait is forgotten.
     world.registry.send_modify(|status| status.moves = Arc::default());
-    assert_eq!(world.context.signer.waiting_moved_validators(), 0);
+    assert_eq!(world.context.signer.pending_handover_count(), 0);
     moved(&world, 30);
     assert_eq!(propose(&world).await, Ok(()));
 }
@@ -60,8 +60,8 @@ async fn an_attestation_that_another_guard_withholds_ends_no_wait() {
     let mut world = World::with(watching()).await;
     moved(&world, 1);
     assert!(run(&mut world).await[0].signature.is_err());
-    assert_eq!(world.context.signer.waiting_moved_validators(), 0);
+    assert_eq!(world.context.signer.pending_handover_count(), 0);
     moved(&world, 8);
-    assert_eq!(propose(&world).await, Err(Withheld::HeldAfterMove));
-    assert_eq!(world.context.signer.waiting_moved_validators(), 1);
+    assert_eq!(propose(&world).await, Err(WithholdReason::HeldAfterMove));
+    assert_eq!(world.context.signer.pending_handover_count(), 1);
 }

@@ -2,7 +2,7 @@
 //! the committee's quorum.
 
 use duty::collector::SignatureId;
-use duty::{Recombined, Stage, Withheld};
+use duty::{RecombineResult, Stage, WithholdReason};
 use types::beacon::AttestationData;
 use types::{SignatureBytes, TreeHash, signing};
 
@@ -10,8 +10,8 @@ use super::promise::run;
 use super::*;
 use crate::safety::doppelganger::EpochTick;
 
-pub(super) fn watching() -> DoppelgangerWatch {
-    let watch = DoppelgangerWatch::new(true);
+pub(super) fn watching() -> DoppelgangerHandle {
+    let watch = DoppelgangerHandle::new(true);
     let tick = EpochTick { epoch: Epoch(100), is_last_slot: false };
     assert!(watch.tick(tick, &[VALIDATOR].into()).is_some());
     watch
@@ -19,7 +19,7 @@ pub(super) fn watching() -> DoppelgangerWatch {
 
 /// Runs a duty in which this node withholds its signature: it takes part in consensus and signs nothing, and
 /// the ledger says why.
-pub(super) async fn assert_withheld(mut world: World, why: Withheld, reason: &str, warning: &str) {
+pub(super) async fn assert_withheld(mut world: World, why: WithholdReason, reason: &str, warning: &str) {
     let mut witness = Witness::of(&mut world).await;
     let signed = run(&mut world).await;
     assert_eq!(signed.len(), 1);
@@ -29,13 +29,13 @@ pub(super) async fn assert_withheld(mut world: World, why: Withheld, reason: &st
     assert!(kinds.contains(&MsgType::Consensus), "the node takes part in consensus");
     assert!(!kinds.contains(&MsgType::PartialSignature), "and signs nothing");
     assert_eq!(
-        (world.context.signer.stopped_shares().len(), world.context.signer.ready_share_count()),
+        (world.context.signer.disabled_shares().len(), world.context.signer.ready_share_count()),
         (0, 1)
     );
 
     let slot = world.slot;
     world.give_up().await;
-    let record = world.context.ledger.of_slot(slot).unwrap().remove(0);
+    let record = world.context.ledger.slot_records(slot).unwrap().remove(0);
     assert_eq!((record.room.as_deref(), record.reason.as_deref()), (Some("vault"), Some(reason)));
     assert_eq!(record.warnings, [warning]);
 }
@@ -43,7 +43,7 @@ pub(super) async fn assert_withheld(mut world: World, why: Withheld, reason: &st
 #[tokio::test(flavor = "multi_thread")]
 async fn it_is_not_signed_for_and_the_books_say_why() {
     let world = World::with(watching()).await;
-    assert_withheld(world, Withheld::Doppelganger, "doppelganger", "under_observation").await;
+    assert_withheld(world, WithholdReason::Doppelganger, "doppelganger", "under_observation").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -58,7 +58,7 @@ async fn the_quorum_of_its_committee_clears_it() {
     let domain = rules.beacon.domain(BeaconDomainType::Attester, rules.network.epoch_of(world.slot));
     let root = signing::signing_root(data.tree_hash_root(), domain);
     let slot = SignatureId { validator: VALIDATOR, root };
-    let results = vec![Recombined { id: slot, result: Ok(SignatureBytes([1; 96])) }];
+    let results = vec![RecombineResult { id: slot, result: Ok(SignatureBytes([1; 96])) }];
     let input = Input::Recombined { stage: Stage::Post, results };
     let id = world.id();
     world.committee.open(CommitteeEvent::Answer { id, input }).await;

@@ -38,7 +38,7 @@ async fn an_attestation_does_not_wait_for_the_signature_of_another_duty() {
         let slow = SlowKey { key: key.into(), gate: Mutex::new(gate), asked };
         OperatorIdentity::new(own, OperatorKey::Remote(Arc::new(slow)))
     };
-    let mut world = World::with_identity(chain(), &nobody(), DoppelgangerWatch::default(), identity).await;
+    let mut world = World::with_identity(chain(), &nobody(), DoppelgangerHandle::default(), identity).await;
     let mut peer = Witness::of(&mut world).await;
     let (slot, fee_recipient) = (world.slot, Address::repeat_byte(1));
     let registration =
@@ -109,12 +109,12 @@ fn queue_as(world: &mut World, round: Option<u64>, can_wait: bool) {
         }
         None => message.msg_type = MsgType::PartialSignature,
     }
-    let message = qbft::Unsigned { message, full_data: ByteList::empty() };
+    let message = qbft::UnsignedMessage { message, full_data: ByteList::empty() };
     world.committee.interpreter.outbox.push(OutgoingMsg::new(&world.committee.runs[&id], message, can_wait));
 }
 
 fn warnings(world: &World) -> Vec<String> {
-    world.context.ledger.of_slot(world.slot).unwrap().remove(0).warnings
+    world.context.ledger.slot_records(world.slot).unwrap().remove(0).warnings
 }
 
 /// A world whose duty is prepared.
@@ -127,7 +127,7 @@ async fn prepared() -> World {
 
 /// The rounds of the messages that the outbox sends next.
 async fn next_burst(world: &mut World) -> Vec<Option<u64>> {
-    let sent = world.committee.interpreter.outbox.send_next_group().await.unwrap_or_default();
+    let sent = world.committee.interpreter.outbox.send_next_batch().await.unwrap_or_default();
     let round = |message: SsvMessage| {
         let is_consensus = message.msg_type == MsgType::Consensus;
         is_consensus.then(|| QbftMessage::from_ssz_bytes(&message.data).unwrap().round.get())
@@ -140,10 +140,10 @@ async fn waiting_messages_of_a_round_that_is_over_are_not_signed() {
     let mut world = prepared().await;
     [None, Some(1), Some(2), Some(3)].into_iter().for_each(|round| queue(&mut world, round));
     let id = world.id();
-    let Committee { interpreter, runs, .. } = &mut world.committee;
-    interpreter.outbox.drop_rounds_before(RunId { slot: id.slot.next(), ..id }, Round(9));
+    let CommitteeTask { interpreter, runs, .. } = &mut world.committee;
+    interpreter.outbox.drop_rounds_before(DutyId { slot: id.slot.next(), ..id }, Round(9));
     interpreter
-        .run_effect(runs.get_mut(&id).unwrap(), Effect::ArmTimer { round: Round(2) }, Origin::default())
+        .run_effect(runs.get_mut(&id).unwrap(), Effect::ArmTimer { round: Round(2) }, InputOrigin::default())
         .await;
     assert_eq!(next_burst(&mut world).await, [None, Some(2), Some(3)]);
     assert_eq!(warnings(&world), [Warning::NotPublished.name()]);
@@ -169,11 +169,11 @@ async fn waiting_messages_of_a_duty_that_was_cancelled_are_not_signed() {
         queue(&mut world, None);
         world.committee.interpreter.decided.mark_in_progress(world.slot);
         assert!(
-            world.committee.interpreter.outbox.send_next_group().now_or_never().is_none(),
+            world.committee.interpreter.outbox.send_next_batch().now_or_never().is_none(),
             "it gives way"
         );
         let end = end(&world);
-        world.committee.handle(end).await;
+        world.committee.handle_event(end).await;
         assert_eq!(next_burst(&mut world).await, []);
     }
 }
@@ -186,7 +186,7 @@ async fn a_full_outbox_drops_its_oldest_and_says_so() {
         panic!("it is a message")
     };
     let message = SsvMessage { msg_type: MsgType::PartialSignature, ..message.ssv_message };
-    let message = qbft::Unsigned { message, full_data: ByteList::empty() };
+    let message = qbft::UnsignedMessage { message, full_data: ByteList::empty() };
     let push = |world: &mut World| {
         let outgoing = OutgoingMsg::new(&world.committee.runs[&id], message.clone(), false);
         world.committee.interpreter.outbox.push(outgoing);
@@ -202,10 +202,10 @@ async fn a_full_outbox_drops_its_oldest_and_says_so() {
 async fn the_messages_of_a_lower_rank_in_the_committee_go_last_and_few_at_a_time() {
     let mut world = prepared().await;
     let id = world.id();
-    world.committee.runs.get_mut(&id).unwrap().duty.rank = crate::Rank::Unproven;
+    world.committee.runs.get_mut(&id).unwrap().duty.rank = crate::PriorityTier::Unproven;
     (0..9).for_each(|_| queue_as(&mut world, None, true));
     queue(&mut world, Some(2));
-    world.committee.runs.get_mut(&id).unwrap().duty.rank = crate::Rank::Established;
+    world.committee.runs.get_mut(&id).unwrap().duty.rank = crate::PriorityTier::Established;
     queue_as(&mut world, Some(1), true);
     for burst in [vec![Some(1)], vec![Some(2)], vec![None; 8], vec![None]] {
         assert_eq!(next_burst(&mut world).await, burst);

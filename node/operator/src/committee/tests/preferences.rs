@@ -24,7 +24,7 @@ const fn preferences(proposal_slot: Slot, dependent_root: Root) -> ProposerPrefe
 }
 
 /// What the schedule does with the preferences for a proposal that depends on this block.
-async fn begin(world: &mut World, proposal: Slot, dependent_root: Root) -> RunId {
+async fn begin(world: &mut World, proposal: Slot, dependent_root: Root) -> DutyId {
     let preferences = preferences(proposal, dependent_root);
     let plan = |duty| DutyPlan { preferences: vec![(duty, preferences)], ..DutyPlan::default() };
     begin_signing(world, BeaconRole::ProposerPreferences, proposal, plan).await
@@ -52,7 +52,7 @@ fn signing_root(world: &World, proposal: Slot, dependent_root: Root) -> Root {
 }
 
 fn outcome(world: &World, proposal: Slot) -> Outcome {
-    let records = world.context.ledger.of_slot(proposal).unwrap();
+    let records = world.context.ledger.slot_records(proposal).unwrap();
     assert_eq!(records.len(), 1);
     records[0].outcome
 }
@@ -70,7 +70,7 @@ async fn wishes_begin_anew_when_the_chain_changes_under_them_and_repeat_nothing(
 
     // When they have their outcome: here no beacon node takes them.
     let root = signing_root(&world, proposal, second);
-    let whole = duty::Recombined {
+    let whole = duty::RecombineResult {
         id: SignatureId { validator: VALIDATOR, root },
         result: Ok(SignatureBytes([1; 96])),
     };

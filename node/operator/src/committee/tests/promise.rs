@@ -3,12 +3,12 @@
 
 use std::sync::atomic::Ordering;
 
-use duty::Signed;
+use duty::SigningResult;
 
 use super::*;
 
 /// Runs the duty of a slot that the others decide, up to our partial signature or its refusal.
-pub(super) async fn run(world: &mut World) -> Vec<Signed> {
+pub(super) async fn run(world: &mut World) -> Vec<SigningResult> {
     let (prepare, begin) = (world.assignment(), world.begin());
     world.committee.open(prepare).await;
     world.committee.open(begin).await;
@@ -57,14 +57,14 @@ async fn on_a_failed_disk_the_node_publishes_nothing_signs_nothing_and_stops_the
     assert!(signed.iter().all(|signed| signed.signature.is_err()));
     assert!(witness.before_sentinels(&world).await.is_empty(), "a word without a record");
     assert_eq!(
-        (world.context.signer.stopped_shares().len(), world.context.signer.ready_share_count()),
+        (world.context.signer.disabled_shares().len(), world.context.signer.ready_share_count()),
         (1, 0)
     );
 
     // The duty ends in the vault, and is on the ledger.
     let slot = world.slot;
     world.give_up().await;
-    let record = world.context.ledger.of_slot(slot).unwrap().remove(0);
+    let record = world.context.ledger.slot_records(slot).unwrap().remove(0);
     assert_eq!((record.room.as_deref(), record.reason.as_deref()), (Some("vault"), Some("signing_refused")));
-    assert_eq!(world.context.ledger.balance().running, 0);
+    assert_eq!(world.context.ledger.duty_counts().running, 0);
 }

@@ -7,7 +7,7 @@ use tokio::sync::broadcast;
 
 use super::registered::own_validator;
 use super::*;
-use crate::committee::routes::Routes;
+use crate::committee::routes::Mailboxes;
 use crate::schedule::DutyScheduler;
 use crate::schedule::begun_preferences::StartedPreferences;
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
@@ -17,7 +17,7 @@ const EVENT: BlockRef = BlockRef { number: 7, hash: Root::ZERO };
 
 /// What the registry says after this block.
 fn read(world: &World, block: u64) {
-    let mut directory = Directory::clone(&world.context.directory.load());
+    let mut directory = RegistrySnapshot::clone(&world.context.directory.load());
     directory.block = block;
     directory.own.insert(public(50), Arc::new(own_validator(world)));
     world.context.directory.store(Arc::new(directory));
@@ -34,7 +34,7 @@ async fn a_new_recipient_is_registered_once_the_directory_has_it() {
         activation_epoch: Epoch(0),
         exit_epoch: Epoch::FAR_FUTURE,
     }]);
-    let routes = Arc::new(Routes::default());
+    let routes = Arc::new(Mailboxes::default());
     routes.insert_mailbox(id(), world.mailbox.clone());
     let (tell, told) = broadcast::channel(1);
     let mut schedule = DutyScheduler {
@@ -47,19 +47,19 @@ async fn a_new_recipient_is_registered_once_the_directory_has_it() {
         searcher: None,
         used: Default::default(),
     };
-    let timestamp = context.clock.start_of(world.slot.saturating_sub(8)) / 1_000;
+    let timestamp = context.clock.slot_start_ms(world.slot.saturating_sub(8)) / 1_000;
     tell.send(RecipientChange { owner: own_validator(&world).owner, block: EVENT, timestamp }).unwrap();
 
     read(&world, EVENT.number - 1);
-    schedule.prepare(world.slot.saturating_sub(1)).await;
-    assert_eq!(context.ledger.balance().scheduled, 0);
+    schedule.prepare_slot_duties(world.slot.saturating_sub(1)).await;
+    assert_eq!(context.ledger.duty_counts().scheduled, 0);
 
     read(&world, EVENT.number);
-    schedule.prepare(world.slot).await;
+    schedule.prepare_slot_duties(world.slot).await;
     while let Ok(letter) = world.inbox.try_recv() {
         world.committee.open(letter).await;
     }
     let [run] = world.committee.runs.keys().collect::<Vec<_>>()[..] else { panic!("one registration") };
     assert_eq!((run.slot, run.role()), (world.slot.saturating_sub(4), RunnerRole::ValidatorRegistration));
-    assert_eq!((context.ledger.balance().scheduled, context.ledger.balance().running), (1, 1));
+    assert_eq!((context.ledger.duty_counts().scheduled, context.ledger.duty_counts().running), (1, 1));
 }

@@ -40,7 +40,7 @@ pub(super) async fn begin_signing(
     role: BeaconRole,
     slot: Slot,
     plan: impl FnOnce(ValidatorDuty) -> DutyPlan,
-) -> RunId {
+) -> DutyId {
     let duty = ValidatorDuty::without_committee(role, public(50), VALIDATOR, slot);
     let rules = Arc::clone(world.context.clock.rules());
     world.context.ledger.schedule(rules.network.epoch_of(slot), id(), std::slice::from_ref(&duty));
@@ -54,7 +54,7 @@ pub(super) async fn begin_signing(
         slot: world.slot,
         highest_block: &|_| Slot(0),
     };
-    let duties = factory.assign(&plan).at_once;
+    let duties = factory.build_runners(&plan).at_once;
     let run = duties[0].id();
     world.committee.open(CommitteeEvent::Prepare { slot: world.slot, duties }).await;
     world.committee.open(CommitteeEvent::Begin(vec![run], StartTrigger::CLOCK)).await;
@@ -62,14 +62,14 @@ pub(super) async fn begin_signing(
 }
 
 /// The registration of the world's validator, begun.
-async fn begin(world: &mut World, ours: ValidatorRegistration) -> RunId {
+async fn begin(world: &mut World, ours: ValidatorRegistration) -> DutyId {
     let plan = |duty| DutyPlan { registrations: vec![(duty, ours)], ..DutyPlan::default() };
     let slot = world.slot;
     begin_signing(world, BeaconRole::ValidatorRegistration, slot, plan).await
 }
 
 /// What an operator sends that registers so.
-fn bundle(world: &World, run: RunId, signer: OperatorId, theirs: ValidatorRegistration) -> SignedSsvMessage {
+fn bundle(world: &World, run: DutyId, signer: OperatorId, theirs: ValidatorRegistration) -> SignedSsvMessage {
     let rules = world.context.clock.rules();
     let domain = rules.beacon.domain(BeaconDomainType::ApplicationBuilder, Epoch(0));
     let entry = PartialSignatureMessage {
@@ -86,8 +86,8 @@ fn bundle(world: &World, run: RunId, signer: OperatorId, theirs: ValidatorRegist
     let data = ByteList::new(bundle.as_ssz_bytes()).unwrap();
     let message = SsvMessage { msg_type: MsgType::PartialSignature, msg_id: run.message_id, data };
     let signature = world.rsa[place(signer)].sign(&message.signed_bytes()).unwrap();
-    let unsigned = qbft::Unsigned { message, full_data: ByteList::empty() };
-    unsigned.signed(signer, ByteList::new(signature.to_vec()).unwrap())
+    let unsigned = qbft::UnsignedMessage { message, full_data: ByteList::empty() };
+    unsigned.with_signature(signer, ByteList::new(signature.to_vec()).unwrap())
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -118,7 +118,7 @@ async fn an_operator_with_another_gas_limit_is_named_in_the_ledger_and_in_the_st
     };
     assert!(signatures.iter().all(Result::is_ok));
     world.give_up().await;
-    let record = world.context.ledger.of_slot(world.slot).unwrap().remove(0);
+    let record = world.context.ledger.slot_records(world.slot).unwrap().remove(0);
     assert_eq!(record.reason.as_deref(), Some("pre_signatures_disagree"));
     assert_eq!(record.disagreeing, [others[0], others[2]]);
 }
@@ -129,9 +129,9 @@ async fn a_registration_is_published_at_the_end_of_its_batch_of_events() {
     let mut peer = Witness::of(&mut world).await;
     let run = begin(&mut world, ValidatorRegistration { pubkey: public(50), ..OURS }).await;
     let signed = world.inbox.recv().await.unwrap();
-    world.committee.handle(signed).await;
+    world.committee.handle_event(signed).await;
 
-    let burst = world.committee.interpreter.outbox.send_next_group().await;
+    let burst = world.committee.interpreter.outbox.send_next_batch().await;
     assert_eq!(burst.unwrap().len(), 1);
     let published = peer.before_sentinels(&world).await;
     assert_eq!(published.iter().map(|one| one.ssv_message.msg_id).collect::<Vec<_>>(), [run.message_id]);

@@ -8,8 +8,8 @@ use types::{Address, SignatureBytes};
 
 use super::*;
 use crate::committee::submit::submit;
-use crate::ledger::scope::Scope;
-use crate::schedule::reminders::ResendTask;
+use crate::ledger::scope::DutyScope;
+use crate::schedule::reminders::ProposerPrepResender;
 use crate::state::duty_fetcher::tests::beacon_node;
 use crate::state::preferences::PreferencesCache;
 
@@ -19,7 +19,7 @@ const PREFERENCES: &str = "/eth/v1/validator/proposer_preferences";
 async fn preferences_are_offered_until_they_are_taken_and_again_to_a_node_that_may_have_forgotten() {
     let node = beacon_node(public(50)).await;
     node.on(PREFERENCES, Answer::Json(503, r#"{"message":"busy"}"#.to_owned()));
-    let world = World::on(chain_of(&TO_GLOAS), &node.url, DoppelgangerWatch::default()).await;
+    let world = World::on(chain_of(&TO_GLOAS), &node.url, DoppelgangerHandle::default()).await;
     world.context.beacon.chain().await.unwrap();
     let slot = world.slot.saturating_add(1_000);
     let object = Signable::Preferences(ProposerPreferences {
@@ -29,8 +29,12 @@ async fn preferences_are_offered_until_they_are_taken_and_again_to_a_node_that_m
         fee_recipient: Address::repeat_byte(1),
         target_gas_limit: 36_000_000,
     });
-    let scope =
-        Scope { slot, committee: id(), role: RunnerRole::ProposerPreferences, validator: Some(VALIDATOR) };
+    let scope = DutyScope {
+        slot,
+        committee: id(),
+        role: RunnerRole::ProposerPreferences,
+        validator: Some(VALIDATOR),
+    };
     let signed = SignedDutyMessage {
         id: SignatureId { validator: VALIDATOR, root: Root::ZERO },
         object,
@@ -42,8 +46,9 @@ async fn preferences_are_offered_until_they_are_taken_and_again_to_a_node_that_m
 
     node.on(PREFERENCES, Answer::ok(""));
     let refused = node.seen(PREFERENCES).len();
-    let reminders =
-        tokio::spawn(ResendTask { context: Arc::clone(&world.context), duty_cache: Arc::default() }.run());
+    let reminders = tokio::spawn(
+        ProposerPrepResender { context: Arc::clone(&world.context), duty_cache: Arc::default() }.run(),
+    );
     node.wait_for(PREFERENCES, refused + 1).await;
     world.context.beacon.tell_again();
     let seen = node.wait_for(PREFERENCES, refused + 2).await;
@@ -52,11 +57,11 @@ async fn preferences_are_offered_until_they_are_taken_and_again_to_a_node_that_m
 
     let data_dir = tempfile::tempdir().unwrap();
     let log = DutyLog::open(data_dir.path()).unwrap();
-    log.write(&world.context.ledger.of_slot(slot).unwrap()).unwrap();
+    log.write(&world.context.ledger.slot_records(slot).unwrap()).unwrap();
     let restarted = PreferencesCache::from_records(&log.of_slot(slot).unwrap());
     assert!(restarted.take_resubmit_flag());
     assert_eq!(
-        (restarted.upcoming(slot).len(), restarted.upcoming(slot)),
-        (1, world.context.preferences.upcoming(slot))
+        (restarted.upcoming_preferences(slot).len(), restarted.upcoming_preferences(slot)),
+        (1, world.context.preferences.upcoming_preferences(slot))
     );
 }

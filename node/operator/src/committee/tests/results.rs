@@ -14,7 +14,7 @@ use crate::safety::results::DutyOutcomes;
 async fn results(world: &mut World) -> DutyOutcomes {
     let next = world.slot.next();
     world.committee.open(CommitteeEvent::Tick { slot: next }).await;
-    assert_eq!(world.context.ledger.balance().failed, 0, "the duty still runs");
+    assert_eq!(world.context.ledger.duty_counts().failed, 0, "the duty still runs");
     world.context.guards.results.summarise(next, 8)
 }
 
@@ -32,7 +32,7 @@ async fn an_attestation_without_our_beacon_node_has_failed_here() {
 async fn a_validator_that_leaves_does_not_hide_that_the_data_were_missing() {
     let world = World::new().await;
     let now = world.context.clock.slot();
-    let leaves = duty::End::Failed(duty::FailureReason::RegistryTooOld);
+    let leaves = duty::DutyEnd::Failed(duty::FailureReason::RegistryTooOld);
     world.context.record_committee_duty_result(now.saturating_sub(1), world.committee.id, leaves);
     assert_eq!(world.context.guards.results.summarise(now, 8).failed_here, 1);
 }
@@ -69,7 +69,7 @@ async fn a_round_that_has_just_begun_blames_nobody_who_spoke_in_an_earlier_one()
 #[tokio::test(flavor = "multi_thread")]
 async fn an_overloaded_node_does_not_blame_the_others() {
     let mut world = World::new().await;
-    world.context.guards.set_lag(CpuLag { millis: 100, is_strained: true, is_starved: false });
+    world.context.guards.set_cpu_lag(CpuLag { millis: 100, is_strained: true, is_starved: false });
     run(&mut world).await;
     let results = results(&mut world).await;
     assert_eq!((results.failed_here, results.failed_elsewhere), (1, 0));
@@ -81,12 +81,19 @@ async fn a_share_that_a_failed_write_stopped_signs_again_when_the_disk_works() {
     world.broken.store(true, Ordering::SeqCst);
     run(&mut world).await;
     assert_eq!(results(&mut world).await.failed_here, 1);
-    assert!(world.vault.recover().unwrap_err().may_pass());
-    assert!(world.vault.failure().is_some());
+    assert!(world.vault.recover().unwrap_err().is_transient());
+    assert!(world.vault.database_failure().is_some());
 
     world.broken.store(false, Ordering::SeqCst);
     world.vault.recover().unwrap();
-    assert_eq!((world.vault.failure(), world.vault.stopped().len(), world.vault.ready()), (None, 0, 1));
+    assert_eq!(
+        (
+            world.vault.database_failure(),
+            world.vault.disabled_shares().len(),
+            world.vault.ready_share_count()
+        ),
+        (None, 0, 1)
+    );
     let keys = [(id(), RunnerRole::Committee)];
     assert_eq!(
         world.vault.begin_consensus(&keys, world.slot.next()).unwrap(),
@@ -97,11 +104,11 @@ async fn a_share_that_a_failed_write_stopped_signs_again_when_the_disk_works() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_starved_node_whose_attestations_fail_gives_up_aggregates_and_keeps_attesting() {
     let world = world_under(AHEAD).await;
-    world.context.guards.set_lag(CpuLag { millis: 900, is_strained: true, is_starved: true });
+    world.context.guards.set_cpu_lag(CpuLag { millis: 900, is_strained: true, is_starved: true });
     world.context.record_committee_duty_result(
         world.slot.saturating_sub(2),
         id(),
-        End::Failed(FailureReason::NotDecided),
+        DutyEnd::Failed(FailureReason::NotDecided),
     );
     let (records, votes) = prepare_an_attestation(&world).await;
     let of = |role| records.iter().find(|record| record.role == role).unwrap();

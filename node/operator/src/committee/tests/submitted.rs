@@ -2,7 +2,7 @@
 
 use duty::SubmitError;
 use duty::collector::SignatureId;
-use duty::runner::{AggregateObject, Signable, SignedDutyMessage, Submission};
+use duty::runner::{Signable, SignedDutyMessage, Submission, VersionedAggregate};
 use types::beacon::{
     AggregateAndProof, AggregateAndProofElectra, AnyAggregateAndProof, Attestation, AttestationData,
     AttestationElectra,
@@ -11,12 +11,12 @@ use types::{Minimal, SignatureBytes};
 
 use super::*;
 use crate::committee::submit::submit;
-use crate::ledger::scope::Scope;
+use crate::ledger::scope::DutyScope;
 use crate::state::duty_fetcher::tests::beacon_node;
 
 const SIGNATURE: SignatureBytes = SignatureBytes([1; 96]);
 
-fn in_form_of_electra(data: AttestationData) -> AggregateObject {
+fn in_form_of_electra(data: AttestationData) -> VersionedAggregate {
     let message = AggregateAndProofElectra::<Minimal> {
         aggregator_index: VALIDATOR,
         aggregate: AttestationElectra {
@@ -28,19 +28,23 @@ fn in_form_of_electra(data: AttestationData) -> AggregateObject {
         selection_proof: SIGNATURE,
     };
     let any = AnyAggregateAndProof::from_ssz_bytes(types::PresetName::Minimal, &message.as_ssz_bytes());
-    AggregateObject::Electra(Box::new(any.unwrap()))
+    VersionedAggregate::Electra(Box::new(any.unwrap()))
 }
 
-fn in_form_of_phase0(data: AttestationData) -> AggregateObject {
+fn in_form_of_phase0(data: AttestationData) -> VersionedAggregate {
     let aggregation_bits = ssz::BitList::with_capacity(4).unwrap();
     let aggregate = Attestation { aggregation_bits, data, signature: SIGNATURE };
     let message = AggregateAndProof { aggregator_index: VALIDATOR, aggregate, selection_proof: SIGNATURE };
-    AggregateObject::Phase0(Box::new(message))
+    VersionedAggregate::Phase0(Box::new(message))
 }
 
-async fn submitted(world: &World, aggregate: AggregateObject) -> Result<(), SubmitError> {
-    let scope =
-        Scope { slot: world.slot, committee: id(), role: RunnerRole::Aggregator, validator: Some(VALIDATOR) };
+async fn submitted(world: &World, aggregate: VersionedAggregate) -> Result<(), SubmitError> {
+    let scope = DutyScope {
+        slot: world.slot,
+        committee: id(),
+        role: RunnerRole::Aggregator,
+        validator: Some(VALIDATOR),
+    };
     let slot = SignatureId { validator: VALIDATOR, root: Root::repeat_byte(1) };
     let object = SignedDutyMessage { id: slot, object: Signable::Aggregate(aggregate), signature: SIGNATURE };
     let answers = submit(&world.context, scope, Submission::Objects(vec![object])).await;
@@ -52,7 +56,7 @@ async fn submitted(world: &World, aggregate: AggregateObject) -> Result<(), Subm
 #[tokio::test(flavor = "multi_thread")]
 async fn an_aggregate_in_the_form_of_another_fork_costs_no_other() {
     let node = beacon_node(public(50)).await;
-    let world = World::beside(&node.url, DoppelgangerWatch::default()).await;
+    let world = World::beside(&node.url, DoppelgangerHandle::default()).await;
     world.context.beacon.chain().await.unwrap();
     let data = AttestationData { slot: world.slot, ..AttestationData::default() };
     let (ours, theirs) =
@@ -67,10 +71,10 @@ async fn a_registration_fails_at_a_relay_and_not_for_want_of_one() {
     {
         let (node, path) = (beacon_node(public(50)).await, "/eth/v1/validator/register_validator");
         node.on(path, test_support::beacon_node::Answer::Json(400, format!(r#"{{"message":"{words}"}}"#)));
-        let world = World::beside(&node.url, DoppelgangerWatch::default()).await;
+        let world = World::beside(&node.url, DoppelgangerHandle::default()).await;
         world.context.beacon.chain().await.unwrap();
         let role = RunnerRole::ValidatorRegistration;
-        let scope = Scope { slot: world.slot, committee: id(), role, validator: Some(VALIDATOR) };
+        let scope = DutyScope { slot: world.slot, committee: id(), role, validator: Some(VALIDATOR) };
         let message = types::beacon::ValidatorRegistration {
             fee_recipient: types::Address::ZERO,
             gas_limit: 1,
@@ -91,6 +95,6 @@ async fn a_clock_that_is_set_back_does_not_delay_the_next_offer_of_an_exit() {
     let clock = SlotClock::new(chain());
     let slot = std::time::Duration::from_millis(clock.rules().network.slot_millis());
     let began = tokio::time::Instant::now();
-    tokio::time::timeout(slot * 2, clock.sleep_into_next_slot()).await.unwrap();
+    tokio::time::timeout(slot * 2, clock.sleep_to_mid_next_slot()).await.unwrap();
     assert!(began.elapsed() >= slot / 2);
 }

@@ -16,7 +16,7 @@ use crate::committee::consensus::starts::record_consensus_starts;
 use crate::committee::signing::recombiner::RecombineJob;
 use crate::pool::Priority;
 use crate::state::duty_fetcher::tests::beacon_node;
-use crate::state::ranks::Rank;
+use crate::state::ranks::PriorityTier;
 
 pub(super) const COUNT: u8 = 8;
 /// The validator of the committee that a test spoils.
@@ -27,8 +27,8 @@ const BAD: ValidatorIndex = ValidatorIndex(103);
 pub(super) struct Attester {
     pub index: ValidatorIndex,
     pub committee: CommitteeId,
-    run: RunId,
-    signer: vault::Signer,
+    run: DutyId,
+    signer: vault::SignerId,
     pub shares: BTreeMap<OperatorId, SecretKey>,
     pub keys: Arc<CommitteeKeys>,
 }
@@ -45,11 +45,11 @@ impl Attester {
         Self {
             index,
             committee,
-            run: RunId {
+            run: DutyId {
                 slot: world.slot,
                 message_id: MessageId::committee(domain, RunnerRole::Committee, &committee),
             },
-            signer: vault::Signer {
+            signer: vault::SignerId {
                 validator: public(key),
                 share: shares[&world.own].public_key().to_bytes(),
             },
@@ -60,12 +60,12 @@ impl Attester {
 
     fn arm(&mut self, world: &World) {
         let epoch = world.context.clock.rules().network.epoch_of(world.slot);
-        let floor = Floor::known(epoch.saturating_sub(3), epoch.saturating_sub(1), world.slot);
-        let vault::Signer { validator, share } = self.signer;
+        let floor = WatermarkFloor::new_final(epoch.saturating_sub(3), epoch.saturating_sub(1), world.slot);
+        let vault::SignerId { validator, share } = self.signer;
         let secret = self.shares.remove(&world.own).unwrap();
         world
             .vault
-            .arm(vec![SecretShare { validator, share, secret }], floor, vault::ArmReason::Anew)
+            .load_shares(vec![SecretShare { validator, share, secret }], floor, vault::LoadReason::Anew)
             .unwrap();
     }
 
@@ -102,7 +102,7 @@ impl Slate {
     /// Committees whose attestations have begun. The share of `unarmed` cannot sign, and `apart` has had a
     /// bad signature before.
     async fn begun(count: u8, unarmed: Option<ValidatorIndex>, apart: Option<ValidatorIndex>) -> Self {
-        Self::ranked(count, unarmed, apart, |_| Rank::Established).await
+        Self::ranked(count, unarmed, apart, |_| PriorityTier::Established).await
     }
 
     /// The same with a rank for each.
@@ -110,10 +110,10 @@ impl Slate {
         count: u8,
         unarmed: Option<ValidatorIndex>,
         apart: Option<ValidatorIndex>,
-        rank: impl Fn(&Attester) -> Rank,
+        rank: impl Fn(&Attester) -> PriorityTier,
     ) -> Self {
         let node = beacon_node(public(50)).await;
-        let world = World::beside(&node.url, DoppelgangerWatch::default()).await;
+        let world = World::beside(&node.url, DoppelgangerHandle::default()).await;
         let (context, slot) = (&world.context, world.slot);
         context.beacon.chain().await.unwrap();
         let mut attesters: Vec<_> = (0..count).map(|number| Attester::new(&world, number)).collect();
@@ -135,12 +135,12 @@ impl Slate {
         for (attester, duty) in attesters.iter().zip(duties) {
             let (sender, inbox) = mpsc::channel(MAILBOX_CAPACITY);
             let mailbox = Mailbox::new(sender);
-            let mut committee = Committee::new(attester.committee, Arc::clone(context), &mailbox);
+            let mut committee = CommitteeTask::new(attester.committee, Arc::clone(context), &mailbox);
             if Some(attester.index) == apart {
                 let failed = SignatureId { validator: attester.index, root: Root::ZERO };
-                let results = vec![duty::Recombined { id: failed, result: Err(Vec::new()) }];
+                let results = vec![duty::RecombineResult { id: failed, result: Err(Vec::new()) }];
                 let input = Input::Recombined { stage: duty::Stage::Post, results };
-                committee.interpreter.isolate_on_bad_signature(slot.saturating_sub(1), &input, &[].into());
+                committee.interpreter.unbatch_on_bad_signature(slot.saturating_sub(1), &input, &[].into());
             }
             let view = Input::AttestationData(Some(LocalAttestationData::with_all_watermarks(
                 world.beacon_vote(),
@@ -182,9 +182,10 @@ impl Slate {
     /// Waits until so many duties have ended; returns the validators that are not submitted.
     pub(super) async fn not_submitted(&self, ended: u8) -> Vec<(ValidatorIndex, Outcome)> {
         let ledger = &self.world.context.ledger;
-        let has_ended = async || ledger.balance().submitted + ledger.balance().failed >= u64::from(ended);
+        let has_ended =
+            async || ledger.duty_counts().submitted + ledger.duty_counts().failed >= u64::from(ended);
         until("the end of the votes", has_ended).await;
-        let records = ledger.of_slot(self.world.slot).unwrap().into_iter();
+        let records = ledger.slot_records(self.world.slot).unwrap().into_iter();
         let outcomes = records.map(|record| (record.validator_index, record.outcome));
         outcomes.filter(|(_, outcome)| *outcome != Outcome::Submitted).collect()
     }
@@ -219,8 +220,8 @@ async fn the_schedule_records_a_slot_and_all_its_starts_in_one_commit() {
     let world = world_under(AHEAD).await;
     let before = world.vault.history_version().generation.0;
     prepare_an_attestation(&world).await;
-    assert_eq!(world.vault.last_slot().unwrap(), Some(world.slot));
-    assert_eq!(world.vault.last_consensus_of(id(), RunnerRole::Committee).unwrap(), Some(world.slot));
+    assert_eq!(world.vault.last_send_slot().unwrap(), Some(world.slot));
+    assert_eq!(world.vault.last_consensus_slot_of(id(), RunnerRole::Committee).unwrap(), Some(world.slot));
     assert_eq!(world.vault.history_version().generation.0, before + 1);
 }
 
@@ -258,7 +259,7 @@ async fn a_bad_partial_signature_is_its_committees_alone() {
     slate.decide(2, Some(BAD)).await;
     assert_eq!(slate.not_submitted(COUNT - 1).await, [(BAD, Outcome::Running)]);
     assert_eq!(slate.work(), (2, 1, 1));
-    let records = slate.world.context.ledger.of_slot(slate.world.slot).unwrap();
+    let records = slate.world.context.ledger.slot_records(slate.world.slot).unwrap();
     let blaming = records.iter().filter(|record| !record.bad_partial_signatures.is_empty());
     assert_eq!(blaming.map(|record| record.validator_index).collect::<Vec<_>>(), [BAD]);
 }

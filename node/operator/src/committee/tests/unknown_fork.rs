@@ -6,7 +6,7 @@ use test_support::beacon_node::{PATH_SPEC, spec_with_heze};
 
 use super::registered::own_validator;
 use super::*;
-use crate::committee::routes::Routes;
+use crate::committee::routes::Mailboxes;
 use crate::schedule::DutyScheduler;
 use crate::schedule::begun_preferences::StartedPreferences;
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
@@ -22,10 +22,10 @@ pub(super) async fn world_under(heze: u64) -> World {
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
     let node = beacon_node(STRANGER).await;
     node.on(PATH_SPEC, spec_with_heze(heze));
-    let world = World::on(chain_of(&TO_GLOAS), &node.url, DoppelgangerWatch::default()).await;
+    let world = World::on(chain_of(&TO_GLOAS), &node.url, DoppelgangerHandle::default()).await;
     let context = &world.context;
     context.beacon.chain().await.unwrap();
-    let mut directory = Directory::clone(&context.directory.load());
+    let mut directory = RegistrySnapshot::clone(&context.directory.load());
     directory.own.insert(public(50), Arc::new(own_validator(&world)));
     context.directory.store(Arc::new(directory));
     context.statuses.add(&[Validator {
@@ -42,7 +42,7 @@ pub(super) fn schedule(world: &World, duty_cache: DutyCache) -> DutyScheduler {
     DutyScheduler {
         context: Arc::clone(&world.context),
         duty_cache: Arc::new(duty_cache),
-        routes: Arc::new(Routes::default()),
+        routes: Arc::new(Mailboxes::default()),
         heads: tokio::sync::watch::channel(None).1,
         changes: FeeRecipientChanges::new(tokio::sync::broadcast::channel(1).1),
         preferences: StartedPreferences::default(),
@@ -77,8 +77,8 @@ pub(super) async fn prepare_an_attestation(world: &World) -> (Vec<journal::DutyR
     // The committee ends its duties with the last sender to its mailbox: the schedule must outlive the look
     // at the ledger.
     let mut schedule = schedule(world, duty_cache);
-    let votes = schedule.prepare(slot).await;
-    let records = context.ledger.of_slot(slot).unwrap();
+    let votes = schedule.prepare_slot_duties(slot).await;
+    let records = context.ledger.slot_records(slot).unwrap();
     drop(schedule);
     (records, votes.len())
 }
@@ -110,7 +110,7 @@ async fn nothing_is_signed_ahead_for_a_fork_that_is_unknown() {
         duty_cache.put_preference_duties(Epoch(epoch), duties);
         slot
     });
-    schedule(&world, duty_cache).prepare(world.slot).await;
-    let is_told = proposals.map(|slot| world.context.ledger.of_slot(slot).is_some());
+    schedule(&world, duty_cache).prepare_slot_duties(world.slot).await;
+    let is_told = proposals.map(|slot| world.context.ledger.slot_records(slot).is_some());
     assert_eq!(is_told, [true, false]);
 }

@@ -10,9 +10,9 @@ use types::{
     RunnerRole, SignedSsvMessage, SsvMessage,
 };
 
-use crate::intake::{MessageHandler, ReachedBound, ValidationQueues};
+use crate::intake::{ExceededLimit, MessageHandler, ValidationQueues};
 use crate::pool::CryptoPool;
-use crate::state::ranks::Rank;
+use crate::state::ranks::PriorityTier;
 
 /// Only a broken gate makes a test wait this long.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -59,8 +59,8 @@ impl MessageHandler for Stalling {
         *msg_id == id(true) || *msg_id == unproven()
     }
 
-    fn rank(&self, id: &MessageId) -> Rank {
-        if *id == unproven() { Rank::Unproven } else { Rank::Established }
+    fn priority_tier(&self, id: &MessageId) -> PriorityTier {
+        if *id == unproven() { PriorityTier::Unproven } else { PriorityTier::Established }
     }
 
     fn handle(&self, is_own: bool) {
@@ -73,7 +73,7 @@ impl MessageHandler for Stalling {
         }
     }
 
-    fn dropped(&self, is_own: bool, _: ReachedBound) {
+    fn dropped(&self, is_own: bool, _: ExceededLimit) {
         self.outcomes.try_send(Outcome::Dropped { is_own }).unwrap();
     }
 }
@@ -100,7 +100,7 @@ impl Flooded {
     }
 
     fn admit(&self, is_own: bool, len: usize) {
-        self.gate.admit(b"peer", &message(id(is_own), len), is_own);
+        self.gate.enqueue(b"peer", &message(id(is_own), len), is_own);
     }
 
     async fn next(&mut self) -> Outcome {
@@ -147,7 +147,7 @@ async fn a_flood_about_unproven_committees_takes_no_place_from_an_established_on
     let mut flooded = Flooded::by(true);
     // In one lane each of the two would be left half of the peer's share.
     for _ in 0..1_100 {
-        flooded.gate.admit(b"peer", &message(unproven(), 0), false);
+        flooded.gate.enqueue(b"peer", &message(unproven(), 0), false);
     }
     for _ in 0..400 {
         flooded.admit(true, 0);
@@ -164,7 +164,7 @@ async fn a_burst_of_relayed_attestations_pushes_no_block_out_of_the_queue() {
         let mut key = [0; 48];
         key[..2].copy_from_slice(&number.to_be_bytes());
         let id = MessageId::validator(DomainType([0; 4]), role, &PublicKeyBytes(key));
-        flooded.gate.admit(b"other peer", &message(id, len), is_block);
+        flooded.gate.enqueue(b"other peer", &message(id, len), is_block);
     };
     for number in 0..1_100 {
         admit(RunnerRole::Committee, number, 16_000, false);
@@ -183,7 +183,7 @@ async fn the_selection_proofs_and_attestations_of_all_subnets_fit() {
         key[..2].copy_from_slice(&number.to_be_bytes());
         for role in [RunnerRole::Aggregator, RunnerRole::Committee] {
             let id = MessageId::validator(DomainType([0; 4]), role, &PublicKeyBytes(key));
-            flooded.gate.admit(&[u8::from(number % 2 == 0)], &message(id, 450), false);
+            flooded.gate.enqueue(&[u8::from(number % 2 == 0)], &message(id, 450), false);
         }
     }
     assert!(flooded.outcomes.try_recv().is_err(), "none is dropped");
@@ -197,7 +197,7 @@ async fn a_peer_with_too_many_selection_proofs_loses_its_newest_without_a_search
         let id =
             MessageId::validator(DomainType([0; 4]), RunnerRole::Aggregator, &PublicKeyBytes([number; 48]));
         // The flag is set on the heaviest.
-        flooded.gate.admit(b"other peer", &message(id, len), number == 0);
+        flooded.gate.enqueue(b"other peer", &message(id, len), number == 0);
     }
     let dropped: Vec<_> = std::iter::from_fn(|| flooded.outcomes.try_recv().ok()).collect();
     assert!(!dropped.is_empty() && !dropped.contains(&Outcome::Dropped { is_own: true }));

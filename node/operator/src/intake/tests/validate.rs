@@ -107,7 +107,7 @@ impl World {
             forwarder: &PeerKey::new(b"peer"),
             received_at_millis: self.rules.slot_start_millis(SLOT) + 1_000,
         };
-        validate_signed(&context, &self.seen, self, &inbound, SLOT).map(drop)
+        validate_gossip(&context, &self.seen, self, &inbound, SLOT).map(drop)
     }
 }
 
@@ -129,7 +129,7 @@ impl RegistryView for World {
     }
 }
 
-impl SignerKeys for World {
+impl OperatorKeyLookup for World {
     fn keys_of(&self, _: CommitteeId, _: &[OperatorId]) -> Result<Arc<CommitteeKeys>, Refusal> {
         self.asked.set(self.asked.get() + 1);
         Ok(Arc::clone(&self.keys))

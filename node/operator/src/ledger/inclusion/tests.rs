@@ -16,7 +16,7 @@ fn root(slot: u64) -> Root {
 /// Blocks at every slot from 8 to 18 but for 12; the roots are those of [`root`].
 fn window() -> CanonicalChain {
     let mut window = CanonicalChain::default();
-    window.restart_from(Slot(8), root(8));
+    window.reset_to_block(Slot(8), root(8));
     for slot in (9..=18).filter(|slot| *slot != 12) {
         let parent = if slot == 13 { 11 } else { slot - 1 };
         let _ = window.add_block(Slot(slot), root(slot), root(parent));
@@ -96,7 +96,7 @@ fn an_attestation_in_the_next_block_with_the_right_head_and_target() {
     };
     assert_eq!(verdict, InclusionResult { included: Some(right), warnings: vec![] });
     let mut record = entry.record;
-    verdict.write_into(&mut record, 3_200_000);
+    verdict.write_to_record(&mut record, 3_200_000);
     assert_eq!((record.micros.included, record.included), (Some(3_200_000), Some(right)));
 }
 
@@ -131,9 +131,9 @@ fn bits_that_cannot_be_placed_are_not_guessed() {
     // One that can be placed wins, in the same block or in a later one.
     let both = block(11, vec![attestation(&[0, 1, 2], 12, &[5]), attestation(&[1], 4, &[2])]);
     assert!(judge_with(&entry, &both, None).unwrap().included.is_some());
-    verdict.write_into(&mut entry.record, 1);
+    verdict.write_to_record(&mut entry.record, 1);
     assert_eq!(entry.record.warnings, ["not_checked"]);
-    check(&entry, &both).unwrap().write_into(&mut entry.record, 1);
+    check(&entry, &both).unwrap().write_to_record(&mut entry.record, 1);
     assert!(entry.record.warnings.is_empty() && entry.record.included.is_some());
 }
 
@@ -146,7 +146,7 @@ fn a_duty_of_the_branch_that_lost_is_not_read_from_another_validators_bit() {
     let verdict = judge_with(&entry, &block, Some(&others)).unwrap();
     assert_eq!(verdict, InclusionResult { included: None, warnings: vec![Warning::Reassigned] });
     let mut record = entry.record;
-    verdict.write_into(&mut record, 1);
+    verdict.write_to_record(&mut record, 1);
     record.outcome = Outcome::Failed;
     assert!(!finalize_record(&mut record, &window(), SLOTS_PER_EPOCH, &mut Figures::default()));
     assert_eq!(record.warnings, ["reassigned"], "it says why the beacon nodes refused");
@@ -175,7 +175,7 @@ fn wrong_attestations_and_late_ones_are_named() {
 fn what_is_older_than_the_window_is_not_judged() {
     let entry = entry(10, BeaconRole::Attester);
     let mut window = CanonicalChain::default();
-    window.restart_from(Slot(11), root(11));
+    window.reset_to_block(Slot(11), root(11));
     let block = block(11, vec![attestation(&[1], 4, &[2])]);
     let judge =
         InclusionCheck { block: &block, window: &window, committees: None, slots_per_epoch: SLOTS_PER_EPOCH };
@@ -258,7 +258,7 @@ fn an_account_is_closed_with_what_is_missing() {
     let seen = |record: &mut DutyRecord| {
         check(&entry(10, BeaconRole::Attester), &block(11, vec![attestation(&[1], 4, &[2])]))
             .unwrap()
-            .write_into(record, 1);
+            .write_to_record(record, 1);
     };
     assert_eq!(closed(BeaconRole::Attester, 10, &seen), (false, String::new(), 1));
 }
@@ -269,9 +269,9 @@ fn what_this_node_says_of_itself_stays_whatever_the_chain_says() {
     let mut entry = entry(10, BeaconRole::Attester);
     entry.record.warnings = own();
     let verdict = check(&entry, &block(13, vec![attestation(&[1], 4, &[2])])).unwrap();
-    verdict.write_into(&mut entry.record, 5);
+    verdict.write_to_record(&mut entry.record, 5);
     assert_eq!(entry.record.warnings, ["clock_off", "included_late"]);
-    InclusionResult { included: None, warnings: Vec::new() }.write_into(&mut entry.record, 5);
+    InclusionResult { included: None, warnings: Vec::new() }.write_to_record(&mut entry.record, 5);
     assert_eq!(entry.record.warnings, own());
 
     // Nor does it stand for what the chain would say.
@@ -288,7 +288,7 @@ fn what_a_block_said_goes_with_the_block() {
     let mut record = entry(10, BeaconRole::Attester).record;
     let mut wrong = attestation(&[1], 4, &[2]);
     wrong.data.beacon_block_root = root(9);
-    check(&entry(10, BeaconRole::Attester), &block(13, vec![wrong])).unwrap().write_into(&mut record, 1);
+    check(&entry(10, BeaconRole::Attester), &block(13, vec![wrong])).unwrap().write_to_record(&mut record, 1);
     assert!(!revert_inclusions(&mut record, Slot(14)));
     record.warnings.push("clock_off".to_owned());
     assert!(revert_inclusions(&mut record, Slot(13)));

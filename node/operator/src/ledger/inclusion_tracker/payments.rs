@@ -11,7 +11,7 @@ use types::{Address, CommitteeId, Root, Round, RunnerRole, Slot, ValidatorIndex}
 
 use super::{BlockSource, InclusionTracker};
 use crate::ledger::inclusion::Block;
-use crate::ledger::scope::Scope;
+use crate::ledger::scope::DutyScope;
 
 /// Maximum number of attempts to check that a block paid its fee recipient: one when the block is seen, then
 /// one per slot.
@@ -44,7 +44,7 @@ impl<B: BlockSource> InclusionTracker<B> {
     /// it.
     pub(super) async fn check_payment(&mut self, block: &Block) {
         let mut committee = None;
-        self.ledger.update_slot(block.slot, |entry, _| {
+        self.ledger.update_slot_records(block.slot, |entry, _| {
             if is_proposal_of(&entry.record, block.proposer) {
                 committee = Some(entry.record.committee_id);
             }
@@ -78,7 +78,7 @@ impl<B: BlockSource> InclusionTracker<B> {
     /// Makes one attempt to check a block's payment. Records a fault if the owner was not paid, and schedules
     /// a retry if the result is not known yet.
     async fn try_payment_check(&mut self, slot: Slot, payment: UncheckedPayment) {
-        let mut records = self.ledger.of_slot(slot).into_iter().flatten();
+        let mut records = self.ledger.slot_records(slot).into_iter().flatten();
         let Some(record) = records.find(|record| is_proposal_of(record, payment.proposer)) else { return };
         let attempts = payment.attempts.saturating_add(1);
         match self.look_up_payment(&record, payment.root).await {
@@ -104,7 +104,7 @@ impl<B: BlockSource> InclusionTracker<B> {
                     .unwrap_or_default();
                 let (committee, validator) = (payment.committee, Some(payment.proposer));
                 self.ledger.record_block_fault(
-                    Scope { slot, committee, role: RunnerRole::Proposer, validator },
+                    DutyScope { slot, committee, role: RunnerRole::Proposer, validator },
                     BlockFault { leader, flaw: Flaw::Unpaid, was_signed: true, fee_recipient: Some(paid) },
                 );
             }

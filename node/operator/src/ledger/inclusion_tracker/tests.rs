@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::Mutex;
 
 use beacon::Paid;
-use duty::End;
+use duty::DutyEnd;
 use journal::{BlockFault, BlockRecord, Flaw, Origin};
 use test_support::rules::chain_rules;
 use types::beacon::AttestationData;
@@ -110,7 +110,7 @@ fn ledger(slots: RangeInclusive<u64>) -> Arc<Ledger> {
     let ledger = Arc::new(Ledger::default());
     for slot in slots {
         ledger.schedule(Epoch(slot / EPOCH), COMMITTEE, &[duty(slot, BeaconRole::Attester)]);
-        ledger.end(Slot(slot), VALIDATOR, BeaconRole::Attester, End::Submitted);
+        ledger.end_duty(Slot(slot), VALIDATOR, BeaconRole::Attester, DutyEnd::Submitted);
     }
     ledger
 }
@@ -130,11 +130,11 @@ fn asked(tracker: &InclusionTracker<Arc<Shelf>>) -> Vec<String> {
 }
 
 fn included(ledger: &Ledger, slot: u64) -> Option<u64> {
-    ledger.of_slot(Slot(slot)).unwrap()[0].included.map(|included| included.slot.get())
+    ledger.slot_records(Slot(slot)).unwrap()[0].included.map(|included| included.slot.get())
 }
 
 fn warnings(ledger: &Ledger, slot: u64) -> String {
-    ledger.of_slot(Slot(slot)).unwrap()[0].warnings.join(",")
+    ledger.slot_records(Slot(slot)).unwrap()[0].warnings.join(",")
 }
 
 fn unseen(tracker: &InclusionTracker<Arc<Shelf>>) -> u64 {
@@ -159,7 +159,7 @@ async fn each_head_is_looked_at_once_with_the_blocks_that_were_skipped() {
     tracker.on_head(Slot(104), root('a', 104)).await;
     assert!(asked(&tracker).is_empty());
     assert_eq!(unseen(&tracker), 0);
-    let record = &ledger.of_slot(Slot(103)).unwrap()[0];
+    let record = &ledger.slot_records(Slot(103)).unwrap()[0];
     assert_eq!((record.included.unwrap().head, warnings(&ledger, 103).as_str()), (Some(true), ""));
     assert!(record.micros.included.is_some());
 }
@@ -231,14 +231,14 @@ async fn accounts_are_closed_after_an_epoch_and_written() {
     let mut blocks = chain(112);
     blocks[5].attestations.clear();
     let mut tracker = tracker(&ledger, blocks, None);
-    ledger.update_slot(Slot(90), |_, _| true);
+    ledger.update_slot_records(Slot(90), |_, _| true);
     for slot in 100..=112 {
         tracker.on_head(Slot(slot), root('a', slot)).await;
     }
     let to_write = tracker.on_slot(Slot(112));
     assert_eq!(to_write.first(), Some(&(Slot(100), COMMITTEE)));
     assert_eq!(to_write.last(), Some(&(Slot(110), COMMITTEE)), "what may still change waits");
-    let _ = ledger.take_for_journal(Slot(100), COMMITTEE);
+    let _ = ledger.records_to_persist(Slot(100), COMMITTEE);
     assert_eq!(tracker.on_slot(Slot(112)).first(), Some(&(Slot(101), COMMITTEE)), "written");
     assert_eq!(warnings(&ledger, 104), "", "slot 104 is not an epoch old");
     tracker.on_slot(Slot(115));
@@ -283,10 +283,10 @@ fn accounts_are_closed_after_a_clock_that_was_ahead_is_corrected() {
 }
 
 /// A ledger with a proposal in slot 102 that ended like this.
-fn proposed(end: End) -> Arc<Ledger> {
+fn proposed(end: DutyEnd) -> Arc<Ledger> {
     let ledger = Arc::new(Ledger::default());
     ledger.schedule(Epoch(102 / EPOCH), COMMITTEE, &[duty(102, BeaconRole::Proposer)]);
-    ledger.end(Slot(102), VALIDATOR, BeaconRole::Proposer, end);
+    ledger.end_duty(Slot(102), VALIDATOR, BeaconRole::Proposer, end);
     ledger
 }
 
@@ -304,7 +304,7 @@ fn two_branches() -> Vec<Block> {
 
 #[tokio::test]
 async fn a_proposal_is_lost_two_blocks_later_and_back_with_its_branch() {
-    let ledger = proposed(End::Submitted);
+    let ledger = proposed(DutyEnd::Submitted);
     let mut tracker = tracker(&ledger, two_branches(), None);
     for (branch, slot, expected) in
         [('a', 101, ""), ('a', 103, ""), ('a', 105, "not_canonical"), ('b', 106, ""), ('b', 107, "")]
@@ -318,7 +318,7 @@ async fn a_proposal_is_lost_two_blocks_later_and_back_with_its_branch() {
 
 #[tokio::test]
 async fn a_proposal_that_is_reorganised_away_is_lost_and_counted_once() {
-    let ledger = proposed(End::Submitted);
+    let ledger = proposed(DutyEnd::Submitted);
     let mut tracker = tracker(&ledger, two_branches(), None);
     for (branch, slot) in [('a', 101), ('b', 102), ('a', 105)] {
         tracker.on_head(Slot(slot), root(branch, slot)).await;
@@ -332,9 +332,10 @@ async fn a_proposal_that_is_reorganised_away_is_lost_and_counted_once() {
 
 #[tokio::test]
 async fn no_proposal_is_lost_that_failed_or_whose_slot_was_not_seen() {
-    for (end, heads) in
-        [(End::Failed(duty::FailureReason::NotDecided), &[101, 103, 105][..]), (End::Submitted, &[103, 105])]
-    {
+    for (end, heads) in [
+        (DutyEnd::Failed(duty::FailureReason::NotDecided), &[101, 103, 105][..]),
+        (DutyEnd::Submitted, &[103, 105]),
+    ] {
         let ledger = proposed(end);
         let mut tracker = tracker(&ledger, two_branches(), None);
         for slot in heads {
@@ -367,7 +368,7 @@ fn decide(ledger: &Ledger, block: BlockRecord) {
 }
 
 fn faults(ledger: &Ledger) -> Vec<BlockFault> {
-    ledger.of_slot(Slot(102)).unwrap().remove(0).block.unwrap_or_default().faults
+    ledger.slot_records(Slot(102)).unwrap().remove(0).block.unwrap_or_default().faults
 }
 
 /// A tracker that has just seen this block of ours, whose payload does that.
@@ -376,7 +377,7 @@ async fn has_seen(
     block: BlockRecord,
     paid: Option<Paid>,
 ) -> InclusionTracker<Arc<Shelf>> {
-    let ledger = proposed(End::Submitted);
+    let ledger = proposed(DutyEnd::Submitted);
     decide(&ledger, block);
     let mut tracker = InclusionTracker { clock, ..tracker(&ledger, two_branches(), None) };
     *tracker.blocks.paid.lock().unwrap() = paid;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use duty::runner::{DutySpec, ShareTask};
+use duty::runner::{DutySpec, SignTask};
 use duty::{AnyBeaconVote, BeaconVoteCheck, FailureReason, LocalAttestationData, Watermark};
 use journal::DutyRole;
 use qbft::ValueCheck;
@@ -22,7 +22,7 @@ use super::{DryRunTask, SlotState};
 use crate::clock::unix_millis;
 use crate::committee::signing::signer::{MAX_VERIFICATION_POLLS, VERIFICATION_POLLS_PER_SLOT};
 use crate::observer::pending::is_past_waiting_period;
-use crate::safety::clock_check::{SigningHorizon, TimeEvidence};
+use crate::safety::clock_check::{BeaconTimes, MaxSignableSlots};
 use crate::safety::registration_mismatch::FieldDiff;
 use crate::schedule::assign::RunnerFactory;
 use crate::schedule::plan::DutyPlan;
@@ -50,15 +50,15 @@ impl DryRunTask {
             return;
         }
         let Some(duty_role) = beacon_role_for(role).and_then(DutyRole::of) else { return };
-        let planned = plan.and_then(|plan| Some((plan, runner_plan(plan, state.slot, &decision)?)));
+        let planned = plan.and_then(|plan| Some((plan, planned_duty_for(plan, state.slot, &decision)?)));
         let Some((plan, runner_plan)) = planned else {
-            return self.end_duty(state.slot, None, duty_role, Err(Failure::not_scheduled()));
+            return self.record_outcome(state.slot, None, duty_role, Err(Failure::not_scheduled()));
         };
         let tasks = match self.signing_tasks(state, (plan, &runner_plan), &decision) {
             Ok(tasks) => tasks,
             Err(why) => {
-                let validator = runner_plan.entries().first().filter(|_| !role.is_committee_role());
-                return self.end_duty(
+                let validator = runner_plan.validator_duties().first().filter(|_| !role.is_committee_role());
+                return self.record_outcome(
                     state.slot,
                     validator.map(|it| it.validator_index),
                     duty_role,
@@ -72,7 +72,7 @@ impl DryRunTask {
                 let result = self
                     .simulate_signing(state, task, role)
                     .and_then(|()| self.check_not_late(state.slot, &decision));
-                self.end_duty(state.slot, Some(task.validator), role, result);
+                self.record_outcome(state.slot, Some(task.validator), role, result);
             }
         }
         self.request_aggregates(state, plan, &tasks).await;
@@ -109,7 +109,7 @@ impl DryRunTask {
                 own.in_time.clone()?;
                 self.check_not_late(slot, decision)
             };
-            self.end_duty(slot, Some(duty.validator_index), role, sign());
+            self.record_outcome(slot, Some(duty.validator_index), role, sign());
         }
     }
 
@@ -120,7 +120,7 @@ impl DryRunTask {
         state: &SlotState,
         (plan, runner_plan): (&DutyPlan, &DutySpec),
         decision: &Decision,
-    ) -> Result<Vec<(ShareTask, BeaconRole)>, Failure> {
+    ) -> Result<Vec<(SignTask, BeaconRole)>, Failure> {
         self.check_fork_and_clock(state.slot)?;
         let factory = RunnerFactory {
             rules: self.node.clock.rules(),
@@ -129,7 +129,7 @@ impl DryRunTask {
             slot: state.slot,
             highest_block: &|_| Slot(0),
         };
-        let entries = runner_plan.entries().iter();
+        let entries = runner_plan.validator_duties().iter();
         let keys = entries.filter_map(|duty| {
             Some((duty.validator_index, Arc::clone(&plan.own.get(&duty.validator_index)?.keys)))
         });
@@ -140,14 +140,14 @@ impl DryRunTask {
         let checked = setup.value_check(runner_plan).check(&decision.value);
         checked.map_err(|refusal| Failure::value_refused(refusal.reason))?;
         setup
-            .tasks_of(runner_plan, &decision.value)
+            .signing_tasks(runner_plan, &decision.value)
             .map_err(|refusal| Failure::value_refused(refusal.to_string()))
     }
 
     /// Simulates signing a decided block, aggregate or contribution by applying the signer's safety checks.
     /// For a block, also raises the dry run's simulated slashing protection watermark to its slot.
-    fn simulate_signing(&self, state: &SlotState, task: &ShareTask, role: DutyRole) -> DutyResult {
-        if task.object.head().is_some_and(|head| self.beacon.is_unverified(head)) {
+    fn simulate_signing(&self, state: &SlotState, task: &SignTask, role: DutyRole) -> DutyResult {
+        if task.object.head_block_root().is_some_and(|head| self.beacon.is_unverified(head)) {
             return Err(Failure::safety_refusal(FailureReason::HeadUnverified));
         }
         if role == DutyRole::Proposer {
@@ -165,7 +165,8 @@ impl DryRunTask {
         if let Some(fork) = forks.iter().find(|fork| fork.forbids(rules.network.epoch_of(slot))) {
             return Err(Failure::new(Outcome::Refused, "unknown_fork", fork.to_string()));
         }
-        if !SigningHorizon::at(rules, unix_millis(), &TimeEvidence::of(&self.beacon.status())).includes(slot)
+        if !MaxSignableSlots::at_time(rules, unix_millis(), &BeaconTimes::from_status(&self.beacon.status()))
+            .allows_slot(slot)
         {
             return Err(Failure::new(
                 Outcome::Refused,
@@ -185,7 +186,7 @@ impl DryRunTask {
             let detail = "the validator was registered or reactivated in this or the previous epoch, and may have had other operators";
             return Err(Failure::new(Outcome::Excused, "waiting_period", detail));
         }
-        if !self.node.freshness.covers_validator(state.slot, validator) {
+        if !self.node.freshness.is_fresh_for_validator(state.slot, validator) {
             return Err(Failure::safety_refusal(FailureReason::RegistryTooOld));
         }
         Ok(())
@@ -231,28 +232,28 @@ impl DryRunTask {
     /// operators independently builds the same message.
     pub(super) fn compare_signing_roots(&self, state: &SlotState, signing_roots: &SigningRoots) {
         let guess = |duty: &ValidatorDuty, domain| {
-            let own = state.directory.own(&duty.public_key);
-            self.node.guards.new_search(self.node.clock.rules(), own, domain, state.slot)
+            let own = state.directory.own_validator(&duty.public_key);
+            self.node.guards.field_diff_search(self.node.clock.rules(), own, domain, state.slot)
         };
         for plan in state.plans.values() {
             let compare = |duty: &ValidatorDuty, role, ours: Root, difference: &dyn Fn(Root) -> FieldDiff| {
                 if let Some(theirs) = signing_roots.get(&(duty.validator_index, role)) {
                     let difference = (*theirs != ours).then(|| difference(*theirs));
-                    let result = check_matches_production(difference, plan.follows_gas_limit);
-                    self.end_duty(state.slot, Some(duty.validator_index), role, result);
+                    let result = check_matches_live_node(difference, plan.follows_gas_limit);
+                    self.record_outcome(state.slot, Some(duty.validator_index), role, result);
                 }
             };
             for (duty, ours) in &plan.registrations {
                 let guess = guess(duty, BeaconDomainType::ApplicationBuilder);
                 let root = signing_root(ours.tree_hash_root(), guess.domain);
                 compare(duty, DutyRole::ValidatorRegistration, root, &|theirs| {
-                    guess.difference(ours, theirs)
+                    guess.registration_diff(ours, theirs)
                 });
             }
             for (duty, ours) in &plan.preferences {
                 let guess = guess(duty, BeaconDomainType::ProposerPreferences);
                 let root = signing_root(ours.tree_hash_root(), guess.domain);
-                let difference = |theirs| guess.preferences_difference(ours, theirs);
+                let difference = |theirs| guess.preferences_diff(ours, theirs);
                 compare(duty, DutyRole::ProposerPreferences, root, &difference);
             }
         }
@@ -266,7 +267,7 @@ fn check_beacon_vote(data: &LocalAttestationData, value: &[u8]) -> DutyResult {
 
 /// Checks that our validator registration or proposer preferences match what the operator's production node
 /// signed. The gas limit may differ if we have none configured, since we would then adopt the committee's.
-fn check_matches_production(difference: Option<FieldDiff>, follows_gas_limit: bool) -> DutyResult {
+fn check_matches_live_node(difference: Option<FieldDiff>, follows_gas_limit: bool) -> DutyResult {
     match difference {
         None => Ok(()),
         Some(FieldDiff { gas_limit: Some(_), fee_recipient: None, timestamp: None }) if follows_gas_limit => {
@@ -294,7 +295,7 @@ fn beacon_role_for(role: RunnerRole) -> Option<BeaconRole> {
 
 /// Returns the planned proposal, aggregation or contribution that a decision is for, or `None` if we planned
 /// none.
-fn runner_plan(plan: &DutyPlan, slot: Slot, decision: &Decision) -> Option<DutySpec> {
+fn planned_duty_for(plan: &DutyPlan, slot: Slot, decision: &Decision) -> Option<DutySpec> {
     let runner = decision.id.role();
     if runner == RunnerRole::AggregatorCommittee {
         let duty = AggregatorCommitteeDuty { slot, validator_duties: plan.candidates.clone() };

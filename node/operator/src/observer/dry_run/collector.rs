@@ -36,7 +36,7 @@ pub(super) type SigningRoots = BTreeMap<(ValidatorIndex, DutyRole), Root>;
 
 /// What the operator's production node, which runs alongside the dry run, signed in one slot.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct ProductionSignatures {
+pub(super) struct LiveNodeSignatures {
     pub attesters: BTreeSet<ValidatorIndex>,
     pub signing_roots: SigningRoots,
 }
@@ -90,14 +90,14 @@ impl DecisionCollector {
     }
 
     /// Stops collecting messages for `slot`, and returns what the operator's production node signed in it.
-    pub(super) fn finish_slot(&mut self, slot: Slot) -> ProductionSignatures {
+    pub(super) fn finish_slot(&mut self, slot: Slot) -> LiveNodeSignatures {
         let attesters = self.slots.remove(&slot).map(|open| open.attesters).unwrap_or_default();
         let of_slot = self.signing_roots.iter().filter(|((of, ..), _)| *of == slot);
         let signing_roots =
             of_slot.map(|((_, validator, role), root)| ((*validator, *role), *root)).collect();
         let first_open = self.slots.keys().next().map_or(slot.next(), |first| slot.next().min(*first));
         self.signing_roots.retain(|(of, ..), _| *of >= first_open && *of != slot);
-        ProductionSignatures { attesters, signing_roots }
+        LiveNodeSignatures { attesters, signing_roots }
     }
 
     /// Collects the value, commit or partial signatures of a verified message, and emits a decision once
@@ -113,7 +113,7 @@ impl DecisionCollector {
             Content::Consensus(step) => step,
             Content::PartialSignatures(bundle) => {
                 if message.operator_ids.contains(&self.operator) {
-                    self.record_production_signatures(id.role(), bundle);
+                    self.record_live_node_signatures(id.role(), bundle);
                 }
                 return;
             }
@@ -153,7 +153,7 @@ impl DecisionCollector {
     }
 
     /// Records the validators and signing roots in partial signatures sent by the operator's production node.
-    fn record_production_signatures(&mut self, role: RunnerRole, bundle: &PartialSignatureMessages) {
+    fn record_live_node_signatures(&mut self, role: RunnerRole, bundle: &PartialSignatureMessages) {
         let stated = if bundle.msg_type == PartialSignatureType::ValidatorRegistration {
             DutyRole::ValidatorRegistration
         } else if bundle.msg_type == PartialSignatureType::ProposerPreferences {

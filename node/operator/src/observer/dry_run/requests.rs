@@ -10,7 +10,7 @@
 use std::time::Duration;
 
 use beacon::{BeaconError, BlockRequest};
-use duty::runner::{AggregateObject, ShareTask, Signable};
+use duty::runner::{SignTask, Signable, VersionedAggregate};
 use duty::{FailureReason, LocalAttestationData};
 use journal::DutyRole;
 use tokio::time::{Instant, timeout};
@@ -58,8 +58,9 @@ impl DryRunTask {
     /// node, sends the request on the slot's head event, or when attestations are due.
     async fn fetch_beacon_vote(&self, slot: Slot) -> OwnBeaconVote {
         let (clock, mut heads) = (&self.node.clock, self.heads.clone());
-        let (start, length) = (clock.start_of(slot), clock.slot_millis());
-        let due = start.saturating_add(deadlines::due_millis(clock.rules(), RunnerRole::Committee, slot));
+        let (start, length) = (clock.slot_start_ms(slot), clock.slot_millis());
+        let due =
+            start.saturating_add(deadlines::due_offset_millis(clock.rules(), RunnerRole::Committee, slot));
         let head_source = tokio::select! {
             biased;
             head = wait_for_head(&mut heads, slot) => head.head_source.filter(|_| head.slot == slot),
@@ -71,9 +72,11 @@ impl DryRunTask {
             .saturating_add(length)
             .saturating_add(length / GRACE_SLOT_DIVISOR)
             .saturating_sub(unix_millis());
-        let vote =
-            timeout(Duration::from_millis(left), self.attestation_data.beacon_vote(slot, head_source, &note))
-                .await;
+        let vote = timeout(
+            Duration::from_millis(left),
+            self.attestation_data.fetch_beacon_vote(slot, head_source, &note),
+        )
+        .await;
         let (vote, millis) = (vote.ok().flatten(), unix_millis().saturating_sub(start));
         let failure =
             said.lock().take().unwrap_or_else(|| "no beacon node answered within the slot".to_owned());
@@ -91,7 +94,7 @@ impl DryRunTask {
             }
             None => Err(Failure::new(Outcome::Late, lack.name(), failure.as_str())),
         };
-        let view = vote.or_else(|| self.attestation_data.earlier_beacon_vote(slot)).map(|vote| {
+        let view = vote.or_else(|| self.attestation_data.fallback_beacon_vote(slot)).map(|vote| {
             let head = vote.beacon.block_root;
             let slot_block = (self.beacon.slot_of(head) == Some(slot)).then_some(head);
             LocalAttestationData { slot_block, ..LocalAttestationData::new(vote, Vec::new()) }
@@ -109,7 +112,7 @@ impl DryRunTask {
         &self,
         state: &SlotState,
         plan: &DutyPlan,
-        tasks: &[(ShareTask, BeaconRole)],
+        tasks: &[(SignTask, BeaconRole)],
     ) {
         let (slot, clock) = (state.slot, &self.node.clock);
         let fork = clock.rules().forks_at(slot).beacon;
@@ -139,7 +142,7 @@ impl DryRunTask {
             return;
         }
         let due = clock.rules().network.payload_votes_due_millis();
-        clock.sleep_until(clock.start_of(slot).saturating_add(due)).await;
+        clock.sleep_until(clock.slot_start_ms(slot).saturating_add(due)).await;
         let ask = Box::pin(self.beacon.payload_attestation_data(slot));
         let result = match self.timed_request(BeaconQuery::Payload, ask).await {
             Ok(Some(_)) if clock.slot() == slot => self.check_fork_and_clock(slot),
@@ -150,7 +153,7 @@ impl DryRunTask {
             Err(failure) => Err(Failure::new(Outcome::Missed, FailureReason::NoOwnValue.name(), failure)),
         };
         for duty in state.plans.values().flat_map(|plan| &plan.payload_attestations) {
-            self.end_duty(slot, Some(duty.validator_index), DutyRole::PayloadAttester, result.clone());
+            self.record_outcome(slot, Some(duty.validator_index), DutyRole::PayloadAttester, result.clone());
         }
     }
 
@@ -159,7 +162,7 @@ impl DryRunTask {
     pub(super) async fn request_block(&self, state: &SlotState) {
         let so_far = self.run.tally.lock().questions.get(&BeaconQuery::Block).cloned().unwrap_or_default();
         let is_wanted = self.run.asks_block && so_far.failed == so_far.asked && so_far.asked < BLOCK_ATTEMPTS;
-        if is_wanted && self.is_far_from_proposals(state) {
+        if is_wanted && self.has_no_proposal_nearby(state) {
             let request = BlockRequest::unsigned(state.slot);
             self.timed_request(BeaconQuery::Block, Box::pin(self.beacon.produce_block(&request))).await.ok();
         }
@@ -168,9 +171,9 @@ impl DryRunTask {
     /// Returns `true` if no SSV validator proposes in this slot or an adjacent one, so that a test block
     /// request cannot disturb a real proposal. Other operators' validators count too, because they may share
     /// our beacon node. Returns `false` if the proposers are unknown.
-    pub(super) fn is_far_from_proposals(&self, SlotState { slot, directory, .. }: &SlotState) -> bool {
+    pub(super) fn has_no_proposal_nearby(&self, SlotState { slot, directory, .. }: &SlotState) -> bool {
         [slot.saturating_sub(1), *slot, slot.next()].into_iter().all(|slot| {
-            let proposers = self.node.duty_cache.proposers(self.node.clock.epoch_of(slot), slot);
+            let proposers = self.node.duty_cache.proposer_duties(self.node.clock.epoch_of(slot), slot);
             !proposers.is_empty()
                 && proposers.iter().all(|duty| !directory.validators.contains_key(&duty.public_key))
         })
@@ -194,13 +197,13 @@ impl DryRunTask {
 
 /// Returns the beacon node request for the aggregate or sync contribution that `task` signs, or `None` if it
 /// signs anything else.
-fn aggregate_request(task: &ShareTask, plan: &DutyPlan) -> Option<AggregateRequest> {
+fn aggregate_request(task: &SignTask, plan: &DutyPlan) -> Option<AggregateRequest> {
     if let Signable::Contribution(signed) = &task.object {
         let subcommittee = match &**signed {
             Mainnet(one) => one.contribution.subcommittee_index,
             Minimal(one) => one.contribution.subcommittee_index,
         };
-        return Some(AggregateRequest::Contribution(task.object.head()?, subcommittee));
+        return Some(AggregateRequest::Contribution(task.object.head_block_root()?, subcommittee));
     }
     let Signable::Aggregate(aggregate) = &task.object else { return None };
     let mut candidates = plan.candidates.iter();
@@ -210,14 +213,14 @@ fn aggregate_request(task: &ShareTask, plan: &DutyPlan) -> Option<AggregateReque
 }
 
 /// Returns the attestation data of an aggregate of any fork.
-fn attestation_data_in(aggregate: &AggregateObject) -> AttestationData {
+fn attestation_data_in(aggregate: &VersionedAggregate) -> AttestationData {
     match aggregate {
-        AggregateObject::Phase0(one) => one.aggregate.data,
-        AggregateObject::Electra(any) => match &**any {
+        VersionedAggregate::Phase0(one) => one.aggregate.data,
+        VersionedAggregate::Electra(any) => match &**any {
             Mainnet(one) => one.aggregate.data,
             Minimal(one) => one.aggregate.data,
         },
-        AggregateObject::Gloas(any) => match &**any {
+        VersionedAggregate::Gloas(any) => match &**any {
             Mainnet(one) => one.aggregate.data,
             Minimal(one) => one.aggregate.data,
         },

@@ -124,7 +124,7 @@ impl Failure {
 
     /// Returns the failure of a duty that one of the signer's safety checks would have refused for `reason`.
     pub(super) fn safety_refusal(reason: FailureReason) -> Self {
-        Self::new(Outcome::Refused, reason.name(), reason.meaning())
+        Self::new(Outcome::Refused, reason.name(), reason.description())
     }
 
     /// Returns the failure of a duty whose decided value breaks the validity rule `rule`.
@@ -145,12 +145,12 @@ impl Failure {
 impl DryRunResults {
     /// Returns the number of duties of `role` with this outcome.
     #[must_use]
-    pub fn count(&self, role: DutyRole, outcome: Outcome) -> u64 {
+    pub fn duty_count(&self, role: DutyRole, outcome: Outcome) -> u64 {
         self.duties.get(&(role, outcome)).copied().unwrap_or_default()
     }
 
     /// Counts the outcome of one duty, and keeps the first failure of each kind as an example.
-    pub(super) fn end_duty(
+    pub(super) fn record_outcome(
         &mut self,
         slot: Slot,
         validator: Option<ValidatorIndex>,

@@ -22,7 +22,7 @@ use crate::clock::{SlotClock, unix_millis};
 use crate::committee::tests::{chain, nobody};
 use crate::ledger::Ledger;
 use crate::ledger::journal_writer::JournalWriter;
-use crate::safety::freshness::tests::read_until;
+use crate::safety::freshness::tests::registry_synced_to;
 use crate::state::directory::{Committee, RegistryEntry};
 
 const COMMITTEE: CommitteeId = CommitteeId([3; 32]);
@@ -142,7 +142,7 @@ impl World {
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let (rules, folder) = (chain(), tempfile::tempdir().unwrap());
         let clock = Arc::new(SlotClock::new(Arc::clone(&rules)));
-        let mut directory = Directory::with_recipient(Address::repeat_byte(1));
+        let mut directory = RegistrySnapshot::with_fee_recipient(Address::repeat_byte(1));
         let key = directory.own_validators().next().unwrap().public_key;
         let keys = Arc::new(qbft::CommitteeKeys::new(Default::default()));
         let members = (1..=4).map(OperatorId).collect();
@@ -162,7 +162,7 @@ impl World {
             ledger,
             log,
             guards: Arc::default(),
-            freshness: read_until(&rules, Some(unix_millis() / 1_000 - registry_age)).1,
+            freshness: registry_synced_to(&rules, Some(unix_millis() / 1_000 - registry_age)).1,
             verdicts: Default::default(),
             drops: Default::default(),
             findings: ArcSwap::default(),
@@ -170,7 +170,7 @@ impl World {
         };
         let settings = Settings::new(vec![nobody()], Duration::from_secs(3));
         let beacon = BeaconNodes::start(&settings, Expectations::default()).unwrap();
-        let run = Arc::new(DryRun::new(OperatorId(1), Proposals::default(), false));
+        let run = Arc::new(DryRun::new(OperatorId(1), ProposalConfig::default(), false));
         Self {
             judge: DryRunTask::new(run, Arc::new(node), beacon, watch::channel(None).1),
             key,
@@ -274,7 +274,7 @@ async fn what_the_others_did_without_this_node_is_missed_and_what_nobody_did_is_
     world.judge.record_undecided_duties(&state, &HashSet::from([(COMMITTEE, RunnerRole::Proposer)]));
     assert_eq!(world.endings(), ["attester missed decision_not_heard", "sync_committee excused not_decided"]);
     world.judge.compare_attesters(&state, &BTreeSet::from([VALIDATOR, ValidatorIndex(8)]));
-    assert_eq!(world.judge.run.tally().voters_signed, 1);
+    assert_eq!(world.judge.run.results().voters_signed, 1);
     assert_eq!(world.endings(), ["attester missed not_scheduled"]);
 }
 
@@ -299,7 +299,7 @@ async fn a_registration_must_be_the_running_nodes_but_for_a_gas_limit_that_is_fo
     let higher = ValidatorRegistration { gas_limit: 60_000_000, ..ours };
     assert_eq!([compare(ours, false), compare(higher, true), compare(higher, false)], [done, done, refused]);
     assert_eq!(
-        compare(ValidatorRegistration { fee_recipient: Directory::PAYING_OWNER, ..ours }, true),
+        compare(ValidatorRegistration { fee_recipient: RegistrySnapshot::PAYING_OWNER, ..ours }, true),
         refused
     );
 }
@@ -318,7 +318,7 @@ async fn a_block_is_asked_for_only_where_no_validator_of_the_contract_is_near() 
     world.judge.node.duty_cache.put_proposers(Epoch(1), duties);
     let is_far = |slot: &u64| {
         world.slot = Slot(*slot);
-        world.judge.is_far_from_proposals(&world.plan_slot(DutyPlan::default()))
+        world.judge.has_no_proposal_nearby(&world.plan_slot(DutyPlan::default()))
     };
     // The neighbours of 8 and 15 are not known.
     assert_eq!((8..16).filter(is_far).collect::<Vec<_>>(), [9, 10, 14]);

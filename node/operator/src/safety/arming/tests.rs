@@ -14,7 +14,7 @@ struct World {
     clock: SlotClock,
     vault: Arc<Vault>,
     head: Arc<AtomicU64>,
-    armer: ShareArmer,
+    armer: ShareLoader,
     is_disk_broken: Arc<AtomicBool>,
 }
 
@@ -35,9 +35,9 @@ impl World {
         let seen = Arc::clone(&head);
         let evidence = move || {
             let newest_block = Some(Slot(seen.load(Ordering::Relaxed)));
-            TimeEvidence { newest_block, ..TimeEvidence::default() }
+            BeaconTimes { newest_block, ..BeaconTimes::default() }
         };
-        let armer = ShareArmer::new(Arc::clone(&vault), clock.clone(), justified, evidence);
+        let armer = ShareLoader::new(Arc::clone(&vault), clock.clone(), justified, evidence);
         Self { clock, vault, head, armer, is_disk_broken }
     }
 
@@ -54,7 +54,7 @@ impl World {
     }
 
     fn time_of(&self, slot: Slot) -> Option<u64> {
-        Some(self.clock.start_of(slot) / 1_000)
+        Some(self.clock.slot_start_ms(slot) / 1_000)
     }
 }
 
@@ -101,15 +101,18 @@ fn nothing_is_armed_by_a_clock_that_contradicts_the_chain() {
 
     world.head.store(now.get() - 600, Ordering::Relaxed);
     world.arm(1, world.time_of(Slot(3)), Arming::Anew).expect("the registry goes on");
-    world.armer.retry_pending().unwrap();
+    world.armer.retry_pending_watermarks().unwrap();
     assert_eq!(
-        (world.vault.ready(), world.watermarks(1).unwrap().target),
+        (world.vault.ready_share_count(), world.watermarks(1).unwrap().target),
         (1, Epoch(1)),
         "the share waits alone"
     );
     world.head.store(now.get(), Ordering::Relaxed);
-    world.armer.retry_pending().unwrap();
-    assert_eq!((world.vault.ready(), world.watermarks(1).unwrap().target), (2, network.epoch_of(now)));
+    world.armer.retry_pending_watermarks().unwrap();
+    assert_eq!(
+        (world.vault.ready_share_count(), world.watermarks(1).unwrap().target),
+        (2, network.epoch_of(now))
+    );
 }
 
 #[test]
@@ -130,7 +133,7 @@ fn one_failed_question_for_the_justified_epoch_silences_no_share() {
     world.armer.justified.0.store(UNKNOWN, Ordering::Relaxed);
     world.arm(1, world.time_of(Slot(3)), Arming::Anew).unwrap();
     world.armer.justified.0.store(5, Ordering::Relaxed);
-    world.armer.retry_pending().unwrap();
+    world.armer.retry_pending_watermarks().unwrap();
     assert_eq!(world.watermarks(1).unwrap().source, Epoch(5));
 }
 
@@ -141,7 +144,7 @@ fn the_registry_does_not_wait_for_a_look_once_the_disk_works() {
     assert!(world.arm(1, world.time_of(Slot(3)), Arming::Anew).is_err());
     world.is_disk_broken.store(false, Ordering::Relaxed);
     world.arm(1, world.time_of(Slot(3)), Arming::Anew).unwrap();
-    assert_eq!(world.vault.ready(), 1);
+    assert_eq!(world.vault.ready_share_count(), 1);
 }
 
 #[test]
@@ -153,7 +156,7 @@ fn a_restart_waits_for_nothing_with_shares_that_are_armed() {
     world.arm(1, None, Arming::Resume).unwrap();
     assert_eq!(world.watermarks(1), watermarks);
     world.arm(2, None, Arming::Resume).unwrap();
-    assert_eq!(world.vault.ready(), 1, "one that the history does not know needs a floor");
+    assert_eq!(world.vault.ready_share_count(), 1, "one that the history does not know needs a floor");
 }
 
 #[test]
@@ -169,7 +172,7 @@ fn a_takeover_leaves_out_the_next_block_too() {
     let world = World::new();
     world.arm(1, world.time_of(Slot(3)), Arming::Anew).unwrap();
     let floor = world.watermarks(1).unwrap().slot;
-    world.armer.raise_to_present().unwrap();
+    world.armer.raise_watermarks_to_now().unwrap();
     assert!(world.watermarks(1).unwrap().slot > floor);
 }
 
@@ -177,7 +180,7 @@ fn a_takeover_leaves_out_the_next_block_too() {
 fn a_node_that_starts_before_genesis_may_sign_the_first_block() {
     let world = World::with_genesis(unix_millis() / 1_000 + 3_600);
     world.arm(1, None, Arming::Resume).unwrap();
-    world.armer.raise_to_present().unwrap();
+    world.armer.raise_watermarks_to_now().unwrap();
     assert_eq!(world.watermarks(1).unwrap().slot, Slot(0));
 }
 
@@ -200,7 +203,7 @@ fn who_signs_for_longer_without_a_block_is_armed_for_as_long() {
         let world = World { armer: world.armer.with_registry_max_age(age), ..world };
         world.head.fetch_sub(50, Ordering::Relaxed);
         world.arm(1, None, Arming::Resume).unwrap();
-        world.vault.ready()
+        world.vault.ready_share_count()
     });
     assert_eq!(ready, [0, 1]);
 }
@@ -209,7 +212,7 @@ fn who_signs_for_longer_without_a_block_is_armed_for_as_long() {
 fn a_look_does_not_judge_the_clock_unless_a_share_waits_for_it() {
     let (world, log) = (World::new(), Log::start());
     world.head.fetch_add(64, Ordering::Relaxed);
-    world.armer.retry_pending().unwrap();
+    world.armer.retry_pending_watermarks().unwrap();
     assert_eq!(log.count("several slots behind"), 0);
 }
 
@@ -225,7 +228,7 @@ fn a_takeover_raises_a_share_that_a_failed_write_has_stopped() {
     let request = vault::AttestationRequest { signer: to_signer(&place(1)), data };
     assert!(world.vault.permit_attestations(data.slot, &[request])[0].is_err());
     world.is_disk_broken.store(false, Ordering::Relaxed);
-    world.armer.raise_to_present().unwrap();
+    world.armer.raise_watermarks_to_now().unwrap();
     assert!(world.watermarks(1).unwrap().slot > floor.slot);
 }
 
@@ -234,7 +237,7 @@ fn a_share_belongs_to_its_first_validator_also_when_that_is_gone() {
     let world = World::new();
     world.arm(1, None, Arming::Resume).unwrap();
     world.armer.disarm(&[place(1)]).unwrap();
-    assert_eq!(world.vault.ready(), 0);
+    assert_eq!(world.vault.ready_share_count(), 0);
     let other = SharePlace { validator: PublicKeyBytes([9; 48]), ..place(1) };
     assert_eq!(world.armer.claim(&[place(1), other]).unwrap(), [other]);
 }
@@ -260,7 +263,7 @@ async fn without_finality() -> BeaconNodes {
 }
 
 /// Lets the armer follow until something holds. It must not end before.
-async fn follow_until(armer: ShareArmer, holds: impl Fn() -> bool) {
+async fn follow_until(armer: ShareLoader, holds: impl Fn() -> bool) {
     tokio::select! {
         error = Arc::new(armer).run_justified_epoch_loop(without_finality().await) => panic!("{error}"),
         () = until("the armer has looked", async || holds()) => {}

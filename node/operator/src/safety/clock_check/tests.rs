@@ -8,7 +8,7 @@ const GENESIS: u64 = 1_000;
 fn slot(now: u64, given: Option<u64>, head: Option<u64>, ahead: Option<i64>) -> Result<u64, ClockCheckError> {
     let rules = crate::schedule::plan::tests::chain();
     let offset = |ahead: i64| ClockOffset { ahead_micros: ahead * 1_000, error_micros: 5_000 };
-    let evidence = TimeEvidence {
+    let evidence = BeaconTimes {
         newest_block: head.map(Slot),
         clocks: ahead.map(offset).into_iter().collect(),
         common_block: None,
@@ -78,8 +78,9 @@ fn a_clock_that_is_ahead_signs_no_further_than_a_floor_would_cover() {
     // One second into the first slot of an epoch.
     let horizon = |head, ahead_seconds: i64| {
         let clocks = vec![ClockOffset { ahead_micros: ahead_seconds * 1_000_000, error_micros: 5_000 }];
-        let evidence = TimeEvidence { newest_block: Some(Slot(head)), clocks, common_block: None };
-        let horizon = SigningHorizon::at(&rules, rules.slot_start_millis(Slot(1_024)) + 1_000, &evidence);
+        let evidence = BeaconTimes { newest_block: Some(Slot(head)), clocks, common_block: None };
+        let horizon =
+            MaxSignableSlots::at_time(&rules, rules.slot_start_millis(Slot(1_024)) + 1_000, &evidence);
         (horizon.attestations.get(), horizon.blocks.get())
     };
     assert_eq!(horizon(900, 0), (1_024, 1_024), "a right clock needs no blocks");
@@ -97,7 +98,7 @@ fn an_epoch_without_a_block_puts_the_clock_in_doubt_unless_the_operator_allows_m
     );
     let (rules, evidence) = (
         crate::schedule::plan::tests::chain(),
-        TimeEvidence { newest_block: Some(Slot(1_000)), ..TimeEvidence::default() },
+        BeaconTimes { newest_block: Some(Slot(1_000)), ..BeaconTimes::default() },
     );
     let is_sure =
         |now| current_slot(&rules, rules.slot_start_millis(Slot(now)), None, &evidence, u64::MAX).is_ok();
@@ -115,8 +116,9 @@ fn nothing_is_said_in_a_slot_that_is_certainly_far_ahead() {
     let rules = crate::schedule::plan::tests::chain();
     let speaks = |head, ahead_millis: i64| {
         let clocks = vec![ClockOffset { ahead_micros: ahead_millis * 1_000, error_micros: 5_000 }];
-        let evidence = TimeEvidence { newest_block: Some(Slot(head)), clocks, common_block: None };
-        SigningHorizon::at(&rules, rules.slot_start_millis(Slot(1_024)), &evidence).includes(Slot(1_024))
+        let evidence = BeaconTimes { newest_block: Some(Slot(head)), clocks, common_block: None };
+        MaxSignableSlots::at_time(&rules, rules.slot_start_millis(Slot(1_024)), &evidence)
+            .allows_slot(Slot(1_024))
     };
     assert!(speaks(1_000, 300), "a little ahead, as an epoch begins");
     assert!(!speaks(724, 3_600_000));
@@ -127,7 +129,7 @@ fn a_block_of_the_future_that_only_some_nodes_have_gives_no_time() {
     let rules = crate::schedule::plan::tests::chain();
     let (synced, syncing, lost) = (Some(false), Some(true), None);
     let slot = |heads: [(u64, Option<bool>); 2]| {
-        let evidence = TimeEvidence::from_heads(&heads.into_iter().map(|(head, state)| (Slot(head), state)));
+        let evidence = BeaconTimes::from_heads(&heads.into_iter().map(|(head, state)| (Slot(head), state)));
         current_slot(&rules, rules.slot_start_millis(Slot(1_000)), None, &evidence, 0).map(Slot::get)
     };
     let disputed = Err(ClockCheckError::Disputed { now: Slot(1_000), reported: Slot(1_200) });

@@ -8,7 +8,7 @@ use rand::{Rng as _, SeedableRng as _};
 use registry::BlockRef;
 use test_support::rules::chain_rules;
 use types::{Epoch, NetworkRules, Root};
-use vault::Floor;
+use vault::WatermarkFloor;
 
 use super::*;
 
@@ -74,12 +74,12 @@ impl Node {
     }
 
     fn covers(&self, slot: u64) -> bool {
-        self.freshness.covers_validator(Slot(slot), &STAYS)
+        self.freshness.is_fresh_for_validator(Slot(slot), &STAYS)
     }
 
     fn last_covered(&self, validator: &PublicKeyBytes) -> u64 {
         let slots = 0..24 * self.epoch;
-        slots.rev().find(|slot| self.freshness.covers_validator(Slot(*slot), validator)).unwrap()
+        slots.rev().find(|slot| self.freshness.is_fresh_for_validator(Slot(*slot), validator)).unwrap()
     }
 
     /// Every place of the tip in an epoch, with every cursor from a full chain to one of four empty epochs.
@@ -92,7 +92,12 @@ impl Node {
     /// Whether operators who were given the validator in a slot, and applied that at once, sign nothing for
     /// this one.
     fn next_operators_wait(&self, moved: u64, slot: u64) -> bool {
-        let floor = Floor::assigned(&self.network, Epoch(moved / self.epoch), Slot(moved), Some(Epoch(0)));
+        let floor = WatermarkFloor::for_new_share(
+            &self.network,
+            Epoch(moved / self.epoch),
+            Slot(moved),
+            Some(Epoch(0)),
+        );
         Slot(slot) <= floor.slot && Epoch(slot / self.epoch) <= floor.target
     }
 }
@@ -163,10 +168,10 @@ fn the_age_is_too_old_exactly_where_nothing_is_signed() {
 fn a_tip_counts_neither_without_a_cursor_nor_for_all_while_one_leaves() {
     let node = Node::new("mainnet", 8, None);
     node.read(280, 340);
-    assert!(node.covers(341) && !node.freshness.covers(Slot(341)));
+    assert!(node.covers(341) && !node.freshness.is_fresh_at(Slot(341)));
     let tip = Tip { block_time: time(340), ..Tip::default() };
     node.registry.send_modify(|status| status.tip = Some(Arc::new(tip)));
-    assert!(node.freshness.covers(Slot(341)));
+    assert!(node.freshness.is_fresh_at(Slot(341)));
     node.registry.send_modify(|status| status.block_time = None);
     assert!(!node.covers(341));
 }
@@ -216,7 +221,8 @@ fn the_message_blames_the_execution_client_only_where_it_is_at_fault() {
     let told = |newest: Option<u64>, change: &dyn Fn(&mut RegistryStatus)| {
         node.read(280, 340);
         node.registry.send_modify(change);
-        let age = node.freshness.clone().with_newest_block(move || newest.map(Slot)).age_at_slot(Slot(380));
+        let age =
+            node.freshness.clone().with_head_slot_source(move || newest.map(Slot)).age_at_slot(Slot(380));
         (age.awaited, age.reason().unwrap().to_string().contains("execution.urls"))
     };
     let stale = Problem::HeadStale { url: String::new(), age_seconds: 480 };
@@ -263,5 +269,5 @@ fn the_recipients_of_the_tip_are_coming() {
     let (node, named) = (Node::new("mainnet", 8, None), (Address::repeat_byte(1), Address::repeat_byte(2)));
     let tip = Tip { recipients: [named].into_iter().collect(), ..Tip::default() };
     node.registry.send_modify(|status| status.tip = Some(Arc::new(tip)));
-    assert_eq!(node.freshness.pending_recipients(), [named]);
+    assert_eq!(node.freshness.pending_fee_recipients(), [named]);
 }

@@ -13,11 +13,11 @@ use types::{Address, Epoch, ValidatorIndex};
 
 use super::*;
 use crate::clock::unix_millis;
-use crate::safety::clock_check::TimeEvidence;
-use crate::safety::freshness::tests::read_until;
+use crate::safety::clock_check::BeaconTimes;
+use crate::safety::freshness::tests::registry_synced_to;
 use crate::safety::tests::log::Log;
 use crate::safety::tests::watches::{COMMITTEE, directory};
-use crate::state::condition::Cause;
+use crate::state::condition::ConditionCause;
 
 const HOUR: u64 = 3_600;
 const OWN: ValidatorIndex = ValidatorIndex(7);
@@ -36,7 +36,7 @@ async fn monitors(behind: u8) -> (SlotMonitors, FakeNode, watch::Sender<Registry
     let mut network = mainnet();
     network.seconds_per_slot = HOUR;
     let rules = Arc::new(chain_rules(network, genesis, Root::repeat_byte(9), &[], &[]));
-    let ((registry, freshness), directory) = (read_until(&rules, None), directory());
+    let ((registry, freshness), directory) = (registry_synced_to(&rules, None), directory());
     let statuses = ValidatorStatuses::default();
     statuses.add(&[Validator {
         public_key: directory.own_validators().next().unwrap().public_key,
@@ -50,7 +50,7 @@ async fn monitors(behind: u8) -> (SlotMonitors, FakeNode, watch::Sender<Registry
         beacon,
         statuses,
         directory: Arc::new(ArcSwap::from_pointee(directory)),
-        guards: Arc::new(Guards::new(DoppelgangerWatch::new(true))),
+        guards: Arc::new(SafetyState::new(DoppelgangerHandle::new(true))),
         freshness,
         ledger: Arc::default(),
         stopped: Box::new(HashSet::new),
@@ -61,12 +61,15 @@ async fn monitors(behind: u8) -> (SlotMonitors, FakeNode, watch::Sender<Registry
 #[tokio::test]
 async fn the_first_look_comes_at_once_and_finds_a_wrong_clock() {
     let (monitors, _node, _registry) = monitors(3).await;
-    let evidence = TimeEvidence::of(&monitors.beacon.status());
+    let evidence = BeaconTimes::from_status(&monitors.beacon.status());
     assert_eq!((evidence.newest_block, evidence.clocks.len()), (Some(Slot(97)), 1));
     let guards = Arc::clone(&monitors.guards);
     assert_eq!(monitors.run().now_or_never(), None);
-    assert!(guards.clock().exceeds_gossip_disparity());
-    assert_eq!(guards.recipients.used_since(Directory::PAYING_OWNER, Slot(100)), [Address::ZERO]);
+    assert!(guards.clock_state().exceeds_gossip_disparity());
+    assert_eq!(
+        guards.recipients.recipients_since(RegistrySnapshot::PAYING_OWNER, Slot(100)),
+        [Address::ZERO]
+    );
 }
 
 #[tokio::test]
@@ -85,15 +88,17 @@ async fn a_registry_that_is_too_old_is_told_once_and_so_is_its_return() {
 async fn validators_are_gone_with_their_operator_only_if_the_node_had_one_and_has_it_no_more() {
     let (monitors, _node, _registry) = monitors(0).await;
     for (operator, is_observer, cause) in [
-        (Some(OperatorId(1)), false, Cause::Removed),
-        (None, true, Cause::Removed),
-        (None, false, Cause::OperatorRemoved),
+        (Some(OperatorId(1)), false, ConditionCause::Removed),
+        (None, true, ConditionCause::Removed),
+        (None, false, ConditionCause::OperatorRemoved),
     ] {
-        for directory in [directory(), Directory { operator, is_observer, ..Directory::default() }] {
+        for directory in
+            [directory(), RegistrySnapshot { operator, is_observer, ..RegistrySnapshot::default() }]
+        {
             monitors.directory.store(Arc::new(directory));
             monitors.update_validator_statuses();
         }
-        assert_eq!(monitors.guards.conditions.removed()[0].cause, cause);
+        assert_eq!(monitors.guards.conditions.removed_validators()[0].cause, cause);
     }
 }
 

@@ -58,8 +58,8 @@ fn registration() -> ValidatorRegistration {
     }
 }
 
-fn paying(recipient: u8) -> Directory {
-    let mut directory = Directory::default();
+fn paying(recipient: u8) -> RegistrySnapshot {
+    let mut directory = RegistrySnapshot::default();
     directory.own.insert(KEY, Arc::new(own(Address::repeat_byte(recipient))));
     directory
 }
@@ -67,7 +67,7 @@ fn paying(recipient: u8) -> Directory {
 /// Its execution client is behind.
 #[test]
 fn an_operator_that_still_registers_the_recipient_of_before_is_named() {
-    let guards = Guards::default();
+    let guards = SafetyState::default();
     for recipient in [8, 9, 1] {
         guards.recipients.update(&paying(recipient), &[], Slot(1));
     }
@@ -84,7 +84,7 @@ fn an_operator_that_still_registers_the_recipient_of_before_is_named() {
 /// The directory knows the owner, so an operator that has not read of the recipient is found out.
 #[test]
 fn an_operator_that_still_registers_the_owner_is_named() {
-    let (guards, root) = (Guards::default(), root_paying(2, registration()));
+    let (guards, root) = (SafetyState::default(), root_paying(2, registration()));
     guards.report_registration_mismatch(
         &rules(),
         &paying(1),
@@ -112,7 +112,7 @@ fn what_differs_in_an_operators_preferences_is_named() {
     let owner = Address::repeat_byte(2);
     let theirs = ProposerPreferences { fee_recipient: owner, target_gas_limit: 60_000_000, ..ours };
     let domain = rules().beacon.domain(BeaconDomainType::ProposerPreferences, types::Epoch(15));
-    let (guards, root) = (Guards::default(), signing_root(theirs.tree_hash_root(), domain));
+    let (guards, root) = (SafetyState::default(), signing_root(theirs.tree_hash_root(), domain));
     guards.report_preferences_mismatch(&rules(), &paying(1), KEY, (OperatorId(3), root), &ours);
     let [named] = guards.disagreements.all().try_into().unwrap();
     assert_eq!((named.difference.fee_recipient, named.difference.gas_limit), (Some(owner), Some(60_000_000)));
@@ -120,9 +120,9 @@ fn what_differs_in_an_operators_preferences_is_named() {
 
 #[test]
 fn blocks_that_pay_a_stranger_are_counted() {
-    let guards = Guards::default();
+    let guards = SafetyState::default();
     (0..2).for_each(|slot| {
         guards.report_wrong_recipient(&own(Address::ZERO), Slot(slot), Address::repeat_byte(9));
     });
-    assert_eq!(guards.wrong_recipient_blocks(), 2);
+    assert_eq!(guards.wrong_fee_recipient_count(), 2);
 }

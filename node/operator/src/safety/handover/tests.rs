@@ -10,15 +10,15 @@ fn network() -> NetworkRules {
 /// one block. The chain is told by the slots since then, and by how far the source lies back in each epoch.
 fn begins(has_block: impl Fn(u64) -> bool, lag: impl Fn(u64) -> u64) -> Option<u64> {
     let (network, first) = (network(), REMOVED * 32);
-    let mut newest = BlockAt { number: 7, slot: Slot(first) };
+    let mut newest = BlockPosition { number: 7, slot: Slot(first) };
     let mut handover = Handover::new(&network, newest, Slot(first));
     for since in 1..300 * 32 {
         let (slot, epoch) = (Slot(first + since), since / 32);
         if has_block(since) {
-            newest = BlockAt { number: newest.number + 1, slot };
+            newest = BlockPosition { number: newest.number + 1, slot };
         }
         let source = Epoch(REMOVED + epoch - lag(epoch));
-        if since % 32 == 5 && epoch >= 2 && handover.allows(&network, slot, Some(source), newest) {
+        if since % 32 == 5 && epoch >= 2 && handover.may_sign(&network, slot, Some(source), newest) {
             return Some(epoch);
         }
     }
@@ -59,20 +59,21 @@ fn a_chain_that_always_lacks_blocks_need_only_justify_in_the_end() {
 
 #[test]
 fn a_clock_that_was_ahead_prolongs_nothing() {
-    let (network, at) = (network(), |slot| BlockAt { number: slot, slot: Slot(slot) });
+    let (network, at) = (network(), |slot| BlockPosition { number: slot, slot: Slot(slot) });
     let mut handover = Handover::new(&network, at(3_200), Slot(3_200));
-    assert!(!handover.allows(&network, Slot(6_400), Some(Epoch(99)), at(3_210)));
-    assert!(handover.allows(&network, Slot(103 * 32), Some(Epoch(102)), at(103 * 32)));
+    assert!(!handover.may_sign(&network, Slot(6_400), Some(Epoch(99)), at(3_210)));
+    assert!(handover.may_sign(&network, Slot(103 * 32), Some(Epoch(102)), at(103 * 32)));
 }
 
 /// Whether a validator attests in each of these slots, with so many empty ones since it was moved in the last
 /// slot of an epoch.
 fn attests<const N: usize>(network: &NetworkRules, empty: u64, slots: [u64; N]) -> [bool; N] {
     let removed = (REMOVED + 1) * network.slots_per_epoch() - 1;
-    let mut handover = Handover::new(network, BlockAt { number: 0, slot: Slot(removed) }, Slot(removed));
+    let mut handover =
+        Handover::new(network, BlockPosition { number: 0, slot: Slot(removed) }, Slot(removed));
     slots.map(|since| {
-        let newest = BlockAt { number: since - empty, slot: Slot(removed + since) };
-        handover.allows(network, newest.slot, Some(network.epoch_of(newest.slot).saturating_sub(1)), newest)
+        let newest = BlockPosition { number: since - empty, slot: Slot(removed + since) };
+        handover.may_sign(network, newest.slot, Some(network.epoch_of(newest.slot).saturating_sub(1)), newest)
     })
 }
 

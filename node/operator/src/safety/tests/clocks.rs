@@ -6,9 +6,9 @@ use beacon::ClockOffset;
 use types::Slot;
 
 use super::log::Log;
-use crate::safety::clock_check::{SigningHorizon, TimeEvidence, current_slot, max_plausible_slot};
+use crate::safety::clock_check::{BeaconTimes, MaxSignableSlots, current_slot, max_plausible_slot};
 use crate::safety::clock_offset::ClockState;
-use crate::safety::used_slots::UsedSlots;
+use crate::safety::used_slots::SentSlots;
 use crate::schedule::plan::tests::chain;
 
 /// The first of an epoch.
@@ -22,31 +22,40 @@ fn offset(ahead_millis: i64, error_millis: u64) -> [ClockOffset; 1] {
     [ClockOffset { ahead_micros: ahead_millis * 1_000, error_micros: error_millis * 1_000 }]
 }
 
-fn head(slot: u64) -> TimeEvidence {
-    TimeEvidence { newest_block: Some(Slot(slot)), ..TimeEvidence::default() }
+fn head(slot: u64) -> BeaconTimes {
+    BeaconTimes { newest_block: Some(Slot(slot)), ..BeaconTimes::default() }
 }
 
 #[test]
 fn an_offset_exactly_at_a_bound_is_within_it() {
-    let state = |ahead, error| ClockState::default().next_state(&offset(ahead, error));
+    let state = |ahead, error| ClockState::default().with_measurements(&offset(ahead, error));
     assert_eq!([105, 106].map(|ahead| state(ahead, 5).is_off), [false, true]);
-    assert_eq!([50, 51].map(|ahead| state(200, 5).next_state(&offset(ahead, 5)).is_off), [false, true]);
+    assert_eq!(
+        [50, 51].map(|ahead| state(200, 5).with_measurements(&offset(ahead, 5)).is_off),
+        [false, true]
+    );
     assert_eq!([20, 21].map(|ahead| state(ahead, 20).send_delay_ms()), [0, 21]);
-    assert_eq!([305, 306].map(|ahead| state(ahead, 5).is_off_by(Duration::from_millis(300))), [false, true]);
+    assert_eq!(
+        [305, 306].map(|ahead| state(ahead, 5).offset_exceeds(Duration::from_millis(300))),
+        [false, true]
+    );
     assert_eq!([500, 501].map(|ahead| state(ahead, 5).exceeds_gossip_disparity()), [false, true]);
 }
 
 #[test]
 fn an_offset_that_is_no_longer_known_has_no_error() {
-    assert_eq!(ClockState::default().next_state(&offset(10, 5)).next_state(&[]), ClockState::default());
+    assert_eq!(
+        ClockState::default().with_measurements(&offset(10, 5)).with_measurements(&[]),
+        ClockState::default()
+    );
 }
 
 #[test]
 fn a_clock_that_is_behind_may_sign_for_its_own_slot() {
-    let evidence = TimeEvidence { clocks: offset(-30_000, 5).to_vec(), ..head(900) };
+    let evidence = BeaconTimes { clocks: offset(-30_000, 5).to_vec(), ..head(900) };
     assert_eq!(
-        SigningHorizon::at(&chain(), now(), &evidence),
-        SigningHorizon { attestations: NOW, blocks: NOW }
+        MaxSignableSlots::at_time(&chain(), now(), &evidence),
+        MaxSignableSlots { attestations: NOW, blocks: NOW }
     );
 }
 
@@ -72,7 +81,7 @@ fn a_clock_is_reported_as_behind_the_chain_from_two_slots_on() {
 fn a_start_reports_a_pause_only_if_it_is_longer_than_the_own_slot() {
     let told = [NOW, NOW.next()].map(|recorded| {
         let log = Log::start();
-        UsedSlots::at_start(&chain(), now(), &head(1_023), Some(recorded));
+        SentSlots::at_startup(&chain(), now(), &head(1_023), Some(recorded));
         log.count("duties are paused")
     });
     assert_eq!(told, [0, 1]);
@@ -80,7 +89,7 @@ fn a_start_reports_a_pause_only_if_it_is_longer_than_the_own_slot() {
 
 #[test]
 fn a_slot_in_which_a_search_has_spoken_is_used() {
-    let used = UsedSlots::at_start(&chain(), now(), &head(1_023), None);
-    used.add(Slot(1_030));
-    assert!(used.contains(Slot(1_030)) && !used.contains(Slot(1_031)));
+    let used = SentSlots::at_startup(&chain(), now(), &head(1_023), None);
+    used.mark_sent(Slot(1_030));
+    assert!(used.may_have_sent_in(Slot(1_030)) && !used.may_have_sent_in(Slot(1_031)));
 }

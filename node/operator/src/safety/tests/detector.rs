@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crypto::rsa::OperatorPrivateKey;
-use qbft::{Unsigned, Value};
+use qbft::{UnsignedMessage, Value};
 use types::{
     ByteList, Encode, List, MessageId, MsgType, OperatorId, PartialSignatureMessages, PartialSignatureType,
     RsaSignature, RunnerRole, Slot, SsvMessage,
@@ -26,12 +26,12 @@ fn remote() -> OperatorIdentity {
     OperatorIdentity::new(OperatorId(1), OperatorKey::Remote(Arc::new(Elsewhere)))
 }
 
-fn about(slot: u64) -> Unsigned {
+fn about(slot: u64) -> UnsignedMessage {
     let msg_type = PartialSignatureType::PostConsensus;
     let bundle = PartialSignatureMessages { msg_type, slot: Slot(slot), messages: List::empty() };
     let data = ByteList::new(bundle.as_ssz_bytes()).unwrap();
     let message = SsvMessage { msg_type: MsgType::PartialSignature, msg_id: MessageId([7; 56]), data };
-    Unsigned { message, full_data: Value::empty() }
+    UnsignedMessage { message, full_data: Value::empty() }
 }
 
 #[test]
@@ -47,10 +47,10 @@ fn a_message_is_signed_where_the_key_is() {
 #[test]
 fn an_identity_knows_its_own_messages_and_signs_no_more_once_it_has_heard_a_duplicate_instance() {
     let identity = remote();
-    identity.duplicate_detector().detect_after(Slot(10));
+    identity.duplicate_detector().enable_after_slot(Slot(10));
     let hear = |slot| {
         let told = || (OperatorId(1), String::new());
-        identity.duplicate_detector().check_received(&about(slot).message, (Slot(slot), Slot(slot)), told)
+        identity.duplicate_detector().detect_duplicate(&about(slot).message, (Slot(slot), Slot(slot)), told)
     };
     identity.sign(about(11)).unwrap();
     assert_eq!([hear(11), hear(12)], [false, true]);
@@ -61,7 +61,7 @@ fn an_identity_knows_its_own_messages_and_signs_no_more_once_it_has_heard_a_dupl
 #[test]
 fn the_messages_of_a_busy_slot_do_not_make_a_node_deaf_to_a_duplicate_instance() {
     let detector = DuplicateDetector::default();
-    detector.detect_after(Slot(10));
+    detector.enable_after_slot(Slot(10));
     let mut message = about(11).message;
     for number in 0..8_000_u16 {
         message.msg_id.0[..2].copy_from_slice(&number.to_le_bytes());
@@ -90,6 +90,6 @@ fn the_state_of_a_search_is_seen_by_all_who_share_the_voice() {
     for (presence, is_overdue) in [(SearchStage::Hidden { peers: 3 }, true), (SearchStage::Active, false)] {
         searcher.set_stage(presence);
         searcher.set_search_overdue(is_overdue);
-        assert_eq!((*other.search_stage().borrow(), other.is_search_overdue()), (presence, is_overdue));
+        assert_eq!((*other.subscribe_to_stage().borrow(), other.is_search_overdue()), (presence, is_overdue));
     }
 }

@@ -8,12 +8,12 @@ use std::time::Duration;
 use registry::{BlockRef, Move, RegistryStatus};
 use tokio::sync::watch;
 use types::{Epoch, PublicKeyBytes, Root, Slot};
-use vault::Signer;
+use vault::SignerId;
 
 use super::log::Log;
 use crate::clock::SlotClock;
 use crate::safety::freshness::RegistryFreshness;
-use crate::safety::handover::Handovers;
+use crate::safety::handover::HandoverTracker;
 use crate::schedule::plan::tests::chain;
 
 const MOVED_IN: u64 = 100;
@@ -23,7 +23,7 @@ const EPOCH: Duration = Duration::from_secs(384);
 /// less the empty ones.
 struct Node {
     registry: watch::Sender<RegistryStatus>,
-    handovers: Handovers,
+    handovers: HandoverTracker,
     /// The last target of each share, as the history has it.
     targets: RefCell<BTreeMap<PublicKeyBytes, Epoch>>,
 }
@@ -32,15 +32,15 @@ fn time(epoch: u64) -> u64 {
     chain().slot_start_millis(Slot(epoch * 32)) / 1_000
 }
 
-fn signer(number: u8) -> Signer {
-    Signer { validator: PublicKeyBytes([number; 48]), share: PublicKeyBytes([number + 100; 48]) }
+fn signer(number: u8) -> SignerId {
+    SignerId { validator: PublicKeyBytes([number; 48]), share: PublicKeyBytes([number + 100; 48]) }
 }
 
 impl Node {
     fn new(limit: Duration) -> Self {
         let (registry, status) = watch::channel(RegistryStatus::default());
         let clock = Arc::new(SlotClock::new(Arc::new(chain())));
-        let handovers = RegistryFreshness::new(clock, status, Some(limit)).handovers();
+        let handovers = RegistryFreshness::new(clock, status, Some(limit)).handover_tracker();
         let node = Self { registry, handovers, targets: RefCell::default() };
         node.moves(&[(1, MOVED_IN), (2, MOVED_IN)]);
         node

@@ -8,26 +8,26 @@ use journal::DutyLog;
 use super::log::Log;
 use crate::ledger::journal_writer::JournalWriter;
 use crate::pool::{CryptoPool, Priority};
-use crate::safety::guards::Guards;
-use crate::safety::lag::monitor;
+use crate::safety::guards::SafetyState;
+use crate::safety::lag::monitor_cpu_lag;
 
 #[tokio::test(start_paused = true)]
 async fn a_pool_that_is_stuck_starves_the_node_with_the_third_sample_and_that_is_told_once() {
     let (log, folder, pool) = (Log::start(), tempfile::tempdir().unwrap(), CryptoPool::start().unwrap());
-    let stuck = Arc::new(Barrier::new(pool.duties.count() + 1));
-    for stuck in vec![Arc::clone(&stuck); pool.duties.count()] {
+    let stuck = Arc::new(Barrier::new(pool.duties.thread_count() + 1));
+    for stuck in vec![Arc::clone(&stuck); pool.duties.thread_count()] {
         pool.duties.spawn(Priority::First, move || _ = stuck.wait());
     }
     let journal = JournalWriter::start(Arc::default(), DutyLog::open(folder.path()).unwrap());
-    let guards = Arc::new(Guards::default());
-    let measuring = tokio::spawn(monitor(Arc::clone(&guards), pool, journal, 12_000));
+    let guards = Arc::new(SafetyState::default());
+    let measuring = tokio::spawn(monitor_cpu_lag(Arc::clone(&guards), pool, journal, 12_000));
 
     // A sample takes a pause of 3 s, and the 4 s after which the job is given up.
     let mut seen = Vec::new();
     tokio::time::sleep(Duration::from_millis(500)).await;
     for _ in 0..4 {
         tokio::time::sleep(Duration::from_secs(7)).await;
-        seen.push((guards.lag().millis, guards.lag().is_starved));
+        seen.push((guards.cpu_lag().millis, guards.cpu_lag().is_starved));
     }
     stuck.wait();
     measuring.abort();

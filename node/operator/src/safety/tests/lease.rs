@@ -35,7 +35,7 @@ impl Lease for Group {
         self.heard.lock().unwrap().push(slot);
     }
 
-    fn heard_duplicate_instance(&self) {}
+    fn on_duplicate_instance(&self) {}
 }
 
 fn claim(slot: u64) -> SlotClaim {
@@ -48,7 +48,7 @@ async fn former_holder() -> (Arc<Group>, ClaimedSlots) {
     let own = ClaimedSlots::new(Arc::clone(&group) as _);
     for (slot, is_held) in [(10, true), (11, true), (12, true), (14, false)] {
         *group.is_held.lock().unwrap() = is_held;
-        assert_eq!(own.claim(claim(slot)).await, is_held);
+        assert_eq!(own.try_claim_slot(claim(slot)).await, is_held);
     }
     (group, own)
 }
@@ -64,7 +64,7 @@ async fn a_machine_needs_messages_of_its_own_slots_and_of_those_that_may_become_
 #[tokio::test]
 async fn only_committee_duties_of_own_slots_after_those_of_earlier_holders_are_exclusive() {
     let (_, own) = former_holder().await;
-    own.set_last_consensus(Some(Slot(11)));
+    own.set_last_consensus_slot(Some(Slot(11)));
     let exclusive = [10, 11, 12, 14].map(|slot| own.is_sole_sender(RunnerRole::Committee, Slot(slot)));
     assert_eq!(exclusive, [false, false, true, false]);
     assert!(!own.is_sole_sender(RunnerRole::Proposer, Slot(12)));
@@ -73,9 +73,9 @@ async fn only_committee_duties_of_own_slots_after_those_of_earlier_holders_are_e
 #[tokio::test]
 async fn a_group_is_not_alone_if_a_newcomer_has_asked_since_its_claim() {
     let (_, own) = former_holder().await;
-    own.record_probe(Slot(14));
-    assert_eq!([13, 14, 15].map(|slot| own.rules_out_duplicate(claim(slot))), [false, false, true]);
-    assert!(!own.rules_out_duplicate(SlotClaim { is_alone: false, ..claim(15) }));
+    own.record_duplicate_probe(Slot(14));
+    assert_eq!([13, 14, 15].map(|slot| own.can_skip_duplicate_search(claim(slot))), [false, false, true]);
+    assert!(!own.can_skip_duplicate_search(SlotClaim { is_alone: false, ..claim(15) }));
 }
 
 #[tokio::test]

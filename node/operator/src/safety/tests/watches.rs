@@ -12,34 +12,36 @@ use types::{
     SignatureBytes, Slot, ValidatorDuty, ValidatorIndex,
 };
 
-use crate::safety::doppelganger::{DoppelgangerWatch, EpochTick, withheld_role};
-use crate::safety::quorum_watch::QuorumWatch;
-use crate::safety::results::{Failure, OutcomeTracker};
-use crate::state::directory::{Committee, Directory};
+use crate::safety::doppelganger::{DoppelgangerHandle, EpochTick, doppelganger_gated_role};
+use crate::safety::quorum_watch::QuorumMonitor;
+use crate::safety::results::{DutyFailure, OutcomeTracker};
+use crate::state::directory::{Committee, RegistrySnapshot};
 
 const BLOCK: &[u8] = include_bytes!("../../../../types/src/beacon/block/fixtures/capella_blinded.ssz");
 const OWN: ValidatorIndex = ValidatorIndex(7);
-/// That of [`Directory::with_recipient`].
+/// That of [`RegistrySnapshot::with_fee_recipient`].
 pub(crate) const COMMITTEE: CommitteeId = CommitteeId([3; 32]);
 
 /// Operator 1 of four, with one validator.
-pub(crate) fn directory() -> Directory {
+pub(crate) fn directory() -> RegistrySnapshot {
     let (members, keys) = ((1..=4).map(OperatorId).collect(), Arc::new(qbft::CommitteeKeys::new(Vec::new())));
     let committee = Committee { id: COMMITTEE, members, keys, validators: 1, ours: true };
-    let mut directory =
-        Directory { operator: Some(OperatorId(1)), ..Directory::with_recipient(Address::ZERO) };
+    let mut directory = RegistrySnapshot {
+        operator: Some(OperatorId(1)),
+        ..RegistrySnapshot::with_fee_recipient(Address::ZERO)
+    };
     directory.committees.insert(COMMITTEE, Arc::new(committee));
     directory
 }
 
 /// The last slot of this epoch has come, and the beacon nodes answer for the one before.
-fn round(watch: &DoppelgangerWatch, epoch: u64, is_alive: bool) {
+fn round(watch: &DoppelgangerHandle, epoch: u64, is_alive: bool) {
     let question = watch.tick(EpochTick { epoch: Epoch(epoch), is_last_slot: true }, &BTreeSet::from([OWN]));
-    watch.on_reply(question.unwrap().epoch, &[(OWN, is_alive)]);
+    watch.on_liveness(question.unwrap().epoch, &[(OWN, is_alive)]);
 }
 
-fn watching() -> DoppelgangerWatch {
-    let watch = DoppelgangerWatch::new(true);
+fn watching() -> DoppelgangerHandle {
+    let watch = DoppelgangerHandle::new(true);
     round(&watch, 10, false);
     watch
 }
@@ -47,7 +49,7 @@ fn watching() -> DoppelgangerWatch {
 #[test]
 fn the_two_silent_epochs_must_follow_each_other() {
     let watch = watching();
-    assert!(watch.is_on() && !DoppelgangerWatch::new(false).is_on());
+    assert!(watch.is_enabled() && !DoppelgangerHandle::new(false).is_enabled());
     for (epoch, is_alive, observed) in [(11, true, Some(true)), (12, false, Some(false)), (13, false, None)] {
         round(&watch, epoch, is_alive);
         assert_eq!(
@@ -75,7 +77,7 @@ fn a_whole_attestation_clears_a_validator_and_a_sync_message_does_not() {
 #[test]
 fn a_block_is_withheld_under_observation_and_a_whole_one_clears_its_validator() {
     let block = AnyProposedBlock::decode(PresetName::Mainnet, DataVersion::Capella, BLOCK).unwrap();
-    assert_eq!(withheld_role(&Signable::Block(block.header())), Some(BeaconRole::Proposer));
+    assert_eq!(doppelganger_gated_role(&Signable::Block(block.header())), Some(BeaconRole::Proposer));
     let (watch, proposal) = (watching(), Box::new(block.clone().sign(SignatureBytes([1; 96]))));
     let slot = SignatureId { validator: OWN, root: Root::ZERO };
     watch.mark_proposer_safe(&Submission::Block { id: slot, proposal, decided: Box::new(block) });
@@ -84,30 +86,30 @@ fn a_block_is_withheld_under_observation_and_a_whole_one_clears_its_validator() 
 
 #[test]
 fn two_duties_of_one_slot_are_one_chance_to_be_heard() {
-    let watch = QuorumWatch::default();
+    let watch = QuorumMonitor::default();
     (0..2).for_each(|_| watch.record_duty(COMMITTEE, Slot(10)));
     assert!(watch.check_health(&directory(), Slot(30), |_| true, |_, _| false)[&COMMITTEE].silent.is_empty());
 }
 
 #[test]
 fn a_message_is_early_from_two_slots_ahead_on() {
-    let watch = QuorumWatch::default();
+    let watch = QuorumMonitor::default();
     watch.record_duty(COMMITTEE, Slot(10));
     assert_eq!(
-        [11, 12].map(|slot| watch.is_new_early_msg(COMMITTEE, OperatorId(2), Slot(slot), Slot(10))),
+        [11, 12].map(|slot| watch.is_new_future_slot(COMMITTEE, OperatorId(2), Slot(slot), Slot(10))),
         [false, true]
     );
 }
 
 #[test]
 fn operators_that_were_heard_in_time_only_before_the_last_duty_show_that_the_clock_is_behind() {
-    let (watch, others) = (QuorumWatch::default(), [2, 3].map(OperatorId));
+    let (watch, others) = (QuorumMonitor::default(), [2, 3].map(OperatorId));
     watch.record_duty(COMMITTEE, Slot(5));
     watch.mark_seen(COMMITTEE, &others, Slot(5));
     watch.record_duty(COMMITTEE, Slot(10));
-    others.into_iter().for_each(|operator| watch.record_early_message(COMMITTEE, operator, Slot(17)));
-    assert_eq!(watch.slot_of_peers_ahead(&directory(), Slot(12), |_| true), Some(Slot(17)));
-    assert_eq!(watch.slot_of_peers_ahead(&directory(), Slot(12), |_| false), None);
+    others.into_iter().for_each(|operator| watch.record_future_slot(COMMITTEE, operator, Slot(17)));
+    assert_eq!(watch.peer_slot_if_ahead(&directory(), Slot(12), |_| true), Some(Slot(17)));
+    assert_eq!(watch.peer_slot_if_ahead(&directory(), Slot(12), |_| false), None);
 }
 
 #[test]
@@ -117,7 +119,7 @@ fn of_two_own_failures_of_a_duty_the_first_is_its_cause() {
     for slot in [100, 101] {
         causes
             .into_iter()
-            .for_each(|cause| watch.record(Slot(slot), COMMITTEE, Some(Failure::own_fault(cause))));
+            .for_each(|cause| watch.record(Slot(slot), COMMITTEE, Some(DutyFailure::own_fault(cause))));
     }
     assert_eq!(watch.summarise(Slot(102), 32).reason, Some(causes[0]));
 }

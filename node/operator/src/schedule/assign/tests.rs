@@ -8,8 +8,8 @@ use crypto::bls::{PublicKey, SecretKey, Signature, verify};
 use crypto::rsa::OperatorPrivateKey;
 use crypto::shamir::split;
 use crypto::threshold::CoefficientCache;
-use duty::runner::{Aggregate, AggregateObject, Fetch, Fetched, Signable, Submission};
-use duty::{Effect, End, Input, Outcome, ValidatorKeys, recombine};
+use duty::runner::{Aggregate, FetchRequest, FetchedData, Signable, Submission, VersionedAggregate};
+use duty::{DutyEnd, Effect, Input, Outcome, ValidatorKeys, recombine};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use test_support::rules::chain_rules;
@@ -24,14 +24,14 @@ use types::{
     Address, CommitteeId, CommitteeIndex, Decode, List, Minimal, OperatorId, PresetName, Root,
     SignatureBytes, SignedSsvMessage, TreeHash, signing,
 };
-use vault::{Floor, PendingExit, SecretShare, Vault};
+use vault::{PendingExit, SecretShare, Vault, WatermarkFloor};
 
 use super::*;
 use crate::clock::{SlotClock, unix_millis};
-use crate::committee::duties::run::RunId;
-use crate::committee::signing::signer::Signer;
-use crate::safety::doppelganger::DoppelgangerWatch;
-use crate::safety::freshness::tests::read_until;
+use crate::committee::duties::run::DutyId;
+use crate::committee::signing::signer::DutySigner;
+use crate::safety::doppelganger::DoppelgangerHandle;
+use crate::safety::freshness::tests::registry_synced_to;
 use crate::safety::identity::OperatorIdentity;
 
 const LOCAL: &str = include_str!("../../../../types/samples/local.toml");
@@ -54,9 +54,9 @@ fn chain(boole: bool) -> Arc<ChainRules> {
 struct Operator {
     identity: OperatorIdentity,
     vault: Arc<Vault>,
-    signer: Signer,
+    signer: DutySigner,
     own: HashMap<ValidatorIndex, Arc<OwnValidator>>,
-    duties: BTreeMap<RunId, ScheduledDuty>,
+    duties: BTreeMap<DutyId, ScheduledDuty>,
     submitted: Vec<Submission>,
     outcomes: Vec<Outcome>,
 }
@@ -66,7 +66,7 @@ struct World {
     committee: Committee,
     operators: Vec<Operator>,
     keys: HashMap<ValidatorIndex, PublicKey>,
-    wire: VecDeque<(usize, RunId, Input)>,
+    wire: VecDeque<(usize, DutyId, Input)>,
     /// What every beacon node saw of the payload.
     seen: Option<PayloadAttestationData>,
 }
@@ -77,7 +77,7 @@ impl World {
         let (rules, mut rng) = (chain(boole), StdRng::seed_from_u64(5));
         let rsa: Vec<_> = MEMBERS.map(|_| Arc::new(OperatorPrivateKey::generate().unwrap())).into();
         let clock = Arc::new(SlotClock::new(Arc::clone(&rules)));
-        let (_registry, freshness) = read_until(&rules, Some(unix_millis() / 1_000));
+        let (_registry, freshness) = registry_synced_to(&rules, Some(unix_millis() / 1_000));
         let mut operators: Vec<_> = MEMBERS
             .iter()
             .zip(&rsa)
@@ -85,10 +85,10 @@ impl World {
                 let vault = Arc::new(Vault::on_faulty_disk(Arc::clone(&rules)).unwrap().0);
                 Operator {
                     identity: OperatorIdentity::new(*id, Arc::clone(rsa)),
-                    signer: Signer::new(
+                    signer: DutySigner::new(
                         Arc::clone(&vault),
                         Arc::clone(&clock),
-                        DoppelgangerWatch::default(),
+                        DoppelgangerHandle::default(),
                         freshness.clone(),
                     ),
                     vault,
@@ -110,9 +110,9 @@ impl World {
             keys.insert(ValidatorIndex(index), secret.public_key());
             for (operator, part) in operators.iter_mut().zip(parts) {
                 let share = part.secret.public_key().to_bytes();
-                let floor = Floor::known(Epoch(0), Epoch(0), Slot(20));
+                let floor = WatermarkFloor::new_final(Epoch(0), Epoch(0), Slot(20));
                 let armed = SecretShare { validator: public_key, share, secret: part.secret };
-                operator.vault.arm(vec![armed], floor, vault::ArmReason::Anew).unwrap();
+                operator.vault.load_shares(vec![armed], floor, vault::LoadReason::Anew).unwrap();
                 let own = OwnValidator {
                     public_key,
                     owner: Address::repeat_byte(1),
@@ -172,7 +172,7 @@ impl World {
                 slot: SLOT,
                 highest_block: &|share| share_watermarks.block_watermark(share),
             };
-            let assigned = factory.assign(&plan);
+            let assigned = factory.build_runners(&plan);
             assert!(assigned.refused.is_empty(), "{:?}", assigned.refused);
             let duties: BTreeMap<_, _> = assigned.at_once.into_iter().map(|duty| (duty.id(), duty)).collect();
             self.wire.extend(duties.keys().map(|id| (place, *id, Input::Begin)));
@@ -187,7 +187,7 @@ impl World {
         self.operators[0].duties.len()
     }
 
-    async fn run_effect(&mut self, place: usize, id: RunId, effect: Effect) {
+    async fn run_effect(&mut self, place: usize, id: DutyId, effect: Effect) {
         let operator = &mut self.operators[place];
         let duty = &operator.duties[&id];
         let answer = match effect {
@@ -195,7 +195,7 @@ impl World {
             Effect::Sign(request) => {
                 let stage = request.stage;
                 let objects: Vec<_> = request.tasks.iter().map(|task| task.object.clone()).collect();
-                let signatures = operator.signer.sign_objects((Arc::clone(&duty.signers), request)).await;
+                let signatures = operator.signer.sign_urgent_job((Arc::clone(&duty.signers), request)).await;
                 if matches!(duty.runner, DutyRunner::SignOnly(_)) {
                     Input::ObjectsSigned(objects.into_iter().zip(signatures).collect())
                 } else {
@@ -232,8 +232,8 @@ impl World {
         self.wire.push_back((place, id, answer));
     }
 
-    fn publish(&mut self, id: RunId, message: &SignedSsvMessage) {
-        let id = RunId { message_id: message.ssv_message.msg_id, ..id };
+    fn publish(&mut self, id: DutyId, message: &SignedSsvMessage) {
+        let id = DutyId { message_id: message.ssv_message.msg_id, ..id };
         for place in 0..self.operators.len() {
             self.wire.push_back((place, id, Input::Message(message.clone())));
         }
@@ -243,7 +243,7 @@ impl World {
     fn assert_all_submitted(&self, outcomes: usize) {
         for operator in &self.operators {
             let ends: Vec<_> = operator.outcomes.iter().map(|outcome| outcome.end).collect();
-            assert_eq!(ends, vec![End::Submitted; outcomes], "operator {}", operator.identity.id);
+            assert_eq!(ends, vec![DutyEnd::Submitted; outcomes], "operator {}", operator.identity.id);
         }
     }
 
@@ -269,13 +269,13 @@ impl World {
 }
 
 /// What the beacon node gives: for every operator the same.
-fn fetched(question: &Fetch) -> Fetched {
+fn fetched(question: &FetchRequest) -> FetchedData {
     match question {
-        Fetch::Block { slot, .. } => {
+        FetchRequest::Block { slot, .. } => {
             assert_eq!(*slot, SLOT);
-            Fetched::Block(Box::new(block()))
+            FetchedData::Block(Box::new(block()))
         }
-        Fetch::Aggregates { committees, subcommittees, .. } => Fetched::Aggregates {
+        FetchRequest::Aggregates { committees, subcommittees, .. } => FetchedData::Aggregates {
             aggregates: committees.iter().map(|committee| (*committee, aggregate(*committee))).collect(),
             contributions: subcommittees
                 .iter()
@@ -354,7 +354,7 @@ fn assert_aggregated(world: &World) {
         let objects = world.objects(place);
         let aggregators: Vec<_> = objects
             .iter()
-            .filter(|(_, object)| matches!(object, Signable::Aggregate(AggregateObject::Electra(_))))
+            .filter(|(_, object)| matches!(object, Signable::Aggregate(VersionedAggregate::Electra(_))))
             .map(|(validator, _)| validator.get())
             .collect();
         let mut subcommittees: Vec<_> = objects
@@ -449,7 +449,7 @@ async fn without_a_block_nobody_attests_to_its_payload() {
     world.seen = None;
     let duty = world.duty(BeaconRole::PayloadAttester, 17, &[]);
     world.run(|| DutyPlan { payload_attestations: vec![duty.clone()], ..DutyPlan::default() }).await;
-    assert!(world.operators.iter().all(|operator| operator.outcomes[0].end == End::NotSelected));
+    assert!(world.operators.iter().all(|operator| operator.outcomes[0].end == DutyEnd::NotSelected));
     assert_eq!(world.objects(0), []);
 }
 

@@ -42,10 +42,10 @@ fn index(number: u8) -> ValidatorIndex {
 
 struct World {
     rules: ChainRules,
-    directory: Directory,
+    directory: RegistrySnapshot,
     statuses: Statuses,
     duty_cache: DutyCache,
-    proposals: Proposals,
+    proposals: ProposalConfig,
 }
 
 impl World {
@@ -54,7 +54,7 @@ impl World {
     fn new(slot: Slot, numbers: &[u8]) -> Self {
         let rules = chain();
         let (mut directory, mut statuses, duty_cache) =
-            (Directory::default(), Statuses::default(), DutyCache::default());
+            (RegistrySnapshot::default(), Statuses::default(), DutyCache::default());
         let epoch = rules.network.epoch_of(slot);
         let (mut attesters, mut proposers, mut seats) = (Vec::new(), Vec::new(), Vec::new());
         for number in numbers.iter().copied() {
@@ -101,7 +101,7 @@ impl World {
         duty_cache
             .put_proposers(epoch, ProposerDuties { dependent_root, execution_optimistic, duties: proposers });
         duty_cache.put_sync_duties(rules.network.sync_period_of(epoch), BTreeSet::new(), seats);
-        Self { rules, directory, statuses, duty_cache, proposals: Proposals::default() }
+        Self { rules, directory, statuses, duty_cache, proposals: ProposalConfig::default() }
     }
 
     fn plan_inputs(&self) -> PlanInputs<'_> {
@@ -117,7 +117,7 @@ impl World {
     }
 
     fn plan(&self, slot: Slot) -> DutyPlan {
-        plan(&self.plan_inputs(), slot).remove(&COMMITTEE).unwrap_or_default()
+        plan_slot(&self.plan_inputs(), slot).remove(&COMMITTEE).unwrap_or_default()
     }
 }
 
@@ -157,7 +157,7 @@ fn attesters_and_aggregators(slot: Slot, highest_block: Slot) -> [Vec<ValidatorI
         may_propose: &|share, slot| share != waiting || highest_block < slot,
         ..world.plan_inputs()
     };
-    let plan = plan(&known, slot).remove(&COMMITTEE).unwrap();
+    let plan = plan_slot(&known, slot).remove(&COMMITTEE).unwrap();
     [(plan.committee_duties, BeaconRole::Attester), (plan.candidates, BeaconRole::Aggregator)].map(
         |(duties, role)| {
             duties.iter().filter(|duty| duty.role == role).map(|duty| duty.validator_index).collect()
@@ -167,7 +167,7 @@ fn attesters_and_aggregators(slot: Slot, highest_block: Slot) -> [Vec<ValidatorI
 
 #[test]
 fn a_validator_whose_whole_committee_waits_neither_attests_nor_aggregates() {
-    let assigned = vault::Floor::assigned(&chain().network, Epoch(99), Slot(3_170), None).slot;
+    let assigned = vault::WatermarkFloor::for_new_share(&chain().network, Epoch(99), Slot(3_170), None).slot;
     for (slot, floor) in [(3_171, assigned), (3_231, assigned), (5, Slot(0))] {
         assert_eq!(attesters_and_aggregators(Slot(slot), floor), [[index(7)], [index(7)]]);
     }
@@ -210,7 +210,7 @@ fn who_is_liquidated_unknown_or_slashed_has_no_duties() {
     let slashed =
         Validator { status: ValidatorStatus::ActiveSlashed, ..*world.statuses.get(&key(9)).unwrap() };
     world.statuses.insert(key(9), slashed);
-    assert!(plan(&world.plan_inputs(), slot).is_empty());
+    assert!(plan_slot(&world.plan_inputs(), slot).is_empty());
 }
 
 /// Seats and proposals of the whole chain: only our own validators' are planned.
@@ -347,7 +347,7 @@ fn a_share_that_waits_has_no_proposal_and_one_with_a_wrong_watermark_fails_it() 
     let is_planned = |slot: u64, highest_block: u64| {
         let world = World::new(Slot(slot), &[7]);
         let known = PlanInputs { may_propose: &|_, slot| Slot(highest_block) < slot, ..world.plan_inputs() };
-        plan(&known, Slot(slot)).remove(&COMMITTEE).is_some_and(|plan| !plan.proposals.is_empty())
+        plan_slot(&known, Slot(slot)).remove(&COMMITTEE).is_some_and(|plan| !plan.proposals.is_empty())
     };
     assert_eq!(
         [319, 320, 383, 384, u64::MAX].map(|highest| is_planned(320, highest)),

@@ -25,8 +25,8 @@ fn nobody_deposited() -> ValidatorStatuses {
 }
 
 /// Validators 1 to 6 of ours, the second liquidated, and 7 with a share that does not decrypt.
-fn directory() -> Directory {
-    let mut directory = Directory::with_recipient(Address::ZERO);
+fn directory() -> RegistrySnapshot {
+    let mut directory = RegistrySnapshot::with_fee_recipient(Address::ZERO);
     let sample = Arc::clone(directory.own_validators().next().unwrap());
     directory.own.clear();
     for number in 1..=6 {
@@ -54,16 +54,16 @@ fn every_validator_has_its_condition_and_its_cause() {
         known(7, ValidatorStatus::ActiveOngoing),
     ];
     statuses.apply_response(&[key(4)], &chain);
-    let all = own_conditions(&directory(), &statuses, &HashSet::from([key(106)]));
+    let all = own_validator_conditions(&directory(), &statuses, &HashSet::from([key(106)]));
     let causes: Vec<_> = all.iter().map(|one| one.cause).collect();
     let expected = [
-        Cause::Active,
-        Cause::Liquidated,
-        Cause::Pending(Some(Epoch(12))),
-        Cause::UnknownToTheChain,
-        Cause::LeavesIn(Epoch(99)),
-        Cause::Unusable(UnusableShare::Stopped),
-        Cause::Unusable(UnusableShare::Share(ShareFault::Decrypt)),
+        ConditionCause::Active,
+        ConditionCause::Liquidated,
+        ConditionCause::Pending(Some(Epoch(12))),
+        ConditionCause::UnknownToTheChain,
+        ConditionCause::LeavesIn(Epoch(99)),
+        ConditionCause::Unusable(UnusableShare::Stopped),
+        ConditionCause::Unusable(UnusableShare::Share(ShareFault::Decrypt)),
     ];
     assert_eq!(causes, expected);
     assert_eq!((all[0].index, all[3].index), (Some(ValidatorIndex(1)), None));
@@ -83,17 +83,22 @@ fn every_validator_has_its_condition_and_its_cause() {
 
 #[test]
 fn removed_validators_are_remembered_up_to_the_bound_and_until_they_are_back() {
-    let (conditions, all) =
-        (ConditionTracker::default(), own_conditions(&directory(), &nobody_deposited(), &HashSet::new()));
+    let (conditions, all) = (
+        ConditionTracker::default(),
+        own_validator_conditions(&directory(), &nobody_deposited(), &HashSet::new()),
+    );
     conditions.update(all.clone(), false);
-    assert!(conditions.removed().is_empty());
+    assert!(conditions.removed_validators().is_empty());
     conditions.update(all[1..].to_vec(), false);
-    let removed = conditions.removed();
-    assert_eq!((removed.len(), removed[0].public_key, removed[0].cause), (1, key(1), Cause::Removed));
+    let removed = conditions.removed_validators();
+    assert_eq!(
+        (removed.len(), removed[0].public_key, removed[0].cause),
+        (1, key(1), ConditionCause::Removed)
+    );
     conditions.update(all.clone(), false);
-    assert!(conditions.removed().is_empty(), "it was registered again");
+    assert!(conditions.removed_validators().is_empty(), "it was registered again");
     conditions.update(Vec::new(), true);
-    assert!(conditions.removed().iter().all(|one| one.cause == Cause::OperatorRemoved));
+    assert!(conditions.removed_validators().iter().all(|one| one.cause == ConditionCause::OperatorRemoved));
 
     let numbered = |number: u16| {
         let mut public_key = key(0);
@@ -103,7 +108,7 @@ fn removed_validators_are_remembered_up_to_the_bound_and_until_they_are_back() {
     let many = (0..=u16::try_from(REMOVED_KEPT).unwrap()).map(numbered);
     conditions.update(many.collect(), false);
     conditions.update(Vec::new(), false);
-    let removed = conditions.removed();
+    let removed = conditions.removed_validators();
     assert_eq!(removed.len(), REMOVED_KEPT);
     assert_eq!(removed[0].public_key, numbered(1).public_key, "the oldest leaves");
 }
@@ -111,14 +116,14 @@ fn removed_validators_are_remembered_up_to_the_bound_and_until_they_are_back() {
 #[test]
 fn nothing_is_told_of_validators_that_no_beacon_node_was_asked_about() {
     let conditions = ConditionTracker::default();
-    let unasked = own_conditions(&directory(), &ValidatorStatuses::default(), &HashSet::new());
-    assert_eq!(unasked[0].cause, Cause::NotAsked);
+    let unasked = own_validator_conditions(&directory(), &ValidatorStatuses::default(), &HashSet::new());
+    assert_eq!(unasked[0].cause, ConditionCause::NotAsked);
     conditions.update(unasked.clone(), false);
     assert_eq!(conditions.0.lock().last.len(), 2, "the liquidated one and the share that does not decrypt");
-    conditions.update(own_conditions(&directory(), &nobody_deposited(), &HashSet::new()), false);
+    conditions.update(own_validator_conditions(&directory(), &nobody_deposited(), &HashSet::new()), false);
     conditions.update(unasked, false);
     assert_eq!(conditions.0.lock().last.len(), 7);
-    assert!(conditions.removed().is_empty());
+    assert!(conditions.removed_validators().is_empty());
 }
 
 #[test]
@@ -126,7 +131,7 @@ fn a_slashing_is_news_once_whatever_else_is_wrong_with_the_validator() {
     let (conditions, statuses) = (ConditionTracker::default(), ValidatorStatuses::default());
     let look = |chain: &[Validator]| {
         statuses.add(chain);
-        let now = own_conditions(&directory(), &statuses, &HashSet::new());
+        let now = own_validator_conditions(&directory(), &statuses, &HashSet::new());
         let news: Vec<_> = conditions.0.lock().newly_slashed(&now).iter().map(|one| one.public_key).collect();
         conditions.update(now, false);
         news
@@ -149,8 +154,8 @@ fn a_slashing_is_news_once_whatever_else_is_wrong_with_the_validator() {
 fn a_validator_under_observation_is_not_said_to_sign() {
     let statuses = ValidatorStatuses::default();
     statuses.add(&[known(1, ValidatorStatus::ActiveOngoing)]);
-    let one = own_conditions(&directory(), &statuses, &HashSet::new())[0];
-    let because = |observed| AssignedValidator { observed, ..one }.because();
+    let one = own_validator_conditions(&directory(), &statuses, &HashSet::new())[0];
+    let because = |observed| AssignedValidator { observed, ..one }.explanation();
     assert_eq!(because(None), "the validator is active");
     assert!(
         because(Some(false)).contains("signs no attestations") && !because(Some(false)).contains("elsewhere")

@@ -12,9 +12,9 @@ use types::Epoch;
 use super::{DutyFetcher, WakeupSignals};
 use crate::clock::unix_millis;
 use crate::state::epoch_position::EpochPosition;
-use crate::state::foreign_refresh::ForeignStatusRefresh;
-use crate::state::own_refresh::OwnStatusRefresh;
-use crate::state::registry_view::DirectoryView;
+use crate::state::foreign_refresh::ForeignStatusPoller;
+use crate::state::own_refresh::OwnStatusPoller;
+use crate::state::registry_view::GossipRegistryView;
 use crate::state::sync_membership::SyncMembership;
 use crate::state::validator_statuses::MAX_BATCH_VALIDATORS;
 
@@ -33,7 +33,7 @@ async fn run_blocking<S: Default + Send + 'static, T: Send + 'static>(
 impl DutyFetcher {
     /// Returns the current time's position within its slot and epoch.
     fn epoch_position(&self) -> EpochPosition {
-        EpochPosition::at(self.clock.rules(), unix_millis())
+        EpochPosition::at_time(self.clock.rules(), unix_millis())
     }
 
     /// Near the end of each slot, when its duties are done, wakes the loops that fetch validator statuses and
@@ -42,7 +42,7 @@ impl DutyFetcher {
         loop {
             let now = self.epoch_position();
             let slot = if now.is_quiet { now.slot.next() } else { now.slot };
-            if self.clock.try_sleep_until(EpochPosition::duties_done_at(self.clock.rules(), slot)).await {
+            if self.clock.try_sleep_until(EpochPosition::idle_start_millis(self.clock.rules(), slot)).await {
                 wakeups.statuses.notify_one();
                 wakeups.seats.notify_one();
             }
@@ -52,7 +52,7 @@ impl DutyFetcher {
     /// Refreshes the statuses of our validators on every wake-up, forever. Wakes the loop for other
     /// operators' validators after each refresh.
     pub(super) async fn own_status_loop(&self, wakeups: &WakeupSignals) {
-        let (mut refresh, mut has_failed) = (OwnStatusRefresh::default(), false);
+        let (mut refresh, mut has_failed) = (OwnStatusPoller::default(), false);
         loop {
             let was_woken = self.wait_for_wakeup(&wakeups.statuses, std::mem::take(&mut has_failed)).await;
             let now = self.epoch_position();
@@ -71,19 +71,20 @@ impl DutyFetcher {
     /// changes any status, it is published to gossip validation at once, and duties are refetched.
     async fn refresh_own_statuses(
         &self,
-        refresh: &mut OwnStatusRefresh,
+        refresh: &mut OwnStatusPoller,
         now: EpochPosition,
         wakeups: &WakeupSignals,
     ) -> Result<(), BeaconError> {
-        let keys = refresh.keys_to_fetch(&self.directory.load(), &self.statuses.all(), now);
+        let keys = refresh.keys_to_fetch(&self.directory.load(), &self.statuses.snapshot(), now);
         for keys in keys.chunks(MAX_BATCH_VALIDATORS) {
             let found = self.beacon.validators(keys).await;
-            self.statuses.record_result(self.clock.epoch(), found.as_ref().err().map(ToString::to_string));
+            self.statuses
+                .record_fetch_result(self.clock.epoch(), found.as_ref().err().map(ToString::to_string));
             let is_news = self.statuses.apply_response(keys, &found?);
             refresh.mark_fetched(keys, now.epoch);
             if is_news {
                 self.update_gossip_view();
-                wakeups.wake_requests();
+                wakeups.wake_request_loops();
                 wakeups.seats.notify_one();
             }
         }
@@ -92,7 +93,7 @@ impl DutyFetcher {
 
     /// Refreshes the statuses of other operators' validators on every wake-up, forever.
     pub(super) async fn foreign_status_loop(&self, wakeups: &WakeupSignals) {
-        let mut foreign = ForeignStatusRefresh::default();
+        let mut foreign = ForeignStatusPoller::default();
         loop {
             wakeups.foreign.notified().await;
             let now = self.epoch_position();
@@ -108,7 +109,7 @@ impl DutyFetcher {
     /// published to gossip validation at once.
     async fn refresh_foreign_statuses(
         &self,
-        foreign: &mut ForeignStatusRefresh,
+        foreign: &mut ForeignStatusPoller,
         wakeups: &WakeupSignals,
     ) -> Result<(), BeaconError> {
         let mut answer = None;
@@ -116,14 +117,14 @@ impl DutyFetcher {
             let (directory, view) = (Arc::clone(&self.directory), Arc::clone(&self.registry_view));
             let (statuses, now) = (self.statuses.clone(), self.epoch_position());
             let forks = self.clock.rules().network.subscribed_forks(now.slot);
-            let work = move |foreign: &mut ForeignStatusRefresh| {
+            let work = move |foreign: &mut ForeignStatusPoller| {
                 let is_news = answer.is_some_and(|(batch, found): (_, Vec<_>)| {
                     foreign.mark_fetched(&batch);
                     statuses.apply_response(&batch.keys, &found)
                 });
                 foreign.apply_registry(&directory.load_full(), &forks, &statuses);
                 let next = foreign.next_batch(now, &statuses);
-                DirectoryView::update(&view, &directory, &statuses);
+                GossipRegistryView::update(&view, &directory, &statuses);
                 (is_news, next)
             };
             let (is_news, next) = run_blocking(foreign, work).await.unwrap_or_default();
@@ -166,7 +167,7 @@ impl DutyFetcher {
         let mut missing: BTreeSet<_> = members.into_iter().collect();
         let own = self.sync_committee_candidates(epoch);
         let planned: BTreeSet<_> =
-            self.duty_cache.sync_members(period).iter().map(|duty| duty.validator_index).collect();
+            self.duty_cache.own_sync_duties(period).iter().map(|duty| duty.validator_index).collect();
         if own.intersection(&missing).any(|index| !planned.contains(index)) {
             self.fetch_sync_duties(epoch, own).await?;
         }
@@ -183,7 +184,7 @@ impl DutyFetcher {
     async fn fetch_sync_members(&self, seats: &mut SyncMembership) -> Result<(), BeaconError> {
         loop {
             let (rules, now, known) =
-                (Arc::clone(self.clock.rules()), self.epoch_position(), self.statuses.all());
+                (Arc::clone(self.clock.rules()), self.epoch_position(), self.statuses.snapshot());
             let next = run_blocking(seats, move |seats| seats.next_batch(&rules.network, now, &known)).await;
             let Some(request) = next.flatten() else { return Ok(()) };
             let seated = self.beacon.sync_duties(request.epoch, &request.indices).await?;

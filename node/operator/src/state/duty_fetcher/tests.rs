@@ -70,7 +70,7 @@ fn committee(members: std::ops::RangeInclusive<u64>, validators: u32) -> Arc<Com
 }
 
 /// A committee with a validator of ours, and one that we have no share of.
-fn directory(own: PublicKeyBytes) -> Directory {
+fn directory(own: PublicKeyBytes) -> RegistrySnapshot {
     let (committee, share) = (committee(1..=4, 2), |number| secret(number).public_key().to_bytes());
     let shares = (1..=4).map(|number| (OperatorId(number.into()), share(number)));
     let own_validator = OwnValidator {
@@ -83,7 +83,7 @@ fn directory(own: PublicKeyBytes) -> Directory {
         liquidated: false,
         joined: None,
     };
-    let mut directory = Directory { operator: Some(OperatorId(1)), ..Directory::default() };
+    let mut directory = RegistrySnapshot { operator: Some(OperatorId(1)), ..RegistrySnapshot::default() };
     for key in [own, STRANGER] {
         directory.validators.insert(key, RegistryEntry { committee: committee.id, liquidated: false });
     }
@@ -122,8 +122,8 @@ async fn among_several_owners_a_removal_causes_no_request() {
         activation_epoch: Epoch(0),
         exit_epoch: Epoch::FAR_FUTURE,
     }));
-    let (epoch, mut sent) = (fetcher.clock.epoch(), LastSent::default());
-    let mut round = async |directory: &Directory| {
+    let (epoch, mut sent) = (fetcher.clock.epoch(), SentToBeacon::default());
+    let mut round = async |directory: &RegistrySnapshot| {
         fetcher.directory.store(Arc::new(directory.clone()));
         fetcher.ensure_sync_duties(epoch).await.unwrap();
         fetcher.prepare_proposers(epoch, &mut sent).await.unwrap();
@@ -138,18 +138,18 @@ async fn among_several_owners_a_removal_causes_no_request() {
 
 #[test]
 fn among_several_owners_a_new_validator_is_looked_up_when_the_duties_of_the_slot_are_done() {
-    use crate::state::{epoch_position::EpochPosition, own_refresh::OwnStatusRefresh};
+    use crate::state::{epoch_position::EpochPosition, own_refresh::OwnStatusPoller};
 
     let (rules, directory) = (chain(), directory_of(&[(1, OLD), (2, A_STRANGER)]));
     let due = |millis| {
-        OwnStatusRefresh::default().keys_to_fetch(
+        OwnStatusPoller::default().keys_to_fetch(
             &directory,
             &Statuses::default(),
-            EpochPosition::at(&rules, millis),
+            EpochPosition::at_time(&rules, millis),
         )
     };
     assert_eq!(due(rules.slot_start_millis(types::Slot(5)) + 2_000), [key(0)]);
-    assert!(due(EpochPosition::duties_done_at(&rules, types::Slot(5))).contains(&key(1)));
+    assert!(due(EpochPosition::idle_start_millis(&rules, types::Slot(5))).contains(&key(1)));
 }
 
 #[tokio::test]
@@ -162,7 +162,7 @@ async fn attester_duties_and_new_committees_wait_for_no_other_question() {
     let clock = Arc::new(SlotClock::new(chain()));
     let (duty_cache, wake_fetcher) = (Arc::new(DutyCache::default()), Arc::new(Notify::new()));
     let directories = Arc::new(ArcSwap::from_pointee(directory(own)));
-    let registry_view = Arc::new(ArcSwap::from_pointee(DirectoryView::default()));
+    let registry_view = Arc::new(ArcSwap::from_pointee(GossipRegistryView::default()));
     let duties = DutyFetcher {
         clock: Arc::clone(&clock),
         beacon,
@@ -198,7 +198,7 @@ async fn attester_duties_and_new_committees_wait_for_no_other_question() {
     node.wait_for(ATTESTERS, 2).await;
 
     let registered = committee(5..=8, 1);
-    let mut changed = Directory::clone(&directories.load());
+    let mut changed = RegistrySnapshot::clone(&directories.load());
     changed.committees.insert(registered.id, Arc::clone(&registered));
     directories.store(Arc::new(changed));
     reorganise().await;
@@ -229,7 +229,7 @@ async fn an_exiting_validator_needs_no_attester_duty_from_its_exit_epoch_on() {
         duties.fetch_attesters(epoch).await.unwrap();
         duties.fetch_attesters(epoch).await.unwrap();
         assert_eq!(node.seen(ATTESTERS).len() - before, questions, "epoch {epoch}");
-        assert_eq!(duties.statuses.attesters(&duties.directory.load(), epoch).len(), attesters);
+        assert_eq!(duties.statuses.attester_indices(&duties.directory.load(), epoch).len(), attesters);
     }
 }
 
@@ -260,7 +260,7 @@ async fn a_beacon_node_that_was_restarted_is_told_again_what_to_collect() {
     duty_cache.put_sync_duties(period, asked, vec![seat]);
     let directory = Arc::new(ArcSwap::from_pointee(directory(own)));
     let (registry_view, statuses) =
-        (Arc::new(ArcSwap::from_pointee(DirectoryView::default())), ValidatorStatuses::default());
+        (Arc::new(ArcSwap::from_pointee(GossipRegistryView::default())), ValidatorStatuses::default());
     let duties = DutyFetcher {
         clock,
         beacon: beacon.clone(),
@@ -305,9 +305,9 @@ async fn a_seat_that_is_refused_for_good_is_announced_once_in_an_epoch() {
     let seat = SyncDuty { public_key: own, validator_index: index, seats: vec![3] };
     let period = fetcher.clock.rules().network.sync_period_of(epoch);
     fetcher.duty_cache.put_sync_duties(period, BTreeSet::from([index]), vec![seat]);
-    let mut sent = LastSent::default();
+    let mut sent = SentToBeacon::default();
     for epoch in [epoch, epoch, epoch, epoch.next()] {
-        fetcher.subscribe(epoch, &mut sent).await.unwrap();
+        fetcher.subscribe_subnets(epoch, &mut sent).await.unwrap();
     }
     assert_eq!(node.seen(SEATS).len(), 2);
 }
@@ -348,7 +348,7 @@ async fn seats_that_an_answer_has_left_out_are_found() {
     let cache = Arc::clone(&fetcher.duty_cache);
     let running = tokio::spawn(fetcher.run());
     until("the stranger is seated", async || cache.is_in_sync_committee(0, ValidatorIndex(99))).await;
-    assert_eq!(cache.sync_members(0).len(), 1, "and ours has its duties");
+    assert_eq!(cache.own_sync_duties(0).len(), 1, "and ours has its duties");
     running.abort();
 }
 

@@ -9,8 +9,8 @@ use types::rules::ChainRules;
 
 use super::*;
 use crate::clock::unix_millis;
-use crate::safety::arming::{JustifiedEpoch, ShareArmer};
-use crate::safety::clock_check::TimeEvidence;
+use crate::safety::arming::{JustifiedEpoch, ShareLoader};
+use crate::safety::clock_check::BeaconTimes;
 
 /// A local chain that is a thousand slots of three seconds old.
 fn clock() -> Arc<SlotClock> {
@@ -26,8 +26,8 @@ fn sound(clock: &SlotClock) -> Arc<Vault> {
 }
 
 /// The path by which requests get from the registry into the slashing protection database.
-fn door(vault: &Arc<Vault>, clock: &SlotClock) -> ShareArmer {
-    ShareArmer::new(Arc::clone(vault), clock.clone(), JustifiedEpoch::default(), TimeEvidence::default)
+fn door(vault: &Arc<Vault>, clock: &SlotClock) -> ShareLoader {
+    ShareLoader::new(Arc::clone(vault), clock.clone(), JustifiedEpoch::default(), BeaconTimes::default)
 }
 
 /// Nobody asks for anything.
@@ -41,7 +41,7 @@ fn request(clock: &SlotClock, slot: Slot, number: u8, own: bool) -> ExitRequest 
         validator: PublicKeyBytes([number; 48]),
         own,
         block: registry::BlockRef { number: 7, hash: Root::ZERO },
-        timestamp: clock.start_of(slot) / 1_000,
+        timestamp: clock.slot_start_ms(slot) / 1_000,
     }
 }
 
@@ -58,11 +58,11 @@ async fn an_exit_survives_a_restart_until_it_is_done() {
     let asked = request(&clock, Slot(500), 1, true);
     door(&vault, &clock).keep_exits(&[asked]).unwrap();
     exits.on_request(asked).await;
-    assert!(exits.take_due(Slot(503)).is_empty(), "its slot is the fourth after the block's");
-    assert_eq!(exits.take_due(Slot(504)), [exit(504, 1)]);
-    assert!(exits.take_due(Slot(505)).is_empty(), "it is begun once");
+    assert!(exits.take_due_exits(Slot(503)).is_empty(), "its slot is the fourth after the block's");
+    assert_eq!(exits.take_due_exits(Slot(504)), [exit(504, 1)]);
+    assert!(exits.take_due_exits(Slot(505)).is_empty(), "it is begun once");
     exits.mark_unstarted(exit(504, 1));
-    assert_eq!(exits.take_due(Slot(505)), [exit(504, 1)], "unless that was not possible");
+    assert_eq!(exits.take_due_exits(Slot(505)), [exit(504, 1)], "unless that was not possible");
 
     let exits = open();
     assert_eq!(
@@ -70,11 +70,11 @@ async fn an_exit_survives_a_restart_until_it_is_done() {
         1,
         "others' messages for it are believed"
     );
-    assert_eq!(exits.take_due(Slot(900)), [exit(504, 1)], "however long the node was away");
+    assert_eq!(exits.take_due_exits(Slot(900)), [exit(504, 1)], "however long the node was away");
     assert_eq!(exits.request_count(Slot(504), &exit(504, 1).validator), 1);
-    exits.complete(exit(504, 1)).await;
-    assert!(exits.take_due(Slot(901)).is_empty() && exits.pending().is_empty());
-    assert!(open().pending().is_empty(), "and it does not come back");
+    exits.complete_exit(exit(504, 1)).await;
+    assert!(exits.take_due_exits(Slot(901)).is_empty() && exits.pending_exits().is_empty());
+    assert!(open().pending_exits().is_empty(), "and it does not come back");
 }
 
 /// The registry learns of a request that the database refuses: it holds the block back, and asks again after
@@ -90,14 +90,14 @@ async fn an_exit_that_is_not_on_disk_is_not_taken_on() {
     assert!(door(&vault, &clock).keep_exits(&[asked]).is_err());
     broken.store(false, Ordering::SeqCst);
     exits.on_request(asked).await;
-    assert!(exits.pending().is_empty(), "nothing would be signed for it");
+    assert!(exits.pending_exits().is_empty(), "nothing would be signed for it");
 
     let vault = sound(&clock);
     for _ in 0..2 {
         door(&vault, &clock).keep_exits(&[asked]).unwrap();
     }
     let exits = ExitTracker::open(Arc::clone(&vault), Arc::clone(&clock)).unwrap();
-    assert_eq!(exits.pending(), [exit(504, 1)], "nobody has to be told of it any more");
+    assert_eq!(exits.pending_exits(), [exit(504, 1)], "nobody has to be told of it any more");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -112,7 +112,7 @@ async fn an_exit_ends_with_the_registration_of_its_validator() {
     }
     door(&vault, &clock).remove_exits(&[exit(504, 1).validator]).unwrap();
     assert!(exits.drop_cancelled().await.is_empty(), "no duty was begun");
-    assert_eq!(exits.take_due(Slot(504)), [exit(504, 2)], "no duty begins for the other");
+    assert_eq!(exits.take_due_exits(Slot(504)), [exit(504, 2)], "no duty begins for the other");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -123,8 +123,8 @@ async fn foreign_exits_are_announced_for_a_while_and_never_run() {
     exits.on_request(request(&clock, Slot(500), 2, false)).await;
     let key = exit(504, 2).validator;
     assert_eq!(exits.request_count(Slot(504), &key), 2);
-    assert!(exits.take_due(Slot(536)).is_empty() && exits.request_count(Slot(504), &key) == 2);
-    assert!(exits.take_due(Slot(537)).is_empty());
+    assert!(exits.take_due_exits(Slot(536)).is_empty() && exits.request_count(Slot(504), &key) == 2);
+    assert!(exits.take_due_exits(Slot(537)).is_empty());
     assert_eq!(exits.request_count(Slot(504), &key), 0);
 }
 
@@ -140,7 +140,10 @@ async fn the_signatures_for_an_own_exit_are_accepted_though_its_event_was_lost_i
     registry.send(foreign).unwrap();
     drop(registry);
     Arc::clone(&exits).run(requests).await;
-    assert_eq!((exits.pending(), exits.request_count(Slot(504), &own.validator)), (vec![exit(504, 1)], 1));
+    assert_eq!(
+        (exits.pending_exits(), exits.request_count(Slot(504), &own.validator)),
+        (vec![exit(504, 1)], 1)
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -156,7 +159,8 @@ async fn a_bulk_exit_takes_few_commits_of_the_history() {
     let exits = Arc::new(ExitTracker::open(Arc::clone(&vault), Arc::clone(&clock)).unwrap());
     // All finish while another erasure runs.
     let running = exits.erasing.acquire().await.unwrap();
-    let mut all = futures::future::join_all(exits.pending().into_iter().map(|exit| exits.complete(exit)));
+    let mut all =
+        futures::future::join_all(exits.pending_exits().into_iter().map(|exit| exits.complete_exit(exit)));
     assert!(futures::poll!(tokio::task::unconstrained(&mut all)).is_pending());
     drop(running);
     all.await;

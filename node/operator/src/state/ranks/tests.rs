@@ -2,7 +2,7 @@
 
 use types::{DomainType, OperatorId};
 
-use super::Rank::{Established, Last, Unproven};
+use super::PriorityTier::{Established, Last, Unproven};
 use super::*;
 use crate::state::directory::OwnValidator;
 
@@ -20,8 +20,8 @@ pub(crate) fn key(place: u8) -> PublicKeyBytes {
 }
 
 /// One validator for each of these clusters, with the [`key`] of its place.
-pub(crate) fn directory(clusters: &[(u64, Address)]) -> Directory {
-    let mut directory = Directory::with_recipient(OLD);
+pub(crate) fn directory(clusters: &[(u64, Address)]) -> RegistrySnapshot {
+    let mut directory = RegistrySnapshot::with_fee_recipient(OLD);
     let model = OwnValidator::clone(&directory.own.drain().next().unwrap().1);
     for (place, (number, owner)) in (0..).zip(clusters.iter().copied()) {
         let (public_key, joined) = (key(place), (owner != OLD).then_some(1));
@@ -47,8 +47,8 @@ impl Node {
         node
     }
 
-    fn order(&mut self) -> RankTable {
-        self.records.build_ranks(&directory(&self.clusters), &self.serve_last)
+    fn order(&mut self) -> PriorityTable {
+        self.records.build_priorities(&directory(&self.clusters), &self.serve_last)
     }
 
     fn names(&self) -> Vec<Cluster> {
@@ -56,12 +56,12 @@ impl Node {
     }
 
     /// The ranks after a slot in which the clusters' committee duties succeeded or failed.
-    fn after(&mut self, completed: &[bool]) -> Vec<Rank> {
+    fn after(&mut self, completed: &[bool]) -> Vec<PriorityTier> {
         self.slot = self.slot.next();
         let completed = self.names().into_iter().zip(completed.iter().copied()).collect();
         self.records.record_outcomes(self.slot, &completed);
         let order = self.order();
-        self.names().into_iter().map(|cluster| order.cluster_rank(cluster)).collect()
+        self.names().into_iter().map(|cluster| order.cluster_priority(cluster)).collect()
     }
 }
 
@@ -100,8 +100,8 @@ fn an_outage_of_this_node_costs_nobody_a_rank() {
     for _ in 0..100 {
         assert_eq!(node.after(&[false, false]), [Established, Unproven]);
     }
-    assert!(node.order().any_succeeded_after(worked.saturating_sub(1)));
-    assert!(!node.order().any_succeeded_after(worked));
+    assert!(node.order().any_duty_succeeded_after(worked.saturating_sub(1)));
+    assert!(!node.order().any_duty_succeeded_after(worked));
 }
 
 #[test]
@@ -113,7 +113,7 @@ fn who_joins_a_committee_neither_gets_its_rank_nor_drags_it_down() {
             assert_eq!(node.after(&[true, false]), [Established, rank]);
         }
         let (order, directory, domain) = (node.order(), directory(&node.clusters), DomainType([0; 4]));
-        let of = |id| order.message_rank(&directory, &id);
+        let of = |id| order.message_priority(&directory, &id);
         assert_eq!(of(MessageId::committee(domain, RunnerRole::Committee, &committee(1))), Established);
         assert_eq!(of(MessageId::validator(domain, RunnerRole::Aggregator, &key(0))), Established);
         assert_eq!(of(MessageId::validator(domain, RunnerRole::Aggregator, &key(1))), rank);
@@ -142,7 +142,7 @@ fn who_registers_anew_begins_anew_and_leaves_nothing_behind() {
         assert_eq!(node.after(&[true]), [Established, Unproven]);
         assert_eq!(node.records.clusters.len(), 2);
     }
-    assert_eq!(node.order().committee_rank(committee(7)), Unproven, "as one without a usable share");
+    assert_eq!(node.order().committee_priority(committee(7)), Unproven, "as one without a usable share");
 }
 
 #[test]
@@ -152,13 +152,13 @@ fn with_one_owner_nothing_is_ranked() {
     for _ in 0..3 {
         assert_eq!(node.after(&[true, false]), [Established; 2]);
     }
-    assert!(!node.order().any_succeeded_after(Slot(0)));
+    assert!(!node.order().any_duty_succeeded_after(Slot(0)));
 }
 
 #[test]
 fn only_the_warnings_about_lower_ranks_have_a_budget() {
     let ranks = ClusterPriorities::default();
-    let told = |rank| (0..500).filter(|_| ranks.try_claim_warning(rank)).count();
+    let told = |rank| (0..500).filter(|_| ranks.try_spend_warning_budget(rank)).count();
     assert_eq!([told(Unproven), told(Last), told(Established)], [32, 0, 500]);
     assert_eq!(ranks.reset_warning_budget(), 968);
     assert_eq!(told(Last), 32);

@@ -4,9 +4,9 @@
 use types::BeaconFork;
 use types::rules::NetworkRules;
 
-use super::Verdict::{Leave, Release, Stay};
+use super::RoundAction::{Leave, Release, Stay};
 use super::*;
-use crate::committee::blocks::check::Objection::{OldParent, Payee, UnknownParent};
+use crate::committee::blocks::check::BlockObjection::{OldParent, Payee, UnknownParent};
 
 #[derive(Clone, Copy)]
 struct Scene {
@@ -16,8 +16,8 @@ struct Scene {
     prepared: &'static [u64],
     committed: &'static [u64],
     left: &'static [u64],
-    own_block: OwnBlock,
-    held: Option<Objection>,
+    own_block: OwnBlockStatus,
+    held: Option<BlockObjection>,
     is_overdue: bool,
     /// When the proposal came, or our block.
     since: u64,
@@ -31,7 +31,7 @@ const CALM: Scene = Scene {
     prepared: &[],
     committed: &[],
     left: &[],
-    own_block: OwnBlock::Sound,
+    own_block: OwnBlockStatus::Sound,
     held: None,
     is_overdue: false,
     since: HELD,
@@ -40,7 +40,7 @@ const CALM: Scene = Scene {
 
 const HELD: u64 = 500;
 
-fn at(now: u64, scene: Scene) -> Verdict {
+fn at(now: u64, scene: Scene) -> RoundAction {
     let set = |numbers: &[u64]| numbers.iter().copied().map(OperatorId).collect();
     let heard = SeenOperators {
         alive: set(scene.alive),
@@ -50,7 +50,7 @@ fn at(now: u64, scene: Scene) -> Verdict {
         left: set(scene.left),
     };
     let network = NetworkRules::builtin("mainnet").unwrap();
-    let round = FirstRound {
+    let round = FirstRoundState {
         members: &[1, 2, 3, 4].map(OperatorId),
         own: OperatorId(scene.own),
         leader: OperatorId(1),
@@ -61,12 +61,12 @@ fn at(now: u64, scene: Scene) -> Verdict {
         held: scene.held.map(|objection| WithheldBlock { objection, since: scene.since }),
         is_overdue: scene.is_overdue,
         now,
-        times: RoundTimes::of(&network, BeaconFork::Fulu, scene.hop),
+        times: RoundDeadlines::for_proposal(&network, BeaconFork::Fulu, scene.hop),
     };
-    round.verdict()
+    round.next_action()
 }
 
-const fn holding(objection: Objection) -> Scene {
+const fn holding(objection: BlockObjection) -> Scene {
     Scene { held: Some(objection), has_proposal: true, prepared: &[1], ..CALM }
 }
 
@@ -78,7 +78,7 @@ fn the_timer_ends_the_round_of_a_living_leader_only_for_a_successor_with_a_block
         [at(1_600, Scene { own: 2, ..overdue }), at(1_600, Scene { left: &[2], ..overdue })],
         [Leave; 2]
     );
-    for own_block in [OwnBlock::Missing, OwnBlock::Stale] {
+    for own_block in [OwnBlockStatus::Missing, OwnBlockStatus::Stale] {
         assert_eq!(at(1_600, Scene { own: 2, own_block, ..overdue }), Stay);
     }
     assert_eq!(at(1_600, Scene { alive: &[2, 3, 4], ..overdue }), Leave, "the leader is dead");
@@ -111,14 +111,14 @@ fn a_round_that_has_lost_its_quorum_is_left_at_once() {
 fn a_leader_that_passes_is_followed_when_the_next_has_its_block() {
     let passed = Scene { left: &[1], ..CALM };
     assert_eq!(at(300, passed), Stay);
-    assert_eq!(at(300, Scene { own: 2, own_block: OwnBlock::Missing, ..passed }), Stay);
+    assert_eq!(at(300, Scene { own: 2, own_block: OwnBlockStatus::Missing, ..passed }), Stay);
     assert_eq!(at(300, Scene { own: 2, ..passed }), Leave);
     assert_eq!(at(300, Scene { own: 2, has_proposal: true, ..passed }), Stay);
 }
 
 #[test]
 fn a_leader_passes_on_its_wrong_block_only_for_a_living_successor_in_time() {
-    let own = |objection| Scene { own: 1, own_block: OwnBlock::Unpaid, held: Some(objection), ..CALM };
+    let own = |objection| Scene { own: 1, own_block: OwnBlockStatus::Unpaid, held: Some(objection), ..CALM };
     assert_eq!([at(HELD, own(Payee)), at(2_801, own(Payee))], [Leave, Release]);
     assert_eq!(at(2_801, own(OldParent)), Leave);
     assert_eq!(at(1_501, Scene { since: 1_501, ..own(Payee) }), Release, "too late for the Go node's timer");
@@ -130,7 +130,7 @@ fn a_leader_passes_on_its_wrong_block_only_for_a_living_successor_in_time() {
 #[test]
 fn a_block_on_an_old_parent_is_refused_by_whoever_knows_it() {
     assert_eq!(at(HELD, holding(OldParent)), Stay);
-    let unconfirmed = Scene { prepared: &[1, 2], own_block: OwnBlock::Missing, ..holding(OldParent) };
+    let unconfirmed = Scene { prepared: &[1, 2], own_block: OwnBlockStatus::Missing, ..holding(OldParent) };
     assert_eq!(at(HELD, unconfirmed), Stay, "the own beacon node may build on it too");
     assert_eq!(at(HELD, Scene { own: 2, ..holding(OldParent) }), Leave);
     assert_eq!(at(3_000, Scene { prepared: &[1, 2], alive: &[1, 2, 3], ..holding(OldParent) }), Leave);
@@ -153,6 +153,10 @@ fn a_block_that_may_be_worth_something_takes_two_objectors_and_a_ready_successor
         assert_eq!(at(HELD + 250, Scene { prepared: &[2, 4], ..held }), Release, "alone");
         assert_eq!(at(2_801, held), Release, "the successor has no block");
         assert_eq!(at(1_500, Scene { alive: &[1, 3, 4], ..held }), Release, "it is dead");
-        assert_eq!(at(HELD, Scene { own_block: OwnBlock::Unpaid, ..next }), Release, "it has no better one");
+        assert_eq!(
+            at(HELD, Scene { own_block: OwnBlockStatus::Unpaid, ..next }),
+            Release,
+            "it has no better one"
+        );
     }
 }

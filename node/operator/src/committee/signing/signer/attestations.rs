@@ -5,18 +5,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use duty::{SignRequest, Signed, SigningObject, SigningTask, Withheld};
+use duty::{SignRequest, SigningObject, SigningResult, SigningTask, WithholdReason};
 use types::{BeaconRole, Root, Slot, ValidatorIndex};
 use vault::{AttestationRequest, Vault};
 
-use super::{AttestationJob, Shares, Signer, VaultResult, log_refusals, to_withheld};
+use super::{AttestationJob, DutySigner, Shares, VaultResult, log_refusals, to_withhold_reason};
 
 /// How often per slot a committee duty checks whether the execution client has verified its head.
 pub(crate) const VERIFICATION_POLLS_PER_SLOT: u64 = 120;
 /// A committee duty waits at most a third of a slot for an execution client to verify its head block.
 pub(crate) const MAX_VERIFICATION_POLLS: u64 = VERIFICATION_POLLS_PER_SLOT / 3;
 
-impl Signer {
+impl DutySigner {
     /// Returns `true` if the head or target block to be signed is optimistic: no beacon node of ours has
     /// verified its execution payload.
     pub(crate) fn has_optimistic_block(&self, request: &SignRequest) -> bool {
@@ -31,7 +31,7 @@ impl Signer {
     /// Waits, for up to a third of a slot, while our beacon nodes report the head or target block as
     /// optimistic (its execution payload is not verified yet). Waiting helps because one beacon node may
     /// import a block optimistically just before another has verified it.
-    pub(crate) async fn wait_until_verified(&self, request: &SignRequest) {
+    pub(crate) async fn wait_until_not_optimistic(&self, request: &SignRequest) {
         let pause =
             Duration::from_millis(self.clock.rules().network.slot_millis() / VERIFICATION_POLLS_PER_SLOT);
         for _ in 0..MAX_VERIFICATION_POLLS {
@@ -44,9 +44,9 @@ impl Signer {
 
     /// Makes the partial signatures of decided committee duties, and returns them in the order of `jobs`. All
     /// attestations are checked and recorded in one transaction of the slashing protection database.
-    pub(crate) async fn sign_committee_duties(&self, jobs: Vec<AttestationJob>) -> Vec<Vec<Signed>> {
+    pub(crate) async fn sign_committee_duties(&self, jobs: Vec<AttestationJob>) -> Vec<Vec<SigningResult>> {
         let (vault, now, _wait) =
-            (Arc::clone(&self.vault), self.signing_horizon().attestations, self.waits.begin());
+            (Arc::clone(&self.vault), self.max_signable_slots().attestations, self.waits.start_call());
         let apply_guards = |(signers, request): AttestationJob| {
             let (request, withheld) = self.apply_safety_checks(request, &signers);
             ((signers, request), withheld)
@@ -64,25 +64,31 @@ impl Signer {
     /// Applies the safety checks that precede slashing protection, such as doppelganger protection. Returns
     /// the attestations and sync committee messages that may be signed now, and a refusal for each of the
     /// others.
-    fn apply_safety_checks(&self, request: SignRequest, signers: &Shares) -> (SignRequest, Vec<Signed>) {
+    fn apply_safety_checks(
+        &self,
+        request: SignRequest,
+        signers: &Shares,
+    ) -> (SignRequest, Vec<SigningResult>) {
         let (slot, is_unverified) = (request.slot, self.has_optimistic_block(&request));
         let guard = |validator, source| {
             let signer = signers.get(&validator);
             if signer.is_some_and(|signer| self.is_owner_paused(&signer.validator)) {
-                Some(Withheld::SlashingBrake)
+                Some(WithholdReason::SlashingBrake)
             } else if is_unverified {
-                Some(Withheld::HeadUnverified)
-            } else if signer.is_some_and(|signer| !self.freshness.covers_validator(slot, &signer.validator)) {
-                Some(Withheld::RegistryTooOld)
-            } else if !self.may_sign_after_move(signer, slot, Some(source)) {
-                Some(Withheld::HeldAfterMove)
+                Some(WithholdReason::HeadUnverified)
+            } else if signer
+                .is_some_and(|signer| !self.freshness.is_fresh_for_validator(slot, &signer.validator))
+            {
+                Some(WithholdReason::RegistryTooOld)
+            } else if !self.is_handover_complete(signer, slot, Some(source)) {
+                Some(WithholdReason::HeldAfterMove)
             } else {
-                (!self.watch.is_safe(validator)).then_some(Withheld::Doppelganger)
+                (!self.watch.is_safe(validator)).then_some(WithholdReason::Doppelganger)
             }
         };
         // Sync committee messages are not slashable, so we refuse to sign them only if their head block is
         // optimistic.
-        let sync_guard = is_unverified.then_some(Withheld::HeadUnverified);
+        let sync_guard = is_unverified.then_some(WithholdReason::HeadUnverified);
         let (mut tasks, mut withheld) = (Vec::new(), Vec::new());
         for task in request.tasks {
             let (role, why) = match task.object {
@@ -93,7 +99,9 @@ impl Signer {
             };
             match why {
                 None => tasks.push(task),
-                Some(why) => withheld.push(Signed { validator: task.validator, role, signature: Err(why) }),
+                Some(why) => {
+                    withheld.push(SigningResult { validator: task.validator, role, signature: Err(why) })
+                }
             }
         }
         (SignRequest { tasks, ..request }, withheld)
@@ -106,9 +114,9 @@ type JobValidator = (usize, ValidatorIndex);
 
 /// Signs all attestations and sync committee messages of `jobs`, blocking the thread. Each result comes with
 /// the index of its job.
-fn sign_with_vault(vault: &Vault, now: Slot, jobs: &[AttestationJob]) -> Vec<(usize, Signed)> {
+fn sign_with_vault(vault: &Vault, now: Slot, jobs: &[AttestationJob]) -> Vec<(usize, SigningResult)> {
     let (mut attesters, mut requests) = (Vec::new(), Vec::new());
-    let mut by_block: BTreeMap<(Slot, Root), (Vec<JobValidator>, Vec<vault::Signer>)> = BTreeMap::new();
+    let mut by_block: BTreeMap<(Slot, Root), (Vec<JobValidator>, Vec<vault::SignerId>)> = BTreeMap::new();
     for (job, (signers, request)) in jobs.iter().enumerate() {
         for task in &request.tasks {
             let Some(signer) = signers.get(&task.validator).copied() else { continue };
@@ -130,7 +138,9 @@ fn sign_with_vault(vault: &Vault, now: Slot, jobs: &[AttestationJob]) -> Vec<(us
         let answers = vault.sign_sync_messages(slot, block, &keys);
         log_refusals("sync committee messages", &answers);
         let answers = members.into_iter().zip(answers);
-        signed.extend(answers.map(|(member, answer)| to_signed(member, BeaconRole::SyncCommittee, answer)));
+        signed.extend(
+            answers.map(|(member, answer)| to_signing_result(member, BeaconRole::SyncCommittee, answer)),
+        );
     }
     signed
 }
@@ -141,7 +151,7 @@ fn sign_attestations(
     now: Slot,
     attesters: Vec<JobValidator>,
     requests: &[AttestationRequest],
-) -> Vec<(usize, Signed)> {
+) -> Vec<(usize, SigningResult)> {
     let (mut permitted, mut permits, mut signed) = (Vec::new(), Vec::new(), Vec::new());
     let answers = vault.permit_attestations(now, requests);
     log_refusals("attestations", &answers);
@@ -151,16 +161,28 @@ fn sign_attestations(
                 permitted.push(validator);
                 permits.push(permit);
             }
-            Err(why) => signed.push(to_signed(validator, BeaconRole::Attester, Err(why))),
+            Err(why) => signed.push(to_signing_result(validator, BeaconRole::Attester, Err(why))),
         }
     }
-    let answers = permitted.into_iter().zip(vault.sign_many(permits));
-    signed.extend(answers.map(|(attester, answer)| to_signed(attester, BeaconRole::Attester, answer)));
+    let answers = permitted.into_iter().zip(vault.sign_permitted(permits));
+    signed
+        .extend(answers.map(|(attester, answer)| to_signing_result(attester, BeaconRole::Attester, answer)));
     signed
 }
 
-/// Converts one validator's signing result from the key vault into a `Signed` for the duty runner. Also
-/// returns the index of its signing job.
-fn to_signed((job, validator): JobValidator, role: BeaconRole, answer: VaultResult) -> (usize, Signed) {
-    (job, Signed { validator, role, signature: answer.map(|signed| signed.signature).map_err(to_withheld) })
+/// Converts one validator's signing result from the key vault into a `SigningResult` for the duty runner.
+/// Also returns the index of its signing job.
+fn to_signing_result(
+    (job, validator): JobValidator,
+    role: BeaconRole,
+    answer: VaultResult,
+) -> (usize, SigningResult) {
+    (
+        job,
+        SigningResult {
+            validator,
+            role,
+            signature: answer.map(|signed| signed.signature).map_err(to_withhold_reason),
+        },
+    )
 }

@@ -8,7 +8,7 @@ use duty::Watermark;
 use types::{CommitteeId, Epoch, PublicKeyBytes, RunnerRole, Slot};
 use vault::{ConsensusStart, Vault, Watermarks};
 
-use super::Signer;
+use super::DutySigner;
 use crate::safety::clock_check::REACH_EPOCHS;
 
 /// A snapshot of some shares' slashing protection watermarks: their highest source epoch, target epoch and
@@ -46,11 +46,11 @@ impl ShareWatermarks {
     }
 }
 
-impl Signer {
+impl DutySigner {
     /// Records in the slashing protection database that this node starts these QBFT instances of `slot`.
     /// Returns, for each instance in order, whether it may start. The result is empty if the write failed:
     /// then the node must send no consensus message. If `max_slots_ahead` is given, the write also records
-    /// that this node sends messages in `slot`, like [`Self::record_slot`].
+    /// that this node sends messages in `slot`, like [`Self::persist_send_slot`].
     pub(crate) async fn record_qbft_starts(
         &self,
         keys: Vec<(CommitteeId, RunnerRole)>,
@@ -58,10 +58,12 @@ impl Signer {
         max_slots_ahead: Option<u64>,
     ) -> Vec<ConsensusStart> {
         let (vault, reach, _wait) =
-            (Arc::clone(&self.vault), self.latest_plausible_slot(), self.waits.begin());
+            (Arc::clone(&self.vault), self.latest_plausible_slot(), self.waits.start_call());
         let write = move || match max_slots_ahead {
-            Some(max_slots_ahead) => vault.record_slot_and_starts(slot, max_slots_ahead, &keys, reach),
-            None => vault.begin_consensus_within(&keys, slot, reach),
+            Some(max_slots_ahead) => {
+                vault.record_send_slot_and_consensus(slot, max_slots_ahead, &keys, reach)
+            }
+            None => vault.begin_consensus_bounded(&keys, slot, reach),
         };
         match tokio::task::spawn_blocking(write).await {
             Ok(Ok(answers)) => answers,
@@ -74,11 +76,12 @@ impl Signer {
     }
 
     /// Records `slot` in the slashing protection database as one in which this node sends SSV messages
-    /// ([`Vault::record_slot`]). Returns `false` if the write failed. The database then refuses all writes
-    /// until it recovers, so no consensus begins and nothing slashable is signed.
-    pub(crate) async fn record_slot(&self, slot: Slot, max_slots_ahead: u64) -> bool {
-        let (vault, _wait) = (Arc::clone(&self.vault), self.waits.begin());
-        let written = tokio::task::spawn_blocking(move || vault.record_slot(slot, max_slots_ahead)).await;
+    /// ([`Vault::persist_send_slot`]). Returns `false` if the write failed. The database then refuses all
+    /// writes until it recovers, so no consensus begins and nothing slashable is signed.
+    pub(crate) async fn persist_send_slot(&self, slot: Slot, max_slots_ahead: u64) -> bool {
+        let (vault, _wait) = (Arc::clone(&self.vault), self.waits.start_call());
+        let written =
+            tokio::task::spawn_blocking(move || vault.record_send_slot(slot, max_slots_ahead)).await;
         if let Ok(Err(error)) = &written {
             tracing::error!(%error, "the slashing protection database cannot be written");
         }
@@ -90,8 +93,9 @@ impl Signer {
     pub(crate) async fn last_committee_duty_slots(&self, committees: Vec<CommitteeId>) -> Vec<Option<Slot>> {
         let reach = self.latest_plausible_slot();
         self.read_or_default(move |vault| {
-            let last =
-                |id| Ok(vault.last_consensus_of(id, RunnerRole::Committee)?.filter(|slot| *slot <= reach));
+            let last = |id| {
+                Ok(vault.last_consensus_slot_of(id, RunnerRole::Committee)?.filter(|slot| *slot <= reach))
+            };
             committees.into_iter().map(last).collect()
         })
         .await

@@ -3,69 +3,75 @@
 
 use std::sync::Arc;
 
-use duty::Withheld;
-use duty::runner::{AggregateObject, ShareTask, Signable};
+use duty::WithholdReason;
+use duty::runner::{SignTask, Signable, VersionedAggregate};
 use types::Slot;
 use vault::{BlockRequest, NonSlashable, NonSlashableRequest, Vault};
 
-use super::{SignJob, SignResult, Signer, VaultResult, log_refusals, to_withheld};
+use super::{DutySigner, SignJob, SignResult, VaultResult, log_refusals, to_withhold_reason};
 use crate::pool::Priority;
-use crate::safety::doppelganger::withheld_role;
+use crate::safety::doppelganger::doppelganger_gated_role;
 
-impl Signer {
+impl DutySigner {
     /// Makes the partial signatures of one urgent duty's objects, such as a block or a RANDAO reveal, and
     /// returns them in the order requested.
-    pub(crate) async fn sign_objects(&self, job: SignJob) -> Vec<SignResult> {
-        let work = self.signing_work(vec![job]);
+    pub(crate) async fn sign_urgent_job(&self, job: SignJob) -> Vec<SignResult> {
+        let work = self.signing_closure(vec![job]);
         tokio::task::spawn_blocking(work).await.unwrap_or_default().pop().unwrap_or_default()
     }
 
     /// Makes the partial signatures of many non-urgent duties. Each distinct signing root is hashed to the
     /// curve only once.
     pub(crate) async fn sign_batch(&self, jobs: Vec<SignJob>, priority: Priority) -> Vec<Vec<SignResult>> {
-        let work = self.signing_work(jobs);
+        let work = self.signing_closure(jobs);
         match &self.pool {
-            Some(pool) => pool.run_at(priority, work).await.unwrap_or_default(),
+            Some(pool) => pool.run_at_priority(priority, work).await.unwrap_or_default(),
             None => tokio::task::spawn_blocking(work).await.unwrap_or_default(),
         }
     }
 
     /// Returns the work of signing `requests` as a closure for a blocking thread. It applies the safety
     /// checks, such as doppelganger protection, and signs what passes them.
-    fn signing_work(&self, requests: Vec<SignJob>) -> impl FnOnce() -> Vec<Vec<SignResult>> + Send + 'static {
-        let (vault, now) = (Arc::clone(&self.vault), self.signing_horizon().blocks);
-        let heads =
-            requests.iter().flat_map(|(_, request)| &request.tasks).filter_map(|task| task.object.head());
+    fn signing_closure(
+        &self,
+        requests: Vec<SignJob>,
+    ) -> impl FnOnce() -> Vec<Vec<SignResult>> + Send + 'static {
+        let (vault, now) = (Arc::clone(&self.vault), self.max_signable_slots().blocks);
+        let heads = requests
+            .iter()
+            .flat_map(|(_, request)| &request.tasks)
+            .filter_map(|task| task.object.head_block_root());
         let unverified: Vec<_> = heads.filter(|head| self.is_optimistic(*head)).collect();
         let signer = self.clone();
         let mut moved = Vec::new();
         for (signers, request) in &requests {
-            let is_held = |task: &&ShareTask| {
+            let is_held = |task: &&SignTask| {
                 matches!(&task.object, Signable::Block(header)
-                    if !self.may_sign_after_move(signers.get(&task.validator), header.slot, None))
+                    if !self.is_handover_complete(signers.get(&task.validator), header.slot, None))
             };
             moved.extend(request.tasks.iter().filter(is_held).map(|task| task.validator));
         }
-        let withheld = move |task: &ShareTask, duty: Slot| {
+        let withheld = move |task: &SignTask, duty: Slot| {
             if matches!(task.object, Signable::Block(_)) && signer.is_owner_paused(&task.public_key) {
-                return Some(Withheld::SlashingBrake);
+                return Some(WithholdReason::SlashingBrake);
             }
-            if task.object.head().is_some_and(|head| unverified.contains(&head)) {
-                return Some(Withheld::HeadUnverified);
+            if task.object.head_block_root().is_some_and(|head| unverified.contains(&head)) {
+                return Some(WithholdReason::HeadUnverified);
             }
             // Sign a block only if our copy of the SSV registry is fresh enough to show that the validator is
             // still ours. The decided block may have a later slot than its duty, so check for the later of
             // the two slots.
             if let Signable::Block(header) = &task.object
-                && !signer.freshness.covers_validator(duty.max(header.slot), &task.public_key)
+                && !signer.freshness.is_fresh_for_validator(duty.max(header.slot), &task.public_key)
             {
-                return Some(Withheld::RegistryTooOld);
+                return Some(WithholdReason::RegistryTooOld);
             }
             if matches!(task.object, Signable::Block(_)) && moved.contains(&task.validator) {
-                return Some(Withheld::HeldAfterMove);
+                return Some(WithholdReason::HeldAfterMove);
             }
-            let is_held_back = withheld_role(&task.object).is_some() && !signer.watch.is_safe(task.validator);
-            is_held_back.then_some(Withheld::Doppelganger)
+            let is_held_back =
+                doppelganger_gated_role(&task.object).is_some() && !signer.watch.is_safe(task.validator);
+            is_held_back.then_some(WithholdReason::Doppelganger)
         };
         move || sign_with_vault(&vault, withheld, now, &requests)
     }
@@ -76,11 +82,11 @@ impl Signer {
 /// order.
 fn sign_with_vault(
     vault: &Vault,
-    withheld: impl Fn(&ShareTask, Slot) -> Option<Withheld>,
+    withheld: impl Fn(&SignTask, Slot) -> Option<WithholdReason>,
     now: Slot,
     requests: &[SignJob],
 ) -> Vec<Vec<SignResult>> {
-    let none = |(_, request): &SignJob| vec![Err(Withheld::Refused); request.tasks.len()];
+    let none = |(_, request): &SignJob| vec![Err(WithholdReason::Refused); request.tasks.len()];
     let mut answers: Vec<Vec<SignResult>> = requests.iter().map(none).collect();
     let mut answer = |(job, task): (usize, usize), answer| {
         if let Some(position) = answers.get_mut(job).and_then(|answers| answers.get_mut(task)) {
@@ -100,7 +106,7 @@ fn sign_with_vault(
         } else if let Signable::Block(header) = &task.object {
             block_positions.push(position);
             blocks.push(BlockRequest { signer, header: *header });
-        } else if let Some(object) = to_vault_object(&task.object) {
+        } else if let Some(object) = to_non_slashable(&task.object) {
             positions.push(position);
             objects.push(NonSlashableRequest { signer, slot, object });
         }
@@ -110,29 +116,29 @@ fn sign_with_vault(
     log_refusals("blocks", &blocks);
     let signed = objects.into_iter().chain(blocks);
     for (position, signed) in positions.into_iter().chain(block_positions).zip(signed) {
-        answer(position, signed.map(|signed| signed.signature).map_err(to_withheld));
+        answer(position, signed.map(|signed| signed.signature).map_err(to_withhold_reason));
     }
     answers
 }
 
 /// Checks and records each block in the slashing protection database, and signs those that it approves.
 fn sign_blocks(vault: &Vault, now: Slot, blocks: &[BlockRequest]) -> Vec<VaultResult> {
-    let sign = |permit| vault.sign_many(vec![permit]).pop().unwrap_or(Err(vault::Refused::NotArmed));
+    let sign = |permit| vault.sign_permitted(vec![permit]).pop().unwrap_or(Err(vault::SignRefusal::NotArmed));
     vault.permit_blocks(now, blocks).into_iter().map(|permit| permit.and_then(sign)).collect()
 }
 
 /// Converts an object to be signed, such as a RANDAO reveal or an exit, to the key vault's type. Returns
 /// `None` for a block, which must go through [`sign_blocks`].
-fn to_vault_object(object: &Signable) -> Option<NonSlashable> {
+fn to_non_slashable(object: &Signable) -> Option<NonSlashable> {
     Some(match object {
         Signable::Block(_) => return None,
         Signable::Randao(epoch) => NonSlashable::Randao(*epoch),
         Signable::SlotSelection(slot) => NonSlashable::SlotSelection(*slot),
         Signable::SyncSelection(data) => NonSlashable::SyncSelection(*data),
         Signable::Aggregate(aggregate) => match aggregate.clone() {
-            AggregateObject::Phase0(aggregate) => NonSlashable::Aggregate(aggregate),
-            AggregateObject::Electra(aggregate) => NonSlashable::AggregateElectra(aggregate),
-            AggregateObject::Gloas(aggregate) => NonSlashable::AggregateGloas(aggregate),
+            VersionedAggregate::Phase0(aggregate) => NonSlashable::Aggregate(aggregate),
+            VersionedAggregate::Electra(aggregate) => NonSlashable::AggregateElectra(aggregate),
+            VersionedAggregate::Gloas(aggregate) => NonSlashable::AggregateGloas(aggregate),
         },
         Signable::Envelope(envelope) => NonSlashable::Envelope(*envelope),
         Signable::PayloadAttestation(data) => NonSlashable::PayloadAttestation(*data),
