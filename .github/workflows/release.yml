@@ -34,7 +34,7 @@ jobs:
           dpkg --add-architecture arm64
           apt-get update
           apt-get upgrade -y
-          apt-get install -y --no-install-recommends buildah cmake jq crossbuild-essential-arm64 qemu-user libc6:arm64
+          apt-get install -y --no-install-recommends buildah cmake jq npm crossbuild-essential-arm64 qemu-user libc6:arm64
           rustup toolchain install
           rustup target add aarch64-unknown-linux-gnu
           cargo install --locked cargo-deny@0.19.0

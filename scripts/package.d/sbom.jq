@@ -44,7 +44,7 @@ def sha256($content): [{ alg: "SHA-256", content: $content }];
         version: $version,
         hashes: sha256($hash),
         licenses: [{ expression: "Apache-2.0" }],
-        properties: [{ name: "cdx:rustc:sbom:target:triple", value: $target }]
+        properties: [{ name: "cdx:rustc:sbom:target:triple", value: $target }, { name: "capstan:source", value: $built_from }]
       }
     },
     components: (($crates | map(select(.id != $program) | {

@@ -1,4 +1,4 @@
-// scripts/release in a small repository, with real git and GnuPG. Cargo and scripts/package are stand-ins; twice.mjs runs the real ones.
+// scripts/release in a small repository, with real git and GnuPG. Cargo, scripts/setup and scripts/package are stand-ins; twice.mjs runs the real ones.
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
@@ -12,6 +12,7 @@ const key = throwawayKey();
 after(key.remove);
 const SIGNED = ["--key", key.fingerprint];
 const DEBS = ["capstan_2.0.0-rc.3_amd64.deb", "capstan_2.0.0-rc.3_arm64.deb"];
+const BILL = "capstan-2.0.0-rc.3-x86_64.cdx.json";
 
 const FILES = {
   "clone/Cargo.toml": '[workspace.package]\nversion = "2.0.0-rc.3"\n\n',
@@ -21,10 +22,12 @@ const FILES = {
     [ "$FAILS" != "$2 $3" ] || exit 2
     [ "$3" != --check ] || exit 0
     eval "$DURING_BUILD"
+    echo "\\"commit $(git rev-parse --short=12 HEAD)\\"" > "$5/${BILL}"
     echo "a package for $2" > "$5/capstan_2.0.0-rc.3_$2.deb"`,
+  "clone/scripts/setup": '#!/bin/sh\n[ "$FAILS" != "setup $1" ]',
   "bin/cargo": `#!/bin/sh
     echo "cargo $*"
-    [ "$1" != test ] || echo "test result: ok. \${PASSED:-7} passed"
+    [ "$1" != test ] || printf 'test result: ok. %s passed\\n' \${PASSED:-7 4 2}
     [ "$FAILS" != "$1 $2" ]`,
   "cargo/advisory-dbs/advisory-db-1/README": "",
 };
@@ -54,7 +57,7 @@ test("a release is verified by the manual's commands, and not with a changed byt
   assert.equal(status, 0, stderr);
   assert.match(stdout, /advisories are 3 days old/);
   assert.doesNotMatch(stdout + stderr, /WARNING: flaws|cannot check/);
-  assert.deepEqual(readdirSync(out).sort(), ["SHA256SUMS", "SHA256SUMS.asc", ...DEBS, "release-key.gpg"]);
+  assert.deepEqual(readdirSync(out).sort(), ["SHA256SUMS", "SHA256SUMS.asc", BILL, ...DEBS, "release-key.gpg"]);
   for (const name of ["SHA256SUMS", "SHA256SUMS.asc", ...DEBS]) assert.ok(!isVerifiedWhenChanged(path.join(out, name), key.fingerprint), name);
   assert.ok(isVerified(out, key.fingerprint));
 });
@@ -63,7 +66,23 @@ test("one downloaded file is enough, but none, or one that the release lacks, is
   const { out, shell, release } = project(t);
   release(SIGNED);
   const after = (commands) => shell(commands, "out") && isVerified(out, key.fingerprint);
-  assert.deepEqual([`rm ${DEBS[1]}`, "echo other > capstan_9_amd64.deb", `rm ${DEBS[0]}`, "rm capstan*"].map(after), [true, false, false, false]);
+  assert.deepEqual([`rm ${BILL} ${DEBS[1]}`, "echo other > capstan_9_amd64.deb", `rm ${DEBS[0]}`, "rm capstan*"].map(after), [true, false, false, false]);
+});
+
+test("a directory that the manual would install from is not verified", (t) => {
+  const { out, release } = project(t);
+  assert.equal(release(SIGNED).status, 0);
+  mkdirSync(path.join(out, "capstan-0-linux"));
+  assert.ok(!isVerified(out, key.fingerprint));
+});
+
+test("a release is verified although the maintainer's GnuPG writes ASCII", (t) => {
+  const { out, release } = project(t);
+  const settings = path.join(key.env.GNUPGHOME, "gpg.conf");
+  writeFileSync(settings, "armor\n");
+  t.after(() => rmSync(settings));
+  release(SIGNED);
+  assert.ok(isVerified(out, key.fingerprint));
 });
 
 test("a release that another key signed is not verified, whatever that key is called", (t) => {
@@ -85,7 +104,8 @@ for (const [cause, { before = "true", args = SIGNED, env, code = 1, says }] of O
   "cargo-deny is missing": { env: { FAILS: "deny --version" }, code: 2, says: "cargo install" },
   "the advisories have no date": { before: "rm -rf ../cargo", says: "age of the advisories is unknown" },
   "something released is gone": { env: { FAILS: "test --locked" }, says: "what was released failed" },
-  "the filter finds no test": { env: { PASSED: "0" }, says: "no test of what was released ran" },
+  "the filter finds no test in one crate": { env: { PASSED: "7 4 0" }, says: "no test of what was released ran" },
+  "anvil cannot be installed": { env: { FAILS: "setup --only-anvil" }, code: 2, says: "anvil is missing" },
   "a file is modified": { before: "echo >> Cargo.toml", says: "the tree is modified" },
   "a file is untracked": { before: "touch NOTES.md", says: "NOTES.md" },
   "a file changes during the build": { env: { DURING_BUILD: "echo >> Cargo.toml" }, says: "the tree is modified" },
@@ -105,7 +125,7 @@ for (const [cause, { before = "true", args = SIGNED, env, code = 1, says }] of O
   });
 }
 
-test("signing alone runs no cargo, and refuses files that changed or are of another version", (t) => {
+test("signing alone runs no cargo, and refuses files that changed or are of another commit or version", (t) => {
   const { out, shell, release } = project(t);
   assert.equal(release(["--unsigned"]).status, 0);
   assert.ok(!isVerified(out, key.fingerprint));
@@ -113,6 +133,8 @@ test("signing alone runs no cargo, and refuses files that changed or are of anot
   const signOnly = () => release([...SIGNED, "--sign-only"]);
   assert.doesNotMatch(signOnly().stdout, /^cargo/m);
   assert.ok(isVerified(out, key.fingerprint));
+  shell("git commit --allow-empty -m fix");
+  assert.match(signOnly().stderr, /not of commit/);
   shell("sed -i s/-rc.3// Cargo.toml; git commit -am next");
   assert.match(signOnly().stderr, /not of version 2.0.0:/);
   shell(`echo >> ${DEBS[0]}`, "out");
