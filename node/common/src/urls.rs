@@ -1,36 +1,110 @@
 //! Addresses of servers as people type them.
 
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
 use url::Url;
+use zeroize::Zeroizing;
 
-/// An address as it is asked for: `host:port` alone means http.
+/// Where a parser ends login and host, although generated passwords hold these too.
+const ENDS_HOST: [char; 4] = ['/', '?', '#', '\\'];
+const ESCAPED_IN_LOGIN: &AsciiSet = &CONTROLS.add(b'/').add(b'?').add(b'#').add(b'\\');
+
+/// An address as it is asked for: `host:port` alone means http, or https at port 443, and a password is escaped where it must be.
 #[must_use]
 pub fn with_scheme(text: &str) -> String {
     let text = text.trim();
-    let http = format!("http://{text}");
-    // The parser drops the scheme's own port.
-    let has_port = || Url::parse(&format!("any://{text}")).is_ok_and(|url| url.port().is_some());
-    if !has_scheme(text) && has_port() { http } else { text.to_owned() }
+    if let Some((scheme, rest)) = text.split_once("://").filter(|_| has_scheme(text)) {
+        return format!("{scheme}://{}", with_escaped_login(rest));
+    }
+    let rest = with_escaped_login(text);
+    match parse_bare(&rest).and_then(|url| url.port()) {
+        Some(443) => format!("https://{rest}"),
+        Some(_) => format!("http://{rest}"),
+        None => text.to_owned(),
+    }
+}
+
+/// Under a scheme without a port of its own, which the parser would drop.
+fn parse_bare(text: &str) -> Option<Url> {
+    Url::parse(&format!("any://{text}")).ok()
+}
+
+/// Whether an address without its scheme begins with a host, and not with `user:` and a part of a password.
+fn has_host(text: &str) -> bool {
+    let host = text.split(ENDS_HOST).next().unwrap_or_default();
+    !host.ends_with(':') && parse_bare(host).is_some()
+}
+
+/// Changes only what could not be sent as it stands: `host:1/a@b` has a path.
+fn with_escaped_login(text: &str) -> String {
+    let Some((login, host)) = text.rsplit_once('@') else { return text.to_owned() };
+    let is_path = login.matches(ENDS_HOST).next().is_some_and(|end| "/?".contains(end)) && has_host(login);
+    if is_path || !login.contains(':') {
+        return text.to_owned();
+    }
+    let login = if decoded(login).is_some() { login.to_owned() } else { login.replace('%', "%25") };
+    format!("{}@{host}", utf8_percent_encode(&login, ESCAPED_IN_LOGIN))
+}
+
+/// A text without its percent-encoding; `None` if that gives no text, so that its `%` are plain letters.
+#[must_use]
+pub fn decoded(text: &str) -> Option<String> {
+    percent_decode_str(text).decode_utf8().ok().map(Into::into)
+}
+
+/// Takes the login out of an address, as the value of an `Authorization` header.
+pub fn take_login(url: &mut Url) -> Option<Zeroizing<String>> {
+    let login = Zeroizing::new(format!("{}:{}", url.username(), url.password().unwrap_or_default()));
+    url.set_password(None).and_then(|()| url.set_username("")).ok().filter(|()| *login != ":")?;
+    let mut header = Zeroizing::new("Basic ".to_owned());
+    BASE64_STANDARD.encode_string(Zeroizing::new(Vec::from_iter(percent_decode_str(&login))), &mut header);
+    Some(header)
 }
 
 /// The addresses in one text. The Go node separates them by `;`, other programs by commas or blanks. A password or a path may hold these
-/// letters too, so they separate only where another address begins.
+/// letters too, so they separate only where one address has ended and another begins.
 #[must_use]
 pub fn split(text: &str) -> Vec<&str> {
-    let separates = |letter: char| matches!(letter, ';' | ',') || letter.is_whitespace();
     let mut rest = text.trim_matches(separates);
     let mut addresses = Vec::new();
-    loop {
-        let begins_next = |at: &usize| {
-            let next = rest[*at..].split(separates).find(|word| !word.is_empty()).unwrap_or_default();
-            // Without a scheme, a login is the end of a password.
-            has_scheme(next) || !next.contains('@') && with_scheme(next) != next
-        };
-        let Some(at) = rest.match_indices(separates).map(|(at, _)| at).find(begins_next) else { break };
-        addresses.push(&rest[..at]);
-        rest = rest[at..].trim_start_matches(separates);
+    while let Some((one, more)) = rest
+        .match_indices(separates)
+        .map(|(at, _)| rest.split_at(at))
+        .find(|(before, after)| is_boundary(before, after))
+    {
+        addresses.push(one);
+        rest = more.trim_start_matches(separates);
     }
     addresses.extend(Some(rest).filter(|rest| !rest.is_empty()));
     addresses
+}
+
+fn separates(letter: char) -> bool {
+    matches!(letter, ';' | ',') || letter.is_whitespace()
+}
+
+/// `after` begins with a separator.
+fn is_boundary(before: &str, after: &str) -> bool {
+    let before = before.split_once("://").map_or(before, |(_, rest)| rest);
+    let next = after.split(separates).find(|word| !word.is_empty()).unwrap_or_default();
+    if has_scheme(next) {
+        // As in `?upstreams=http://a,http://b`.
+        let is_in_query = before.split_once('?').is_some_and(|(_, query)| query.contains("://"));
+        let ends_password = next.split_once('@').is_some_and(|(login, _)| login.matches(':').count() == 1);
+        if ends_password && !before.contains('@') && !has_host(before) {
+            return false;
+        }
+        return !(is_in_query && after.starts_with(&format!(",{next}")) && !next.contains('?'));
+    }
+    let has_port = with_scheme(next) != next;
+    let is_login_ahead = after.split("://").next().is_some_and(|own| own.contains('@'));
+    if is_login_ahead {
+        // Half a login is the end of a password.
+        let is_whole = next.split_once('@').is_none_or(|(login, _)| login.contains(':'));
+        return has_port && is_whole && has_host(&with_escaped_login(before));
+    }
+    // No host has a separator in its name.
+    has_port || !before.contains(ENDS_HOST)
 }
 
 /// The address of a setting that takes one.
@@ -77,5 +151,42 @@ mod tests {
         }
         assert!(split(" ; ").is_empty() && only("a:1;b:2").is_err());
         assert_eq!(only("a:1;").as_deref(), Ok("http://a:1"));
+    }
+
+    #[test]
+    fn a_second_login_begins_an_address_and_a_list_in_a_query_does_not() {
+        for list in [
+            ["http://a:1", "u:p@b:2"],
+            ["u:p@a:1", "u:p@b:2"],
+            ["http://a", "b"],
+            ["http://a/?k=1", "http://b"],
+        ] {
+            assert_eq!(split(&list.join(";")), list);
+            assert_eq!(split(&list.join(",")), list);
+        }
+        for one in [
+            "https://a/?to=http://b,http://c",
+            "http://me:1;b@a:1",
+            "http://me:a,http://b@a",
+            "http://me:a;b:1;c@a:1",
+        ] {
+            assert_eq!(split(&format!("{one}, http://d")), [one, "http://d"]);
+        }
+    }
+
+    #[test]
+    fn a_password_may_hold_any_letter() {
+        for password in ["a/b+c=", "/a", "a?b", "12#b", "a\\b", "a@b", "a:b", "100%ab", "5%", "a b", "ä"] {
+            for scheme in ["https://", ""] {
+                let mut url: Url =
+                    only(&format!("{scheme}me:{password}@node:443/key")).unwrap().parse().unwrap();
+                let expected = format!("Basic {}", BASE64_STANDARD.encode(format!("me:{password}")));
+                assert_eq!(*take_login(&mut url).unwrap(), expected, "{password}");
+                assert_eq!((take_login(&mut url), url.as_str()), (None, "https://node/key"));
+            }
+        }
+        for same in ["http://node:1/a@b", "http://me:a%2Fb@node/?mail=a@b", "http://[::1]:1/a@b"] {
+            assert_eq!(with_scheme(same), same);
+        }
     }
 }

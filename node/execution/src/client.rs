@@ -9,12 +9,12 @@ use std::time::{Duration, Instant};
 
 use alloy_primitives::{Bytes, U64};
 use common::sync::Mutex;
-use common::{Backoff, Secrets, tls};
+use common::{Backoff, Secrets, tls, urls};
 use futures::future::join_all;
 use jsonrpsee::core::client::{BatchResponse, ClientT, Error as RpcError, Subscription, SubscriptionClientT};
 use jsonrpsee::core::params::{ArrayParams, BatchRequestBuilder};
 use jsonrpsee::core::traits::ToRpcParams;
-use jsonrpsee::http_client::{HttpClient, HttpClientBuilder};
+use jsonrpsee::http_client::{HeaderMap, HeaderValue, HttpClient, HttpClientBuilder};
 use jsonrpsee::rpc_params;
 use jsonrpsee::ws_client::WsClientBuilder;
 use serde::de::DeserializeOwned;
@@ -120,18 +120,28 @@ impl Client {
     ) -> Result<Self, CallError> {
         let tls = tls::client(None).map_err(|error| CallError::Lost(error.0))?;
         let secrets = Secrets::of_url(url);
+        // The library would send the login percent-encoded, and none that lacks a password.
+        let (mut url, mut headers) = (url.clone(), HeaderMap::new());
+        if let Some(mut login) =
+            urls::take_login(&mut url).and_then(|login| HeaderValue::from_str(&login).ok())
+        {
+            login.set_sensitive(true);
+            headers.insert("authorization", login);
+        }
         let (transport, bounded) = if matches!(url.scheme(), "ws" | "wss") {
             let builder = WsClientBuilder::default()
                 .with_custom_cert_store(tls)
+                .set_headers(headers)
                 .request_timeout(timeout)
                 .connection_timeout(timeout.min(CONNECT_WITHIN))
                 .max_response_size(MAX_RESPONSE_BYTES)
                 .max_buffer_capacity_per_subscription(HEADS_WAITING);
-            (Transport::Ws(Box::new(Socket::open(builder, url).await?)), None)
+            (Transport::Ws(Box::new(Socket::open(builder, url, secrets.clone()).await?)), None)
         } else {
             let http = |most_bytes| {
                 let builder = HttpClientBuilder::default()
                     .with_custom_cert_store(tls.clone())
+                    .set_headers(headers.clone())
                     .request_timeout(timeout)
                     .max_response_size(most_bytes);
                 builder.build(url.as_str()).map(Transport::Http)

@@ -230,3 +230,30 @@ async fn a_range_that_is_refused_as_a_rate_limit_is_halved() {
     let client = connect(server.http()).await.unwrap();
     assert_eq!(client.logs_of(&Query::all(contract()), 1..=200).await.unwrap().len(), 8);
 }
+
+#[tokio::test]
+async fn a_login_is_sent_as_the_server_knows_it() {
+    use tokio::io::{AsyncBufReadExt, BufReader};
+
+    // `me:a@b=` and `key:`.
+    for (login, expected) in [("me:a%40b=", "Basic bWU6YUBiPQ=="), ("key", "Basic a2V5Og==")] {
+        for scheme in ["http", "ws"] {
+            let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+            let url: Url = format!("{scheme}://{login}@{}", listener.local_addr().unwrap()).parse().unwrap();
+            let asking = tokio::spawn(async move {
+                let limits = Arc::new(crate::Limits::for_few_logs());
+                let client = Client::connect(&url, "a".into(), limits, Default::default(), TIMEOUT).await?;
+                client.call::<String>("eth_chainId", jsonrpsee::rpc_params![]).await
+            });
+            let (mut lines, mut sent) =
+                (BufReader::new(listener.accept().await.unwrap().0).lines(), Vec::new());
+            while let Some(line) = lines.next_line().await.unwrap().filter(|line| !line.is_empty()) {
+                let header =
+                    line.split_once(": ").filter(|(name, _)| name.eq_ignore_ascii_case("authorization"));
+                sent.extend(header.map(|(_, value)| value.to_owned()));
+            }
+            asking.abort();
+            assert_eq!(sent, [expected], "{scheme}");
+        }
+    }
+}

@@ -22,17 +22,18 @@ pub struct Address {
 }
 
 impl Address {
-    /// A path of the API at the end (`/eth/v1`) is dropped, since calls bring it along.
+    /// A path of the API at the end (`/eth/v1`, or the call of a provider's example) is dropped, since calls bring it along.
     pub fn of(url: &Url) -> Self {
         let query = url.query().filter(|query| !query.is_empty());
         let mut bare = url.clone();
         bare.set_query(None);
         bare.set_fragment(None);
-        let base = bare.as_str().trim_end_matches('/');
-        let base =
-            ["/eth/v1", "/eth/v2", "/eth"].iter().find_map(|path| base.strip_suffix(path)).unwrap_or(base);
+        let path = url.path().trim_end_matches('/');
+        let ends = ["/eth/v1", "/eth/v2", "/eth"].iter().find_map(|end| path.strip_suffix(end));
+        let example = ["/eth/v1/node/", "/eth/v1/beacon/"].iter().find_map(|call| path.rsplit_once(call));
+        bare.set_path(ends.or(example.map(|(base, _)| base)).unwrap_or(path));
         Self {
-            base: base.trim_end_matches('/').to_owned(),
+            base: bare.as_str().trim_end_matches('/').to_owned(),
             query: query.map(|query| format!("?{query}")).unwrap_or_default(),
         }
     }
@@ -68,10 +69,13 @@ mod tests {
             "http://a:5052/eth/v1",
             "http://a:5052/eth/v1/",
             "http://a:5052/eth",
+            "http://a:5052/eth/v1/node/syncing",
+            "http://a:5052/eth/v1/beacon/genesis",
         ] {
             assert_eq!(at(same, "/eth/v1/node/version"), "http://a:5052/eth/v1/node/version", "{same}");
         }
         assert_eq!(at("https://a/token/", "/eth/v1/node/version"), "https://a/token/eth/v1/node/version");
+        assert_eq!(at("http://eth", "/x"), "http://eth/x");
         let keyed = "https://a/path/?apikey=x";
         assert_eq!(at(keyed, "/eth/v1/node/version"), "https://a/path/eth/v1/node/version?apikey=x");
         assert_eq!(

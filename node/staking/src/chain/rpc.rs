@@ -35,8 +35,9 @@ impl Rpc {
 
     /// The same, with this time for each request.
     pub(super) async fn connect_with(url: &str, timeout: Duration) -> Result<Self, ChainError> {
-        let url: SafeUrl =
-            url.parse().map_err(|_| ChainError::Url { url: common::redact::HIDDEN.to_owned() })?;
+        let url: SafeUrl = common::urls::with_scheme(url)
+            .parse()
+            .map_err(|_| ChainError::Url { url: common::redact::HIDDEN.to_owned() })?;
         let name = url.to_string();
         if execution::check_urls(std::slice::from_ref(url.expose())).is_err() {
             return Err(ChainError::Url { url: name });

@@ -75,7 +75,8 @@ pub async fn run(args: &OperatorArgs, out: Output) -> anyhow::Result<()> {
         }
     };
     let operator = Operator::new(args.id, Signer::new(key, version(&args.protocol_version)?), chain);
-    let accounts = Accounts::new(args.execution_url.clone(), chain_id);
+    let urls = args.execution_url.iter().flat_map(|text| common::urls::split(text)).map(str::to_owned);
+    let accounts = Accounts::new(urls.collect(), chain_id);
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     let handler = Arc::new(Handler::new(operator, accounts, args.out.clone(), cores));
     let stop = stop_on_signals()?;

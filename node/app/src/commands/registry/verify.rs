@@ -66,10 +66,16 @@ pub(super) async fn run(args: &VerifyArgs, out: Output) -> anyhow::Result<()> {
         None => args.place.read(None)?,
     };
     let rules = rules(args, &ours)?;
-    let parse = |text: &String| {
-        Url::parse(text).map_err(|error| usage(format!("--execution-url is not a valid URL: {error}")))
+    let parse = |text: &str| {
+        Url::parse(&common::urls::with_scheme(text))
+            .map_err(|error| usage(format!("--execution-url is not a valid URL: {error}")))
     };
-    let urls: Vec<Url> = args.execution_url.iter().map(parse).collect::<Result<_, _>>()?;
+    let urls: Vec<Url> = args
+        .execution_url
+        .iter()
+        .flat_map(|text| common::urls::split(text))
+        .map(parse)
+        .collect::<Result<_, _>>()?;
     let first = rules.deploy_block;
     let mut progress = out.progress("reading the contract's history", ours.block.saturating_sub(first));
     let read = |block: u64| progress.reach(block.saturating_sub(first));
