@@ -63,10 +63,26 @@ pub fn toml(text: &str, error: &str) -> String {
         .split_once("at line ")
         .and_then(|(_, rest)| rest.split(|letter: char| !letter.is_ascii_digit()).next()?.parse().ok());
     let odd = || Some(format!("{}: retype that line", odd_letter(text, number?)?));
-    match beginning(text).or_else(odd) {
+    match beginning(text).or_else(odd).or_else(|| long_number(text, number)) {
         Some(why) => format!("{why}\n{}", error.trim_end()),
         None => error.trim_end().to_owned(),
     }
+}
+
+/// An address, a digest or 2^64-1 without quotes. The parser may not say where: `line` is then `None`.
+fn long_number(text: &str, line: Option<usize>) -> Option<String> {
+    let is_too_long = |word: &str| {
+        let (digits, base) = word.strip_prefix("0x").map_or((word, 10), |digits| (digits, 16));
+        digits.len() > 15
+            && digits.chars().all(|digit| digit.is_digit(base))
+            && i64::from_str_radix(digits, base).is_err()
+    };
+    let (number, _) = (1..).zip(text.lines()).find(|(number, text)| {
+        let mut words =
+            text.split('#').next().unwrap_or_default().split([' ', '\t', '=', ',', '[', ']', '}']);
+        line.is_none_or(|line| line == *number) && words.any(is_too_long)
+    })?;
+    Some(format!("line {number} has a value that is too long for a TOML number: put it in quotes"))
 }
 
 /// What the first letters tell.
@@ -165,5 +181,13 @@ mod tests {
             "the fault is in another line"
         );
         assert!(toml("```toml\na = 1\n```", place).contains("code fences"));
+    }
+
+    #[test]
+    fn an_address_without_quotes_is_named_by_its_line() {
+        for value in ["0x5aAeb6053F3E94C9b9A09f33669435E7Ef1BeAed", "18446744073709551615"] {
+            let why = toml(&format!("a = '{value}' # {value}\nb = [{value}]"), "number too large");
+            assert!(why.starts_with("line 2") && why.contains("in quotes"), "{why}");
+        }
     }
 }

@@ -1,5 +1,6 @@
 //! `proposals.builders`: each entry is an address, or a table with an address and terms.
 
+use common::urls;
 use config::{Map, Value, ValueKind};
 use operator::{AuthData, DirectBuilder};
 use serde::Deserialize;
@@ -24,6 +25,12 @@ impl TryFrom<Value> for BuilderSection {
     fn try_from(entry: Value) -> Result<Self, Self::Error> {
         let mut fields =
             entry.clone().into_table().unwrap_or_else(|_| Map::from([("url".to_owned(), entry)]));
+        if fields
+            .get("auth_data")
+            .is_some_and(|data| !matches!(data.kind, ValueKind::String(_) | ValueKind::Array(_)))
+        {
+            return Err("auth_data was read as a number: put it in quotes");
+        }
         let mut text = |name| {
             fields
                 .remove(name)
@@ -32,6 +39,9 @@ impl TryFrom<Value> for BuilderSection {
                 .map_err(|_| "only public_keys takes a list")
         };
         let url = text("url")?.ok_or("url is required")?.trim().to_owned();
+        if urls::split(&url).len() > 1 {
+            return Err("url has several addresses: give each builder an entry");
+        }
         let parsed = Url::parse(&url)
             .ok()
             .filter(|parsed| ["http", "https"].contains(&parsed.scheme()) && url.len() <= MAX_URL);
@@ -89,6 +99,11 @@ fn public_keys(given: Value) -> Result<Vec<types::PublicKeyBytes>, &'static str>
 /// The list as it is shown, and as it is read.
 pub(super) fn read(value: &Value) -> Result<(String, ValueKind), Fault> {
     let entries = value.clone().into_array().unwrap_or_else(|_| vec![value.clone()]);
+    let apart = |entry: Value| {
+        let ValueKind::String(text) = &entry.kind else { return vec![entry] };
+        urls::split(text).into_iter().map(Value::from).collect()
+    };
+    let entries: Vec<Value> = entries.into_iter().flat_map(apart).collect();
     if entries.len() > DirectBuilder::MOST {
         return Err(Fault::TooMany { given: entries.len(), limit: DirectBuilder::MOST });
     }

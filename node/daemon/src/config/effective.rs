@@ -1,7 +1,7 @@
 //! The values as they came out of the layers: known keys only, each of its kind, each with its source.
 
 use std::net::IpAddr;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use api_client::checkpoints::Source;
 use common::redact::HIDDEN;
@@ -13,7 +13,8 @@ use url::Url;
 
 use super::keys::{KEYS, Key, Kind, PREFIX};
 use super::observer::Observed;
-use super::problem::{Fault, Problem};
+use super::paths::{read_path, with_home};
+use super::problem::{Fault, Problem, port_hint, record_hint, url_hint};
 use super::signer::WITHOUT_KEY_FILE;
 use super::{go_node, spelling};
 
@@ -39,11 +40,15 @@ impl Row {
 type Values = Vec<(String, Value)>;
 
 /// Checks every value by itself and makes paths absolute where they are relative to the file. Gives back the rows to show, and
-/// the values to read the configuration from.
+/// the values to read the configuration from. With `is_partial`, no key is required.
 ///
 /// # Errors
 /// Every problem.
-pub(super) fn check(merged: Value, base: &Path) -> Result<(Vec<Row>, Values), Vec<Problem>> {
+pub(super) fn check(
+    merged: Value,
+    base: &Path,
+    is_partial: bool,
+) -> Result<(Vec<Row>, Values), Vec<Problem>> {
     let mut leaves = Vec::new();
     flatten(String::new(), merged, &mut leaves);
     leaves.sort_by(|a, b| a.0.cmp(&b.0));
@@ -60,13 +65,17 @@ pub(super) fn check(merged: Value, base: &Path) -> Result<(Vec<Row>, Values), Ve
     };
     let has_no_key = leaves.iter().any(|leaf| observes(leaf) || WITHOUT_KEY_FILE.contains(&leaf.0.as_str()));
     for key in KEYS {
+        let is_required = key.required && !is_partial;
         let Some((_, value)) = leaves.iter().find(|(path, _)| path == key.path) else {
-            let is_needed = key.required && !(has_no_key && key.path == "operator.key_file");
+            let is_needed = is_required && !(has_no_key && key.path == "operator.key_file");
             problems.extend(is_needed.then_some(Problem::Missing(key)));
+            if key.required && key.kind.is_list() {
+                values.push((key.path.to_owned(), Value::new(None, ValueKind::Array(Vec::new()))));
+            }
             continue;
         };
         match read(key, value, base) {
-            Ok((shown, _)) if key.required && shown.is_empty() => problems.push(Problem::Missing(key)),
+            Ok((shown, _)) if is_required && shown.is_empty() => problems.push(Problem::Missing(key)),
             Ok((shown, kind)) => {
                 rows.push(Row { key: key.path, value: shown, source: source(value) });
                 values.push((key.path.to_owned(), Value::new(None, kind)));
@@ -131,7 +140,11 @@ fn read(key: &Key, value: &Value, base: &Path) -> Result<(String, ValueKind), Fa
         Kind::Urls(_) if are_unfilled(&items()?) => Err(Fault::Placeholder),
         Kind::Urls(schemes) => read_list(&items()?, |position, item| {
             let address = urls::with_scheme(item);
-            let shown = show_url(&address, schemes).ok_or(Fault::Url { position, schemes })?;
+            let shown = show_url(&address, schemes).ok_or_else(|| Fault::Url {
+                position,
+                schemes,
+                hint: url_hint(&address),
+            })?;
             Ok((shown, address))
         }),
         Kind::Sources => read_list(&items()?, |position, item| {
@@ -162,7 +175,7 @@ fn read(key: &Key, value: &Value, base: &Path) -> Result<(String, ValueKind), Fa
             if record.starts_with("enr:") {
                 Ok((record.clone(), record))
             } else {
-                Err(Fault::Record { position })
+                Err(Fault::Record { position, hint: record_hint(&record) })
             }
         }),
         Kind::Peers => read_list(&items()?, |position, item| match item.parse::<TrustedPeer>() {
@@ -194,22 +207,11 @@ fn are_unfilled(addresses: &[String]) -> bool {
     !addresses.is_empty() && addresses.iter().all(is_unfilled)
 }
 
-/// A path with the home folder for its `~`, which only a shell knows.
-pub(super) fn with_home(text: &str) -> PathBuf {
-    let home = || std::env::home_dir().filter(|home| !home.as_os_str().is_empty());
-    match text.strip_prefix('~') {
-        Some(rest) if rest.is_empty() || rest.starts_with('/') => match home() {
-            Some(home) => home.join(rest.trim_start_matches('/')),
-            None => PathBuf::from(text),
-        },
-        _ => PathBuf::from(text),
-    }
-}
-
 fn read_one(key: &Key, value: &Value, base: &Path) -> Result<String, Fault> {
     let text = value.clone().into_string().map_err(|_| Fault::NotSingle)?;
     match key.kind {
         Kind::Text if key.path == "log.level" => Ok(spelling::log_level(&text).to_owned()),
+        Kind::Text if key.path == "signer.web3signer_url" => Ok(urls::with_scheme(&text)),
         Kind::Text
         | Kind::Urls(_)
         | Kind::Sources
@@ -231,31 +233,18 @@ fn read_one(key: &Key, value: &Value, base: &Path) -> Result<String, Fault> {
             Some(number) if (low..=high).contains(&number) => Ok(number.to_string()),
             Some(_) | None => Err(Fault::Number { text, low, high }),
         },
+        Kind::Ip if text.trim().eq_ignore_ascii_case("localhost") => {
+            Ok(if key.path == "p2p.listen_ipv6" { "::1" } else { "127.0.0.1" }.to_owned())
+        }
         Kind::Ip => match text.trim().trim_start_matches('[').trim_end_matches(']').parse::<IpAddr>() {
             Ok(IpAddr::V4(_)) if key.path == "p2p.listen_ipv6" => Err(Fault::NotIpv6),
             Ok(address) => Ok(address.to_string()),
-            Err(_) => Err(Fault::Ip { text }),
+            Err(_) => Err(Fault::Ip { hint: port_hint(key, &text), text }),
         },
         Kind::Host => match text.parse::<Host>() {
             Ok(host) => Ok(host.to_string()),
             Err(why) => Err(Fault::Address { text, why }),
         },
-    }
-}
-
-/// A folder of an odd name would be made without a word, and the node would begin a new history in it.
-fn read_path(text: &str, base: &Path) -> Result<String, Fault> {
-    let path = base.join(with_home(text));
-    if text.is_empty() {
-        Err(Fault::EmptyPath)
-    } else if crate::keys::is_key_itself(text) && !path.exists() {
-        Err(Fault::KeyItself)
-    } else if (text.starts_with('$') || text.contains("${")) && !path.exists() {
-        Err(Fault::Placeholder)
-    } else if spelling::uncommented(text) != text.trim() && !path.exists() {
-        Err(Fault::Comment)
-    } else {
-        Ok(path.display().to_string())
     }
 }
 
@@ -270,8 +259,8 @@ fn items(kind: Kind, value: &Value) -> Result<Vec<String>, Fault> {
             Kind::Sources if text.contains("://") => {
                 return urls::split(text).into_iter().map(str::to_owned).collect();
             }
-            Kind::Observed(Observed::Clusters | Observed::Committees) => &[';'],
-            Kind::Records | Kind::Peers | Kind::Hosts | Kind::Observed(_) => &[';', ','],
+            Kind::Observed(Observed::Clusters | Observed::Committees) => &[';', '\n'],
+            Kind::Records | Kind::Peers | Kind::Hosts | Kind::Observed(_) => &[';', ',', ' ', '\t', '\n'],
             Kind::Sources
             | Kind::Text
             | Kind::Word(_)
@@ -308,7 +297,10 @@ fn show_url(text: &str, schemes: &[&str]) -> Option<String> {
 /// The key that was probably meant.
 fn nearest(path: &str) -> Option<&'static str> {
     let key = KEYS.iter().min_by_key(|key| edits(path, key.path))?;
-    go_node::key_named(path).or_else(|| (edits(path, key.path) <= 3).then_some(key.path))
+    // A line that is added at the end of the file lands in its last section.
+    let mut namesakes = KEYS.iter().filter(|key| key.path.rsplit('.').next() == path.rsplit('.').next());
+    let misplaced = namesakes.next().filter(|_| namesakes.next().is_none()).map(|key| key.path);
+    go_node::key_named(path).or_else(|| (edits(path, key.path) <= 3).then_some(key.path)).or(misplaced)
 }
 
 /// Letters to insert, drop or change to get from one word to the other (Levenshtein).

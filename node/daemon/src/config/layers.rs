@@ -12,10 +12,10 @@ use super::NodeConfig;
 use super::effective::{self, Row};
 use super::go_node;
 use super::keys::{KEYS, Key, Kind, PREFIX};
-use super::observer;
 use super::problem::Problem;
 use super::relations;
 use super::spelling::{uncommented, unquoted};
+use super::{doubts, observer, paths};
 use crate::errors::usage;
 
 /// No configuration file is longer, in bytes.
@@ -50,15 +50,18 @@ impl Layers {
         Self { file, environment: std::env::vars_os().filter_map(unicode).collect(), flags }
     }
 
-    /// A warning for each variable that is not read, but looks like a setting for which nothing else was given.
+    /// A warning for each variable that is not read, but looks like a setting for which nothing else was given, and for each
+    /// value that was hardly meant.
     #[must_use]
     pub fn warnings(&self, loaded: &Loaded) -> Vec<String> {
-        self.unread(|key| loaded.rows.iter().all(|row| row.key != key || row.source == "default"))
+        let unread =
+            self.unread(|key| loaded.rows.iter().all(|row| row.key != key || row.source == "default"));
+        [unread, doubts::of(&loaded.config)].concat()
     }
 
-    /// What to say of the Go node's variables, and of ours with single underscores, whose keys `is_unset` names.
+    /// What to say of the Go node's variables, and of ours with single underscores or small letters, whose keys `is_unset` names.
     fn unread(&self, is_unset: impl Fn(&str) -> bool) -> Vec<String> {
-        let single = |name: &str| name.replace("__", "_");
+        let single = |name: &str| name.replace("__", "_").to_uppercase();
         let line = |(name, text): &(String, String)| {
             let key = match go_node::counterpart(name) {
                 Some(key) => Key::find(key)?,
@@ -88,6 +91,18 @@ pub struct Loaded {
 /// # Errors
 /// Exit code 2, with every problem and where it is.
 pub fn load(layers: &Layers) -> anyhow::Result<Loaded> {
+    merge(layers, false)
+}
+
+/// Enough to find a node and its API. Clients, network and role may be missing, since the node may have them from its flags.
+///
+/// # Errors
+/// Exit code 2, for values that are wrong by themselves.
+pub fn load_partial(layers: &Layers) -> anyhow::Result<Loaded> {
+    merge(layers, true)
+}
+
+fn merge(layers: &Layers, is_partial: bool) -> anyhow::Result<Loaded> {
     let mut builder = config::Config::builder().add_source(Given::defaults());
     if let Some(file) = &layers.file {
         builder = builder.add_source(Given::file(file)?);
@@ -97,11 +112,13 @@ pub fn load(layers: &Layers) -> anyhow::Result<Loaded> {
     let merged = builder.build().map_err(|error| unreadable(&error))?;
     let base = layers.file.as_deref().and_then(Path::parent).unwrap_or_else(|| Path::new("")).to_owned();
     let refused = |problems: Vec<Problem>| refused(&problems, layers);
-    let (mut rows, values) = effective::check(merged.cache, &base).map_err(refused)?;
+    let (mut rows, values) = effective::check(merged.cache, &base, is_partial).map_err(refused)?;
     let merged =
         config::Config::builder().add_source(Given(values)).build().map_err(|error| unreadable(&error))?;
     let mut config: NodeConfig = merged.try_deserialize().map_err(|error| unreadable(&error))?;
-    relations::check(&config, &rows).map_err(refused)?;
+    if !is_partial {
+        relations::check(&config, &rows).map_err(refused)?;
+    }
     let is_default_key = |row: &&mut Row| row.key == "p2p.key_file" && row.source == "default";
     if let Some(row) = rows.iter_mut().find(is_default_key)
         && config.observer.selection().is_observer()
@@ -118,7 +135,10 @@ fn unreadable(error: &ConfigError) -> anyhow::Error {
 
 fn refused(problems: &[Problem], layers: &Layers) -> anyhow::Error {
     let unread = layers.unread(|key| problems.iter().any(|problem| problem.is_lack_of(key)));
-    let lines: Vec<String> = problems.iter().map(ToString::to_string).chain(unread).collect();
+    let lacks_role = problems.iter().any(|problem| problem.is_lack_of("operator.key_file"));
+    let role = lacks_role
+        .then(|| "for an observer, set owners, operators or clusters in [observer] instead".to_owned());
+    let lines: Vec<String> = problems.iter().map(ToString::to_string).chain(role).chain(unread).collect();
     usage(format!("the configuration cannot be used:\n  {}", lines.join("\n  ")))
 }
 
@@ -153,10 +173,15 @@ impl Given {
                 "{shown} is a Go node configuration: convert it with `capstan import ssv {shown}`"
             )));
         }
-        let values = FileFormat::Toml
+        let mut values = FileFormat::Toml
             .parse(Some(&shown), &text)
             .map_err(|error| parse_errors::toml(&text, &redact::toml_error(&error.to_string())))
             .map_err(|why| usage(format!("configuration file {shown} cannot be read: {why}")))?;
+        if let (Some(typed), Some(ValueKind::Table(section))) =
+            (unquoted_graffiti(&text), values.get_mut("proposals").map(|section| &mut section.kind))
+        {
+            section.insert("graffiti".to_owned(), Value::new(Some(&shown), typed));
+        }
         Ok(Self(values.into_iter().collect()))
     }
 
@@ -169,6 +194,8 @@ impl Given {
                 Some(key) if key.free_text => from_text(key, text, name),
                 Some(key) => match unquoted(if may_hold_hash(key) { text } else { uncommented(text) }) {
                     "" => return None,
+                    // systemd drops the blank in `NAME= # comment`.
+                    text if text.starts_with('#') && !may_hold_hash(key) => return None,
                     text => from_text(key, text, name),
                 },
                 None => Value::new(Some(name), ValueKind::String(text.clone())),
@@ -185,7 +212,7 @@ impl Given {
             let value = match flag.values.as_slice() {
                 [one] if !key.kind.is_list() => {
                     // Quotes or blanks may have become a part of a folder's name, and the signing history is in that folder.
-                    let is_in_use = key.kind == Kind::Path && effective::with_home(one).exists();
+                    let is_in_use = key.kind == Kind::Path && paths::with_home(one).exists();
                     let text = if is_in_use { one } else { unquoted(one) };
                     Value::new(Some(&origin), ValueKind::String(text.to_owned()))
                 }
@@ -207,6 +234,13 @@ impl Source for Given {
     }
 }
 
+/// A graffiti such as `0xCAFE` or `1.10` as it was typed, where TOML has made a number of it.
+fn unquoted_graffiti(file: &str) -> Option<&str> {
+    let table = toml::de::DeTable::parse(file).ok()?;
+    let value = table.get_ref().get("proposals")?.get_ref().get("graffiti")?;
+    file.get(value.span()).filter(|_| value.get_ref().is_integer() || value.get_ref().is_float())
+}
+
 /// Whether ` #` is a part of the value. A path that is in use must not change: one with a comment is refused if it leads nowhere.
 fn may_hold_hash(key: &Key) -> bool {
     key.kind == Kind::Path || key.path == "standby.name"
@@ -216,6 +250,14 @@ fn from_text(key: &Key, text: &str, origin: &str) -> Value {
     if key.kind.is_list() {
         // People also write the list as it stands in the file.
         let inner = text.trim().strip_prefix('[').and_then(|text| text.strip_suffix(']')).unwrap_or(text);
+        // A password or a query may hold a comma, so addresses are told apart later.
+        let has_quotes = inner.split(',').any(|item| unquoted(item) != item.trim());
+        if matches!(key.kind, Kind::Urls(_) | Kind::Builders) && !has_quotes {
+            return list(origin, std::iter::once(unquoted(inner)));
+        }
+        if let (Kind::Urls(_), Ok(items)) = (key.kind, serde_json::from_str::<Vec<String>>(text)) {
+            return list(origin, items.iter().map(String::as_str));
+        }
         return list(origin, inner.split(',').map(unquoted).filter(|item| !item.is_empty()));
     }
     Value::new(Some(&origin.to_owned()), ValueKind::String(text.to_owned()))

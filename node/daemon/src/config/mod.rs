@@ -7,16 +7,18 @@
 
 mod builders;
 mod checkpoint;
+mod doubts;
 mod effective;
 pub mod go_node;
 mod keys;
 mod layers;
 mod observer;
 mod p2p;
+mod paths;
 mod problem;
 mod relations;
 mod signer;
-mod spelling;
+pub(crate) mod spelling;
 mod standby;
 
 use std::collections::BTreeSet;
@@ -33,8 +35,9 @@ pub use self::signer::SignerSection;
 pub use self::standby::StandbySection;
 pub use effective::Row;
 pub use keys::{KEYS, Key, Kind};
-pub use layers::{Flag, Layers, Loaded, load};
+pub use layers::{Flag, Layers, Loaded, load, load_partial};
 pub use observer::{Observed, ObserverSection};
+pub use paths::path_argument;
 pub use relations::MAX_GRAFFITI;
 
 /// Everything `capstan run` can be told.

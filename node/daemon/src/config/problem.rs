@@ -1,8 +1,10 @@
 //! What can be wrong with a configuration. Every problem is told with its key, where the value is from, and what belongs there.
 
 use common::redact::{plain, quoted};
+use url::{ParseError, Url};
 
-use super::keys::Key;
+use super::keys::{KEYS, Key};
+use super::spelling;
 
 /// One thing that is wrong.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -46,14 +48,16 @@ pub(super) enum Fault {
     Placeholder,
     #[error("ends with a comment, which was read as part of the path: move the comment to a separate line")]
     Comment,
+    #[error("has a quote, a stray space or an invisible character: type the path again")]
+    Stray,
     #[error("{}", crate::keys::NO_FILE)]
     KeyItself,
     #[error("must not be a URL")]
     MisplacedUrl,
     #[error("is {}; it must be a number from {low} to {high}", quoted(.text))]
     Number { text: String, low: u64, high: u64 },
-    #[error("is {}; it must be an IP address such as 127.0.0.1", quoted(.text))]
-    Ip { text: String },
+    #[error("is {}; it must be an IP address such as 127.0.0.1{hint}", quoted(.text))]
+    Ip { text: String, hint: String },
     #[error("is {}; {why}", quoted(.text))]
     Address { text: String, why: network::AddressError },
     #[error("must be an IPv6 address")]
@@ -61,16 +65,16 @@ pub(super) enum Fault {
     #[error("[{position}] cannot be used: {why}")]
     Peer { position: usize, why: network::AddressError },
     /// The text itself is not repeated: it may hold a password.
-    #[error("[{position}] must be a URL that starts with {}://", .schemes.join(":// or "))]
-    Url { position: usize, schemes: &'static [&'static str] },
+    #[error("[{position}] must be a URL that starts with {}://{hint}", .schemes.join(":// or "))]
+    Url { position: usize, schemes: &'static [&'static str], hint: &'static str },
     #[error("[{position}] cannot be used: {why}")]
     Source { position: usize, why: &'static str },
     #[error("cannot be used: {0}")]
     Sources(api_client::checkpoints::SourcesError),
     #[error("is not a digest: give the 0x and 64 hex digits that `capstan checkpoint show` prints")]
     Digest,
-    #[error("[{position}] is not an ENR: it must start with enr:")]
-    Record { position: usize },
+    #[error("[{position}] is not an ENR: it must start with enr:{hint}")]
+    Record { position: usize, hint: &'static str },
     #[error(
         "[{position}] is not a host name: expected a name such as node.example.org, without scheme or port"
     )]
@@ -103,4 +107,42 @@ pub(super) enum Fault {
         "is {text:?}, and {word:?} is not a log level: use error, warn, info, debug or trace, or pairs such as info,beacon=debug"
     )]
     Level { text: String, word: String },
+}
+
+/// What is wrong with an address, where that is not its scheme. It repeats nothing of it.
+pub(super) fn url_hint(text: &str) -> &'static str {
+    let place = text.rsplit('@').next().and_then(|rest| rest.rsplit("://").next()).unwrap_or_default();
+    match Url::parse(text) {
+        _ if spelling::has_placeholder(place) => "; it has an unexpanded variable: replace it with its value",
+        _ if text.contains(spelling::is_stray) => "; it has a quote or an invisible character: type it again",
+        _ if text.ends_with(".ipc") => "; IPC is not supported: use the client's HTTP port",
+        _ if place.matches(':').count() > 1 && !place.contains('[') => {
+            "; an IPv6 address needs brackets, as in http://[::1]:5052"
+        }
+        Err(ParseError::InvalidPort) => "; its port is not a number up to 65535",
+        Err(ParseError::EmptyHost) => "; its host is missing",
+        Ok(_) | Err(ParseError::RelativeUrlWithoutBase) => "",
+        Err(_) => "; its host is neither a name nor an IP address",
+    }
+}
+
+/// For the other forms in which programs print a peer.
+pub(super) fn record_hint(text: &str) -> &'static str {
+    if text.starts_with('/') {
+        " (a multiaddress belongs in p2p.trusted_peers)"
+    } else if text.starts_with("enode:") {
+        " (an enode is a peer of execution clients, not of SSV)"
+    } else {
+        ""
+    }
+}
+
+/// For a listen address with a port, as Go's programs take it.
+pub(super) fn port_hint(listen: &Key, text: &str) -> String {
+    let is_its_port = |key: &&Key| {
+        key.path.ends_with("port") && key.path.split('.').next() == listen.path.split('.').next()
+    };
+    let has_port = text.trim().rsplit(':').next().is_some_and(|port| port.parse::<u16>().is_ok());
+    let port = KEYS.iter().find(is_its_port).filter(|_| has_port);
+    port.map(|key| format!(", or 0.0.0.0 for all; the port belongs in {}", key.path)).unwrap_or_default()
 }

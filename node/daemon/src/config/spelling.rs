@@ -23,7 +23,7 @@ pub(super) fn log_level(text: &str) -> &str {
 /// The value of a key. Where its name ends with a unit of time, that may be a duration which is a whole number of that unit.
 pub(super) fn number(key: &str, text: &str) -> Option<u64> {
     let text = text.trim().replace('_', "");
-    text.parse().ok().or_else(|| {
+    text.parse().ok().or_else(|| scientific(&text)).or_else(|| {
         let unit = match key.rsplit('_').next()? {
             "ms" => 1,
             "s" => 1_000,
@@ -32,6 +32,26 @@ pub(super) fn number(key: &str, text: &str) -> Option<u64> {
         };
         millis(&text).filter(|millis| millis.is_multiple_of(unit)).map(|millis| millis / unit)
     })
+}
+
+/// A whole number as Helm and YAML libraries print it: `3.6e+07`. From 2^53 on they have rounded it.
+pub(super) fn scientific(text: &str) -> Option<u64> {
+    let number: f64 = text.parse().ok().filter(|_| text.contains(['e', 'E']))?;
+    number.to_string().parse().ok().filter(|number: &u64| *number < 1 << 53)
+}
+
+/// Whether it holds what a shell, Kubernetes or a template was to fill in: `$NAME`, `${NAME}`, `$(NAME)`, `{{ name }}` or `<NAME>`.
+pub(super) fn has_placeholder(text: &str) -> bool {
+    let begins_name = |letter: char| "{(_".contains(letter) || letter.is_ascii_alphabetic();
+    let encloses =
+        |(open, close): (&str, &str)| text.split_once(open).is_some_and(|(_, rest)| rest.contains(close));
+    text.split('$').skip(1).any(|rest| rest.starts_with(begins_name))
+        || [("{{", "}}"), ("<", ">"), ("`", "`")].into_iter().any(encloses)
+}
+
+/// Whether a letter comes along unseen or by mistake when a value is copied from a page or a chat.
+pub(super) fn is_stray(letter: char) -> bool {
+    letter.is_control() || "\"“”‘\u{a0}\u{200b}\u{200e}\u{2060}\u{feff}".contains(letter)
 }
 
 /// A duration such as `300ms`, `0.5s` or `1m30s`.
@@ -52,14 +72,14 @@ pub(super) fn millis(text: &str) -> Option<u64> {
 }
 
 /// Without the quotes that stand around the whole text: `docker run --env-file` takes them for a part of the value.
-pub(super) fn unquoted(text: &str) -> &str {
+pub(crate) fn unquoted(text: &str) -> &str {
     let text = text.trim();
     let inside = |quote| text.strip_prefix(quote)?.strip_suffix(quote).filter(|inner| !inner.contains(quote));
     inside('"').or_else(|| inside('\'')).unwrap_or(text)
 }
 
 /// Without the comment that follows it in a file of variables, which Docker and systemd hand on too.
-pub(super) fn uncommented(text: &str) -> &str {
+pub(crate) fn uncommented(text: &str) -> &str {
     let mut marks = text.match_indices('#').map(|(at, _)| &text[..at]);
     marks.find(|before| before.ends_with([' ', '\t'])).unwrap_or(text).trim()
 }

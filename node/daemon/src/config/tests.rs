@@ -192,7 +192,7 @@ fn relations_between_values_are_checked() {
     assert!(check("[p2p]", "[log]\nlevel = \"beacon=loud\"\n[p2p]").contains("log.level"));
     assert!(check("[p2p]", "[log]\nformat = \"xml\"\n[p2p]").contains("expected text or json"));
     assert!(check("\"http://127.0.0.1:8545\"", "\"ftp://x\"").contains("execution.urls"));
-    assert!(check("tcp_port = 14001", "listen = \"localhost\"").contains("it must be an IP address"));
+    assert!(check("tcp_port = 14001", "listen = \"eth0\"").contains("it must be an IP address"));
 }
 
 #[test]

@@ -8,6 +8,7 @@ use toml::Table;
 
 use super::running::set_network;
 use crate::config::go_node::set;
+use crate::config::spelling::uncommented;
 use crate::errors::usage;
 
 /// Its flags, our keys, and its defaults.
@@ -25,6 +26,8 @@ const API_PORT: &str = "5062";
 /// Without comments, quotes, and the marks of lists and continued lines.
 fn words(text: &str) -> Vec<&str> {
     let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
+    let lines = lines.map(|line| if text.contains('\0') { line } else { uncommented(line) });
+    let lines = lines.flat_map(|line| line.split("\",\""));
     let words = lines.flat_map(|line| line.split(|letter: char| letter.is_whitespace() || letter == '\0'));
     let words = words.map(|word| word.trim_matches(['"', '\'', '[', ']', ',', '\\']));
     let apart = words.flat_map(|word| match word.split_once('=').filter(|_| word.starts_with("--")) {

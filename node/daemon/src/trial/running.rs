@@ -313,7 +313,8 @@ mod tests {
         let unit =
             format!("[Service]\n# --network mainnet\nExecStart=/bin/{}", words.replace(" --", " \\\n  --"));
         let compose: String = words.split(' ').map(|word| format!("  - \"{word}\"\n")).collect();
-        for text in [unit, compose, words.replace(' ', "\0")] {
+        let list = format!("command: [\"{}\"] # was --network mainnet", words.replace(' ', "\",\""));
+        for text in [unit, compose, list, words.replace(' ', "\0")] {
             let node = RunningNode::parse(&text, Path::new("/etc")).unwrap();
             assert_eq!(
                 (node.client, node.api.as_ref().and_then(Url::port)),

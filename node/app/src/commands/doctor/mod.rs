@@ -70,7 +70,10 @@ pub struct DoctorArgs {
 /// # Errors
 /// The configuration cannot be used, or a check failed.
 pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
-    let config = load_config(args.config.as_deref())?.config;
+    let loaded = load_config(args.config.as_deref())?;
+    let warnings = daemon::config::Layers::of_process(None, Vec::new()).warnings(&loaded);
+    warnings.iter().for_each(|warning| out.note(format_args!("warning: {warning}")));
+    let config = loaded.config;
     let (rules, urls) = (rules(&config)?, execution_urls(&config)?);
     let control = Control::connect(&config.data_dir);
     let is_running = control.is_ok();

@@ -3,7 +3,7 @@
 use toml::{Table, Value};
 
 use super::source::GoSettings;
-use super::translate::set;
+use super::translate::{integer, set};
 
 /// What the block has, and each of its entries. Unlike elsewhere, 0 is a value.
 const TERMS: [(&str, &str); 2] = [("MinBid", "min_bid_gwei"), ("BuilderBoostFactor", "builder_boost_factor")];
@@ -38,5 +38,5 @@ fn entry(go: &mut GoSettings, place: usize) -> Table {
 
 /// TOML's numbers end at 2^63; a larger one stays text.
 fn number(text: &str) -> Value {
-    text.parse().map_or_else(|_| text.into(), Value::Integer)
+    integer(text).and_then(|number| number.try_into().ok()).map_or_else(|| text.into(), Value::Integer)
 }

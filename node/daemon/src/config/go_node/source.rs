@@ -19,7 +19,7 @@ const MAX_DEPTH: usize = 16;
 #[derive(Default)]
 pub struct GoSettings {
     values: BTreeMap<String, Zeroizing<String>>,
-    /// The lines that replace another value of a setting which is taken over. Of two the last counts, as in Docker and the shell.
+    /// What may not be read as it was meant. Of two values the last counts, as in Docker and the shell.
     pub warnings: Vec<String>,
 }
 
@@ -101,7 +101,16 @@ impl GoSettings {
                     "line {number} is not NAME=value: correct it, or comment it out with #"
                 )));
             };
-            let quoted = |quote| Some(value.trim_start().strip_prefix(quote)?.split_once(quote)?.0);
+            let around = |quote: char| value.trim_start().strip_prefix(quote)?.split_once(quote);
+            let goes_on = around('"').or_else(|| around('\'')).is_some_and(|(_, rest)| {
+                !rest.trim().is_empty() && rest != ";" && !rest.trim().starts_with('#')
+            });
+            if goes_on && counterpart(name).is_some() {
+                return Err(usage(format!(
+                    "line {number} goes on after the closing quote of {name}: put the whole value in one pair of quotes of a kind that it does not contain"
+                )));
+            }
+            let quoted = |quote| around(quote).map(|(inner, _)| inner);
             let literal = quoted('\'');
             let value = literal.or_else(|| quoted('"')).unwrap_or_else(|| uncommented(value));
             // Docker hands a `$` on, so passwords and graffiti may hold one.
@@ -112,6 +121,11 @@ impl GoSettings {
                 return Err(usage(format!(
                     "line {number} has a variable in the value of {name}: replace it with its value, or single-quote the value if the $ is literal"
                 )));
+            }
+            if value.contains("$$") && literal.is_none() && counterpart(name).is_some() {
+                settings.warnings.push(format!(
+                    "line {number} has $$, which is imported as it is; Docker Compose reads one $"
+                ));
             }
             settings.replace(name, value, number);
         }
@@ -126,6 +140,10 @@ impl GoSettings {
             let (event, at) = parser.next_token().map_err(|error| usage(format!("invalid YAML: {error}")))?;
             match event {
                 Event::StreamEnd => return Ok(settings),
+                Event::DocumentStart if !settings.values.is_empty() => {
+                    settings.warnings.push(format!("line {} begins a second YAML document; like the Go node, Capstan reads only the first", at.line()));
+                    return Ok(settings);
+                }
                 _ if levels.len() > MAX_DEPTH => {
                     return Err(usage(format!("line {} is nested too deeply", at.line())));
                 }
@@ -149,7 +167,9 @@ impl GoSettings {
                         continue;
                     }
                     let value = Zeroizing::new(value);
-                    if style != TScalarStyle::Plain || !matches!(value.as_str(), "~" | "null") {
+                    if style != TScalarStyle::Plain
+                        || !matches!(value.as_str(), "~" | "null" | "Null" | "NULL")
+                    {
                         let keys = levels.iter().filter_map(|level| match level {
                             Level::Mapping(key) => key.clone(),
                             Level::List(count) => (*count > 0).then(|| count.to_string()),

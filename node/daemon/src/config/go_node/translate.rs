@@ -56,8 +56,14 @@ pub fn settings(go: &mut GoSettings) -> anyhow::Result<Table> {
     let mut config = Table::new();
     for (name, key, convert) in SETTINGS {
         let Some(value) = go.take(name) else { continue };
+        let is_octal =
+            value.starts_with('0') && value.parse::<u64>().is_ok_and(|seen| integer(&value) != Some(seen));
         let value = convert(&value)
             .ok_or_else(|| usage(format!("the value of {} is not valid for {key}: correct it", name.0)))?;
+        if is_octal && value.is_integer() {
+            go.warnings
+                .push(format!("{} has a leading zero, which makes it octal: imported as {value}", name.0));
+        }
         // The Go node takes 0 for "not set".
         if value != Value::Integer(0) {
             set(&mut config, key, value);
@@ -88,7 +94,11 @@ pub fn set(table: &mut Table, key: &str, value: impl Into<Value>) {
 #[must_use]
 pub fn instead(name: &str) -> &'static str {
     let found = INSTEAD.iter().find(|(starts, _)| starts.iter().any(|start| name.starts_with(start)));
-    found.map_or("no equivalent setting", |(_, words)| words)
+    let otherwise = match super::key_named(name) {
+        Some(_) => "not read in this spelling or place: check its letter case and indentation",
+        None => "no equivalent setting",
+    };
+    found.map_or(otherwise, |(_, words)| words)
 }
 
 fn text(value: &str) -> Option<Value> {
@@ -104,7 +114,15 @@ fn list(value: &str) -> Option<Value> {
 }
 
 fn number(value: &str) -> Option<Value> {
-    value.replace('_', "").parse().ok().map(Value::Integer)
+    integer(value)?.try_into().ok().map(Value::Integer)
+}
+
+/// As the Go node reads it, to which a leading zero means octal.
+pub(super) fn integer(value: &str) -> Option<u64> {
+    let text = value.trim().replace('_', "").to_lowercase();
+    let in_base = |(mark, base): (&str, u32)| u64::from_str_radix(text.strip_prefix(mark)?, base).ok();
+    let whole = [("0x", 16), ("0o", 8), ("0", 8), ("", 10)].into_iter().find_map(in_base);
+    whole.or_else(|| spelling::scientific(&text))
 }
 
 fn switch(value: &str) -> Option<Value> {

@@ -175,3 +175,121 @@ fn of_a_go_setting_that_is_given_twice_the_last_counts_with_a_warning() {
         assert!(go.warnings.concat().starts_with("line 2 sets"), "{:?}", go.warnings);
     }
 }
+
+#[test]
+fn values_are_read_as_other_tools_hand_them_out() {
+    for (key, clean, other) in [
+        ("beacon.urls", "http://a:1 http://u:p@b:2", "http://a:1;u:p@b:2"),
+        ("beacon.urls", "https://me:a%2Fb%23c,d@a:443/?ids=1,2", "me:a/b#c,d@a:443/?ids=1,2"),
+        ("proposals.builders", "https://a https://b", "https://a,https://b"),
+        ("proposals.gas_limit", "36000000", "3.6e+07"),
+        ("signer.web3signer_url", "http://localhost:9000", "localhost:9000"),
+        ("p2p.bootnodes", "enr:a,enr:b,enr:c", "enr:a enr:b\nenr:c\n"),
+        ("api.listen", "127.0.0.1", "localhost"),
+    ] {
+        assert_eq!(with(key, other), Ok(with(key, clean).unwrap()), "{key} = {other}");
+    }
+    let proxy = "https://a/?to=http://b,http://c";
+    assert_eq!(with("beacon.urls", proxy).unwrap().beacon.urls, [proxy]);
+}
+
+#[test]
+fn a_refusal_names_the_cause() {
+    for (key, text, told) in [
+        ("data_dir", " # x", "a comment"),
+        ("data_dir", "home/$USER/data", "unexpanded variable"),
+        ("data_dir", "data-$(POD_NAME)", "unexpanded variable"),
+        ("data_dir", "~ann/data", "unexpanded variable"),
+        ("data_dir", "%h/data", "unexpanded variable"),
+        ("data_dir", "“data”", "a quote"),
+        ("data_dir", "data\u{200b}", "invisible"),
+        ("metrics.listen", ":9000", "belongs in metrics.port"),
+        ("p2p.listen", "localhost:9000", "belongs in p2p.tcp_port"),
+        ("beacon.urls", "http://fd00::1:5052", "brackets"),
+        ("beacon.urls", "http://a:$PORT", "unexpanded variable"),
+        ("beacon.urls", "http://a:505200", "its port"),
+        ("beacon.urls", "http://:5052", "host is missing"),
+        ("execution.urls", "/data/geth.ipc", "IPC"),
+        ("p2p.bootnodes", "/ip4/10.0.0.1/tcp/1", "p2p.trusted_peers"),
+        ("p2p.bootnodes", "enode://ab@10.0.0.1:1", "execution clients"),
+        ("proposals.builder_boost_factor", "1.8446744073709551e+18", "a number"),
+    ] {
+        let error = with(key, text).unwrap_err();
+        assert!(error.contains(key) && error.contains(told), "{text}: {error}");
+    }
+}
+
+#[test]
+fn an_odd_directory_that_exists_is_kept() {
+    let folder = tempfile::tempdir().unwrap();
+    for name in ["# x", "$USER", "~ann"] {
+        let path = folder.path().join(name).join("data");
+        assert!(path_argument(path.clone()).is_err(), "{name}");
+        fs::create_dir(folder.path().join(name)).unwrap();
+        assert_eq!(path_argument(path.clone()), Ok(path));
+    }
+}
+
+#[test]
+fn toml_changes_no_text_in_silence() {
+    let folder = tempfile::tempdir().unwrap();
+    let with = |line: &str| layers(folder.path(), &format!("{FILE}[proposals]\n{line}"));
+    for typed in ["0xCAFE", "1.10"] {
+        assert_eq!(
+            load(&with(&format!("graffiti = {typed} # ours"))).unwrap().config.proposals.graffiti,
+            typed
+        );
+    }
+    assert!(problems(&with("builders = [{ url = 'https://a', auth_data = 0x1234 }]")).contains("in quotes"));
+    assert!(problems(&with("data_dir = 'x'")).contains("did you mean data_dir?"));
+}
+
+#[test]
+fn what_was_hardly_meant_is_warned_of() {
+    let folder = tempfile::tempdir().unwrap();
+    for (name, text, told) in [
+        ("CAPSTAN__BEACON__URLS", "http://a:1,https://b/$KEY", "beacon.urls[1] seems to hold"),
+        ("CAPSTAN__BEACON__URLS", "https://b/<API-KEY>", "unexpanded"),
+        ("CAPSTAN__BEACON__URLS", "https://me:12/secret@b", "%2F"),
+        ("CAPSTAN__BEACON__URLS", "https://b/secret\u{200b}", "invisible"),
+        ("CAPSTAN__PROPOSALS__GAS_LIMIT", "60", "in gas"),
+        ("CAPSTAN__PROPOSALS__MIN_BID_GWEI", "50000000000000000", "not in wei"),
+        ("CAPSTAN__PROPOSALS__GRAFFITI", "ours # 32 bytes", "a comment"),
+        ("CAPSTAN__P2P__EXTERNAL_ADDRESS", "auto", "leave it unset"),
+        ("capstan__safety__doppelganger", "true", "is ignored"),
+        ("CAPSTAN__BEACON__URLS", "https://me:pa$word@b", ""),
+        ("CAPSTAN__PROPOSALS__GRAFFITI", "$ETH #1", ""),
+        ("CAPSTAN__API__PORT", "# the default", ""),
+    ] {
+        let layers = Layers { environment: vec![variable(name, text)], ..layers(folder.path(), FILE) };
+        let said = layers.warnings(&load(&layers).unwrap()).concat();
+        assert!(
+            said.contains(told) && said.is_empty() == told.is_empty() && !said.contains("secret"),
+            "{text}: {said}"
+        );
+    }
+}
+
+#[test]
+fn the_go_nodes_values_mean_what_they_mean_there() {
+    let read = |text: &str| {
+        let mut go = go_node::GoSettings::parse(text).unwrap();
+        (go_node::settings(&mut go).unwrap(), go.warnings.concat())
+    };
+    for (text, warning) in [
+        ("p2p: { MaxPeers: 0100 }", "octal"),
+        ("p2p: { MaxPeers: 0x40, HostDNS: NULL }", ""),
+        ("p2p: { MaxPeers: 6.4e+01 }", ""),
+        ("---\np2p: { MaxPeers: 64 }\n---\nGraffiti: old", "second YAML document"),
+    ] {
+        let (settings, said) = read(text);
+        assert!(
+            settings == read("P2P_MAX_PEERS=64").0 && said.contains(warning),
+            "{text}: {settings} {said}"
+        );
+    }
+    assert!(read("ETH_1_ADDR=ws://me:a$$b@c").1.contains("Docker Compose"));
+    let cut = go_node::GoSettings::parse(r#"GRAFFITI="a \"b\"""#);
+    assert!(cut.is_err_and(|error| error.to_string().contains("closing quote")));
+    assert!(go_node::instead("ssv.network").contains("letter case"));
+}

@@ -1,0 +1,85 @@
+//! Values that can be used, but were hardly meant. They are warned of: a node that has run with one must start again.
+
+use super::NodeConfig;
+use super::spelling::{has_placeholder, is_stray};
+
+/// Gas limits outside it have lost or gained digits.
+const GAS_LIMITS: std::ops::Range<u64> = 10_000_000..10_000_000_000;
+/// 1,000 ETH. In wei it would be a millionth of one.
+const MOST_GWEI: u64 = 1_000_000_000_000;
+const PLACEHOLDER: &str = "seems to hold an unexpanded variable: replace it with its value";
+
+/// A line for each, which repeats no value.
+pub(super) fn of(config: &NodeConfig) -> Vec<String> {
+    let proposals = &config.proposals;
+    let builders = || proposals.builders.iter().map(|builder| &builder.0);
+    let mut lines = Vec::new();
+    let mut doubt = |key: &str, why: Option<&str>| lines.extend(why.map(|why| format!("{key} {why}")));
+    for (key, urls) in [
+        ("execution.urls", &config.execution.urls),
+        ("execution.history_urls", &config.execution.history_urls),
+        ("beacon.urls", &config.beacon.urls),
+        ("standby.etcd_urls", &config.standby.etcd_urls),
+        ("traces.urls", &config.traces.urls),
+        ("proposals.builders", &builders().map(|builder| builder.url.clone()).collect()),
+    ] {
+        urls.iter().enumerate().for_each(|(position, url)| doubt(&format!("{key}[{position}]"), of_url(url)));
+    }
+    doubt(
+        "proposals.graffiti",
+        of_text(&proposals.graffiti, |text| text.contains("${") || text.contains("$(")),
+    );
+    doubt("standby.name", config.standby.name.as_deref().and_then(|name| of_text(name, has_placeholder)));
+    doubt("traces.service_name", of_text(&config.traces.service_name, has_placeholder));
+
+    let is_odd = proposals.gas_limit.is_some_and(|limit| !GAS_LIMITS.contains(&limit));
+    doubt(
+        "proposals.gas_limit",
+        is_odd.then_some("is far from any public network's: give it in gas, such as 60000000"),
+    );
+    let in_wei = |gwei: u64| {
+        (MOST_GWEI..u64::MAX)
+            .contains(&gwei)
+            .then_some("has a minimum bid of 1,000 ETH or more: give it in gwei, not in wei")
+    };
+    doubt("proposals.min_bid_gwei", in_wei(proposals.min_bid_gwei));
+    doubt("proposals.builders", builders().filter_map(|builder| builder.min_bid).find_map(in_wei));
+
+    let is_for_peers =
+        config.standby.etcd_urls.iter().any(|url| url.trim_end_matches('/').ends_with(":2380"));
+    doubt("standby.etcd_urls", is_for_peers.then_some("has etcd's port for peers: clients usually use 2379"));
+    let name = config.p2p.external_address.as_ref().and_then(network::Host::name);
+    let is_word = matches!(name, Some("auto" | "any" | "none" | "null" | "upnp" | "true" | "false"));
+    doubt(
+        "p2p.external_address",
+        is_word.then_some("is taken for a host name: leave it unset to have it discovered"),
+    );
+    lines
+}
+
+fn of_url(url: &str) -> Option<&'static str> {
+    let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
+    let (login, place) = rest.rsplit_once('@').unwrap_or(("", rest));
+    // A password may hold a `$`, but hardly begins with one.
+    if has_placeholder(place) || login.contains("${") || login.contains(":$") && has_placeholder(login) {
+        Some(PLACEHOLDER)
+    } else if login.contains(':') && login.contains(['/', '?']) {
+        Some("has an @ after its host: in a password, write / as %2F and ? as %3F")
+    } else if place.contains(is_stray) || place.contains([' ', '\\']) {
+        Some("has a space, a quote, a backslash or an invisible character: type it again")
+    } else if place.contains(",http") {
+        Some("is taken as one address with a list in its query: put a space after a comma that ends it")
+    } else {
+        None
+    }
+}
+
+fn of_text(text: &str, is_unfilled: fn(&str) -> bool) -> Option<&'static str> {
+    if is_unfilled(text) {
+        Some(PLACEHOLDER)
+    } else if text.starts_with("# ") || text.contains(" # ") || text.ends_with(['\r', '\n']) {
+        Some("includes what seems to be a comment or a line end: remove it unless it is meant")
+    } else {
+        None
+    }
+}
