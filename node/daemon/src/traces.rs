@@ -4,6 +4,7 @@
 //!
 //! **Bound**: [`QUEUE`] records wait, and [`BATCH`] are being sent. Further ones are dropped and counted.
 
+mod headers;
 mod receiver;
 mod spans;
 #[cfg(test)]
@@ -20,6 +21,7 @@ use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
+pub use self::headers::parse_headers;
 use self::receiver::Failure;
 pub use self::receiver::Receivers;
 pub(crate) use self::spans::Origin;

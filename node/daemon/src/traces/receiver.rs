@@ -8,9 +8,10 @@ use opentelemetry_proto::tonic::collector::trace::v1::{
 };
 use prost::Message;
 use reqwest::StatusCode;
-use reqwest::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
+use reqwest::header::{CONTENT_TYPE, HeaderMap, HeaderValue};
 use url::Url;
 
+use super::parse_headers;
 use crate::config::TracesSection;
 use crate::errors::usage;
 
@@ -139,23 +140,11 @@ impl Receivers {
     }
 }
 
-/// People have the address with the path and without it.
+/// People have the address with the path, without it, and with that of another signal.
 fn with_path(mut url: Url) -> SafeUrl {
     let base = url.path().trim_end_matches('/');
-    let path = format!("{}{PATH}", base.strip_suffix(PATH).unwrap_or(base));
+    let bare = [PATH, "/v1/metrics", "/v1/logs"].iter().find_map(|path| base.strip_suffix(path));
+    let path = format!("{}{PATH}", bare.unwrap_or(base));
     url.set_path(&path);
     url.into()
-}
-
-/// Lines of `Name: value` or `name=value`. The error is the number of a line, whose text may be a secret.
-pub(super) fn parse_headers(text: &str) -> Result<HeaderMap, usize> {
-    let header = |line: &str| {
-        let (name, value) = line.split_once([':', '='])?;
-        let mut value = HeaderValue::from_str(value.trim()).ok()?;
-        value.set_sensitive(true);
-        Some((HeaderName::from_bytes(name.trim().as_bytes()).ok()?, value))
-    };
-    let lines =
-        (1..).zip(text.lines().map(str::trim)).filter(|(_, line)| !line.is_empty() && !line.starts_with('#'));
-    lines.map(|(number, line)| header(line).ok_or(number)).collect()
 }

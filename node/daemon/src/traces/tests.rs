@@ -130,14 +130,13 @@ fn operators_share_the_trace_of_a_duty_and_no_span() {
 
 #[test]
 fn headers_are_read_in_both_spellings_and_a_bad_line_is_named_by_its_number() {
-    let headers =
-        receiver::parse_headers("# tenant\r\nX-Scope: a=b\r\n\r\nauthorization=Basic dTpw:==\n").unwrap();
+    let headers = parse_headers("# tenant\r\nX-Scope: a=b\r\n\r\nauthorization=Basic dTpw:==\n").unwrap();
     assert_eq!(
         (&headers["x-scope"], &headers["authorization"]),
         (&"a=b".parse().unwrap(), &"Basic dTpw:==".parse().unwrap())
     );
     assert!(!format!("{headers:?}").contains("dTpw"));
-    assert_eq!(receiver::parse_headers("a: b\nsecret"), Err(2));
+    assert_eq!(parse_headers("a: b\nsecret"), Err(2));
 }
 
 /// A receiver that answers with these codes, and then takes everything. It tells of each request how many traces it had.

@@ -110,6 +110,8 @@ impl Configuration {
         for text in paths("traces.headers_file").filter_map(|path| read_file(&path)) {
             for line in text.lines().filter(|line| !line.trim_start().starts_with('#')) {
                 secrets.add_header(line.split_once([':', '=']).map_or(line, |(_, value)| value));
+                let sent = daemon::traces::parse_headers(line).unwrap_or_default();
+                sent.values().flat_map(|value| value.to_str()).for_each(|value| secrets.add_header(value));
             }
         }
         secrets
