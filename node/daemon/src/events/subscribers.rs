@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use common::parse_errors;
-use common::text;
+use common::{address, text, urls};
 use events::FilterText;
 use events::delivery::{
     AddressPolicy, ContentType, Nats, NatsLogin, SigningKey, Subscriber, Target, Webhook,
@@ -112,6 +112,12 @@ impl Entry {
     fn subscriber(&self, target: Target) -> anyhow::Result<Subscriber> {
         ensure!(is_name(&self.name), "invalid name: use 1 to 64 ASCII letters, digits, '-' or '_'");
         ensure!(self.attempts != Some(0), "attempts must be at least 1");
+        for owner in self.owners.iter().flat_map(|text| text.split(',')) {
+            // The filter names what is no address at all, but knows no checksum.
+            if let (Ok(_), Err(why)) = (address::parse(&owner.to_lowercase()), address::parse(owner)) {
+                bail!("owners has {owner}: {why}");
+            }
+        }
         let filter = FilterText {
             types: self.types.join(","),
             validators: self.validators.join(","),
@@ -138,10 +144,19 @@ impl Entry {
 
     /// Messages do not repeat it: its path may hold a token.
     fn url(&self) -> anyhow::Result<Url> {
-        let url = Url::parse(&self.url).context("invalid url: expected SCHEME://HOST")?;
+        Url::parse(&urls::with_scheme(&self.url)).context("invalid url: expected SCHEME://HOST")
+    }
+
+    /// The tools of NATS take a server without a scheme, too.
+    fn nats_url(&self) -> anyhow::Result<Url> {
+        let scheme = if self.url.contains("://") { "" } else { "nats://" };
+        let Ok(url) = urls::only(&format!("{scheme}{}", self.url.trim())) else {
+            bail!("url has several servers: give one, or a name that resolves to all of them");
+        };
+        let url = Url::parse(&url).context("invalid url: expected SCHEME://HOST")?;
         ensure!(
             url.username().is_empty() && url.password().is_none(),
-            "url must not contain a user or password: put secrets in files"
+            "url must not contain a user or password: put secrets in files, and set token_file, or user and password_file"
         );
         Ok(url)
     }
@@ -174,7 +189,7 @@ impl Entry {
                 && (self.content_type, self.retry_hours) == (None, None),
             "secret_file, allow_private, content_type and retry_hours are only valid in [[webhook]]"
         );
-        let url = self.url()?;
+        let url = self.nats_url()?;
         ensure!(
             matches!(url.scheme(), "nats" | "tls") && url.has_host(),
             "url must start with nats:// or tls://"
@@ -194,6 +209,10 @@ impl Entry {
             }
             _ => bail!("give either token_file, or user and password_file"),
         };
+        ensure!(
+            !matches!(&login, Some(NatsLogin::Token(token)) if token.contains("-----BEGIN")),
+            "token_file is a .creds file, which is not supported: use a token, or user and password_file"
+        );
         let ca_file = self.ca_file.as_ref().map(|file| folder.join(file));
         if let Some(file) = &ca_file {
             ensure!(file.is_file(), "ca_file not found: {}", file.display());
@@ -259,6 +278,23 @@ mod tests {
         ] {
             let error = changed(from, to).err().unwrap().to_string();
             assert!(error.contains(expected) && !error.contains("hunter2"), "{error}");
+        }
+    }
+
+    #[test]
+    fn addresses_are_taken_as_other_tools_hand_them_out_or_the_remedy_is_named() {
+        let bare = changed("nats://", "").unwrap();
+        assert!(
+            matches!(&bare[1].target, Target::Nats(nats) if nats.url.as_str() == "nats://127.0.0.1:4222")
+        );
+        assert_eq!(changed("http://", "http://me:a/b@").unwrap().len(), 2);
+        for (from, to, expected) in [
+            ("nats://", "nats://localhost,nats://", "several servers"),
+            ("\"bus\"", "\"bus\"\ntoken_file = 'file' # -----BEGIN NATS USER JWT-----", ".creds"),
+            ("start", "owners = ['0x5aAeb6053F3E94C9b9A09f33669435E7Ef1BeAeb'] #", "checksum"),
+        ] {
+            let error = changed(from, to).err().unwrap().to_string();
+            assert!(error.contains(expected), "{error}");
         }
     }
 }
