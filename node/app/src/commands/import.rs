@@ -48,7 +48,7 @@ pub struct SsvArgs {
     #[arg(long, value_name = "FILE", default_value = "capstan.toml")]
     pub out: PathBuf,
     /// Directory for the databases and the network key [default: beside the configuration]
-    #[arg(long, value_name = "DIR")]
+    #[arg(long, value_name = "DIR", value_parser = super::node_args::directory())]
     pub data_dir: Option<PathBuf>,
     /// The network, if the Go node uses a custom one
     #[arg(long, value_name = "NAME|FILE")]
@@ -79,8 +79,8 @@ pub fn run(ImportCommand::Ssv(args): &ImportCommand, out: Output) -> anyhow::Res
     let text =
         text::read(&args.file, MAX_FILE).map_err(|error| usage(format!("cannot read {shown}: {error}")))?;
     let mut go = GoSettings::parse(&text).map_err(|error| usage(format!("cannot read {shown}: {error}")))?;
-    go.warnings.iter().for_each(|warning| out.note(format_args!("warning: {warning}")));
     let config = go_node::settings(&mut go)?;
+    go.warnings.iter().for_each(|warning| out.note(format_args!("warning: {warning}")));
     if !config.contains_key("beacon") {
         let (path, variable) = go_node::BEACON;
         return Err(usage(format!(
@@ -92,7 +92,7 @@ pub fn run(ImportCommand::Ssv(args): &ImportCommand, out: Output) -> anyhow::Res
     plan.network(out)?;
     plan.operator_key(out)?;
     plan.data_folder()?;
-    plan.write()?;
+    plan.write(out)?;
     let done = Imported {
         written: plan.files.iter().map(|(path, _)| path).collect(),
         not_taken_over: plan.go.names().map(|name| (name, go_node::instead(name))).collect(),
@@ -198,18 +198,20 @@ impl Plan<'_> {
         Ok(())
     }
 
-    fn write(&mut self) -> anyhow::Result<()> {
+    fn write(&mut self, out: Output) -> anyhow::Result<()> {
         let (text, folder) =
             (Zeroizing::new(toml::to_string(&self.config)?), files::folder_of(&self.args.out));
         files::create_folder(&folder)?;
         let draft = tempfile::NamedTempFile::with_prefix_in("imported-", &folder)?;
         std::fs::write(&draft, &text)?;
-        load(&Layers { file: Some(draft.path().to_owned()), ..Layers::default() }).map_err(|error| {
+        let layers = Layers { file: Some(draft.path().to_owned()), ..Layers::default() };
+        let loaded = load(&layers).map_err(|error| {
             // The draft is gone before anybody reads its name.
             let source = self.args.file.display().to_string();
             let problems = format!("{error:#}").replace(&draft.path().display().to_string(), &source);
             usage(format!("invalid setting in {source}; fix or remove it: {problems}"))
         })?;
+        layers.warnings(&loaded).iter().for_each(|warning| out.note(format_args!("warning: {warning}")));
         self.files.push((self.args.out.clone(), text));
         self.files
             .retain(|(path, content)| !files::read_secret(path).is_ok_and(|there| there.text == *content));

@@ -4,11 +4,38 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use clap::Args;
-use daemon::config::{Layers, Loaded, load};
+use clap::builder::{PathBufValueParser, TypedValueParser};
+use daemon::config::{Flag, Key, Layers, Loaded, NodeConfig, load, load_partial, path_argument};
+use daemon::control::Request;
+use daemon::control::client::Control;
+use daemon::describe::{Description, Setting};
+use store::DatabaseFile;
 
-/// The configuration as `capstan run` would have it without flags: the file, if one is named, and the variables.
+/// Reads the flag of a data directory that may be created.
+pub(super) fn directory() -> impl TypedValueParser<Value = PathBuf> {
+    PathBufValueParser::new().try_map(path_argument)
+}
+
+/// The configuration as `capstan run` would have it without flags: the file, if one is named, and the variables. If that is not enough,
+/// a running observer is asked whom it follows.
 pub(super) fn load_config(file: Option<&Path>) -> anyhow::Result<Loaded> {
-    load(&Layers::of_process(file.map(Path::to_owned), Vec::new()))
+    let with = |flags| load(&Layers::of_process(file.map(Path::to_owned), flags));
+    with(Vec::new()).or_else(|error| file.and_then(observer_flags).map_or(Err(error), with))
+}
+
+/// As much of it as says where the node and its API are.
+pub(super) fn locate(file: &Path) -> anyhow::Result<NodeConfig> {
+    Ok(load_partial(&Layers::of_process(Some(file.to_owned()), Vec::new()))?.config)
+}
+
+fn observer_flags(file: &Path) -> Option<Vec<Flag>> {
+    let mut node = Control::find(&locate(file).ok()?.data_dir).ok()??;
+    let Description { settings, .. } = node.ask(&Request::Describe { timeout_ms: 0 }).ok()?;
+    let flag = |setting: &Setting| {
+        let key = Key::find(&setting.key).filter(|_| setting.source.starts_with("--observe"))?.path;
+        Some(Flag { key, values: setting.value.split(", ").map(str::to_owned).collect() })
+    };
+    Some(settings.iter().filter_map(flag).collect())
 }
 
 /// Which node of this machine. Variables count as for `capstan run`.
@@ -18,7 +45,7 @@ pub struct NodeArgs {
     #[arg(long, value_name = "FILE", help_heading = "Node selection")]
     pub config: Option<PathBuf>,
     /// The node's data directory; overrides the configuration
-    #[arg(long, value_name = "DIR", help_heading = "Node selection")]
+    #[arg(long, value_name = "DIR", value_parser = directory(), help_heading = "Node selection")]
     pub data_dir: Option<PathBuf>,
 }
 
@@ -29,17 +56,28 @@ impl NodeArgs {
         Ok((self.data_dir.as_ref().unwrap_or(&loaded.config.data_dir).clone(), loaded))
     }
 
-    /// The data folder, and the configuration unless only the folder was named.
+    /// The data folder, and the configuration unless only the folder was named, or is that of a stopped observer with flags.
     pub(crate) fn resolve(&self) -> anyhow::Result<(PathBuf, Option<Loaded>)> {
         let (folder, loaded) = match (&self.config, &self.data_dir) {
             (None, Some(folder)) => return Ok((folder.clone(), None)),
             (None, None) => self.load().context("no node specified: pass --config or --data-dir")?,
-            (Some(_), _) => self.load()?,
+            (Some(file), _) => match self.load() {
+                Ok(both) => both,
+                Err(error) => {
+                    let (operator, folder) = (locate(file)?.operator, self.folder()?);
+                    let is_operator = operator.key_file.is_some()
+                        || operator.public_key.is_some()
+                        || folder.join("history.redb").exists();
+                    let has_run = folder.join(DatabaseFile::Journal.name()).exists();
+                    return if has_run && !is_operator { Ok((folder, None)) } else { Err(error) };
+                }
+            },
         };
         Ok((folder, Some(loaded)))
     }
 
     pub(crate) fn folder(&self) -> anyhow::Result<PathBuf> {
-        Ok(self.resolve()?.0)
+        let Some(file) = &self.config else { return Ok(self.resolve()?.0) };
+        Ok(self.data_dir.clone().unwrap_or(locate(file)?.data_dir))
     }
 }

@@ -42,7 +42,7 @@ pub struct SignerArgs {
     #[arg(long, value_name = "NAME|FILE")]
     pub network: String,
     /// Directory for the signer's slashing protection database; created if missing
-    #[arg(long, value_name = "DIR")]
+    #[arg(long, value_name = "DIR", value_parser = super::node_args::directory())]
     pub data_dir: PathBuf,
     /// The operator key file
     #[arg(long, value_name = "FILE")]
@@ -51,7 +51,7 @@ pub struct SignerArgs {
     #[arg(long, value_name = "FILE")]
     pub password_file: Option<PathBuf>,
     /// Listen here for mutual TLS
-    #[arg(long, value_name = "IP:PORT", requires_all = ["tls_ca", "tls_cert", "tls_key"])]
+    #[arg(long, value_name = "IP:PORT", value_parser = listen_address, requires_all = ["tls_ca", "tls_cert", "tls_key"])]
     pub listen: Option<SocketAddr>,
     /// CA certificate for the nodes' client certificates, PEM; any certificate from this CA is accepted
     #[arg(long, value_name = "FILE")]
@@ -98,6 +98,17 @@ impl SignerArgs {
         let path = self.socket.as_ref().context("--listen or --socket is required")?;
         Listener::unix(path).await.with_context(|| format!("cannot listen on {} (--socket)", path.display()))
     }
+}
+
+/// Also as Go's programs take it: `:16100` or `localhost:16100`.
+fn listen_address(text: &str) -> Result<SocketAddr, &'static str> {
+    let text = match text.trim().rsplit_once(':') {
+        Some(("", port)) => format!("0.0.0.0:{port}"),
+        Some(("localhost", port)) => format!("127.0.0.1:{port}"),
+        Some(_) | None => text.trim().to_owned(),
+    };
+    text.parse()
+        .map_err(|_| "invalid socket address syntax: expected IP:PORT, such as 10.0.0.5:16100 or [::]:16100")
 }
 
 /// Runs the signer until it is stopped.

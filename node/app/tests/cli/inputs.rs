@@ -157,3 +157,10 @@ fn commands_take_an_address_without_a_scheme_and_say_that_they_take_one() {
         assert!(ended.stderr.contains(told), "{}", ended.stderr);
     }
 }
+
+/// It would begin a second slashing protection database there.
+#[test]
+fn a_signer_takes_a_bare_port_and_makes_no_directory_of_a_variable() {
+    let ended = Place::new().run(&["signer", "--listen", ":16100", "--data-dir", "home/$USER"]);
+    assert!(ended.code == 2 && ended.stderr.contains("unexpanded variable"), "{}", ended.stderr);
+}

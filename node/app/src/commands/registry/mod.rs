@@ -12,7 +12,7 @@ use common::words::plural;
 use registry::Snapshot;
 use serde::Serialize;
 
-use crate::commands::node_args::load_config;
+use crate::commands::node_args::locate;
 use crate::exit::usage;
 use crate::output::Output;
 
@@ -60,7 +60,7 @@ impl Place {
             return Ok(self.data_dir.clone());
         }
         let Some(file) = &self.config else { return Ok(None) };
-        Ok(Some(load_config(Some(file))?.config.data_dir))
+        Ok(Some(locate(file)?.data_dir))
     }
 
     fn read(&self, block: Option<u64>) -> anyhow::Result<Snapshot> {
