@@ -248,6 +248,7 @@ pub fn operator_public_key(
 
 fn open_network_key(path: &Path, out: impl Reporter + Copy) -> anyhow::Result<NetworkKey> {
     if path.symlink_metadata().is_ok() {
+        network_key::close_to_others(path);
         return network_key::read(path, out);
     }
     // It is often in the data folder, which is not there yet.

@@ -1,6 +1,7 @@
 //! Creates, reads and locks the file of the secp256k1 key that identifies the node among peers.
 
-use std::fs::{File, TryLockError};
+use std::fs::{self, File, Permissions, TryLockError};
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -29,6 +30,16 @@ pub fn create(path: &Path) -> anyhow::Result<NetworkKey> {
     let text = Zeroizing::new(format!("{}\n", hex::encode(key.to_bytes().as_slice())));
     write_new_secret(path, text.as_bytes())?;
     Ok(key)
+}
+
+/// Takes everybody's access away, as a copy leaves it. The group keeps its own, which Kubernetes gives it at each start of a pod.
+/// A mounted secret cannot be changed: [`read`] warns of it.
+pub(crate) fn close_to_others(path: &Path) {
+    let mode =
+        fs::metadata(path).ok().filter(fs::Metadata::is_file).map_or(0, |file| file.permissions().mode());
+    if mode & 0o007 != 0 && fs::set_permissions(path, Permissions::from_mode(mode & 0o770)).is_ok() {
+        tracing::warn!(file = %path.display(), "network key was open to all users, and is no longer: if one may have copied it, delete it and restart");
+    }
 }
 
 /// Reads a key file.

@@ -101,3 +101,31 @@ fn the_port_answers_before_a_database_is_open() {
     assert_eq!(node.status()["ready"], false);
     node.stop();
 }
+
+#[test]
+fn commands_take_the_file_of_an_observer_that_flags_select() {
+    let place = place(nowhere());
+    let config = std::fs::read_to_string(place.path("capstan.toml")).unwrap();
+    place.write("capstan.toml", &config.replace("key_file", "#").replace("password_file", "#"), 0o644);
+    let run = |args: &[&str]| place.run(&[args, &["--config", "capstan.toml"]].concat());
+    assert!(run(&["doctor"]).stderr.contains("[observer]"));
+    let mut node = Node::with(&place, &["run", "--config", "capstan.toml", "--observe-operator", "7,9"]);
+    node.until("answering");
+    let status = run(&["status"]);
+    assert!(status.stdout.contains("an observer"), "{}", status.stderr);
+    for args in [&["backup", "--out", "running.tar"][..], &["drain"], &["backup", "--out", "stopped.tar"]] {
+        let ended = run(args);
+        assert_eq!(ended.code, 0, "{args:?}: {}", ended.stderr);
+        assert_eq!(ended.stderr.contains("only for an observer"), args.contains(&"stopped.tar"));
+    }
+}
+
+#[test]
+fn a_start_closes_the_network_key_to_all_but_its_group() {
+    let place = place(nowhere());
+    place.write("network.key", &"11".repeat(32), 0o600);
+    let open = std::os::unix::fs::PermissionsExt::from_mode(0o664);
+    std::fs::set_permissions(place.path("network.key"), open).unwrap();
+    Node::start(&place).until("answering");
+    assert_eq!(crate::support::mode(&place.path("network.key")), 0o660);
+}
