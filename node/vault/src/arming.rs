@@ -199,8 +199,7 @@ impl Vault {
     /// "Disarms" key shares: unloads them, so that they stop signing at once. Their watermarks stay in the
     /// database, and are raised if the shares are loaded again.
     ///
-    /// A share's secret key is dropped, unless another validator uses the same share. If a failed database
-    /// write has disabled the share, its key is dropped only after the database has recovered.
+    /// A share's secret key is dropped, unless another validator uses the same share.
     ///
     /// # Errors
     /// The database failed. The shares are unloaded nevertheless.

@@ -32,7 +32,7 @@ impl SecretShare {
 /// A key share that is loaded for signing, with the validators that use it. The SSV contract does not stop
 /// several validators from registering the same share key.
 struct LoadedShare {
-    /// The secret key; `None` if a remote signer holds it.
+    /// The secret key; `None` if a remote signer holds it, or no validator uses the share.
     secret: Option<Arc<SecretKey>>,
     validators: BTreeSet<PublicKeyBytes>,
     /// Set when a database write for this share has failed.
@@ -51,16 +51,16 @@ impl KeyRing {
     pub(crate) fn load(&self, signer: SignerId, secret: Option<SecretKey>) {
         let mut held = self.write();
         let entry = held.entry(signer.share).or_insert_with(|| LoadedShare {
-            secret: secret.map(Arc::new),
+            secret: None,
             validators: BTreeSet::new(),
             stopped: false,
         });
+        entry.secret = entry.secret.take().or_else(|| secret.map(Arc::new));
         entry.validators.insert(signer.validator);
     }
 
     /// Unloads a key share for one validator. If no other validator uses the share, drops its secret key and
-    /// returns `true`. The key of a share that a failed database write has disabled is dropped only later, by
-    /// [`Self::reenable_shares`].
+    /// returns `true`.
     pub(crate) fn unload(&self, signer: SignerId) -> bool {
         let mut held = self.write();
         let Some(entry) = held.get_mut(&signer.share) else { return true };
@@ -70,6 +70,8 @@ impl KeyRing {
         // The entry holds the `stopped` flag, so without it a reloaded share could sign before recovery.
         if unused && !entry.stopped {
             held.remove(&signer.share);
+        } else if unused {
+            entry.secret = None;
         }
         unused
     }

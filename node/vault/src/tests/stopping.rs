@@ -124,3 +124,18 @@ fn a_share_that_was_stopped_by_a_row_and_not_by_the_disk_recovers_too() {
     vault.recover().unwrap();
     assert!(grants(&vault, attestation(1, 9, 11, 1)));
 }
+
+#[test]
+fn a_stopped_share_loses_its_secret_when_unloaded_and_gets_it_back_when_loaded() {
+    let directory = tempfile::tempdir().unwrap();
+    let vault = super::armed(directory.path(), 1);
+    let secret = std::sync::Arc::downgrade(&vault.keys.secret_key(&signer(1)).unwrap());
+    vault.keys.disable_shares([signer(1).share]);
+    vault.unload_shares(&[signer(1)]).unwrap();
+    assert_eq!(secret.strong_count(), 0);
+
+    vault.load_shares(vec![share(1)], floor(9, 10), LoadReason::Anew).unwrap();
+    assert_eq!(vault.sign_sync_messages(LATE, Root::ZERO, &[signer(1)]), [Err(SignRefusal::Stopped)]);
+    vault.recover().unwrap();
+    assert!(vault.sign_sync_messages(LATE, Root::ZERO, &[signer(1)])[0].is_ok());
+}
