@@ -76,8 +76,18 @@ fn read_as<P: Preset>(reply: &Reply) -> Result<(ProposedBlock<P>, Option<OwnPayl
             (json.version, json.execution_payload_included, Some(json.data.get()))
         }
     };
-    if fork != BeaconFork::Gloas {
-        return Err(CallError::Malformed(format!("got a {fork} block, requested a gloas block")));
+    // Exhaustive, so that a new fork does not compile until its blocks are read here.
+    match fork {
+        BeaconFork::Gloas => {}
+        BeaconFork::Phase0
+        | BeaconFork::Altair
+        | BeaconFork::Bellatrix
+        | BeaconFork::Capella
+        | BeaconFork::Deneb
+        | BeaconFork::Electra
+        | BeaconFork::Fulu => {
+            return Err(CallError::Malformed(format!("got a {fork} block, requested a gloas block")));
+        }
     }
     let (data, payload) = if is_included {
         let contents: BlockContentsGloas<P> = decode(reply, json)?;

@@ -150,12 +150,12 @@ impl DutyValueCheck {
     }
 }
 
-/// Checks the fork that the consensus data names in its `version` field: it must be Gloas if, and only if,
-/// the slot is in Gloas. Otherwise we would compute the signing root with the wrong fork's SSZ types. As in
+/// Checks the fork that the consensus data names in its `version` field: from Gloas on it must be the
+/// fork of the slot. Otherwise we would compute the signing root with the wrong fork's SSZ types. As in
 /// ssv-spec, the forks before Gloas are not told apart.
 fn check_data_version(fork: BeaconFork, version: DataVersion) -> Result<(), ValueRefusal> {
-    let is_of_gloas = version == DataVersion::Gloas;
-    if fork.is_gloas() != is_of_gloas {
+    let must_match = fork.is_gloas() || version.fork().is_some_and(BeaconFork::is_gloas);
+    if must_match && version != fork.data_version() {
         return refuse_value(RefusalCode::QbftValueInvalid, "the data's fork does not match the slot");
     }
     Ok(())
