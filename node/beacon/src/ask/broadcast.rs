@@ -101,7 +101,7 @@ pub(crate) async fn to_all(
         tokio::spawn(async move {
             let sending = request.send(&node, call, budget, deadline);
             let outcome = if call == Call::RegisterValidators {
-                node.register(supervision.budgets.keep_up, sending).await
+                node.register(&supervision.budgets, sending).await
             } else {
                 sending.await
             };

@@ -6,12 +6,14 @@
 //!   in which every registration is sent once.
 //! * Some clients take an empty list without asking their relay, and some relays refuse one. So its success heals only what its failure has
 //!   shown, and its failure counts no more once registrations were taken in spite of it.
+//! * A node that waits for its relay times out like one that hangs. So a timeout counts only if the node answers another request promptly.
 
 use crate::http::Request;
-use crate::http::call::Call;
+use crate::http::call::{Budgets, Call};
 use crate::http::error::CallError;
 use crate::node::Node;
 use crate::node::health::Health;
+use crate::node::state::syncing_request;
 use crate::node::supervise::Supervision;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -154,22 +156,33 @@ impl Health {
 }
 
 impl Node {
-    /// Awaits the `sending` of registrations, unless the node has said within an `epoch` that it takes none.
+    /// Awaits the `sending` of registrations, unless the node has said within an epoch that it takes none.
     pub async fn register(
         &self,
-        epoch: Duration,
+        budgets: &Budgets,
         sending: impl Future<Output = Result<(), CallError>>,
     ) -> Result<(), CallError> {
+        let epoch = budgets.keep_up;
         let said = self.health().relay.refusal.clone();
         if let Some((_, refusal)) = said.filter(|(at, _)| at.elapsed() < epoch) {
             return Err(refusal);
         }
         let outcome = sending.await;
+        if self.is_own_timeout(&outcome, budgets).await {
+            return outcome;
+        }
         let found = self.health().judge_registrations(&outcome, epoch);
         if let Some(state) = found {
             self.note_relay(state);
         }
         outcome
+    }
+
+    /// Whether registrations timed out at a node that is slow without its relay too.
+    async fn is_own_timeout(&self, outcome: &Result<(), CallError>, budgets: &Budgets) -> bool {
+        let deadline = tokio::time::Instant::now() + budgets.of(Call::Syncing).patience;
+        matches!(outcome, Err(CallError::Timeout))
+            && Box::pin(self.http.send(&syncing_request(), deadline)).await.is_err()
     }
 
     /// Remembers the state of its relay, and logs a change.
@@ -197,8 +210,12 @@ impl Supervision {
             return;
         }
         let deadline = tokio::time::Instant::now() + self.budgets.of(Call::RegisterValidators).total;
-        let outcome = node.http.send(&Request::post(PATH_REGISTER.into(), "[]".into()), deadline).await;
-        let found = node.health().judge_empty_list(&outcome.map(drop), self.budgets.keep_up);
+        let outcome =
+            node.http.send(&Request::post(PATH_REGISTER.into(), "[]".into()), deadline).await.map(drop);
+        if node.is_own_timeout(&outcome, &self.budgets).await {
+            return;
+        }
+        let found = node.health().judge_empty_list(&outcome, self.budgets.keep_up);
         if let Some(state) = found {
             node.note_relay(state);
         }

@@ -167,3 +167,30 @@ async fn a_node_with_a_relay_that_is_down_is_not_taken_for_one_without() {
     assert!(!error.is_without_relay(), "{error}");
     assert_eq!(relay(&nodes, &with), RelayState::Unknown);
 }
+
+#[tokio::test]
+async fn a_timeout_is_blamed_on_the_relay_only_if_the_node_answers_other_requests() {
+    let is_blamed = async |is_frozen: bool, is_empty: bool| {
+        let node = FakeNode::start().await;
+        let (mut settings, wait) = (settings(&[&node]), Duration::from_secs(3));
+        (settings.budgets.common.total, settings.budgets.common.patience) = (wait, wait);
+        let nodes = BeaconNodes::connect(&settings, ANYTHING).await.unwrap().0;
+        node.on(PATH_REGISTER, Answer::Never);
+        if is_frozen {
+            node.on(PATH_SYNCING, Answer::Never);
+        }
+        if is_empty {
+            nodes.check_relays().await;
+        } else {
+            register(&nodes).await;
+        }
+        is_failing(&nodes, &node)
+    };
+    let blamed = tokio::join!(
+        is_blamed(true, true),
+        is_blamed(true, false),
+        is_blamed(false, true),
+        is_blamed(false, false)
+    );
+    assert_eq!(blamed, (false, false, true, true));
+}
