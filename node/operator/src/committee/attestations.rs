@@ -5,4 +5,5 @@ pub(crate) mod batches;
 pub(crate) mod data;
 pub(crate) mod decided;
 pub(crate) mod fetch;
+pub(crate) mod stalled;
 pub(crate) mod submit;

@@ -116,6 +116,12 @@ impl EffectExecutor {
                 self.start_round_timer(run, round);
             }
             Effect::Broadcast(message) => {
+                if let Some(head) = self.stalled_head(id, &message) {
+                    if self.context.may_log_warning(self.committee) {
+                        tracing::warn!(slot = %id.slot, %head, "beacon node stalled: leaving the attestations to the next leader; check its peers, or add another to beacon.urls");
+                    }
+                    return EffectResult::Nothing;
+                }
                 if id.role() == RunnerRole::VoluntaryExit {
                     self.exits.on_partial_sent(id, message.clone());
                 }

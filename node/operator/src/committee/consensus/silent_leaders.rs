@@ -142,6 +142,15 @@ impl SlotLeaders {
     }
 }
 
+impl Context {
+    /// Returns the operators that sent no message while this committee decided its latest duties.
+    pub(crate) fn silent_operators(&self, committee: CommitteeId) -> Vec<OperatorId> {
+        let directory = self.directory.load();
+        let Some(committee) = directory.committee(committee) else { return Vec::new() };
+        self.guards.quorums.silent_operators(committee, self.clock.slot())
+    }
+}
+
 impl EffectExecutor {
     /// Returns the duty's current round if it has no proposal yet, its leader is silent, and it may be
     /// skipped.

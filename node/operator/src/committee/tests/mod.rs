@@ -22,6 +22,7 @@ mod redirected;
 mod registered;
 mod reminded;
 mod results;
+mod stalled;
 mod submitted;
 mod together;
 mod unknown_fork;
@@ -442,6 +443,18 @@ impl World {
         let full_data = ByteList::new(full_data).unwrap();
         let message = SignedSsvMessage { signatures, operator_ids, ssv_message, full_data };
         CommitteeEvent::Message { id, message }
+    }
+
+    /// Lets the committee decide its last duties without a message from `dead`.
+    fn decide_without(&self, dead: OperatorId) {
+        let quorums = &self.context.guards.quorums;
+        let alive: Vec<_> = members().into_iter().filter(|member| *member != dead).collect();
+        for slot in (1..20).rev().map(|age| self.slot.saturating_sub(age)) {
+            quorums.record_duty(id(), slot);
+            // Heard of late, also if the test takes several slots.
+            quorums.mark_seen(id(), &alive, self.slot);
+            quorums.record_decision(id(), slot);
+        }
     }
 
     /// Lets the time pass in which the duty is worth something.
