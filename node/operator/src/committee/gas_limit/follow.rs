@@ -78,9 +78,10 @@ impl CommitteeTask {
     /// preferences root. If their signing root equals ours, this node signs with its default gas limit.
     /// Otherwise it starts a search for the gas limit that produces their root.
     pub(crate) async fn act_on_gas_limit_votes(&mut self, id: DutyId) {
+        let silent = self.context.silent_operators(self.id);
         while let Some((action, draft)) = self
             .gas_limit_votes(id)
-            .and_then(|poll| Some((poll.take_next_action()?, poll.unsigned_message())))
+            .and_then(|poll| Some((poll.take_next_action(&silent)?, poll.unsigned_message())))
         {
             let GasVoteAction::Search(root) = action else {
                 self.sign_default_gas_limit(id).await;

@@ -6,6 +6,9 @@
 //! honest, and the first honest operator to sign a value cannot have adopted it. So the value is an honest
 //! operator's own choice. Signatures from other duties never count.
 //!
+//! A registration is signed only once, so there an offline operator counts towards the f + 1. It is one of the
+//! f faulty ones, so a signer is still honest, and the remaining operators are too few for any other value.
+//!
 //! **Bound**: at most [`MAX_PREFERENCES`] roots are counted for each operator.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -184,13 +187,20 @@ impl GasLimitVotes {
 
     /// Returns the next action once f + 1 other operators have signed the same root: sign with our default
     /// gas limit if the root equals ours, or else search for their gas limit. Each action is returned only
-    /// once.
-    pub(crate) fn take_next_action(&mut self) -> Option<GasVoteAction> {
+    /// once. In a registration, the `silent` (offline) operators count towards the f + 1.
+    pub(crate) fn take_next_action(&mut self, silent: &[OperatorId]) -> Option<GasVoteAction> {
         if !matches!(self.stage, GasLimitStage::Waiting | GasLimitStage::Signed) {
             return None;
         }
         let signers = |root: &Root| self.roots.values().filter(|roots| roots.contains(root)).count();
-        let is_backed = |root: &Root| self.thresholds.has_partial_quorum(signers(root));
+        let offline = match self.draft {
+            GasLimitMessage::Registration(..) => {
+                silent.iter().filter(|one| self.roots.get(*one).is_some_and(BTreeSet::is_empty)).count()
+            }
+            GasLimitMessage::Preferences(..) => 0,
+        };
+        let is_backed =
+            |root: &Root| self.thresholds.has_partial_quorum(signers(root).saturating_add(offline));
         let ours = self.draft.signing_root();
         let mut all = self.roots.values().flatten().copied();
         if let Some(root) = all.find(|root| *root != ours && is_backed(root) && !self.searched.contains(root))
@@ -256,7 +266,7 @@ mod tests {
         root: Root,
     ) -> Option<GasVoteAction> {
         signers.into_iter().for_each(|signer| poll.add_vote(OperatorId(signer), root));
-        poll.take_next_action()
+        poll.take_next_action(&[])
     }
 
     #[test]
@@ -266,8 +276,23 @@ mod tests {
             assert_eq!(sign(&mut poll, (1..=1 + faulty).chain([2, 99]), root), None);
             assert!(!poll.adopt_gas_limit(OTHER));
             assert_eq!(sign(&mut poll, [size], root), Some(GasVoteAction::Search(root)));
-            assert_eq!(poll.take_next_action(), None);
+            assert_eq!(poll.take_next_action(&[]), None);
             assert!(poll.adopt_gas_limit(OTHER) && !poll.stop_waiting());
+        }
+    }
+
+    #[test]
+    fn an_offline_operator_counts_in_a_registration_unless_it_has_signed() {
+        for (draft, silent, is_followed) in [
+            (registration(), 7, true),
+            (registration(), 2, false),
+            (registration(), 1, false),
+            (preferences(1), 7, false),
+        ] {
+            let (mut poll, root) = (begun(draft, 7), draft.root_with_gas_limit(OTHER));
+            assert_eq!(sign(&mut poll, [2, 3], root), None);
+            let action = poll.take_next_action(&[OperatorId(silent)]);
+            assert_eq!(action, is_followed.then_some(GasVoteAction::Search(root)), "operator {silent}");
         }
     }
 
@@ -276,7 +301,7 @@ mod tests {
         let mut poll = begun(registration(), 4);
         assert_eq!(sign(&mut poll, [2], registration().signing_root()), None);
         assert_eq!(sign(&mut poll, [3], registration().signing_root()), Some(GasVoteAction::SignDefault));
-        assert!(poll.take_next_action().is_none() && !poll.stop_waiting());
+        assert!(poll.take_next_action(&[]).is_none() && !poll.stop_waiting());
     }
 
     #[test]
@@ -297,8 +322,8 @@ mod tests {
         assert_eq!(sign(&mut poll, [2, 3], root), Some(GasVoteAction::Search(root)));
         assert!(!poll.adopt_gas_limit(OTHER));
         poll.restart_after_reorg(&begun(preferences(2), 4));
-        assert!(poll.take_next_action().is_none() && poll.mark_duty_started());
-        assert_eq!(poll.take_next_action(), Some(GasVoteAction::Search(root)));
+        assert!(poll.take_next_action(&[]).is_none() && poll.mark_duty_started());
+        assert_eq!(poll.take_next_action(&[]), Some(GasVoteAction::Search(root)));
         assert!(poll.adopt_gas_limit(OTHER));
     }
 

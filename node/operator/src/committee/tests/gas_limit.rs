@@ -146,3 +146,19 @@ async fn an_operator_with_a_setting_signs_the_preferences_of_the_others_too() {
     hear(&mut world, run, &others[..2], DEFAULT_GAS_LIMIT).await;
     assert_eq!(signed(&mut world, run).await, DEFAULT_GAS_LIMIT);
 }
+
+/// Two operators have set a gas limit, and one of them is dead: the default can have no quorum.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_registration_follows_one_operator_while_another_is_dead() {
+    let mut world = World::new().await;
+    let others = others(&world);
+    // After following, a registration waits long enough for a busy machine.
+    let run = register(&mut world, 1).await;
+    hear(&mut world, run, &others[..2], 60_000_000).await;
+    assert_eq!(signed(&mut world, run).await, 60_000_000);
+
+    world.decide_without(others[1]);
+    let run = register(&mut world, 0).await;
+    hear(&mut world, run, &others[..1], 60_000_000).await;
+    assert_eq!(signed(&mut world, run).await, 60_000_000);
+}
