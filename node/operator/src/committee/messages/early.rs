@@ -224,6 +224,15 @@ mod tests {
     }
 
     #[test]
+    fn messages_of_the_next_slot_are_held_while_the_clock_is_ahead() {
+        let mut early = EarlyMessages::default();
+        early.take_for_created_duties(Slot(9), |_| false);
+        let duty = id(10, RunnerRole::Proposer, 1);
+        assert!(early.buffer(duty, message(duty), Slot(900)));
+        assert_eq!(early.take_for_created_duties(Slot(10), |id| *id == duty).len(), 1);
+    }
+
+    #[test]
     fn what_follows_from_an_event_waits_for_it_until_it_is_over() {
         let mut early = EarlyMessages::default();
         let exit = id(7, RunnerRole::VoluntaryExit, 1);

@@ -11,6 +11,7 @@ use types::SignatureBytes;
 use super::*;
 use crate::committee::blocks::fetch::BlockFetcher;
 use crate::state::duty_fetcher::tests::beacon_node;
+use crate::state::recent_heads::RecentHead;
 
 const BLOCKS: &str = "/eth/v3/validator/blocks/";
 const RANDAO: SignatureBytes = SignatureBytes([1; 96]);
@@ -110,4 +111,16 @@ async fn a_refusal_after_the_decision_is_not_recorded() {
         }
     }
     panic!("no block was asked for");
+}
+
+/// This operator has missed the decision.
+#[tokio::test(flavor = "multi_thread")]
+async fn no_block_is_requested_for_a_slot_that_has_one() {
+    let (world, node) = refusing().await;
+    let (scope, slot) = (world.committee.runs[&world.id()].scope, world.context.clock.slot().next());
+    world.context.guards.heads.insert(RecentHead { slot, root: Root::repeat_byte(1), is_timely: true });
+    let (is_decided, note) = (&AtomicBool::new(false), &|_: &str| ());
+    let fetch = BlockFetcher { context: &world.context, scope, slot, randao: RANDAO, is_decided, note };
+    assert!(fetch.fetch_best_block(None).await.is_none());
+    assert_eq!(node.seen(BLOCKS).len(), 0);
 }

@@ -92,6 +92,17 @@ async fn an_expired_duty_begins_no_further_round() {
     assert!(!expired.contains(&QbftMessageType::RoundChange), "{expired:?}");
 }
 
+/// The clock may have jumped ahead, and come back.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_duty_that_looks_expired_keeps_its_round_timer() {
+    let mut world = World::new().await;
+    world.slot = world.slot.saturating_sub(2 * world.context.clock.rules().network.slots_per_epoch());
+    let events = [world.assignment(), CommitteeEvent::Timeout { id: world.id(), round: Round(1) }];
+    world.committee.handle_events(events).await;
+    let again = tokio::time::timeout(Duration::from_secs(60), world.inbox.recv()).await.unwrap();
+    assert!(matches!(again, Some(CommitteeEvent::Timeout { round: Round(1), .. })));
+}
+
 /// Puts a message into the outbox as one of the world's duty: a prepare of this round, or partial signatures.
 fn queue(world: &mut World, round: Option<u64>) {
     queue_as(world, round, false);
@@ -146,6 +157,7 @@ async fn waiting_messages_of_a_round_that_is_over_are_not_signed() {
         .run_effect(runs.get_mut(&id).unwrap(), Effect::ArmTimer { round: Round(2) }, InputOrigin::default())
         .await;
     assert_eq!(next_burst(&mut world).await, [None, Some(2), Some(3)]);
+    assert!(world.context.drops.counts().contains(&("outbox_late", 1)));
     assert_eq!(warnings(&world), [Warning::NotPublished.name()]);
 }
 
@@ -195,6 +207,7 @@ async fn a_full_outbox_drops_its_oldest_and_says_so() {
     assert!(warnings(&world).is_empty());
     push(&mut world);
     assert_eq!(warnings(&world), [Warning::NotPublished.name()]);
+    assert!(world.context.drops.counts().contains(&("outbox_full", 1)));
     assert_eq!(next_burst(&mut world).await.first(), Some(&None));
 }
 
