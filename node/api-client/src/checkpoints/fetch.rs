@@ -112,6 +112,14 @@ impl Source {
         Ok(vec![Offer { proofs: Some(lacking.coverage().into()), ..Offer::from(head) }])
     }
 
+    /// As [`Self::offers`], without what is known of proofs.
+    ///
+    /// # Errors
+    /// Why it has none, in words.
+    pub async fn heads(&self) -> Result<Vec<Head>, String> {
+        Ok(self.offers().await?.iter().filter_map(Offer::head).collect())
+    }
+
     async fn told(&self, redirects: Redirects) -> Result<Told, String> {
         let twice = async {
             match self.ask(redirects).await {

@@ -4,5 +4,6 @@
 
 mod example;
 mod registering;
+mod released;
 mod sending;
 mod world;
