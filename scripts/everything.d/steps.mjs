@@ -54,6 +54,7 @@ const FULL_COUNTS = {
   CAPSTAN_FUZZ_SECONDS: undefined,
   CAPSTAN_STANDBY_GRANTS: undefined,
   // With these, a test writes what it should compare.
+  CAPSTAN_RECORD_RELEASE: undefined,
   CAPSTAN_REWRITE_FIXTURES: undefined,
   UPDATE_HELP: undefined,
   UPDATE_OPENAPI: undefined,

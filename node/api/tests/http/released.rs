@@ -1,19 +1,39 @@
 //! What was released keeps working: lines are added to the lists in `tests/released`, and never changed or removed.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 
 use super::{get, start};
 
-/// Whether `schema` describes the field that `names` lead to, through lists and optional values.
-fn has_field(document: &Value, schema: &Value, names: &[&str]) -> bool {
-    let Some((name, rest)) = names.split_first() else { return true };
+/// A schema and all that it stands for: references, alternatives, and the members of lists and maps.
+fn forms<'a>(document: &'a Value, schema: &'a Value) -> Vec<&'a Value> {
     let referred = schema["$ref"].as_str().and_then(|to| document.pointer(to.trim_start_matches('#')));
     let alternatives = ["anyOf", "oneOf", "allOf"].iter().filter_map(|key| schema[key].as_array()).flatten();
-    schema["properties"].get(name).is_some_and(|field| has_field(document, field, rest))
-        || alternatives
-            .chain(referred)
-            .chain(schema.get("items"))
-            .any(|inner| has_field(document, inner, names))
+    let members = ["items", "additionalProperties"].iter().filter_map(|key| schema.get(key));
+    let numbered = schema["patternProperties"].as_object().into_iter().flat_map(|all| all.values());
+    let inner = alternatives.chain(referred).chain(members).chain(numbered);
+    inner.flat_map(|one| forms(document, one)).chain([schema]).collect()
+}
+
+/// Whether `schema` has the field `outer.inner:TYPE|TYPE:VALUE|VALUE`, with no other type and at least these values.
+/// Types and values may be left out.
+fn has_field(document: &Value, schema: &Value, field: &str) -> bool {
+    let (mut parts, mut found) = (field.split(':'), forms(document, schema));
+    for name in parts.next().unwrap().split('.') {
+        let named = found.iter().filter_map(|one| one["properties"].get(name));
+        found = named.flat_map(|one| forms(document, one)).collect();
+    }
+    let words = |key: &str| -> BTreeSet<&str> {
+        let all = found.iter().map(|one| &one[key]);
+        all.flat_map(|one| one.as_array().into_iter().flatten().chain([one]))
+            .filter_map(Value::as_str)
+            .collect()
+    };
+    let mut listed = parts.map(|part| part.split_terminator('|').collect::<BTreeSet<_>>());
+    !found.is_empty()
+        && listed.next().is_none_or(|types| types == words("type"))
+        && listed.next().is_none_or(|values| values.is_subset(&(&words("enum") | &words("const"))))
 }
 
 #[tokio::test]
@@ -21,9 +41,14 @@ async fn every_released_route_has_its_fields() {
     let (_, text) = get(format!("{}/openapi.json", start().await)).await;
     let document: Value = serde_json::from_str(&text).unwrap();
     let is_described = |line: &str| {
-        let names: Vec<_> = line.split('.').collect();
-        let answer = &document["paths"][names[0]]["get"]["responses"]["200"]["content"]["application/json"];
-        has_field(&document, &answer["schema"], &names[1..])
+        let (route, field) = line.split_once('.').unwrap();
+        document["paths"][route].as_object().unwrap().values().all(|operation| {
+            has_field(
+                &document,
+                &operation["responses"]["200"]["content"]["application/json"]["schema"],
+                field,
+            )
+        })
     };
     for line in include_str!("../released/fields.txt").lines() {
         assert!(is_described(line) && !is_described(&format!("{line}_other")), "{line}");
@@ -51,16 +76,28 @@ fn every_released_event_has_its_fields() {
         let file = format!("{}/../../deploy/events/{kind}.json", env!("CARGO_MANIFEST_DIR"));
         let schema: Value = serde_json::from_slice(&std::fs::read(file).unwrap()).unwrap();
         for field in fields.split(' ') {
-            assert!(has_field(&schema, &schema, &field.split('.').collect::<Vec<_>>()), "{kind}: {field}");
+            assert!(has_field(&schema, &schema, field), "{kind}: {field}");
         }
     }
 }
 
+/// The names of a metric's labels in a scrape, without that of a histogram's buckets.
+fn labels<'a>(scrape: &'a str, name: &str) -> BTreeSet<&'a str> {
+    let rows = scrape.lines().filter_map(|line| line.strip_prefix(name)?.split_once('{'));
+    let own = rows.filter(|(ending, _)| ["", "_total", "_sum"].contains(ending));
+    own.flat_map(|(_, pairs)| pairs.split("\",")).filter_map(|pair| Some(pair.split_once('=')?.0)).collect()
+}
+
 #[tokio::test]
-async fn every_released_metric_has_its_type() {
+async fn every_released_metric_has_its_type_and_labels() {
     let (_, text) = get(format!("{}/metrics", start().await)).await;
     let released = include_str!("../released/metrics.txt").lines();
-    let missing: Vec<_> = released.filter(|line| !text.contains(&format!("# TYPE {line}\n"))).collect();
+    let is_there = |line: &str| {
+        let words: Vec<_> = line.split(' ').collect();
+        text.contains(&format!("# TYPE {} {}\n", words[0], words[1]))
+            && words[2..].iter().all(|label| labels(&text, words[0]).contains(label))
+    };
+    let missing: Vec<_> = released.filter(|line| !is_there(line)).collect();
     assert!(missing.is_empty(), "{missing:?}");
 }
 

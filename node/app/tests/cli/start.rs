@@ -8,6 +8,7 @@ mod deafness;
 mod events;
 mod journal;
 mod process;
+mod released;
 mod released_data;
 mod report;
 mod signer;

@@ -13,6 +13,7 @@ mod gaps;
 mod model;
 mod moving;
 mod ready;
+mod released;
 mod requests;
 mod stake;
 mod unusual_keys;

@@ -45,14 +45,14 @@ fn key(n: u64) -> PublicKeyBytes {
 }
 
 /// Both layers of a chain.
-struct Layers {
-    chain: Chain,
-    beacon: BeaconChain,
+pub(super) struct Layers {
+    pub chain: Chain,
+    pub beacon: BeaconChain,
 }
 
 impl Layers {
     /// With validators of these credentials and so many ether, which withdraw to the owner.
-    fn start(validators: &[(u8, u64)]) -> Self {
+    pub fn start(validators: &[(u8, u64)]) -> Self {
         // Before Prague no block takes requests out of the contracts, so that the test can read them.
         let (chain, beacon) =
             (Chain::start(&["--hardfork", "cancun"]), background(BeaconChain::start(Config::new(31337, 12))));
