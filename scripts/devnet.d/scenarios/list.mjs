@@ -32,7 +32,7 @@ import { FULL as GO_PEERS, SHORT as GO_PEERS_IN_SHORT } from "./go-peers/plan.mj
 import { goPeersScenario, needsGo } from "./go-peers/run.mjs";
 import { INCOME } from "./income/plan.mjs";
 import { runIncome, startIncome } from "./income/run.mjs";
-import { INSTALL, beforeInstall, needsContainers, runInstall } from "./install/run.mjs";
+import { INSTALL, INSTALL_IN_SHORT, beforeInstall, needsContainers, runInstall } from "./install/run.mjs";
 import { KILLS, runKills } from "./kills/run.mjs";
 import { LARGE } from "./large/plan.mjs";
 import { runLarge } from "./large/run.mjs";
@@ -88,7 +88,7 @@ const settled = (name, forks) => ({ ...ALL_DUTIES, name, forks, doppelganger: []
  * @property {(net: Network, secondsPerSlot: number) => Promise<unknown>} [before]
  * @property {(net: Network, input: { secondsPerSlot: number, step: (text: string) => void }) => Promise<unknown>} [start] in the place of the usual network
  * @property {(layout: Layout) => BeaconOptions} [beaconOptions]
- * @property {Pick<Scenario, "plan" | "start" | "run">} [short] what differs with `--short`, where it has such a form
+ * @property {Pick<Scenario, "plan" | "before" | "start" | "run">} [short] what differs with `--short`, where it has such a form
  * @property {number} [secondsPerSlot]
  * @property {number} [minSecondsPerSlot] the command line may ask for more
  * @property {boolean} [isIsolated] it runs in a network namespace that has the loopback device alone, and with mounts of its own
@@ -146,7 +146,7 @@ export const SCENARIOS = {
   events: { plan: EVENTS, needs: natsServer, run: runEvents, isOnRequest: true },
   finality: { plan: { ...EVENTS, name: "finality" }, run: runFinality, isOnRequest: true },
   // The earlier release's data is of a chain with these slots.
-  install: { plan: INSTALL, needs: needsContainers, before: beforeInstall, run: runInstall, secondsPerSlot: 3, isOnRequest: true },
+  install: { plan: INSTALL, needs: needsContainers, before: beforeInstall, run: runInstall, short: INSTALL_IN_SHORT, secondsPerSlot: 3, isOnRequest: true },
   upkeep: { plan: UPKEEP, needs: countOfChanges, run: runUpkeep, isOnRequest: true, isOpenEnded: true },
   clients: { plan: CLIENTS, run: runClients, isOnRequest: true, budgetSeconds: 240 },
   kills: { plan: KILLS, run: runKills, isOnRequest: true },

@@ -21,7 +21,8 @@ export const MOVER = 2;
 /** No operator of the plan, so its ports are free. */
 export const NEWCOMER = 5;
 const RELEASES = process.env.CAPSTAN_RELEASED_DATA ?? path.join(repository, "../shared/released");
-const RELEASED = process.env.CAPSTAN_RELEASED ?? path.join(RELEASES, "7183740/data-folder.tar.xz");
+const WHOLE = path.join(RELEASES, "7183740/data-folder.tar.xz");
+const RELEASED = process.env.CAPSTAN_RELEASED ?? (existsSync(WHOLE) ? WHOLE : path.join(repository, "node/app/tests/released/data/7183740.tar.xz"));
 
 /**
  * The committee makes votes that need the mover: another operator is stopped meanwhile.
@@ -61,7 +62,6 @@ export function claimHealthy({ report }, printed) {
  * @param {Installed} node
  */
 export async function claimUpgrade({ layout, report }, node) {
-  if (!existsSync(RELEASED)) return report.note(`NOT RUN: the upgrade from an earlier release needs ${RELEASED}, or CAPSTAN_RELEASED_DATA`);
   await run("tar", "-xf", RELEASED, "-C", node.config, "--transform", String.raw`s|^released/\(operator-1/\)\?|./|`, "--no-overwrite-dir");
   await run("cp", "--recursive", `${node.config}/data/.`, node.data);
   renameSync(path.join(node.config, "network.key"), path.join(node.data, "network.key"));

@@ -8,15 +8,13 @@ import { MOVER, NEWCOMER, claimAtWork, claimHealthy, claimUpgrade } from "./clai
 /** @import { Network } from "../../network/network.mjs" */
 /** @import { Machine } from "./machine.mjs" */
 
-/** An earlier version to upgrade from while it works. */
-export const EARLIER_PROGRAM = process.env.CAPSTAN_INSTALL_FROM;
-const CONFIG = "/etc/capstan/capstan.toml";
-const INSTALL = "sudo apt install ./capstan_*.deb";
+export const CONFIG = "/etc/capstan/capstan.toml";
+export const INSTALL = "sudo apt install ./capstan_*.deb";
 /** Leaves the machine as a new one, but for the user's home. */
 const WIPE = "sudo apt purge capstan && sudo rm -rf /etc/capstan /var/lib/capstan /var/backups/capstan";
 
 /** @param {...string} args */
-const capstan = (...args) => `sudo -u capstan capstan ${args.join(" ")} --config ${CONFIG}`;
+export const capstan = (...args) => `sudo -u capstan capstan ${args.join(" ")} --config ${CONFIG}`;
 
 /** @param {Network} net */
 const bootnode = ({ layout }) => /"enr:[^"]*"/.exec(readFileSync(layout.configFile(MOVER), "utf8"))?.[0];
@@ -25,7 +23,7 @@ const bootnode = ({ layout }) => /"enr:[^"]*"/.exec(readFileSync(layout.configFi
  * @param {Machine} machine
  * @param {Record<string, string>} replacements
  */
-const configure = (machine, replacements) => writeFileSync(machine.path(CONFIG), adapt(readFileSync(machine.path(CONFIG), "utf8"), replacements));
+export const configure = (machine, replacements) => writeFileSync(machine.path(CONFIG), adapt(readFileSync(machine.path(CONFIG), "utf8"), replacements));
 
 /**
  * @param {Network} net
@@ -86,27 +84,6 @@ async function tryFailures(net, machine) {
   const errors = (await machine.shell("sudo journalctl --unit capstan --output cat")).match(/^error:.*/gm);
   const last = errors?.at(-1) ?? "no error";
   net.report.check("a start with it is not repeated, and the log ends with the cause", (await machine.unit("NRestarts")) === "2" && last.includes("configuration"), last);
-}
-
-/**
- * @param {Network} net
- * @param {Machine} machine
- */
-async function upgradeEarlier(net, machine) {
-  net.report.section("from an earlier version");
-  await net.stopOperator(MOVER);
-  await machine.shell("cd earlier", INSTALL);
-  for (const name of ["capstan.toml", "operator.json", "operator.pass"]) cpSync(path.join(net.layout.operatorDir(MOVER), name), machine.path(`/etc/capstan/${name}`));
-  configure(machine, { "../../": "/srv/" });
-  await machine.shell("sudo chown -R capstan: /etc/capstan", "sudo systemctl enable --now capstan");
-  const running = async () => machine.shell(`sudo /proc/${await machine.unit("MainPID")}/exe --version`);
-  await claimAtWork(net, "the earlier version works");
-  const before = await running();
-  await machine.shell(INSTALL);
-  await claimAtWork(net, "after apt install it works on the same data");
-  const after = await running();
-  net.report.check("with the new program", before !== after, `${before}, then ${after}`);
-  await machine.shell(WIPE);
 }
 
 /**
@@ -182,7 +159,6 @@ async function upgradeAndMove(net, machine) {
  * @param {Machine} machine
  */
 export async function runPackage(net, machine) {
-  writeFileSync(machine.path("/srv/network.toml"), readFileSync(net.layout.networkFile));
   await followHandbook(net, machine);
   await tryFailures(net, machine);
   await machine.shell(WIPE, INSTALL);
@@ -193,8 +169,6 @@ export async function runPackage(net, machine) {
     start: () => machine.shell("sudo systemctl start capstan"),
   });
   await machine.shell(WIPE);
-  if (EARLIER_PROGRAM) await upgradeEarlier(net, machine);
-  else net.report.note("NOT RUN: the package upgrade from an earlier program, which CAPSTAN_INSTALL_FROM names");
   await moveFromGo(net, machine);
   await upgradeAndMove(net, machine);
 }

@@ -51,6 +51,7 @@ export class Machine {
   /** It is shut down with the network. */
   async boot() {
     const { layout, processes } = this.#net;
+    writeFileSync(this.path("/srv/network.toml"), readFileSync(layout.networkFile));
     const args = ["--boot", "--directory", this.#root, "--register=no", "--keep-unit", "--link-journal=no", "--console=read-only"];
     processes.start(NAME, { command: "systemd-nspawn", args, cwd: layout.dir });
     const { pid } = JSON.parse(readFileSync(path.join(layout.runDir, `${NAME}.json`), "utf8"));

@@ -1,15 +1,16 @@
 // The scenario `install`: what scripts/package makes, used as the handbook says. One operator moves from the Go node's files to the Debian package,
-// to another installation and to the image.
+// to another installation and to the image, and then between this release and the previous one.
 import { spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, rmSync } from "node:fs";
 import path from "node:path";
-import { claimNoSlashableVotes } from "../../judge/safety.mjs";
 import { repository } from "../../lib/layout.mjs";
 import { blocks } from "../../lib/pages.mjs";
 import { CLUSTER } from "../../lib/plans.mjs";
-import { EARLIER_PROGRAM, runPackage } from "./debian.mjs";
+import { runPackage } from "./debian.mjs";
 import { runImage } from "./image.mjs";
 import { Machine, run } from "./machine.mjs";
+import { packPrevious } from "./previous.mjs";
+import { runRollback } from "./rollback.mjs";
 /** @import { Plan } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
 
@@ -21,9 +22,25 @@ export const INSTALL = { ...CLUSTER, name: "install", helper: { first: 24, last:
 
 export function needsContainers() {
   const isMissing = (/** @type {string} */ tool) => spawnSync(tool, ["--version"]).error;
-  if (process.getuid?.() !== 0 || ["debootstrap", "systemd-nspawn", "buildah", "pgrep"].some(isMissing)) {
-    throw new Error("the scenario install needs root on Debian, and: apt-get install debootstrap systemd-container buildah procps");
+  if (process.getuid?.() !== 0 || ["debootstrap", "systemd-nspawn", "buildah", "pgrep", "openssl"].some(isMissing)) {
+    throw new Error("the scenario install needs root on Debian, and: apt-get install debootstrap systemd-container buildah procps openssl");
   }
+}
+
+const packing = (/** @type {Network} */ { program }) => [path.join(repository, "scripts/package"), "--binary", program, "--out"];
+
+/**
+ * A new machine, with the previous release's package in `previous`.
+ * @param {Network} net
+ */
+async function newMachine(net) {
+  net.report.section("packages");
+  rmSync(net.layout.path("install"), { recursive: true, force: true });
+  mkdirSync(net.layout.path("install"), { mode: 0o700 });
+  const machine = new Machine(net);
+  await machine.create();
+  await packPrevious(machine.path("previous"));
+  return machine;
 }
 
 /**
@@ -31,19 +48,12 @@ export function needsContainers() {
  * @param {Network} net
  */
 export async function beforeInstall(net) {
-  const { layout, program, report } = net;
-  report.section("packages");
-  rmSync(layout.path("install"), { recursive: true, force: true });
-  mkdirSync(layout.path("install"), { mode: 0o700 });
-  const machine = new Machine(net);
-  await machine.create();
-  const script = path.join(repository, "scripts/package");
-  const pack = [script, "--binary", program, "--out"];
+  const { layout, report } = net;
+  const [machine, pack] = [await newMachine(net), packing(net)];
   const sums = await run(...pack, layout.path("install", "first"));
   report.check("two runs give the same bytes", sums === (await run(...pack, layout.path("install", "second"))), sums.replace(/\w{56} /g, "").replaceAll("\n", ", "));
   cpSync(layout.path("install", "first"), machine.path("."), { recursive: true });
   await run("env", `SOURCE_DATE_EPOCH=${Math.floor(Date.now() / 1000)}`, ...pack, machine.path("next"), "deb");
-  if (EARLIER_PROGRAM) await run("env", "SOURCE_DATE_EPOCH=1", script, "--binary", EARLIER_PROGRAM, "--out", machine.path("earlier"), "deb");
 }
 
 /** @param {Network} net */
@@ -53,5 +63,17 @@ export async function runInstall(net) {
   await runPackage(net, machine);
   await machine.shell(...blocks("INSTALL.md", "The archive"), "/usr/local/bin/capstan --version");
   await runImage(net, machine.path(await machine.shell("ls capstan-*-image.tar")), machine.path("."));
-  claimNoSlashableVotes(net);
+  await machine.shell("sudo rm -rf /usr/local/bin/capstan /etc/capstan /var/lib/capstan");
+  await runRollback(net, machine);
 }
+
+/** The upgrade and the way back alone. */
+export const INSTALL_IN_SHORT = {
+  plan: INSTALL,
+  before: async (/** @type {Network} */ net) => run(...packing(net), (await newMachine(net)).path("."), "deb"),
+  async run(/** @type {Network} */ net) {
+    const machine = new Machine(net);
+    await machine.boot();
+    await runRollback(net, machine);
+  },
+};
