@@ -11,8 +11,8 @@ maintenance: false
 ipFamilies: []
 # How the scheduler keeps an operator single. kubernetes.io/hostname is for clusters that allow no other key, and guards a group less.
 antiAffinityTopology: kubernetes.io/os
-# Leave user and groups to the cluster: true, false, or auto for true on OpenShift unless you have set runAsUser.
-assignedUser: auto
+# Leave user and groups to the cluster, as OpenShift demands. Choose before the first start: the volume's files keep their owner.
+assignedUser: false
 
 image:
   # Where you pushed the image that scripts/package makes, with a tag or a digest.

@@ -85,7 +85,7 @@ const CLUSTERS = [
   ["dual-stack", [...FORMS.node, { ipFamilies: ["IPv6", "IPv4"] }], [/\[p2p] listen_ipv6 = "::"/, /RequireDualStack type: NodePort/], /0\.0\.0\.0/],
   ["anti-affinity by host only", [...FORMS.node, BY_HOST], [/podAffinity: (required.*?hostname) podAntiAffinity: \1/], /topologyKey: \S+os /],
   ["the same for a group", [...FORMS.standby, BY_HOST], [/podAntiAffinity/], /topologyKey: \S+os |podAffinity/],
-  ["OpenShift", FORMS.node, [/runAsNonRoot: true/], /10001/, "--api-versions=security.openshift.io/v1"],
+  ["OpenShift", [...FORMS.node, { assignedUser: true }], [/runAsNonRoot: true/], /10001/, "--api-versions=security.openshift.io/v1"],
   ["other NodePorts", [...FORMS.node, { p2p: { nodePortRange: [9000, 9999] }, config: { p2p: { tcp_port: 9001, external_udp_port: 9002 } } }], [/nodePort: 9001.*nodePort: 9002/], /nodePort: 3/],
   [
     "a private registry, its own resolver, and volumes without a class",

@@ -64,8 +64,7 @@ spec:
       {{- end }}
       securityContext:
         {{- $context := .Values.podSecurityContext | default dict }}
-        {{- $assigned := toString .Values.assignedUser }}
-        {{- if or (eq $assigned "true") (and (eq $assigned "auto") (.Capabilities.APIVersions.Has "security.openshift.io/v1") (eq (int $context.runAsUser) 10001)) }}
+        {{- if .Values.assignedUser }}
         {{- $context = omit $context "runAsUser" "runAsGroup" "fsGroup" }}
         {{- end }}
         {{- toYaml $context | nindent 8 }}
