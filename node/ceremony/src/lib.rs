@@ -1,7 +1,6 @@
 //! The I/O of key ceremonies, whose rules are in [`dkg`]: the operator's HTTPS server, the initiator's client, and the files of both.
 
 pub mod advice;
-mod certificate;
 pub mod client;
 mod concurrency;
 pub mod files;

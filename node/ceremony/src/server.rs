@@ -10,10 +10,7 @@ use anyhow::Context;
 use common::connections::{self, Connection, Limits, Place};
 use rustls::ServerConfig;
 use tokio::net::{TcpListener, TcpStream};
-use tokio::time::timeout;
-use tokio_rustls::TlsAcceptor;
 
-use super::certificate::Certificate;
 use super::handler::Handler;
 
 /// A handshake may take as long as a connection may be idle.
@@ -32,7 +29,7 @@ const CLEANUP_INTERVAL: Duration = Duration::from_secs(60);
 pub struct Server {
     listener: TcpListener,
     address: SocketAddr,
-    tls: TlsAcceptor,
+    tls: Arc<ServerConfig>,
 }
 
 /// Reads certificates and key for a server, which reads them again when they change.
@@ -40,8 +37,7 @@ pub struct Server {
 /// # Errors
 /// A file cannot be read, or they do not belong together.
 pub fn tls(certificates: &Path, key: &Path) -> anyhow::Result<Arc<ServerConfig>> {
-    let certificate = Certificate::open(certificates, key)?;
-    Ok(Arc::new(ServerConfig::builder().with_no_client_auth().with_cert_resolver(certificate)))
+    Ok(common::tls::server::config(certificates, key, "key ceremonies")?)
 }
 
 impl Server {
@@ -53,7 +49,7 @@ impl Server {
         let listener = TcpListener::bind(address).await;
         let listener = listener.with_context(|| format!("cannot listen on {address} for key ceremonies"))?;
         let address = listener.local_addr()?;
-        Ok(Self { listener, address, tls: TlsAcceptor::from(tls) })
+        Ok(Self { listener, address, tls })
     }
 
     /// Where it listens.
@@ -79,8 +75,9 @@ impl Server {
 
     /// Answers until `stop` is done; requests under way are answered first.
     pub async fn serve(self, handler: Arc<Handler>, stop: impl Future<Output = ()> + Send) {
-        let session =
-            |stream, connection| serve_connection(self.tls.clone(), stream, connection, Arc::clone(&handler));
+        let session = |stream, connection| {
+            serve_connection(Arc::clone(&self.tls), stream, connection, Arc::clone(&handler))
+        };
         let cleanup = async {
             loop {
                 handler.forget_old();
@@ -96,17 +93,13 @@ impl Server {
 
 /// One connection. Whatever goes wrong with it is the other side's to notice.
 async fn serve_connection(
-    tls: TlsAcceptor,
+    tls: Arc<ServerConfig>,
     stream: TcpStream,
     connection: Connection,
     handler: Arc<Handler>,
 ) {
     let from = connection.from;
-    let stream = match timeout(LIMITS.idle, tls.accept(stream)).await {
-        Ok(Ok(stream)) => stream,
-        Ok(Err(error)) => return tracing::debug!(%from, "TLS handshake failed: {error}"),
-        Err(_) => return tracing::debug!(%from, "TLS handshake timed out"),
-    };
+    let Some(stream) = connection.handshake(tls, stream, LIMITS.idle).await else { return };
     let answer = move |request, place: Place| {
         let answer = Arc::clone(&handler).answer(from.ip(), request);
         async move {

@@ -22,9 +22,12 @@ use hyper::body::{Frame, Incoming, SizeHint};
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
+use rustls::ServerConfig;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{sleep, timeout};
+use tokio_rustls::TlsAcceptor;
+use tokio_rustls::server::TlsStream;
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
 
@@ -99,6 +102,22 @@ pub async fn accept<F: Future<Output = ()> + Send + 'static>(
 }
 
 impl Connection {
+    /// The server's side of a TLS handshake; `None` if it fails or takes longer than `limit`. Meanwhile the
+    /// connection counts as idle, and gives way to new ones.
+    pub async fn handshake(
+        &self,
+        tls: Arc<ServerConfig>,
+        stream: TcpStream,
+        limit: Duration,
+    ) -> Option<TlsStream<TcpStream>> {
+        // Or the first answer waits until the client has acknowledged the session tickets.
+        let _slower = stream.set_nodelay(true);
+        let (from, handshake) = (self.from, Box::pin(TlsAcceptor::from(tls).accept(stream)));
+        let ended = self.stop.run_until_cancelled(timeout(limit, handshake)).await?;
+        let ended = ended.inspect_err(|_| debug!(%from, "TLS handshake timed out")).ok()?;
+        ended.inspect_err(|error| debug!(%from, "TLS handshake failed: {error}")).ok()
+    }
+
     /// Serves HTTP on it. `answer` marks the [`Place`] while it works on a request. Whatever goes wrong is the client's to notice.
     pub async fn serve<F: Future<Output = Response>>(
         self,

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use tempfile::NamedTempFile;
 use zeroize::Zeroizing;
 
-use crate::text;
+use crate::{credentials, text};
 
 /// No key, password or network file is longer; what is longer is another file.
 const MAX_SECRET_FILE: u64 = 1024 * 1024;
@@ -111,6 +111,8 @@ pub fn read_secret(path: &Path) -> Result<SecretFile, FileError> {
     let unreadable = |source| FileError::Io { what: format!("cannot read {}", path.display()), source };
     let text = text::read(path, MAX_SECRET_FILE).map_err(unreadable)?;
     let mode = fs::metadata(path).map_err(unreadable)?.mode() & 0o777;
+    // systemd lets the unit's user in by an ACL, whose mask shows as the group's permission.
+    let mode = if mode == 0o440 && credentials::holds(path) { 0o400 } else { mode };
     Ok(SecretFile { text, mode })
 }
 

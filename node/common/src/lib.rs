@@ -4,6 +4,7 @@ pub mod address;
 mod backoff;
 #[cfg(feature = "server")]
 pub mod connections;
+pub mod credentials;
 pub mod files;
 pub mod hex_key;
 #[cfg(feature = "client")]

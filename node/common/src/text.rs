@@ -129,7 +129,7 @@ pub fn stream(path: &Path, limit: u64) -> io::Result<Box<dyn Read>> {
 
 /// The file and its length. One that is too long is refused before it takes any memory.
 fn open(path: &Path, limit: u64) -> io::Result<(File, u64)> {
-    let file = File::open(path)?;
+    let file = File::open(path).map_err(|error| crate::credentials::with_advice(path, error))?;
     let metadata = file.metadata()?;
     if metadata.is_dir() {
         return Err(io::Error::new(io::ErrorKind::IsADirectory, NotText::Folder));
@@ -145,15 +145,21 @@ fn invalid(error: NotText) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, error)
 }
 
-/// Reads certificates or a key in PEM. Lines may be indented, as after copying them from YAML or a web page.
+/// Reads certificates or a key in PEM. Lines may be indented, as after copying them from YAML or a web page. Files
+/// that were joined may each have had a byte-order mark, or no last line end.
 ///
 /// # Errors
 /// As [`read`].
 pub fn read_pem(path: &Path) -> io::Result<Zeroizing<String>> {
     let text = read(path, MAX_PEM)?;
-    // With room for a last line end, so that a key is never moved and leaves no copy behind.
-    let mut pem = Zeroizing::new(String::with_capacity(text.len().saturating_add(1)));
-    pem.extend(text.lines().flat_map(|line| [line.trim(), "\n"]));
+    // With room for more line ends, so that a key is never moved and leaves no copy behind.
+    let mut pem = Zeroizing::new(String::with_capacity(text.len().saturating_mul(2)));
+    for line in text.lines().flat_map(|line| line.split('\u{feff}')).map(str::trim) {
+        match line.split_once("----------BEGIN") {
+            Some((end, begin)) => pem.extend([end, "-----\n-----BEGIN", begin, "\n"]),
+            None => pem.extend([line, "\n"]),
+        }
+    }
     Ok(pem)
 }
 

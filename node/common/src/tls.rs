@@ -2,7 +2,12 @@
 //!
 //! The public authorities are built in, so that a container image needs no certificate store. No process-wide TLS provider is needed.
 
-use std::path::Path;
+mod pinned;
+#[cfg(feature = "server")]
+pub mod server;
+
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock};
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
@@ -14,12 +19,52 @@ use rustls::server::ParsedCertificate;
 use rustls::{
     CertificateError, ClientConfig, DigitallySignedStruct, Error, OtherError, RootCertStore, SignatureScheme,
 };
+use zeroize::Zeroizing;
 
+pub use self::pinned::pinned;
+use crate::sync::Mutex;
 use crate::{Unusable, text};
 
 /// Read once: a machine has some hundred, and connections are made again and again.
 static USUAL: LazyLock<Trusted> =
     LazyLock::new(|| Trusted::usual(rustls_native_certs::load_native_certs().certs));
+
+/// The setting `ca_file`. It belongs to the process as the machine's authorities do, so that no client can miss it.
+static CA_FILE: LazyLock<Mutex<Option<CaFile>>> = LazyLock::new(|| Mutex::new(None));
+
+struct CaFile {
+    path: PathBuf,
+    /// The usual authorities and the file's, once it has been read.
+    trusted: Option<Trusted>,
+}
+
+/// Adds the certificates of a file to [the usual trust](Trust::Usual), in place of a file named before. It is read
+/// when the first client is made, so a command that connects to nothing does not depend on it.
+pub fn set_ca_file(path: &Path) {
+    *CA_FILE.lock() = Some(CaFile { path: path.to_owned(), trusted: None });
+}
+
+/// Reads the file of [`set_ca_file`] now, if there is one.
+///
+/// # Errors
+/// It cannot be read, or holds no certificate that can be used.
+pub fn check_ca_file() -> Result<(), Unusable> {
+    let is_set = CA_FILE.lock().is_some();
+    if is_set { usual().map(drop) } else { Ok(()) }
+}
+
+fn usual() -> Result<Trusted, Unusable> {
+    match &mut *CA_FILE.lock() {
+        None => Ok(USUAL.clone()),
+        Some(CaFile { trusted: Some(trusted), .. }) => Ok(trusted.clone()),
+        Some(CaFile { path, trusted }) => {
+            let read = read_pem(path).and_then(|pem| USUAL.clone().with(&pem));
+            let read =
+                read.map_err(|why| Unusable(format!("ca_file {} cannot be used: {why}", path.display())))?;
+            Ok(trusted.insert(read).clone())
+        }
+    }
+}
 
 /// Authorities, and those of their certificates that a server may show as its own.
 #[derive(Clone)]
@@ -46,7 +91,7 @@ impl Trusted {
 /// Whom a client trusts. Certificates are in PEM, and may be those of authorities or of the servers themselves.
 #[derive(Debug, Clone, Copy, Default)]
 pub enum Trust<'a> {
-    /// The public authorities and those of this machine.
+    /// The public authorities, those of this machine, and those of [`set_ca_file`].
     #[default]
     Usual,
     /// These too.
@@ -84,7 +129,7 @@ pub fn config(trust: Trust<'_>, identity: Option<&str>) -> Result<ClientConfig, 
 /// The file cannot be read, or holds no certificate that can be used.
 pub fn client(file: Option<&Path>) -> Result<ClientConfig, Unusable> {
     let Some(path) = file else { return config(Trust::Usual, None) };
-    let made = text::read_pem(path).map_err(unusable).and_then(|pem| config(Trust::Also(&pem), None));
+    let made = read_pem(path).and_then(|pem| config(Trust::Also(&pem), None));
     made.map_err(|why| Unusable(format!("{} cannot be used for certificates: {why}", path.display())))
 }
 
@@ -94,13 +139,25 @@ pub fn with_advice(why: String) -> String {
         ("InvalidContentType", "this port has no TLS: use http:// or ws:// instead of https:// or wss://"),
         (
             "UnknownIssuer",
-            "for a self-signed certificate or private CA, set SSL_CERT_FILE to the certificate or CA file",
+            "for a self-signed certificate or private CA, set SSL_CERT_FILE to the certificate or CA file, or name it in ca_file (CAPSTAN__CA_FILE)",
+        ),
+        (
+            "not valid for name",
+            "use a name from the certificate's subjectAltName, or issue one that has this name there",
         ),
     ];
     match advice.iter().find(|(words, _)| why.contains(words)) {
         Some((_, advice)) => format!("{why}: {advice}"),
         None => why,
     }
+}
+
+/// A binary file is most likely one of the other formats that authorities hand out.
+fn read_pem(path: &Path) -> Result<Zeroizing<String>, Unusable> {
+    text::read_pem(path).map_err(|error| match error.kind() == ErrorKind::InvalidData {
+        true => Unusable(format!("{error}; if it is DER or PKCS #12, convert it to PEM with openssl")),
+        false => unusable(error),
+    })
 }
 
 fn certificates(pem: &str) -> Result<Vec<CertificateDer<'static>>, Unusable> {
@@ -116,8 +173,8 @@ fn unusable(why: impl std::fmt::Display) -> Unusable {
 impl Verifier {
     fn new(trust: Trust<'_>) -> Result<Self, Unusable> {
         Self::of(match trust {
-            Trust::Usual => USUAL.clone(),
-            Trust::Also(pem) => USUAL.clone().with(pem)?,
+            Trust::Usual => usual()?,
+            Trust::Also(pem) => usual()?.with(pem)?,
             Trust::Only(pem) => Trusted { roots: RootCertStore::empty(), given: Arc::default() }.with(pem)?,
         })
     }
