@@ -8,13 +8,16 @@ mod lists;
 mod stakes;
 mod status;
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 pub use audit::Audit;
-use common::SafeUrl;
 use common::http::{self, BodyError};
+use common::{SafeUrl, Secrets, Unusable, tls};
 pub use lists::*;
+use reqwest::header::{AUTHORIZATION, HeaderValue};
 use reqwest::redirect::Policy;
+use reqwest::{ClientBuilder, StatusCode};
 pub use reqwest::{Method, RequestBuilder};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -27,6 +30,7 @@ use url::Url;
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// Characters of a refusal that are repeated.
 const MAX_REFUSAL: usize = 1_000;
+const MAX_REDIRECTS: usize = 10;
 
 /// Why a node gave no answer that can be used. `node` is its address without secrets.
 #[derive(Debug, thiserror::Error)]
@@ -48,6 +52,15 @@ impl Error {
         matches!(self, Self::Unreachable { .. })
             || matches!(self, Self::Refused { code, .. } if matches!(code.as_u16(), 429 | 502..=504))
     }
+
+    /// Whether somebody answers there, and the token or TLS stands in the way.
+    pub fn is_about_access(&self) -> bool {
+        match self {
+            Self::Refused { code, why, .. } => *code == StatusCode::UNAUTHORIZED || why.contains("HTTPS"),
+            Self::Unreachable { why, .. } => why.contains("certificate") || why.contains("no TLS"),
+            Self::TooLarge { .. } | Self::Unreadable { .. } => false,
+        }
+    }
 }
 
 /// Reads the address of a node's HTTP API.
@@ -61,6 +74,14 @@ pub fn parse_url(text: &str) -> Result<Url, &'static str> {
         .ok_or("expected http://HOST:PORT")
 }
 
+/// The address with a node's token as its login, for whatever takes only an address.
+#[must_use]
+pub fn with_login(mut url: Url, token: &str) -> Url {
+    // Only an address without a host takes no login. The setter escapes everything but the escape itself.
+    let _no_host = url.set_username("capstan").and(url.set_password(Some(&token.replace('%', "%25"))));
+    url
+}
+
 /// The way to one node.
 #[derive(Debug, Clone)]
 pub struct Client {
@@ -68,6 +89,9 @@ pub struct Client {
     pub url: SafeUrl,
     http: reqwest::Client,
     max_answer: usize,
+    bearer: Option<HeaderValue>,
+    /// What to do if the node asks for a token.
+    advice: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -81,7 +105,7 @@ impl Client {
     /// # Errors
     /// No HTTP client can be made.
     pub fn new(url: Url, max_answer: usize) -> Result<Self, Error> {
-        Self::with(url, max_answer, Policy::none())
+        Self::with(url, max_answer, http::client())
     }
 
     /// The same for a node of one's own, which may stand behind a proxy that redirects.
@@ -89,20 +113,49 @@ impl Client {
     /// # Errors
     /// As [`Self::new`].
     pub fn of_own_node(url: Url, max_answer: usize) -> Result<Self, Error> {
-        Self::with(url, max_answer, Policy::default())
+        Self::with(url, max_answer, http::client().map(|http| http.redirect(Policy::default())))
     }
 
-    fn with(url: Url, max_answer: usize, redirects: Policy) -> Result<Self, Error> {
-        let url = SafeUrl::from(url);
-        let http = http::client().map_err(|error| error.0);
-        let http = http.and_then(|http| {
-            http.redirect(redirects).timeout(TIMEOUT).build().map_err(|error| http::cause(&error))
+    /// The same with the node's token, which no redirect takes to another server.
+    ///
+    /// # Errors
+    /// As [`Self::new`].
+    pub fn with_token(url: Url, max_answer: usize, token: &str) -> Result<Self, Error> {
+        let origin = url.origin();
+        let redirects = Policy::custom(move |next| {
+            let stays = next.url().origin() == origin && next.previous().len() <= MAX_REDIRECTS;
+            if stays { next.follow() } else { next.stop() }
         });
-        Ok(Self {
-            http: http.map_err(|why| Error::Unreachable { node: url.to_string(), why })?,
-            url,
-            max_answer,
-        })
+        let client = Self::with(url, max_answer, http::client().map(|http| http.redirect(redirects)))?;
+        Ok(Self { bearer: bearer(token), ..client })
+    }
+
+    /// A client of a node on this machine, which over TLS must show the `certificate` in that file.
+    ///
+    /// # Errors
+    /// As [`Self::new`].
+    pub fn of_local_node(
+        url: Url,
+        max_answer: usize,
+        token: Option<&str>,
+        certificate: Option<PathBuf>,
+    ) -> Result<Self, Error> {
+        let http = tls::pinned(certificate).map(|tls| http::client_with(Some(tls)));
+        Ok(Self { bearer: token.and_then(bearer), ..Self::with(url, max_answer, http)? })
+    }
+
+    /// Says this in place of the node's words if it answers 401.
+    #[must_use]
+    pub fn if_unauthorized(self, advice: String) -> Self {
+        Self { advice: Some(advice), ..self }
+    }
+
+    fn with(url: Url, max_answer: usize, http: Result<ClientBuilder, Unusable>) -> Result<Self, Error> {
+        let url = SafeUrl::from(url);
+        let http = http.map_err(|error| error.0);
+        let http = http.and_then(|http| http.timeout(TIMEOUT).build().map_err(|error| http::cause(&error)));
+        let http = http.map_err(|why| Error::Unreachable { node: url.to_string(), why })?;
+        Ok(Self { url, http, max_answer, bearer: None, advice: None })
     }
 
     /// Gets any route, such as `/v1/status`.
@@ -124,11 +177,13 @@ impl Client {
         complete: impl FnOnce(RequestBuilder) -> RequestBuilder,
     ) -> Result<T, Error> {
         let node = || self.url.to_string();
-        let unreachable = |error| Error::Unreachable { node: node(), why: http::cause(&error) };
-        let answer = complete(self.http.request(method, self.url.expose_with(path)))
-            .send()
-            .await
-            .map_err(unreachable)?;
+        let unreachable =
+            |error| Error::Unreachable { node: node(), why: tls::with_advice(http::cause(&error)) };
+        let mut request = self.http.request(method, self.url.expose_with(path));
+        if let Some(bearer) = &self.bearer {
+            request = request.header(AUTHORIZATION, bearer.clone());
+        }
+        let answer = complete(request).send().await.map_err(unreachable)?;
         let code = answer.status();
         let body = http::body(answer, self.max_answer).await.map_err(|error| match error {
             BodyError::TooLarge(_) => Error::TooLarge { node: node() },
@@ -137,9 +192,19 @@ impl Client {
         if !code.is_success() {
             let why = serde_json::from_slice::<Refusal>(&body)
                 .map_or_else(|_| String::from_utf8_lossy(&body).into_owned(), |refusal| refusal.error);
-            let why = common::Secrets::of_url(self.url.expose()).hide(&printable(&why, "", MAX_REFUSAL));
+            let mut secrets = Secrets::of_url(self.url.expose());
+            self.bearer.iter().flat_map(HeaderValue::to_str).for_each(|value| secrets.add_header(value));
+            let advice = self.advice.clone().filter(|_| code == StatusCode::UNAUTHORIZED);
+            let why = advice.unwrap_or_else(|| secrets.hide(&printable(&why, "", MAX_REFUSAL)));
             return Err(Error::Refused { node: node(), code, why });
         }
         serde_json::from_slice(&body).map_err(|source| Error::Unreadable { node: node(), source })
     }
+}
+
+/// `None` for a text that is no node's token.
+fn bearer(token: &str) -> Option<HeaderValue> {
+    let mut value = HeaderValue::try_from(format!("Bearer {token}")).ok()?;
+    value.set_sensitive(true);
+    Some(value)
 }

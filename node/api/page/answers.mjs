@@ -11,7 +11,9 @@ export class Refusal extends Error {}
 /** @template {keyof Answers} P @param {P} path @param {Record<string, string | number | null>} [query] @returns {Promise<Answers[P]>} */
 export async function ask(path, query = {}) {
   const given = Object.entries(query).flatMap(([name, value]) => (value === null || value === "" ? [] : [[name, String(value)]]));
-  const response = await fetch(`v1/${path}?${new URLSearchParams(given)}`, { cache: "no-store", signal: AbortSignal.timeout(PATIENCE_MS) });
+  // Not from the document's address: fetch refuses one with a login in it.
+  const url = new URL(`v1/${path}?${new URLSearchParams(given)}`, location.origin + location.pathname);
+  const response = await fetch(url, { cache: "no-store", signal: AbortSignal.timeout(PATIENCE_MS) });
   if (response.ok) return response.json();
   /** @type {{ error?: string } | null} */
   const said = await response.json().catch(() => null);

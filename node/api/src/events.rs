@@ -2,7 +2,6 @@
 
 mod reading;
 mod subscribers;
-mod token;
 
 use std::sync::Arc;
 
@@ -15,11 +14,11 @@ use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::subscribers::register;
 pub use self::subscribers::{DeadLetters, Resent, TestEvent};
-pub use self::token::Token;
 use crate::http::answer::Refusal;
 use crate::http::node::Node;
 use crate::http::params::NoParams;
 use crate::http::table::RouteTable;
+use crate::token::Token;
 use crate::view::NodeView;
 
 /// Readers that stream or wait at a time; further ones are refused.
@@ -30,7 +29,7 @@ const MAX_FOLLOWERS: usize = 64;
 pub struct Events {
     /// The log and its subscribers.
     pub deliveries: Deliveries,
-    token: Option<Token>,
+    pub(crate) token: Option<Token>,
     stop: CancellationToken,
     followers: Arc<Semaphore>,
 }

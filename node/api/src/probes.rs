@@ -12,6 +12,20 @@ use crate::http::node::Node;
 use crate::http::params::IgnoredParams;
 use crate::view::NodeView;
 
+/// Whether this route answers without the token.
+pub(crate) fn is_probe(path: &str) -> bool {
+    matches!(path, "/livez" | "/readyz")
+}
+
+/// An answer of `/readyz` for a caller without the token. The reasons name clients, operators and owners.
+pub(crate) fn without_reasons(answer: Response) -> Response {
+    if answer.status().is_client_error() {
+        return answer;
+    }
+    let ready = answer.status().is_success();
+    Readiness { ready, not_ready_because: Vec::new(), not_ready_codes: Vec::new() }.into_response()
+}
+
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct Liveness {
     pub alive: bool,
@@ -20,6 +34,7 @@ pub(crate) struct Liveness {
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct Readiness {
     pub ready: bool,
+    /// Empty for a caller without the token, if `api.require_token` is set.
     pub not_ready_because: Vec<String>,
     /// The code of each entry of `not_ready_because`, in the same order.
     pub not_ready_codes: Vec<String>,

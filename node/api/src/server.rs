@@ -1,7 +1,9 @@
 //! The listening socket. Each has two small runtimes of its own: one for its connections and `/livez`, and one for the work of all other requests.
 
+mod access;
 mod hosts;
 mod requests;
+mod session;
 mod starting;
 mod threads;
 
@@ -9,11 +11,14 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use rustls::ServerConfig;
 use tokio::sync::SetOnce;
 
+use self::access::Access;
 use self::requests::{BODY_TURNS, Requests, Routes, TURNS};
 use self::threads::Threads;
 use crate::routes;
+use crate::token::Token;
 use crate::view::NodeView;
 pub use common::connections;
 use common::connections::Limits;
@@ -52,8 +57,8 @@ pub enum ServerError {
 pub struct Server {
     listener: tokio::net::TcpListener,
     address: SocketAddr,
-    is_for_metrics: bool,
-    allowed_hosts: Vec<String>,
+    access: Access,
+    tls: Option<Arc<ServerConfig>>,
     routes: Arc<SetOnce<Routes>>,
 }
 
@@ -94,13 +99,26 @@ impl Server {
         let fail = |source| ServerError::Listen { address, section, source };
         let listener = tokio::net::TcpListener::bind(address).await.map_err(fail)?;
         let address = listener.local_addr().map_err(fail)?;
-        Ok(Self { listener, address, is_for_metrics, allowed_hosts: Vec::new(), routes: Arc::default() })
+        let access = Access { is_for_metrics, ..Access::default() };
+        Ok(Self { listener, address, access, tls: None, routes: Arc::default() })
     }
 
     /// Answers only under these host names, `localhost` and addresses. With no name listed it answers under any.
     #[must_use]
     pub fn with_allowed_hosts(self, allowed_hosts: Vec<String>) -> Self {
-        Self { allowed_hosts, ..self }
+        Self { access: Access { allowed_hosts, ..self.access }, ..self }
+    }
+
+    /// With a token, a caller that lacks it gets only the probes, without reasons; from a server for metrics those too.
+    #[must_use]
+    pub fn with_token(self, token: Option<Token>) -> Self {
+        Self { access: Access { token, ..self.access }, ..self }
+    }
+
+    /// With these settings, it speaks HTTPS only.
+    #[must_use]
+    pub fn with_tls(self, tls: Option<Arc<ServerConfig>>) -> Self {
+        Self { tls, ..self }
     }
 
     /// Where it listens.
@@ -112,7 +130,7 @@ impl Server {
     /// For [`Server::run`].
     #[must_use]
     pub fn opener(&self) -> Opener {
-        Opener { routes: Arc::clone(&self.routes), is_for_metrics: self.is_for_metrics }
+        Opener { routes: Arc::clone(&self.routes), is_for_metrics: self.access.is_for_metrics }
     }
 
     /// Answers until `stop` is done; answers under way then have a moment to end.
@@ -133,17 +151,17 @@ impl Server {
     /// # Errors
     /// [`ServerError::Serve`].
     pub async fn run(self, stop: impl Future<Output = ()> + Send + 'static) -> Result<(), ServerError> {
-        let name = if self.is_for_metrics { "metrics" } else { "api" };
+        let name = if self.access.is_for_metrics { "metrics" } else { "api" };
         let sockets = Threads::start(name).map_err(ServerError::Serve)?;
         let work = Threads::start(&format!("{name}-work")).map_err(ServerError::Serve)?;
-        let requests = Arc::new(Requests::new(self.routes, self.allowed_hosts, work.handle.clone()));
+        let requests = Arc::new(Requests::new(self.routes, self.access, work.handle.clone()));
         // A socket belongs to the runtime that it was made in.
         let listener = self.listener.into_std().map_err(ServerError::Serve)?;
+        let tls = self.tls;
         let served = sockets.handle.spawn(async move {
             let listener = tokio::net::TcpListener::from_std(listener)?;
-            let session = move |stream, connection: connections::Connection| {
-                let requests = Arc::clone(&requests);
-                connection.serve(stream, move |request, place| Arc::clone(&requests).answer(request, place))
+            let session = move |stream, connection| {
+                session::run(stream, connection, tls.clone(), Arc::clone(&requests))
             };
             connections::accept(listener, LIMITS, stop, session).await;
             Ok(())

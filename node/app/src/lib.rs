@@ -17,6 +17,7 @@ pub use common::{files, networks, text};
 pub use daemon::keys::password;
 pub use daemon::{config, lifecycle, logging, setup, view, wire};
 
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Parser;
@@ -37,6 +38,11 @@ pub fn main() -> ExitCode {
     let installed = rustls::crypto::aws_lc_rs::default_provider().install_default();
     let cli = Cli::try_parse().unwrap_or_else(|error| cli::usage_error(error).exit());
     let out = Output::new(cli.json);
+    // For commands without a configuration.
+    if let Some(path) = std::env::var_os("CAPSTAN__CA_FILE").filter(|path| !path.is_empty()) {
+        let path = PathBuf::from(path);
+        common::tls::set_ca_file(&config::path_argument(path.clone()).unwrap_or(path));
+    }
     let stays_down = matches!(&cli.command, Command::Run(args) if args.stay_down);
     let result = match installed {
         Ok(()) => cli.run(),

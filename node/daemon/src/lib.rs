@@ -4,6 +4,7 @@
 //! them. The tasks share the state in [`node`]. [`view`] answers the API from it, and [`control`] the commands
 //! that act on a running node.
 
+pub mod api_access;
 pub mod arithmetic;
 pub mod audit;
 pub mod checkpoints;

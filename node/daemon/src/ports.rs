@@ -3,8 +3,9 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use api::{Opener, Server, ServerError};
+use api::{Opener, Server};
 
+use crate::api_access::{self, ApiAccess};
 use crate::config::NodeConfig;
 use crate::lifecycle::Tasks;
 use crate::view::View;
@@ -12,20 +13,26 @@ use crate::view::View;
 /// The servers that wait for the node.
 #[derive(Default)]
 pub(crate) struct Ports {
+    access: Option<ApiAccess>,
     api: Option<(Opener, SocketAddr)>,
     metrics: Option<Opener>,
 }
 
 impl Ports {
-    /// Serves those ports that are not served yet.
-    pub(crate) async fn listen(&mut self, config: &NodeConfig, tasks: &mut Tasks) -> Result<(), ServerError> {
+    /// Serves those ports that are not served yet; none while the token or the certificate cannot be used.
+    pub(crate) async fn listen(&mut self, config: &NodeConfig, tasks: &mut Tasks) -> anyhow::Result<()> {
+        let access = self.access.take().map_or_else(|| ApiAccess::read(&config.api), Ok)?;
+        let ApiAccess { token, tls } = self.access.insert(access);
         if self.api.is_none() {
             let server = Server::bind((config.api.listen, config.api.port).into()).await?;
             let (address, hosts) = (server.address(), config.api.allowed_hosts.clone());
-            self.api = Some((run("api", server.with_allowed_hosts(hosts), tasks), address));
+            let server = server.with_allowed_hosts(hosts).with_token(*token).with_tls(tls.clone());
+            self.api = Some((run("api", server, tasks), address));
+            api_access::warnings(config).iter().for_each(|warning| tracing::warn!("{warning}"));
         }
         if let Some(address) = config.metrics.address().filter(|_| self.metrics.is_none()) {
-            self.metrics = Some(run("metrics", Server::bind_for_metrics(address).await?, tasks));
+            let server = Server::bind_for_metrics(address).await?.with_token(*token);
+            self.metrics = Some(run("metrics", server, tasks));
         }
         Ok(())
     }

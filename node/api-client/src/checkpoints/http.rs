@@ -56,7 +56,7 @@ pub(super) fn silent() -> Failure {
 }
 
 fn broken(error: &reqwest::Error) -> Failure {
-    Failure::Passing(http::cause(error))
+    Failure::Passing(common::tls::with_advice(http::cause(error)))
 }
 
 /// A route of a node's API. The address keeps its query, which may hold a key.

@@ -8,6 +8,7 @@ use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde_json::{Value, json};
 
 use crate::http::answer::{Answer, Refusal, json_response};
+use crate::probes::is_probe;
 
 pub(crate) struct Document {
     /// Operations by path and method.
@@ -47,8 +48,11 @@ impl Document {
         let mut responses: BTreeMap<_, _> = A::responses(&mut self.answers).into_iter().collect();
         responses.insert("default", json_response::<Refusal>("An error", &mut self.answers));
         let id = format!("{method}{}", path.trim_start_matches("/v1").replace(['/', '-'], "_"));
-        let operation =
+        let mut operation =
             json!({ "operationId": id, "summary": summary, field: input, "responses": responses });
+        if is_probe(path) {
+            operation["security"] = json!([]);
+        }
         self.paths.entry(path).or_default().entry(method).or_insert(operation)
     }
 
@@ -61,9 +65,21 @@ impl Document {
             "openapi": "3.1.0",
             "info": { "title": "Capstan", "version": env!("CARGO_PKG_VERSION") },
             "paths": self.paths,
+            "security": [{}, { "token": [] }, { "login": [] }],
             "components": {
                 "schemas": self.answers.definitions(),
-                "securitySchemes": { "token": { "type": "http", "scheme": "bearer" } },
+                "securitySchemes": {
+                    "token": {
+                        "type": "http",
+                        "scheme": "bearer",
+                        "description": "The token of `api.token_file`. Reading needs it if `api.require_token` is set.",
+                    },
+                    "login": {
+                        "type": "http",
+                        "scheme": "basic",
+                        "description": "Any user, with the token as password. For reading only.",
+                    },
+                },
             },
         });
         document.sort_all_objects();

@@ -9,17 +9,17 @@ use axum::http::{HeaderMap, StatusCode, Uri, header};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 
-use crate::events::Token;
 use crate::http::answer::{Answer, Refusal};
 use crate::http::body;
 use crate::http::node::Node;
 use crate::http::openapi::Document;
 use crate::http::params::{NoParams, Params, checked};
 use crate::page;
+use crate::token::Token;
 use crate::view::NodeView;
 
 /// Bytes of a request's body: some ten thousand validator keys.
-const MAX_BODY: usize = 1024 * 1024;
+pub(crate) const MAX_BODY: usize = 1024 * 1024;
 
 pub(crate) struct RouteTable<V> {
     router: Router<Node<V>>,

@@ -15,7 +15,7 @@ use axum::extract::Request;
 use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use common::connections::{Place, holding};
-use futures::{StreamExt, stream};
+use futures::{FutureExt, StreamExt, stream};
 use hyper::service::Service;
 use hyper_util::service::TowerToHyperService;
 use tokio::runtime::Handle;
@@ -23,7 +23,8 @@ use tokio::sync::{Semaphore, SetOnce};
 use tokio::time::{Instant, timeout, timeout_at};
 use tokio_util::task::AbortOnDropHandle;
 
-use super::{hosts, starting};
+use super::access::Access;
+use super::starting;
 use crate::http::answer::Refusal;
 
 /// Twice the readers that may follow events.
@@ -38,24 +39,24 @@ pub(super) type Routes = TowerToHyperService<Router>;
 pub(super) struct Requests {
     /// Empty while the node starts.
     routes: Arc<SetOnce<Routes>>,
-    allowed_hosts: Vec<String>,
+    access: Access,
     work: Handle,
     turns: Arc<Semaphore>,
     body_turns: Arc<Semaphore>,
 }
 
 impl Requests {
-    pub(super) fn new(routes: Arc<SetOnce<Routes>>, allowed_hosts: Vec<String>, work: Handle) -> Self {
+    pub(super) fn new(routes: Arc<SetOnce<Routes>>, access: Access, work: Handle) -> Self {
         let (turns, body_turns) = (Arc::new(Semaphore::new(TURNS)), Arc::new(Semaphore::new(BODY_TURNS)));
-        Self { routes, allowed_hosts, work, turns, body_turns }
+        Self { routes, access, work, turns, body_turns }
     }
 
     pub(super) async fn answer(self: Arc<Self>, request: Request, place: Place) -> Response {
-        self.try_answer(request, place).await.unwrap_or_else(IntoResponse::into_response)
+        let route = |request| self.try_answer(request, place).map(IntoResponse::into_response);
+        self.access.guard(request, route).await
     }
 
     async fn try_answer(&self, request: Request, place: Place) -> Result<Response, Refusal> {
-        hosts::check(&request, &self.allowed_hosts)?;
         let patience = starting::patience(request.uri().path());
         let routes = match self.routes.get() {
             Some(routes) => Ok(routes),

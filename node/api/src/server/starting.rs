@@ -7,13 +7,13 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 
 use crate::http::answer::Refusal;
-use crate::probes::{Liveness, Readiness};
+use crate::probes::{Liveness, Readiness, is_probe};
 
 const STARTING: &str = "the node is starting (opening keys and databases): try again in a moment";
 
 /// How long a request waits for the node. Most starts are over by then, so that a script which finds the port open gets its answer.
 pub(super) fn patience(path: &str) -> Duration {
-    if matches!(path, "/livez" | "/readyz") { Duration::ZERO } else { Duration::from_secs(2) }
+    if is_probe(path) { Duration::ZERO } else { Duration::from_secs(2) }
 }
 
 pub(super) fn answer(path: &str) -> Response {

@@ -26,6 +26,7 @@ use types::{OperatorId, PublicKeyBytes};
 use url::Url;
 
 use crate::exit::{Exit, reported, usage};
+use crate::ledger::endpoint::with_token_file;
 use crate::output::Output;
 use daemon::keys::operator_key::unreadable;
 use daemon::keys::password;
@@ -50,6 +51,9 @@ pub struct BasisArgs {
     /// API URL of your own node that serves checkpoints; trusted without a digest
     #[arg(long, value_name = "URL", conflicts_with = "checkpoint", requires = "execution_url", help_heading = BASIS)]
     pub node_url: Option<String>,
+    /// File with that node's API token
+    #[arg(long, value_name = "FILE", requires = "node_url", help_heading = BASIS)]
+    pub node_token_file: Option<PathBuf>,
     /// Checkpoint source: a file, a URL, or a node's API; without a digest, two sources must agree
     #[arg(long, value_name = "FILE|URL", requires = "execution_url", help_heading = BASIS)]
     pub checkpoint: Vec<String>,
@@ -65,7 +69,8 @@ impl BasisArgs {
     pub(crate) fn give(&self, registry: Registry) -> anyhow::Result<Registry> {
         let sources = match &self.node_url {
             Some(url) => {
-                Sources::own_node(parse_url(url).map_err(|why| usage(format!("--node-url: {why}")))?)
+                let url = parse_url(url).map_err(|why| usage(format!("--node-url: {why}")))?;
+                Sources::own_node(with_token_file(url, self.node_token_file.as_deref())?)
             }
             None if self.checkpoint.is_empty() => return Ok(registry),
             None => {
@@ -351,12 +356,23 @@ pub struct ListenerArgs {
     /// HTTP API of a node or observer that follows these operators; without it, participation is unknown
     #[arg(long, value_name = "URL", value_parser = parse_url)]
     pub api_url: Option<Url>,
+    /// File with that node's API token
+    #[arg(long, value_name = "FILE", requires = "api_url")]
+    pub token_file: Option<PathBuf>,
 }
 
 impl ListenerArgs {
+    /// The node's address, with its token.
+    pub(crate) fn url(&self) -> anyhow::Result<Option<Url>> {
+        self.api_url.clone().map(|url| with_token_file(url, self.token_file.as_deref())).transpose()
+    }
+
     /// As [`nodes::activity`].
-    pub async fn activity(&self, registry: &Registry, ids: &[OperatorId]) -> Vec<Activity> {
-        nodes::activity(self.api_url.as_ref(), registry, ids).await
+    ///
+    /// # Errors
+    /// The token file cannot be used.
+    pub async fn activity(&self, registry: &Registry, ids: &[OperatorId]) -> anyhow::Result<Vec<Activity>> {
+        Ok(nodes::activity(self.url()?.as_ref(), registry, ids).await)
     }
 }
 

@@ -9,6 +9,7 @@ use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::path::Path;
 
 use beacon::{BeaconNodes, ForkNotice};
+use daemon::api_access::{self, ApiAccess};
 use daemon::config::{Loaded, NodeConfig, Row};
 use daemon::databases::look_for_history;
 use daemon::events::EventSettings;
@@ -182,7 +183,16 @@ pub(super) fn settings(config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding
     let age = check_registry_max_age(config.safety.registry_max_age_s, rules).transpose();
     let age = age.map(|age| Finding::of("registry age", age.map(|warning| format!("dangerous: {warning}"))));
     let bootnodes = network::count_bootnodes(&config.p2p.bootnodes, &rules.bootnodes).err();
-    age.into_iter().chain(bootnodes.map(|error| Finding::of("bootnodes", Err(error.into())))).collect()
+    let unusable = [
+        ("bootnodes", bootnodes.map(anyhow::Error::from)),
+        ("CA file", common::tls::check_ca_file().err().map(anyhow::Error::from)),
+        ("API access", ApiAccess::read(&config.api).err()),
+    ];
+    let unusable = unusable.into_iter().filter_map(|(what, error)| Some(Finding::of(what, Err(error?))));
+    let open = api_access::warnings(config)
+        .into_iter()
+        .map(|why| Finding::good("API access", format!("warning: {why}")));
+    age.into_iter().chain(unusable).chain(open).collect()
 }
 
 /// If another node has it. An observer's start is refused then.
@@ -214,7 +224,7 @@ pub(super) fn nearest_folder(path: &Path) -> &Path {
 }
 
 pub(super) fn network_key_file(path: &Path) -> anyhow::Result<String> {
-    if path.symlink_metadata().is_err() {
+    if path.symlink_metadata().is_err() && !common::credentials::holds(path) {
         let folder = nearest_folder(path);
         access(folder, Access::WRITE_OK).map_err(|error| {
             usage(format!(

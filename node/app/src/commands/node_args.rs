@@ -19,13 +19,20 @@ pub(super) fn directory() -> impl TypedValueParser<Value = PathBuf> {
 /// The configuration as `capstan run` would have it without flags: the file, if one is named, and the variables. If that is not enough,
 /// a running observer is asked whom it follows.
 pub(super) fn load_config(file: Option<&Path>) -> anyhow::Result<Loaded> {
-    let with = |flags| load(&Layers::of_process(file.map(Path::to_owned), flags));
+    let with = |flags| load(&Layers::of_process(file.map(Path::to_owned), flags)).inspect(trust);
     with(Vec::new()).or_else(|error| file.and_then(observer_flags).map_or(Err(error), with))
 }
 
 /// As much of it as says where the node and its API are.
-pub(super) fn locate(file: &Path) -> anyhow::Result<NodeConfig> {
-    Ok(load_partial(&Layers::of_process(Some(file.to_owned()), Vec::new()))?.config)
+pub(crate) fn locate(file: &Path) -> anyhow::Result<NodeConfig> {
+    Ok(load_partial(&Layers::of_process(Some(file.to_owned()), Vec::new())).inspect(trust)?.config)
+}
+
+/// Makes the connections of this process trust the configuration's `ca_file`.
+pub(super) fn trust(loaded: &Loaded) {
+    if let Some(path) = &loaded.config.ca_file {
+        common::tls::set_ca_file(path);
+    }
 }
 
 fn observer_flags(file: &Path) -> Option<Vec<Flag>> {

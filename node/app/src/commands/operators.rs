@@ -135,7 +135,7 @@ impl OperatorList {
         };
         let increases = registry.fee_increases(terms).await?;
         let operators =
-            terms.iter().zip(increases).zip(listener.activity(registry, &ids).await).map(line).collect();
+            terms.iter().zip(increases).zip(listener.activity(registry, &ids).await?).map(line).collect();
         Ok(Self { asset: registry.asset(), validator_limit: registry.validator_limit().await?, operators })
     }
 

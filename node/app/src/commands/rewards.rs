@@ -124,13 +124,14 @@ enum Keeper {
 impl Keeper {
     /// As for duties: the node, or else the data directory of its configuration.
     async fn find(place: &PlaceArgs, out: Output) -> anyhow::Result<Self> {
-        let (url, folder) = place.resolve()?;
+        let (node, folder) = place.resolve()?;
         let Some(folder) = folder.filter(|_| place.api_url.is_none()) else {
-            return Ok(Self::Node(Source::running(place)?));
+            return node
+                .map(Self::Node)
+                .ok_or_else(|| usage("no node specified: pass --config, --api-url or --data-dir"));
         };
         let (mut silence, shown) = (None, folder.display());
-        if url.is_some() {
-            let node = Source::running(place)?;
+        if let Some(node) = node {
             match node.status().await {
                 Ok(_) => return Ok(Self::Node(node)),
                 Err(error) => silence = Some(error),

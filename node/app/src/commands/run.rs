@@ -15,6 +15,7 @@ use daemon::wire;
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::check;
+use super::node_args::trust;
 use crate::exit::{Exit, decide};
 use crate::output::Output;
 
@@ -193,7 +194,7 @@ pub fn run(args: &RunArgs, out: Output) -> anyhow::Result<()> {
 
 fn run_node(args: &RunArgs, out: Output) -> anyhow::Result<()> {
     let layers = Layers::of_process(args.config.clone(), args.flags());
-    let loaded = load(&layers)?;
+    let loaded = load(&layers).inspect(trust)?;
     layers.warnings(&loaded).iter().for_each(|warning| out.note(format_args!("warning: {warning}")));
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().thread_name("capstan").build();
     let runtime = runtime.context("cannot start the async runtime")?;

@@ -13,7 +13,8 @@ use url::Url;
 
 use crate::chain::args::{ChainArgs, ListenerArgs, SelectionArgs};
 use crate::chain::stake_args::StakeArgs;
-use crate::exit::{Exit, reported};
+use crate::exit::{Exit, reported, usage};
+use crate::ledger::endpoint::with_token_file;
 use crate::output::Output;
 
 /// `capstan validator ready`
@@ -31,6 +32,9 @@ pub struct ValidatorReadyArgs {
     /// HTTP API of an operator's node, the only source for whether its shares decrypt; repeat for each operator
     #[arg(long, value_name = "ID=URL", value_parser = operator_api)]
     operator_api: Vec<(OperatorId, Url)>,
+    /// File with the API token of that operator's node; repeat for each that demands one
+    #[arg(long, value_name = "ID=FILE")]
+    operator_token_file: Vec<String>,
     #[command(flatten)]
     deposits: DepositArgs,
     /// HTTP API of a beacon node, to read earlier deposits and effective balances. By default the nodes above are queried
@@ -75,6 +79,19 @@ fn operator_api(text: &str) -> Result<(OperatorId, Url), &'static str> {
     Ok((id.trim().parse().map_err(|_| FORM)?, parse_url(url).map_err(|_| FORM)?))
 }
 
+/// Each address with its operator's token. The flag is read here, as clap would repeat a token given in its place.
+fn operator_apis(args: &ValidatorReadyArgs) -> anyhow::Result<Vec<(OperatorId, Url)>> {
+    let mut apis = args.operator_api.clone();
+    for text in &args.operator_token_file {
+        let wrong = || usage("--operator-token-file: expected ID=FILE, with the id of an --operator-api");
+        let (id, file) = text.split_once('=').ok_or_else(wrong)?;
+        let id: OperatorId = id.trim().parse().map_err(|_| wrong())?;
+        let (_, url) = apis.iter_mut().find(|(named, _)| *named == id).ok_or_else(wrong)?;
+        *url = with_token_file(url.clone(), Some(file.as_ref()))?;
+    }
+    Ok(apis)
+}
+
 /// Runs the command.
 ///
 /// # Errors
@@ -83,7 +100,7 @@ pub async fn run(args: &ValidatorReadyArgs, out: Output) -> anyhow::Result<()> {
     let (named, mut check) = (args.selection.read()?, Check::default());
     named.iter().try_for_each(|one| one.owner().map(drop))?;
     (check.days, check.trust_logs) = (args.days, args.trust_logs);
-    (check.observer_api, check.operator_apis) = (args.listener.api_url.clone(), args.operator_api.clone());
+    (check.observer_api, check.operator_apis) = (args.listener.url()?, operator_apis(args)?);
     let DepositArgs { deposit_data, withdrawal, credentials, top_up, fork_version } = &args.deposits;
     (check.withdrawal, check.fee_recipient, check.waived) =
         (*withdrawal, args.fee_recipient, args.waive.clone());

@@ -11,6 +11,7 @@
 pub mod account;
 mod common;
 pub mod digest;
+pub(crate) mod endpoint;
 pub mod reasons;
 pub mod report;
 mod rounds;

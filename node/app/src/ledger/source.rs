@@ -2,23 +2,22 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::Context;
 use api_client::{Client, Method, RequestBuilder};
 use clap::Args;
-use daemon::config::{Layers, NodeConfig, load};
+use daemon::config::NodeConfig;
 use daemon::databases::note_migration;
 use journal::{DutyLog, DutyRecord, LogError};
 use serde::de::DeserializeOwned;
 use store::{DatabaseFile, JournalDb, StoreError};
 use types::Slot;
 
+use super::endpoint::{Endpoint, USUAL, given_token, is_about_access, parse_url};
+use crate::commands::node_args::locate;
 use crate::exit::{decide, usage};
 use crate::output::Output;
 
 /// Far more than the records of the most slots that one answer has.
 const MAX_ANSWER: usize = 1 << 30;
-/// Where a node answers when nobody says anything.
-const USUAL: &str = "http://127.0.0.1:16000";
 
 /// Which node.
 #[derive(Debug, Clone, Default, Args)]
@@ -29,26 +28,27 @@ pub struct PlaceArgs {
     /// API URL of a running node [default: http://127.0.0.1:16000]
     #[arg(long, value_name = "URL", help_heading = "Node selection", conflicts_with = "data_dir")]
     pub api_url: Option<String>,
+    /// File with the node's API token [default: api.token_file of --config]
+    #[arg(long, value_name = "FILE", help_heading = "Node selection")]
+    pub token_file: Option<PathBuf>,
     /// Data directory of a stopped node; only `duty`, `duties`, `events` and `rewards` can read it
     #[arg(long, value_name = "DIR", help_heading = "Node selection")]
     pub data_dir: Option<PathBuf>,
 }
 
 impl PlaceArgs {
-    /// The address of the node's API and its data folder, as far as they are known.
-    pub(crate) fn resolve(&self) -> anyhow::Result<(Option<String>, Option<PathBuf>)> {
-        let mut folder = self.data_dir.clone();
-        let mut url = self.api_url.clone();
-        if let Some(file) = &self.config {
-            let config = load(&Layers::of_process(Some(file.clone()), Vec::new()))?.config;
-            if folder.is_none() {
-                url = url.or_else(|| Some(local_url(&config)));
-            }
-            folder = folder.or(Some(config.data_dir));
-        } else if folder.is_none() {
-            url = url.or_else(|| Some(USUAL.to_owned()));
-        }
-        Ok((url, folder))
+    /// The node's API and its data directory, as far as they are known.
+    pub(crate) fn resolve(&self) -> anyhow::Result<(Option<Source>, Option<PathBuf>)> {
+        let config = self.config.as_deref().map(locate).transpose()?;
+        let endpoint = match (&self.api_url, &config) {
+            (Some(url), _) => Endpoint::Url(parse_url(url)?),
+            _ if self.data_dir.is_some() => return Ok((None, self.data_dir.clone())),
+            (None, Some(config)) => Endpoint::configured(&config.api)?,
+            (None, None) => Endpoint::Url(parse_url(&USUAL.to_string())?),
+        };
+        let token = self.token_file.as_deref().map(given_token).transpose()?;
+        let client = endpoint.client(token.as_deref().map(String::as_str), MAX_ANSWER)?;
+        Ok((Some(Source::Node { client }), config.map(|config| config.data_dir)))
     }
 
     /// What to do if the node does not answer. It advises no flag that was given already.
@@ -88,19 +88,23 @@ impl Source {
     /// # Errors
     /// No node answers and there is no journal to read, or a node that does not answer holds it.
     pub async fn open(place: &PlaceArgs, out: Output) -> anyhow::Result<Self> {
-        let (url, folder) = place.resolve()?;
         let told = place.api_url.is_some();
-        match (url, folder) {
-            (Some(url), Some(folder)) if !told => match Self::node(&url).await {
-                Ok(node) => Ok(node),
+        match place.resolve()? {
+            (Some(node), Some(folder)) if !told => match node.status().await {
+                Ok(_) => Ok(node),
+                Err(error) if is_about_access(&error) && JournalDb::is_in_use(&folder) => Err(error),
                 Err(error) => {
                     out.note(format_args!("{error:#}; reading the journal in {}", folder.display()));
                     Self::journal(&folder, out)
                 }
             },
-            (Some(url), _) => Self::node(&url)
-                .await
-                .context("pass --api-url or --config for a running node, or --data-dir for a stopped node"),
+            (Some(node), _) => match node.status().await {
+                Ok(_) => Ok(node),
+                Err(error) if is_about_access(&error) => Err(error),
+                Err(error) => Err(error.context(
+                    "pass --api-url or --config for a running node, or --data-dir for a stopped node",
+                )),
+            },
             (None, Some(folder)) => Self::journal(&folder, out),
             (None, None) => Err(usage("no node specified: pass --config, --api-url or --data-dir")),
         }
@@ -111,9 +115,13 @@ impl Source {
     /// # Errors
     /// No node answers.
     pub(crate) async fn answering(place: &PlaceArgs) -> anyhow::Result<Self> {
-        let (url, folder) = place.resolve()?;
-        let node = match url {
-            Some(url) => Self::node(&url).await.with_context(|| place.advice_on_silence()),
+        let (node, folder) = place.resolve()?;
+        let node = match node {
+            Some(node) => match node.status().await {
+                Ok(_) => Ok(node),
+                Err(error) if is_about_access(&error) => return Err(error),
+                Err(error) => Err(error.context(place.advice_on_silence())),
+            },
             None if place.config.is_some() => {
                 Err(usage("this is only available from a running node: leave out --data-dir"))
             }
@@ -127,25 +135,15 @@ impl Source {
 
     /// The node's API, whether it answers at the moment or not.
     pub(crate) fn running(place: &PlaceArgs) -> anyhow::Result<Self> {
-        let (url, _) = place.resolve()?;
-        Self::at(&url.ok_or_else(|| usage("this command needs a running node: pass --api-url or --config"))?)
+        place
+            .resolve()?
+            .0
+            .ok_or_else(|| usage("this command needs a running node: pass --api-url or --config"))
     }
 
     /// As [`Self::running`], for a configuration that is loaded already.
     pub(crate) fn configured(config: &NodeConfig) -> anyhow::Result<Self> {
-        Self::at(&local_url(config))
-    }
-
-    async fn node(url: &str) -> anyhow::Result<Self> {
-        let node = Self::at(url)?;
-        node.status().await?;
-        Ok(node)
-    }
-
-    fn at(url: &str) -> anyhow::Result<Self> {
-        let url = api_client::parse_url(url)
-            .map_err(|_| usage("--api-url is not a valid URL (http://HOST:PORT)"))?;
-        Ok(Self::Node { client: Client::of_own_node(url, MAX_ANSWER)? })
+        Ok(Self::Node { client: Endpoint::configured(&config.api)?.client(None, MAX_ANSWER)? })
     }
 
     fn journal(folder: &Path, out: Output) -> anyhow::Result<Self> {
@@ -249,18 +247,4 @@ fn in_use(folder: &Path) -> anyhow::Error {
         "a node is running on {}: query its API (--api-url, or the api settings in --config), or stop the node",
         folder.display()
     ))
-}
-
-fn local_url(config: &NodeConfig) -> String {
-    format!("http://{}", std::net::SocketAddr::new(reachable(config.api.listen), config.api.port))
-}
-
-/// Where a node that listens on this address is reached from its own machine.
-pub(crate) const fn reachable(listen: std::net::IpAddr) -> std::net::IpAddr {
-    use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
-    match listen {
-        IpAddr::V4(address) if address.is_unspecified() => IpAddr::V4(Ipv4Addr::LOCALHOST),
-        IpAddr::V6(address) if address.is_unspecified() => IpAddr::V6(Ipv6Addr::LOCALHOST),
-        IpAddr::V4(_) | IpAddr::V6(_) => listen,
-    }
 }

@@ -1,6 +1,7 @@
 //! The start of a node when something outside is not as it should be: it waits and says so, or ends because an operator must
 //! decide.
 
+mod access;
 mod causes;
 mod checks;
 mod control;

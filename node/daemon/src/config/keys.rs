@@ -121,6 +121,7 @@ const PORT: Kind = Kind::Number(1, 65_535);
 /// Every key, in the order of the file.
 pub const KEYS: &[Key] = &[
     Key::new("data_dir", Kind::Path).or("data").flag("data-dir"),
+    Key::new("ca_file", Kind::Path),
     Key::new("network.name", Kind::Text).flag("network"),
     Key::new("network.file", Kind::Path).flag("network"),
     Key::new("execution.urls", Kind::Urls(&["http", "https", "ws", "wss"])).required().flag("execution-url"),
@@ -191,6 +192,9 @@ pub const KEYS: &[Key] = &[
     Key::new("api.port", PORT).or("16000").flag("api-port"),
     Key::new("api.allowed_hosts", Kind::Hosts).or(""),
     Key::new("api.token_file", Kind::Path),
+    Key::new("api.require_token", YES_NO).or("false"),
+    Key::new("api.tls_cert_file", Kind::Path),
+    Key::new("api.tls_key_file", Kind::Path),
     Key::new("api.operator_names_file", Kind::Path),
     Key::new("metrics.listen", Kind::Ip).or("127.0.0.1"),
     Key::new("metrics.port", PORT),

@@ -46,6 +46,8 @@ pub use relations::MAX_GRAFFITI;
 pub struct NodeConfig {
     /// Data directory, one per node; created if missing.
     pub data_dir: PathBuf,
+    /// Certificates (PEM) that outgoing TLS trusts besides the public and the machine's authorities.
+    pub ca_file: Option<PathBuf>,
     /// Which network.
     #[serde(default)]
     pub network: NetworkSection,
@@ -266,6 +268,12 @@ pub struct ApiSection {
     pub allowed_hosts: Vec<String>,
     /// Bearer token for routes that change something; they are off without it.
     pub token_file: Option<PathBuf>,
+    /// Demand that token on every route but the probes.
+    pub require_token: bool,
+    /// Certificate chain (PEM); with it the API speaks HTTPS only.
+    pub tls_cert_file: Option<PathBuf>,
+    /// Its key (PEM).
+    pub tls_key_file: Option<PathBuf>,
     /// Names of operators for the page and the status, one `7 = Alice` a line.
     pub operator_names_file: Option<PathBuf>,
 }
@@ -276,7 +284,7 @@ pub struct ApiSection {
 pub struct MetricsSection {
     /// Listen address.
     pub listen: IpAddr,
-    /// Separate port for metrics and probes; off if unset.
+    /// Separate port for metrics and probes, without token or TLS; off if unset.
     pub port: Option<u16>,
 }
 

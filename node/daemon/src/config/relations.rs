@@ -105,6 +105,16 @@ pub(super) fn check(config: &NodeConfig, rows: &[Row]) -> Result<(), Vec<Problem
     if config.dkg.enabled && (config.dkg.tls_cert_file.is_none() || config.dkg.tls_key_file.is_none()) {
         problems.push(value("dkg.enabled", Fault::NoCertificate));
     }
+    let api = &config.api;
+    for (key, is_set, needs, needed) in [
+        ("api.require_token", api.require_token, "api.token_file", &api.token_file),
+        ("api.tls_cert_file", api.tls_cert_file.is_some(), "api.tls_key_file", &api.tls_key_file),
+        ("api.tls_key_file", api.tls_key_file.is_some(), "api.tls_cert_file", &api.tls_cert_file),
+    ] {
+        if is_set && needed.is_none() {
+            problems.push(value(key, Fault::Needs(needs)));
+        }
+    }
     let mut taken = vec![("p2p.tcp_port", config.p2p.tcp_port), ("api.port", config.api.port)];
     for (key, user, port) in [
         ("dkg.port", "key ceremonies", config.dkg.enabled.then_some(config.dkg.port)),

@@ -49,6 +49,7 @@ pub(super) struct Opened {
 pub(super) async fn open(setup: &Setup, mut ports: Ports, tasks: &mut Tasks) -> anyhow::Result<Opened> {
     let Setup { config, rules, public_key, stop, .. } = setup;
     let signs = public_key.is_some();
+    common::tls::check_ca_file()?;
     let ceremonies = ceremonies::certificate(&config.dkg)?;
     let event_settings = EventSettings::read(config)?;
     let receivers = Receivers::read(&config.traces)?;
@@ -66,6 +67,9 @@ pub(super) async fn open(setup: &Setup, mut ports: Ports, tasks: &mut Tasks) -> 
     }
     let journal = Arc::new(journal);
     let socket = Socket::bind(&config.data_dir);
+    if let Err(error) = common::credentials::note(&config.data_dir) {
+        tracing::warn!(%error, "cannot note the credentials' directory: set CREDENTIALS_DIRECTORY for commands outside the unit");
+    }
     ports.listen(config, tasks).await?;
 
     let beacon = BeaconNodes::start(&setup.beacon(), setup.expectations(chain))?;

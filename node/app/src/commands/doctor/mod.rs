@@ -38,6 +38,7 @@ use self::report::{Finding, Grade};
 use super::check;
 use crate::commands::node_args::load_config;
 use crate::exit::{Exit, reported};
+use crate::ledger::endpoint::is_about_access;
 use crate::ledger::source::Source;
 use crate::output::Output;
 
@@ -149,7 +150,10 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
     checks.extend(outlook.databases.map(|(found, _)| found));
     checks.extend(clients.into_iter().flatten().chain(beacon_nodes));
 
-    let status = node.status().await.ok().filter(is_ours);
+    let (status, denial) = match node.status().await {
+        Ok(status) => (Some(status).filter(is_ours), None),
+        Err(error) => (None, Some(error).filter(is_about_access)),
+    };
     if let Some(key) = key {
         checks.push(gas_limit::check(config.proposals.gas_limit, &urls, &rules).await);
         checks.extend(standby::check(&config.standby, &rules, key, status.as_ref()).await);
@@ -172,7 +176,7 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
         Some(status) => peers::check(&node, status, &config.p2p)
             .await
             .unwrap_or_else(|error| vec![Grade::Failed.of("peers", error, "see the node's log")]),
-        None if is_running => without_api(&config),
+        None if is_running => without_api(&config, denial),
         None => without_node(&config, role),
     });
 
@@ -193,12 +197,12 @@ fn refused_settings(config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding> {
         } else {
             (Grade::Failed, "the node will not start: correct the setting")
         };
-        grade.of(found.what, found.detail, advice)
+        grade.of(found.what, found.detail.trim_start_matches("warning: "), advice)
     };
     check::settings(config, rules).into_iter().map(found).collect()
 }
 
-fn without_api(config: &NodeConfig) -> Vec<Finding> {
+fn without_api(config: &NodeConfig, denial: Option<anyhow::Error>) -> Vec<Finding> {
     let address = SocketAddr::new(config.api.listen, config.api.port);
     let silent = Grade::Failed.of(
         "node",
@@ -208,7 +212,8 @@ fn without_api(config: &NodeConfig) -> Vec<Finding> {
     );
     let skipped =
         |what| Grade::Skipped.of(what, "requires the node's API", "run this again when the API answers");
-    std::iter::once(silent).chain(NEED_THE_NODE.map(skipped)).collect()
+    let denied = |why| Grade::Failed.of("node", why, "restart the node if [api] or its token has changed");
+    std::iter::once(denial.map_or(silent, denied)).chain(NEED_THE_NODE.map(skipped)).collect()
 }
 
 fn without_node(config: &NodeConfig, role: Role) -> Vec<Finding> {

@@ -54,12 +54,12 @@ impl ReadArgs {
     /// Whether any option differs from its default.
     pub(super) fn is_given(&self) -> bool {
         let Self { follow, after, cursor_file, types, validator, operator, owner, final_only, place } = self;
-        let PlaceArgs { config, api_url, data_dir } = place;
+        let PlaceArgs { config, api_url, token_file, data_dir } = place;
         *follow
             || *final_only
             || *after != Start::Oldest
             || api_url.is_some()
-            || [cursor_file, config, data_dir].iter().any(|path| path.is_some())
+            || [cursor_file, config, token_file, data_dir].iter().any(|path| path.is_some())
             || [types, validator, operator, owner].iter().any(|list| !list.is_empty())
     }
 }

@@ -1,13 +1,11 @@
 //! The subcommands for the webhook and NATS subscribers of a running node.
 
-use std::path::PathBuf;
-
 use api_client::Method;
 use clap::{Args, Subcommand};
 use events::delivery::{DeadLetter, EventsStatus, SubscriberStatus};
 use serde::de::DeserializeOwned;
 
-use crate::commands::node_args::load_config;
+use crate::commands::node_args::locate;
 use crate::exit::usage;
 use crate::ledger::source::{PlaceArgs, Source};
 use crate::output::Output;
@@ -29,11 +27,11 @@ pub(super) enum SubscribersCommand {
         #[arg(long)]
         id: Option<String>,
         #[command(flatten)]
-        action: ActionArgs,
+        action: SubscriberArgs,
     },
     /// Send a test event
     #[command(after_long_help = "Example:\n  capstan events test --config capstan.toml")]
-    Test(ActionArgs),
+    Test(SubscriberArgs),
 }
 
 #[derive(Debug, Args)]
@@ -43,15 +41,6 @@ pub(super) struct SubscriberArgs {
     subscriber: Option<String>,
     #[command(flatten)]
     place: PlaceArgs,
-}
-
-#[derive(Debug, Args)]
-pub(super) struct ActionArgs {
-    /// File with the node's API token [default: api.token_file of --config]
-    #[arg(long, value_name = "FILE")]
-    token_file: Option<PathBuf>,
-    #[command(flatten)]
-    whom: SubscriberArgs,
 }
 
 pub(super) async fn run(command: &SubscribersCommand, out: Output) -> anyhow::Result<()> {
@@ -90,21 +79,19 @@ pub(super) async fn run(command: &SubscribersCommand, out: Output) -> anyhow::Re
     }
 }
 
-impl ActionArgs {
+impl SubscriberArgs {
     async fn post<T: DeserializeOwned>(&self, path: &str, id: Option<&str>) -> anyhow::Result<T> {
-        let SubscriberArgs { subscriber, place } = &self.whom;
-        let file = match (&self.token_file, &place.config) {
-            (None, Some(config)) => load_config(Some(config))?.config.api.token_file,
+        let Self { subscriber, place } = self;
+        let file = match (&place.token_file, &place.config) {
+            (None, Some(config)) => locate(config)?.api.token_file,
             (file, _) => file.clone(),
         };
         let file = file.ok_or_else(|| {
             usage("API token required: set api.token_file, and pass --config or --token-file")
         })?;
-        let (token, query) =
-            (daemon::events::token(&file)?, [("subscriber", subscriber.as_deref()), ("id", id)]);
-        Source::running(place)?
-            .send(Method::POST, path, |request| request.query(&query).bearer_auth(token.as_str()))
-            .await
+        let node = Source::running(&PlaceArgs { token_file: Some(file), ..place.clone() })?;
+        let query = [("subscriber", subscriber.as_deref()), ("id", id)];
+        node.send(Method::POST, path, |request| request.query(&query)).await
     }
 }
 

@@ -1,5 +1,7 @@
 //! `capstan registry digest`
 
+use std::path::PathBuf;
+
 use clap::Args;
 use serde::Serialize;
 
@@ -32,6 +34,9 @@ pub struct DigestArgs {
     /// API URL of a running node [default: http://127.0.0.1:16000]
     #[arg(long, value_name = "URL", help_heading = "Node selection", conflicts_with_all = ["data_dir", "config"])]
     pub api_url: Option<String>,
+    /// File with that node's API token
+    #[arg(long, value_name = "FILE", help_heading = "Node selection")]
+    pub token_file: Option<PathBuf>,
     /// Which node
     #[command(flatten)]
     pub place: Place,
@@ -50,7 +55,11 @@ pub(super) async fn run(args: &DigestArgs, out: Output) -> anyhow::Result<()> {
         let shown = Shown::of(&args.place.read(args.block)?);
         return out.result(&shown, &shown);
     }
-    let place = PlaceArgs { api_url: args.api_url.clone(), ..PlaceArgs::default() };
+    let place = PlaceArgs {
+        api_url: args.api_url.clone(),
+        token_file: args.token_file.clone(),
+        ..PlaceArgs::default()
+    };
     let source = Source::open(&place, out).await?;
     let status = source.status().await?;
     let Some(digest) = status.registry.digest else {

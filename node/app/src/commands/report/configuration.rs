@@ -10,6 +10,8 @@ use daemon::config::{KEYS, Key, Kind, Layers, Loaded, load};
 use daemon::describe::{self, Description};
 use daemon::events::subscribers;
 
+use crate::commands::node_args::trust;
+
 /// No configuration, token or list of headers is longer.
 const MAX_FILE: u64 = 1024 * 1024;
 
@@ -29,7 +31,7 @@ pub(super) struct Configuration {
 impl Configuration {
     pub(super) fn read(file: Option<&Path>) -> Self {
         let layers = Layers::of_process(file.map(Path::to_owned), Vec::new());
-        let (loaded, text) = (load(&layers), file.and_then(read_file));
+        let (loaded, text) = (load(&layers).inspect(trust), file.and_then(read_file));
         let is_ours = |name: &str| name.starts_with("CAPSTAN") || name.to_lowercase().ends_with("_proxy");
         let variables = layers.environment.iter().filter(|(name, _)| is_ours(name));
         let raw =
@@ -65,6 +67,21 @@ impl Configuration {
     pub(super) fn is_set(&self, key: &str) -> bool {
         let values = if self.in_force.is_empty() { &self.values } else { &self.in_force };
         values.get(key).is_some_and(|value| !value.is_empty())
+    }
+
+    /// The file of a setting that is in force. The node's path may start at a directory that is not ours. One that
+    /// leads nowhere is left empty: it may be the secret itself, and errors repeat it.
+    pub(super) fn file(&self, key: &str) -> Option<PathBuf> {
+        let mut paths =
+            [self.in_force.get(key), self.values.get(key)].into_iter().flatten().map(PathBuf::from);
+        self.is_set(key).then(|| paths.find(|path| path.is_file()).unwrap_or_default())
+    }
+
+    /// The file of the token, if the node demands it.
+    pub(super) fn token_file(&self) -> Option<PathBuf> {
+        let required = self.in_force.get("api.require_token").or(self.values.get("api.require_token"));
+        self.file("api.token_file")
+            .filter(|path| path.is_file() && required.is_some_and(|word| word == "true"))
     }
 
     pub(super) fn data_dir(&self) -> Option<PathBuf> {

@@ -26,6 +26,7 @@ use self::disks::{Destination, Disks};
 use self::ledger::Slots;
 use self::scrub::Scrubber;
 use super::node_args::NodeArgs;
+use crate::ledger::endpoint::{Endpoint, given_token, parse_url};
 use crate::ledger::source::Source;
 use crate::output::Output;
 
@@ -71,6 +72,9 @@ pub struct ReportArgs {
     /// API URL of a running node, if it is not the configured one
     #[arg(long, value_name = "URL", help_heading = "Node selection")]
     pub api_url: Option<String>,
+    /// File with the node's API token [default: api.token_file of --config]
+    #[arg(long, value_name = "FILE", help_heading = "Node selection")]
+    pub token_file: Option<PathBuf>,
 }
 
 /// What the parts are collected from.
@@ -99,7 +103,9 @@ impl Subject {
 pub async fn run(args: &ReportArgs, out: Output) -> anyhow::Result<()> {
     let slots = Slots::new(args.from_slot, args.to_slot)?;
     let destination = Destination::new(args.out.as_deref(), out)?;
-    let told_url = args.api_url.as_deref().map(running::parse_url).transpose()?;
+    let told_url = args.api_url.as_deref().map(parse_url).transpose()?;
+    let token = args.token_file.as_deref().map(given_token).transpose()?;
+    let token = token.as_deref().map(String::as_str);
     let timeout = Duration::from_secs(args.timeout);
     let mut configuration = Configuration::read(args.node.config.as_deref());
     let folder = args.node.data_dir.clone().or_else(|| configuration.data_dir());
@@ -112,13 +118,14 @@ pub async fn run(args: &ReportArgs, out: Output) -> anyhow::Result<()> {
     }
     let mut secrets = configuration.secrets();
     told_url.iter().for_each(|url| secrets.add_url(url.as_str()));
+    token.iter().for_each(|token| secrets.add(token));
     let mut contents = Contents::new(Scrubber::new(secrets));
 
     let api = match told_url {
-        Some(url) => Ok(url),
+        Some(url) => Ok(Endpoint::Url(url)),
         None => running::address(&configuration, folder.as_deref()),
     };
-    let node = running::collect(api, timeout, &mut contents).await;
+    let node = running::collect(api, token, timeout, &mut contents).await;
     let subject = Subject { disks: Disks::new(folder.as_deref(), &destination), folder, node, timeout };
     Box::pin(ledger::collect(&subject, slots, &mut contents)).await;
     history::collect(&subject, &configuration, &mut contents).await;

@@ -1,22 +1,20 @@
 //! What only a running node can tell: the answers of its API.
 
 use std::fs::File;
-use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::time::Duration;
 
-use api_client::{Client, Method};
+use api_client::Method;
 use futures::future::join_all;
 use serde::Deserialize;
 use serde_json::Value;
 use store::JournalDb;
-use url::Url;
 
 use super::configuration::Configuration;
 use super::contents::{Contents, Part};
 use crate::commands::status::StatusText;
-use crate::exit::usage;
-use crate::ledger::source::{Source, reachable};
+use crate::ledger::endpoint::{Endpoint, USUAL};
+use crate::ledger::source::Source;
 
 /// File, route and what it holds; the status first. Answers are copied as they come, so that a node of another version loses nothing.
 const ROUTES: [(&str, &str, &str); 7] = [
@@ -30,14 +28,9 @@ const ROUTES: [(&str, &str, &str); 7] = [
 ];
 const STATUS_TEXT: &str = "status.txt";
 const MAX_ANSWER: usize = 64 * 1024 * 1024;
-const USUAL: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 16_000);
-
-pub(super) fn parse_url(text: &str) -> anyhow::Result<Url> {
-    api_client::parse_url(text).map_err(|_| usage("--api-url is not a valid URL (http://HOST:PORT)"))
-}
 
 /// Where the node answers, or why it is not asked.
-pub(super) fn address(configuration: &Configuration, folder: Option<&Path>) -> Result<Url, String> {
+pub(super) fn address(configuration: &Configuration, folder: Option<&Path>) -> Result<Endpoint, String> {
     // Whoever answers at a stopped node's port is another node.
     let is_stopped =
         |folder: &&Path| File::open(folder.join("journal.lock")).is_ok() && !JournalDb::is_in_use(folder);
@@ -48,17 +41,19 @@ pub(super) fn address(configuration: &Configuration, folder: Option<&Path>) -> R
     let address = configuration.api().or(is_unnamed.then_some(USUAL));
     let address =
         address.ok_or("no node has told the address of its API: if one runs, pass --config or --api-url")?;
-    let address = SocketAddr::new(reachable(address.ip()), address.port());
-    format!("http://{address}").parse().map_err(|error: url::ParseError| error.to_string())
+    let endpoint =
+        Endpoint::local(address, configuration.file("api.tls_cert_file"), configuration.token_file());
+    endpoint.map_err(|error| error.to_string())
 }
 
 /// Adds the answers, and returns the node if it has told its status. All routes are asked at once: a node may hang in some only.
 pub(super) async fn collect(
-    url: Result<Url, String>,
+    api: Result<Endpoint, String>,
+    token: Option<&str>,
     timeout: Duration,
     contents: &mut Contents,
 ) -> Result<(Source, api::Status), String> {
-    let client = url.and_then(|url| Client::of_own_node(url, MAX_ANSWER).map_err(|error| error.to_string()));
+    let client = api.and_then(|api| api.client(token, MAX_ANSWER).map_err(|error| error.to_string()));
     let client = client.inspect_err(|why| {
         contents.lack(&[STATUS_TEXT], why);
         contents.lack(&ROUTES.map(|(name, ..)| name), why);

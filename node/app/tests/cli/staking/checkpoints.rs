@@ -313,6 +313,30 @@ fn an_operator_is_not_ready_until_a_source_proves_its_shares() {
 }
 
 #[test]
+fn a_node_that_demands_a_token_serves_checkpoints_with_it() {
+    let world = Pruned::start();
+    let (mut node, chain) = (world.serving(), &world.chain);
+    node.stop();
+    chain.place.write("token", "a/token%41+of@the:node\n", 0o600);
+    let mut run = node.place.command(&["run", "--config", "capstan.toml"]);
+    run.env("CAPSTAN__API__TOKEN_FILE", chain.place.path("token")).env("CAPSTAN__API__REQUIRE_TOKEN", "true");
+    node.process = Some(Process(run.stderr(std::process::Stdio::null()).spawn().unwrap()));
+    let list = format!("cluster list --owner {OWNER} --node-url {}", node.url());
+    let words =
+        format!("{list} --node-token-file token --network network.toml --execution-url {}", chain.url);
+    let began = std::time::Instant::now();
+    loop {
+        let ended = chain.place.run(&words.split(' ').collect::<Vec<_>>());
+        if ended.code == 0 {
+            break;
+        }
+        assert!(began.elapsed() < PATIENCE, "{}", ended.stderr);
+        std::thread::sleep(Duration::from_millis(300));
+    }
+    chain.refused(&list, "401");
+}
+
+#[test]
 fn the_staking_commands_begin_from_a_node_or_a_checkpoint() {
     let world = Pruned::start();
     let (node, chain) = (world.serving(), &world.chain);

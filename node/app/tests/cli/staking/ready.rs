@@ -137,6 +137,31 @@ async fn serve_nodes(chain: &Chain) -> (String, String, Arc<Mutex<Value>>) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn each_node_is_sent_its_own_token_alone() {
+    use base64::prelude::{BASE64_STANDARD, Engine as _};
+    let chain = registered();
+    let (block, token) = (chain.block(), |id| format!("secret%41/:@of-node-{id}"));
+    let answer = move |Path((id, route)): Path<(u64, String)>, headers: axum::http::HeaderMap| {
+        let login =
+            (id < 3).then(|| format!("Basic {}", BASE64_STANDARD.encode(format!("capstan:{}", token(id)))));
+        let fits = headers.get("authorization").map(|value| value.to_str().unwrap()) == login.as_deref();
+        std::future::ready(
+            fits.then(|| node(id, block)[route].to_string()).ok_or(axum::http::StatusCode::UNAUTHORIZED),
+        )
+    };
+    let url =
+        test_support::http::serve(axum::Router::new().route("/{id}/v1/{route}", axum::routing::get(answer)))
+            .await;
+    (0..3).for_each(|id| chain.place.write(&format!("{id}.token"), &token(id), 0o600));
+    let apis = FOUR.map(|id| format!("--operator-api {id}={url}/{id}")).join(" ");
+    let words =
+        format!("{READY} --api-url {url}/0 --token-file 0.token {apis} --operator-token-file 1=1.token");
+    expect(&chain, 3, &words, "401");
+    let told = chain.ends(0, &format!("{words} --operator-token-file 2=2.token"));
+    assert!(!told.to_string().contains("of-node"), "{told}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn an_operator_that_claims_to_be_idle_does_not_overrule_the_observer() {
     let chain = registered();
     let (_, words, answers) = serve_nodes(&chain).await;

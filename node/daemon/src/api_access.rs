@@ -1,0 +1,55 @@
+//! What protects the API, and what a configuration leaves open.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use api::Token;
+use common::tls;
+use rustls::ServerConfig;
+
+use crate::config::{ApiSection, NodeConfig};
+use crate::events;
+
+/// Token and certificate of the API, with their files read.
+pub struct ApiAccess {
+    /// `None` if reading needs none.
+    pub(crate) token: Option<Token>,
+    pub(crate) tls: Option<Arc<ServerConfig>>,
+}
+
+impl ApiAccess {
+    /// Reads the files that the section names.
+    ///
+    /// # Errors
+    /// One cannot be used.
+    pub fn read(api: &ApiSection) -> anyhow::Result<Self> {
+        let token = api.token_file.as_deref().filter(|_| api.require_token).map(events::token).transpose()?;
+        let files = api.tls_cert_file.as_deref().zip(api.tls_key_file.as_deref());
+        let tls = files.map(|(chain, key)| tls::server::config(chain, key, "the API")).transpose()?;
+        Ok(Self { token: token.map(|text| Token::new(&text)), tls })
+    }
+}
+
+/// What other machines can read or overhear. No start is refused for it: a firewall or a proxy may see to it.
+#[must_use]
+pub fn warnings(NodeConfig { api, metrics, .. }: &NodeConfig) -> Vec<String> {
+    let is_exposed = |listen: IpAddr| !listen.to_canonical().is_loopback();
+    let lack = match (api.require_token, api.tls_cert_file.is_some()) {
+        (true, true) => None,
+        (true, false) => {
+            Some("TLS, so its token can be overheard: set api.tls_cert_file and api.tls_key_file")
+        }
+        (false, true) => Some("a token for reading: set api.token_file and api.require_token"),
+        (false, false) => Some(
+            "a token for reading and without TLS: set api.token_file, api.require_token, api.tls_cert_file and api.tls_key_file",
+        ),
+    };
+    let of_api = lack.filter(|_| is_exposed(api.listen)).map(|lack| {
+        format!("the API listens beyond loopback ({}) without {lack} (API-ACCESS.md)", api.listen)
+    });
+    // That port is there to be open, but whoever demands a token may think that it is covered.
+    let of_metrics = metrics.address().filter(|address| api.require_token && is_exposed(address.ip())).map(|address| {
+        format!("metrics.port listens beyond loopback ({address}) without token or TLS: restrict it with a firewall, or scrape the API's port (API-ACCESS.md)")
+    });
+    of_api.into_iter().chain(of_metrics).collect()
+}
