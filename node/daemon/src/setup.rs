@@ -247,6 +247,9 @@ pub fn operator_public_key(
 }
 
 fn open_network_key(path: &Path, out: impl Reporter + Copy) -> anyhow::Result<NetworkKey> {
+    if common::credentials::holds(path) {
+        return network_key::read(path, out);
+    }
     if path.symlink_metadata().is_ok() {
         network_key::close_to_others(path);
         return network_key::read(path, out);

@@ -5,6 +5,7 @@ mod access;
 mod causes;
 mod checks;
 mod control;
+mod credentials;
 mod deafness;
 mod events;
 mod journal;

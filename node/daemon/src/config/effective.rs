@@ -4,6 +4,7 @@ use std::net::IpAddr;
 use std::path::Path;
 
 use api_client::checkpoints::Source;
+use common::credentials;
 use common::redact::HIDDEN;
 use common::urls;
 use config::{Value, ValueKind};
@@ -77,6 +78,10 @@ pub(super) fn check(
         match read(key, value, base) {
             Ok((shown, _)) if is_required && shown.is_empty() => problems.push(Problem::Missing(key)),
             Ok((shown, kind)) => {
+                // The first key, so the files that follow can be found among that node's credentials.
+                if key.path == "data_dir" {
+                    credentials::recall(Path::new(&shown));
+                }
                 rows.push(Row { key: key.path, value: shown, source: source(value) });
                 values.push((key.path.to_owned(), Value::new(None, kind)));
             }
@@ -209,6 +214,11 @@ fn are_unfilled(addresses: &[String]) -> bool {
 
 fn read_one(key: &Key, value: &Value, base: &Path) -> Result<String, Fault> {
     let text = value.clone().into_string().map_err(|_| Fault::NotSingle)?;
+    if key.path.ends_with("file")
+        && let Some(path) = credentials::resolve(Path::new(&text))
+    {
+        return Ok(path.display().to_string());
+    }
     match key.kind {
         Kind::Text if key.path == "log.level" => Ok(spelling::log_level(&text).to_owned()),
         Kind::Text if key.path == "signer.web3signer_url" => Ok(urls::with_scheme(&text)),

@@ -95,7 +95,11 @@ pub fn named_files(path: &Path) -> BTreeSet<PathBuf> {
     let entries = file.webhook.into_iter().chain(file.nats);
     let names =
         entries.flat_map(|entry| [entry.secret_file, entry.token_file, entry.password_file, entry.ca_file]);
-    names.flatten().map(|name| path.parent().unwrap_or(path).join(name)).collect()
+    names.flatten().map(|name| locate(path.parent().unwrap_or(path), &name)).collect()
+}
+
+fn locate(folder: &Path, file: &Path) -> PathBuf {
+    common::credentials::resolve(file).unwrap_or_else(|| folder.join(file))
 }
 
 fn is_name(text: &str) -> bool {
@@ -171,7 +175,7 @@ impl Entry {
         let file = self.secret_file.as_ref().context(
             "secret_file is missing: set it to a file with the output of `openssl rand -base64 32`",
         )?;
-        let text = secret(&folder.join(file))?;
+        let text = secret(&locate(folder, file))?;
         let keys = text
             .split_whitespace()
             .map(SigningKey::parse)
@@ -203,9 +207,9 @@ impl Entry {
         );
         let login = match (&self.token_file, &self.user, &self.password_file) {
             (None, None, None) => None,
-            (Some(file), None, None) => Some(NatsLogin::Token(secret(&folder.join(file))?)),
+            (Some(file), None, None) => Some(NatsLogin::Token(secret(&locate(folder, file))?)),
             (None, Some(user), Some(file)) => {
-                Some(NatsLogin::Password(user.clone(), secret(&folder.join(file))?))
+                Some(NatsLogin::Password(user.clone(), secret(&locate(folder, file))?))
             }
             _ => bail!("give either token_file, or user and password_file"),
         };
@@ -213,7 +217,7 @@ impl Entry {
             !matches!(&login, Some(NatsLogin::Token(token)) if token.contains("-----BEGIN")),
             "token_file is a .creds file, which is not supported: use a token, or user and password_file"
         );
-        let ca_file = self.ca_file.as_ref().map(|file| folder.join(file));
+        let ca_file = self.ca_file.as_ref().map(|file| locate(folder, file));
         if let Some(file) = &ca_file {
             ensure!(file.is_file(), "ca_file not found: {}", file.display());
         }

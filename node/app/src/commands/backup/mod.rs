@@ -28,7 +28,9 @@ fn saved_files(Loaded { config, .. }: &Loaded) -> impl Iterator<Item = (&'static
         ("network.toml", config.network.file.as_ref()),
         ("subscribers.toml", config.events.subscribers_file.as_ref()),
     ];
-    files.into_iter().filter_map(|(name, path)| Some((name, path?)))
+    // A credential of a stopped unit can be neither read nor put back, and must not keep the history from either.
+    let is_at_hand = |path: &&PathBuf| !common::credentials::holds(path) || path.exists();
+    files.into_iter().filter_map(move |(name, path)| Some((name, path.filter(is_at_hand)?)))
 }
 
 /// Every other file that the configuration or its subscribers name: passwords, tokens and certificates.
