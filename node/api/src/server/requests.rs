@@ -12,9 +12,9 @@ use std::time::Duration;
 use axum::Router;
 use axum::body::{Body, HttpBody};
 use axum::extract::Request;
-use axum::http::{Method, StatusCode};
+use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use common::connections::{Place, holding};
+use common::connections::{MAX_HEAD, Place, holding};
 use futures::{FutureExt, StreamExt, stream};
 use hyper::service::Service;
 use hyper_util::service::TowerToHyperService;
@@ -26,6 +26,8 @@ use tokio_util::task::AbortOnDropHandle;
 use super::access::Access;
 use super::starting;
 use crate::http::answer::Refusal;
+use crate::http::table::MAX_BODY;
+use crate::probes::is_probe;
 
 /// Twice the readers that may follow events.
 pub(super) const TURNS: usize = 128;
@@ -66,18 +68,43 @@ impl Requests {
         if request.uri().path() == "/livez" {
             return Ok(routes.call(request).await.into_response());
         }
-        let has_body = request.method() == Method::POST || !request.body().is_end_stream();
-        let turns = Arc::clone(if has_body { &self.body_turns } else { &self.turns });
+        // Anybody may ask a probe, which reads no body.
+        let is_probe = is_probe(request.uri().path());
+        let mut request = if is_probe { request.map(|_| Body::empty()) } else { request };
+        let has_body = !request.body().is_end_stream();
         let stopping = || Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "the node is stopping");
-        let turn = turns.acquire_owned().await.map_err(|_| stopping())?;
+        let turns = Arc::clone(if has_body { &self.body_turns } else { &self.turns });
+        let mut turn = turns.acquire_owned().await.map_err(|_| stopping())?;
         let answering = place.answering();
-        let work = routes.call(if has_body { request.map(in_time) } else { request });
+        if has_body {
+            let (body, length) = received(std::mem::take(request.body_mut())).await;
+            *request.body_mut() = body;
+            // A small body takes no more memory than a head. Readers of events stay for long, and have their own bound.
+            if length <= MAX_HEAD || request.uri().path().starts_with("/v1/events") {
+                turn = Arc::clone(&self.turns).acquire_owned().await.map_err(|_| stopping())?;
+            }
+        }
+        let work = routes.call(request);
         match AbortOnDropHandle::new(self.work.spawn(work)).await {
             Ok(answer) => Ok(holding(answer.into_response(), (turn, answering))),
             Err(error) if error.is_cancelled() => Err(stopping()),
             Err(_) => Err(Refusal::internal("the request failed: see the node's log")),
         }
     }
+}
+
+/// Waits for a body, and gives it back with its length. One that is too long or broken stays so, for its route to refuse.
+async fn received(body: Body) -> (Body, usize) {
+    let (mut pieces, mut bytes, mut failure) = (in_time(body).into_data_stream(), Vec::new(), None);
+    while bytes.len() <= MAX_BODY && failure.is_none() {
+        match pieces.next().await {
+            Some(Ok(piece)) => bytes.extend_from_slice(&piece),
+            Some(Err(error)) => failure = Some(Err(error)),
+            None => break,
+        }
+    }
+    let length = bytes.len();
+    (Body::from_stream(stream::iter(std::iter::once(Ok(bytes)).chain(failure))), length)
 }
 
 /// The body, which fails if it has not ended after [`BODY_TIMEOUT`].

@@ -62,3 +62,26 @@ fn readers_continue_after_a_crash_and_only_the_token_acts() {
     assert_eq!(streamed.next(), None);
     assert_eq!(unread(), second, "from the journal of the stopped node");
 }
+
+#[test]
+fn readers_that_sent_a_body_keep_no_other_request_waiting() {
+    let place = place(nowhere());
+    let node = answering(&place);
+    let send = |path: &str, length: usize| {
+        let mut stream = TcpStream::connect((place.address, 26000)).unwrap();
+        let body = format!("{{{}}}", " ".repeat(length - 2));
+        write!(stream, "GET {path} HTTP/1.0\r\nContent-Length: {length}\r\n\r\n{body}").unwrap();
+        stream.set_read_timeout(Some(Duration::from_secs(20))).unwrap();
+        stream
+    };
+    let answered = |mut stream: TcpStream| {
+        let mut line = [0; 12];
+        stream.read_exact(&mut line).unwrap();
+        assert_eq!(&line, b"HTTP/1.0 200");
+        stream
+    };
+    let _polls = [2; 16].map(|length| send("/v1/events?after=now&type=log&wait=60", length));
+    let _streams = [2, 70_000].map(|length| [(); 16].map(|()| answered(send("/v1/events/stream", length))));
+    answered(send("/v1/events", 2));
+    node.stop();
+}
