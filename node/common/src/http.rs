@@ -4,12 +4,16 @@
 //! variables for every program, and those know nothing of a beacon node next door. Only [`proxy_for`] opens a way to strangers' servers.
 
 use std::error::Error;
+use std::time::Duration;
 
 use reqwest::{ClientBuilder, Response, redirect};
 use rustls::ClientConfig;
 use url::{Host, Url};
 
 use crate::{Unusable, tls};
+
+/// `Retry-After` is heeded up to this time.
+const LONGEST_WAIT: Duration = Duration::from_secs(3600);
 
 /// Why a body was not read.
 #[derive(Debug, thiserror::Error)]
@@ -80,4 +84,28 @@ pub async fn body(mut response: Response, limit: usize) -> Result<Vec<u8>, BodyE
 pub fn cause(error: &reqwest::Error) -> String {
     let innermost = std::iter::successors(error.source(), |cause| (*cause).source()).last();
     innermost.map_or_else(|| "the request failed".to_owned(), |cause| format!("{:.200}", cause.to_string()))
+}
+
+/// The pause that an answer asks for with `Retry-After`, up to an hour.
+pub fn retry_after(response: &Response) -> Option<Duration> {
+    parse_pause(response.headers().get(reqwest::header::RETRY_AFTER)?.to_str().ok()?)
+}
+
+/// From seconds or a date.
+fn parse_pause(value: &str) -> Option<Duration> {
+    let until = || httpdate::parse_http_date(value).ok()?.duration_since(crate::time::now()).ok();
+    value.parse().ok().map(Duration::from_secs).or_else(until).map(|wait| wait.min(LONGEST_WAIT))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pause_is_given_in_seconds_or_by_date_and_has_a_bound() {
+        let values =
+            ["7", "999999999", "Fri, 31 Dec 9999 23:59:59 GMT", "Sun, 06 Nov 1994 08:49:37 GMT", "-1"];
+        let seconds = values.map(|value| parse_pause(value).map(|wait| wait.as_secs()));
+        assert_eq!(seconds, [Some(7), Some(3600), Some(3600), None, None]);
+    }
 }

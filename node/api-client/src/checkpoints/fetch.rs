@@ -25,6 +25,8 @@ use super::{Offer, Offers, Source, Sources};
 pub(super) const PACES: [u64; 3] = [2 << 20, 512 << 10, 128 << 10];
 /// Between two attempts.
 const PAUSE: Duration = Duration::from_secs(2);
+/// A source that asks for a longer pause before a download is given up.
+const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 
 impl Sources {
     /// The newest checkpoint of this network after block `newer_than` that is vouched for. Nothing is downloaded.
@@ -60,7 +62,11 @@ impl Sources {
     ) -> Result<Found, FetchError> {
         let mut found = self.find(rules, newer_than).await?;
         let (mut left, mut failures) = (found.sources.clone(), Vec::new());
+        let mut pause = Duration::ZERO;
         for pace in PACES {
+            if !left.is_empty() {
+                sleep(std::mem::replace(&mut pause, PAUSE)).await;
+            }
             for (source, head) in std::mem::take(&mut left) {
                 let why = match source.store(head, pace, self.redirects(), to).await {
                     Ok(()) => {
@@ -70,7 +76,12 @@ impl Sources {
                         return Ok(Found { head, ..found });
                     }
                     Err(Failure::Store(error)) => return Err(FetchError::Store(error)),
-                    Err(Failure::Lasting(why)) => why,
+                    Err(Failure::Postponed(why, asked)) if asked <= LONGEST_PAUSE => {
+                        pause = pause.max(asked);
+                        left.push((source.clone(), head));
+                        why
+                    }
+                    Err(Failure::Lasting(why) | Failure::Postponed(why, _)) => why,
                     Err(Failure::Passing(why)) => {
                         left.push((source.clone(), head));
                         why
@@ -80,9 +91,6 @@ impl Sources {
                 if !failures.contains(&failure) {
                     failures.push(failure);
                 }
-            }
-            if !left.is_empty() {
-                sleep(PAUSE).await;
             }
         }
         Err(FetchError::Download { said: failures.join("; ") })
@@ -124,6 +132,9 @@ impl Source {
         let twice = async {
             match self.ask(redirects).await {
                 Err(Failure::Passing(_)) => sleep(PAUSE).await,
+                Err(Failure::Postponed(_, asked)) if asked <= ASK_TIMEOUT / 2 => {
+                    sleep(asked.max(PAUSE)).await
+                }
                 answer => return answer,
             }
             self.ask(redirects).await

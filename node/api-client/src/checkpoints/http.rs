@@ -32,6 +32,8 @@ pub(super) enum Redirects {
 pub(super) enum Failure {
     /// Another may work.
     Passing(String),
+    /// The same, after the pause that the source asks for.
+    Postponed(String, Duration),
     /// The source is asked no more.
     Lasting(String),
     /// It is our own disk.
@@ -41,7 +43,7 @@ pub(super) enum Failure {
 impl Failure {
     pub(super) fn words(self) -> String {
         match self {
-            Self::Passing(why) | Self::Lasting(why) => why,
+            Self::Passing(why) | Self::Postponed(why, _) | Self::Lasting(why) => why,
             Self::Store(error) => error.to_string(),
         }
     }
@@ -115,13 +117,19 @@ async fn request(url: &Url, first: u64) -> Result<Response, Failure> {
 }
 
 async fn refusal(answer: Response, url: &Url) -> Failure {
-    let code = answer.status();
+    let (code, pause) = (answer.status(), http::retry_after(&answer));
     // Only a node's refusal is repeated: a web server's page may quote the address with its key.
     let body = http::body(answer, MAX_ANSWER).await.unwrap_or_default();
     let why = serde_json::from_slice::<Refusal>(&body)
         .map(|why| format!(": {}", Secrets::of_url(url).hide(&printable(&why.error, "", MAX_REFUSAL))));
     let why = format!("HTTP {code}{}", why.unwrap_or_default());
-    if matches!(code.as_u16(), 429 | 500..) { Failure::Passing(why) } else { Failure::Lasting(why) }
+    match (code.as_u16(), pause) {
+        (429 | 500.., Some(pause)) => {
+            Failure::Postponed(format!("{why}; try again in {} s", pause.as_secs()), pause)
+        }
+        (429 | 500.., None) => Failure::Passing(why),
+        _ => Failure::Lasting(why),
+    }
 }
 
 /// The head of a file on a web server, and whether proofs follow its rows.

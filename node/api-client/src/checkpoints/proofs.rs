@@ -67,7 +67,10 @@ async fn store(
                 Failure::Lasting(why) if why.starts_with("HTTP 400") => {
                     lasting("the node serves no proofs: it needs an upgrade")
                 }
-                other @ (Failure::Passing(_) | Failure::Lasting(_) | Failure::Store(_)) => other,
+                other @ (Failure::Passing(_)
+                | Failure::Postponed(..)
+                | Failure::Lasting(_)
+                | Failure::Store(_)) => other,
             })?;
             receive(answer, 0..MAX_BYTES, PACE, to).await
         }

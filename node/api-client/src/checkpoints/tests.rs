@@ -162,6 +162,30 @@ async fn a_busy_source_is_asked_again() {
     has(&Folder::new().fetch(&[&busy], Some(honest().0.digest)).await.unwrap(), "503");
 }
 
+#[tokio::test]
+async fn a_source_gets_the_pause_that_it_asks_for_or_is_given_up() {
+    // The first request is for the head, the second is the download.
+    let fetch = async |refused: usize, seconds: &'static str| {
+        let times = std::sync::Arc::new(std::sync::Mutex::new(Vec::new()));
+        let noted = std::sync::Arc::clone(&times);
+        let answer = async move || {
+            let mut times = noted.lock().unwrap();
+            let status = if times.len() == refused { StatusCode::TOO_MANY_REQUESTS } else { StatusCode::OK };
+            times.push(std::time::Instant::now());
+            (status, [("retry-after", seconds)], honest().1)
+        };
+        let url = serve(Router::new().route("/file", get(answer))).await;
+        let source = format!("{url}/file").parse().unwrap();
+        let fetched = Folder::new().fetch(&[&source], Some(honest().0.digest)).await;
+        let times = times.lock().unwrap();
+        fetched.map(|_| (times[refused + 1] - times[refused]).as_secs())
+    };
+    let cases = [(0, "3"), (1, "3"), (0, "900"), (1, "900")];
+    let all = futures::future::join_all(cases.map(|(refused, seconds)| fetch(refused, seconds))).await;
+    assert!(matches!(all[..2], [Ok(3..), Ok(3..)]), "{all:?}");
+    all[2..].iter().for_each(|ended| has(&format!("{ended:?}"), "try again in 900 s"));
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_source_that_never_answers_is_given_up() {
     let (folder, mute) = (Folder::new(), std::net::TcpListener::bind("127.0.0.1:0").unwrap());

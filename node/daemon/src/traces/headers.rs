@@ -13,7 +13,7 @@ pub fn parse_headers(text: &str) -> Result<HeaderMap, usize> {
     let lines =
         (1..).zip(text.lines().map(str::trim)).filter(|(_, line)| !line.is_empty() && !line.starts_with('#'));
     let lines = lines.map(|(number, line)| of_line(line).ok_or(number));
-    Ok(lines.collect::<Result<Vec<_>, _>>()?.into_iter().flatten().collect())
+    Ok(lines.collect::<Result<Vec<_>, usize>>()?.into_iter().flatten().collect())
 }
 
 fn of_line(line: &str) -> Option<Vec<(HeaderName, HeaderValue)>> {

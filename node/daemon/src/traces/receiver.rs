@@ -1,7 +1,8 @@
 //! OTLP over HTTP, in protobuf: the receivers of `[traces]`, and what their answers mean.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
+use common::sync::Mutex;
 use common::{SafeUrl, Secrets, http};
 use opentelemetry_proto::tonic::collector::trace::v1::{
     ExportTraceServiceRequest, ExportTraceServiceResponse,
@@ -36,10 +37,16 @@ pub(super) enum Failure {
     Partly { spans: usize, why: String },
 }
 
+struct Receiver {
+    url: SafeUrl,
+    /// The end of the last pause that it asked for.
+    paused_until: Mutex<Option<Instant>>,
+}
+
 /// Where traces go: to the first that takes them.
 pub struct Receivers {
     /// The one that took the last traces is first, so that one that hangs is not waited for each time.
-    urls: Vec<SafeUrl>,
+    all: Vec<Receiver>,
     client: reqwest::Client,
     /// Those of the addresses and headers, which an answer may repeat.
     secrets: Secrets,
@@ -68,8 +75,9 @@ impl Receivers {
         headers.values().flat_map(HeaderValue::to_str).for_each(|value| secrets.add_header(value));
         headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/x-protobuf"));
         let client = http::client()?.default_headers(headers).timeout(TIMEOUT).build()?;
-        let urls = section.urls.iter().map(|url| url.parse().map(with_path)).collect::<Result<_, _>>()?;
-        Ok(Some(Self { urls, client, secrets }))
+        let receiver = |url| Receiver { url: with_path(url), paused_until: Mutex::default() };
+        let all = section.urls.iter().map(|url| url.parse().map(receiver)).collect::<Result<_, _>>()?;
+        Ok(Some(Self { all, client, secrets }))
     }
 
     /// Sends each receiver an export without spans, as a test.
@@ -77,21 +85,21 @@ impl Receivers {
     /// # Errors
     /// One of them does not take it.
     pub async fn probe(&self) -> anyhow::Result<()> {
-        futures::future::try_join_all(self.urls.iter().map(|url| self.post(url, Vec::new()))).await?;
+        futures::future::try_join_all(self.all.iter().map(|one| self.post(one, Vec::new()))).await?;
         Ok(())
     }
 
     pub(super) async fn send(&mut self, request: &ExportTraceServiceRequest) -> Result<(), Failure> {
         let (body, mut may_retry, mut reasons) = (request.encode_to_vec(), false, Vec::new());
-        for (place, url) in self.urls.iter().enumerate() {
-            match self.post(url, body.clone()).await {
+        for (place, receiver) in self.all.iter().enumerate() {
+            match self.post(receiver, body.clone()).await {
                 Err(Failure::Unavailable(why)) => {
                     may_retry = true;
                     reasons.push(why);
                 }
                 Err(Failure::Refused(why)) => reasons.push(why),
                 taken @ (Ok(()) | Err(Failure::Partly { .. })) => {
-                    self.urls.rotate_left(place);
+                    self.all.rotate_left(place);
                     return taken;
                 }
             }
@@ -100,7 +108,10 @@ impl Receivers {
         Err(if may_retry { Failure::Unavailable(why) } else { Failure::Refused(why) })
     }
 
-    async fn post(&self, url: &SafeUrl, body: Vec<u8>) -> Result<(), Failure> {
+    async fn post(&self, Receiver { url, paused_until }: &Receiver, body: Vec<u8>) -> Result<(), Failure> {
+        if *paused_until.lock() > Some(Instant::now()) {
+            return Err(Failure::Unavailable(format!("{url} has asked for a pause")));
+        }
         let hint = if url.expose().port() == Some(GRPC_PORT) {
             " (4317 is gRPC; OTLP over HTTP is usually at 4318)"
         } else {
@@ -118,6 +129,7 @@ impl Receivers {
                     | StatusCode::SERVICE_UNAVAILABLE
                     | StatusCode::GATEWAY_TIMEOUT
             );
+            *paused_until.lock() = http::retry_after(&response).map(|pause| Instant::now() + pause);
             let why = format!("{url} answered {status}{hint}");
             return Err(if may_retry { Failure::Unavailable(why) } else { Failure::Refused(why) });
         }

@@ -146,7 +146,8 @@ async fn receiver(codes: &[u16]) -> (String, mpsc::Receiver<usize>) {
         assert_eq!(headers["content-type"], "application/x-protobuf");
         let spans = spans_of(ExportTraceServiceRequest::decode(body).unwrap());
         tell.try_send(spans.into_iter().map(|span| span.trace_id).collect::<BTreeSet<_>>().len()).unwrap();
-        StatusCode::from_u16(codes.lock().unwrap().pop_front().unwrap_or(200)).unwrap()
+        let code = codes.lock().unwrap().pop_front().unwrap_or(200);
+        (StatusCode::from_u16(code).unwrap(), [("retry-after", if code == 429 { "900" } else { "0" })])
     };
     (serve(axum::Router::new().route("/v1/traces", axum::routing::post(answer))).await, told)
 }
@@ -214,4 +215,15 @@ async fn a_dead_receiver_holds_up_neither_the_journal_nor_the_stop() {
     let stop = CancellationToken::new();
     stop.cancel();
     exporter.run(origin("a"), stop).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_receiver_that_asks_for_a_pause_gets_it_and_the_others_are_still_asked() {
+    let ((busy, paused), (other, asked)) = (receiver(&[429]).await, receiver(&[503]).await);
+    let section = TracesSection { urls: vec![busy, other], headers_file: None, service_name: String::new() };
+    let mut receivers = Receivers::read(&section).unwrap().unwrap();
+    let request = spans::request(&origin("a"), &[duty(1, Outcome::Submitted)]);
+    receivers.send(&request).await.unwrap_err();
+    receivers.send(&request).await.unwrap();
+    assert_eq!((paused.len(), asked.len()), (1, 2));
 }

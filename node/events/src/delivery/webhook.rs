@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use common::time::unix_seconds;
 use common::{SafeUrl, Secrets, http};
-use reqwest::header::{CONTENT_TYPE, RETRY_AFTER};
+use reqwest::header::CONTENT_TYPE;
 use reqwest::{Client, Response};
 use serde::Deserialize;
 use url::{Host, Url};
@@ -14,8 +14,6 @@ use super::{AddressPolicy, Failure, SigningKey};
 use crate::Invalid;
 use crate::event::MEDIA_TYPE;
 
-/// `Retry-After` is heeded up to this time.
-const LONGEST_WAIT: Duration = Duration::from_secs(3600);
 /// After status 410, by which a receiver asks for no more events.
 const GONE_WAIT: Duration = Duration::from_secs(24 * 3600);
 /// Of a refusal's body, which could be endless: the bytes that are read, for how long, and the characters that are kept.
@@ -121,7 +119,7 @@ impl Webhook {
 
     async fn failure(&self, answer: Response) -> Failure {
         let status = answer.status();
-        let wait = answer.headers().get(RETRY_AFTER).and_then(|value| retry_after(value.to_str().ok()?));
+        let wait = http::retry_after(&answer);
         let said = format!("HTTP status {status}{}", self.reason(answer).await);
         let pausing =
             |wait: Duration| format!("{said}; the receiver asks for a pause of {} s", wait.as_secs());
@@ -159,24 +157,5 @@ impl Webhook {
             .fold(String::from_utf8_lossy(&body).into_owned(), |text, part| text.replace(part, "..."));
         let text = types::text::printable(Secrets::of_url(url).hide(&text).trim(), " ", REASON_CHARS);
         if text.is_empty() { text } else { format!(": {text}") }
-    }
-}
-
-/// From seconds or a date.
-fn retry_after(value: &str) -> Option<Duration> {
-    let until = || httpdate::parse_http_date(value).ok()?.duration_since(common::time::now()).ok();
-    value.parse().ok().map(Duration::from_secs).or_else(until).map(|wait| wait.min(LONGEST_WAIT))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_pause_is_given_in_seconds_or_by_date_and_has_a_bound() {
-        let values =
-            ["7", "999999999", "Fri, 31 Dec 9999 23:59:59 GMT", "Sun, 06 Nov 1994 08:49:37 GMT", "-1"];
-        let seconds = values.map(|value| retry_after(value).map(|wait| wait.as_secs()));
-        assert_eq!(seconds, [Some(7), Some(3600), Some(3600), None, None]);
     }
 }
