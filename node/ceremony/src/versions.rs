@@ -15,11 +15,13 @@ pub struct Versions {
 }
 
 impl Versions {
-    /// Takes the version that was given; else the one that all `needed` operators report, as far as they answered; else [`VERSION`].
+    /// Takes the version that was given; else the one that most `needed` operators report and none of them contradicts; else [`VERSION`].
     #[must_use]
     pub fn agree(given: Option<&str>, reported: BTreeMap<OperatorId, String>, needed: &[OperatorId]) -> Self {
         let theirs = || needed.iter().filter_map(|id| reported.get(id)).map(String::as_str);
         let common = theirs().max().filter(|one| theirs().all(|other| fit(one, other)));
+        // Otherwise the word of one would have the others blamed for their version.
+        let common = common.filter(|_| theirs().count() > needed.len() / 2);
         let announced = given.or(common).unwrap_or(VERSION).to_owned();
         Self { reported, announced }
     }
@@ -87,6 +89,8 @@ mod tests {
             (None, &["v3.2.0", "v3.2.0", "v3.2.0", "v3.2.0", "v3.0.3"], "v3.2.0"),
             (None, &["v3.2.0", "v3.2.0", "v3.2.0", "v3.0.3"], "v3.1.1"),
             (None, &[], "v3.1.1"),
+            (None, &["v3.0.3"], "v3.1.1"),
+            (None, &["v3.2.0", "v3.2.0", "", "", "v3.2.0"], "v3.1.1"),
             (Some("v3.1.0"), &["v3.2.0"; 4], "v3.1.0"),
         ] {
             assert_eq!(agree(given, reported).announced(), expected, "{given:?} {reported:?}");
