@@ -32,8 +32,8 @@ pub(super) struct Worker<'a> {
     failures: u32,
     /// Refusals of the event after the cursor.
     refusals: u32,
-    /// When the first of them came.
-    refused_since: Option<Instant>,
+    /// How often the target has seemed broken at that event, and since when.
+    faults: Option<(u32, Instant)>,
     /// Dead letters may be queued.
     has_queued: bool,
 }
@@ -62,7 +62,7 @@ impl Worker<'_> {
             connection: None,
             failures: 0,
             refusals: 0,
-            refused_since: None,
+            faults: None,
             has_queued: true,
         };
         worker.run().await;
@@ -157,20 +157,24 @@ impl Worker<'_> {
                 return Err(failure.into());
             }
         }
-        (self.failures, self.refusals, self.refused_since) = (0, 0, None);
+        (self.failures, self.refusals, self.faults) = (0, 0, None);
         Ok(())
     }
 
     /// Counts a failure of the event after the cursor; whether that event is now a dead letter.
     fn is_last(&mut self, failure: &Failure) -> bool {
-        let patience = match failure {
-            Failure::Unavailable(_) | Failure::Postponed(..) => return false,
-            Failure::Faulty(..) => self.subscriber.patience,
-            Failure::Refused(_) => Duration::ZERO,
-        };
-        self.refusals = self.refusals.saturating_add(1);
-        let since = self.refused_since.get_or_insert_with(Instant::now);
-        self.refusals >= self.subscriber.attempts && since.elapsed() >= patience
+        match failure {
+            Failure::Unavailable(_) | Failure::Postponed(..) => false,
+            Failure::Faulty(..) => {
+                let (count, since) = self.faults.get_or_insert_with(|| (0, Instant::now()));
+                *count = count.saturating_add(1);
+                *count >= self.subscriber.attempts && since.elapsed() >= self.subscriber.patience
+            }
+            Failure::Refused(_) => {
+                self.refusals = self.refusals.saturating_add(1);
+                self.refusals >= self.subscriber.attempts
+            }
+        }
     }
 
     /// Offers each queued dead letter until the target answers, and drops the outdated ones.

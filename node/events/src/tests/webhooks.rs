@@ -121,6 +121,22 @@ async fn a_broken_receiver_loses_nothing_and_an_event_that_it_objects_to_holds_u
 }
 
 #[tokio::test]
+async fn crashes_and_refusals_do_not_use_up_each_others_attempts() {
+    for (patience, statuses) in [(Duration::MAX, [500, 400, 200]), (Duration::ZERO, [400, 500, 200])] {
+        let statuses = Arc::new(Mutex::new(statuses.into_iter()));
+        let answer = move |_: &str| StatusCode::from_u16(statuses.lock().unwrap().next().unwrap()).unwrap();
+        let ((webhook, _), journal) = (scripted(answer).await, Journal::new());
+        journal.append(1);
+        let target = Target::Webhook(webhook().with_content_type(Some(ContentType::Json)));
+        let mut all = subscribers([("one", target)]);
+        all[0].patience = patience;
+        let deliveries = Deliveries::open(journal.log.clone(), all).unwrap();
+        while_delivering(&deliveries, until(&deliveries, |all| all[0].backlog == 0)).await;
+        assert_eq!(deliveries.status().subscribers[0].dead_letters, 0, "{patience:?}");
+    }
+}
+
+#[tokio::test]
 async fn a_pause_that_comes_with_a_crash_keeps_no_event_for_ever() {
     let (webhook, asked) = scripted(|_| (StatusCode::INTERNAL_SERVER_ERROR, [("retry-after", "0")])).await;
     let journal = Journal::new();
