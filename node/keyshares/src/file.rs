@@ -150,7 +150,7 @@ impl Keyshares {
             return Err(FileError::TooLarge { path: path.to_owned() });
         }
         let text = text::read(path, MAX_FILE_BYTES).map_err(io)?;
-        let json = |error| FileError::Json { path: path.to_owned(), why: parse_errors::json(&text, &error) };
+        let json = |error| FileError::Json { path: path.to_owned(), why: explain(&text, &error) };
         // Other versions have another layout, which would be told as a missing field.
         let Head { version, created_at, shares, payload } = serde_json::from_str(&text).map_err(json)?;
         if !READ.iter().any(|known| version.starts_with(known)) {
@@ -175,6 +175,16 @@ impl Keyshares {
         text.push(b'\n');
         write_new_secret(path, &text)
     }
+}
+
+/// Why a text is no keyshares file, and what to do.
+fn explain(text: &str, error: &serde_json::Error) -> String {
+    let is_list = serde_json::from_str::<Vec<Payload>>(text).is_ok_and(|all| !all.is_empty());
+    if is_list || serde_json::from_str::<Payload>(text).is_ok() {
+        return "it has only payloads, as the SSV SDK's generateKeyShares returns them, without the owner, nonce and operator keys to check them \
+                against: register them with the SDK, or make a whole file with `capstan validator split`".to_owned();
+    }
+    parse_errors::json(text, error)
 }
 
 fn checksummed<S: Serializer>(address: &Address, serializer: S) -> Result<S::Ok, S::Error> {

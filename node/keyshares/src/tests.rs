@@ -149,6 +149,20 @@ fn one_validator_without_a_list_and_a_file_without_a_date_are_read() {
     }
 }
 
+#[test]
+fn bare_payloads_of_the_sdk_are_told_from_deposit_data() {
+    let (file, payload) = (tempfile::NamedTempFile::new().unwrap(), split().payload);
+    for (layout, words) in [
+        (serde_json::json!([payload]), "generateKeyShares"),
+        (serde_json::json!(payload), "generateKeyShares"),
+        (serde_json::json!([{ "pubkey": payload.public_key }]), "deposit data"),
+    ] {
+        std::fs::write(&file, layout.to_string()).unwrap();
+        let error = Keyshares::read(file.path()).unwrap_err().to_string();
+        assert!(error.contains(words), "{error}");
+    }
+}
+
 /// One more than a transaction takes: two numbered files beside the whole one, with nonces that follow on.
 #[test]
 fn what_takes_several_transactions_is_in_numbered_files_too() {
