@@ -79,6 +79,13 @@ impl Nodes<'_> {
             }
         }
         ensure!(of.values().any(|change| change.from != 0), "no balances in the response");
+        // A node that tells one state for all would confirm zeros, and turn withdrawals into rewards. In a leak a transition may truly change
+        // nothing, but a proposer still earns.
+        if self.epoch_of(from) != self.epoch_of(to) && of.values().all(|change| change.by == 0) {
+            let after = self.balances(source, to, &[to.proposer]).await?;
+            let before = self.balances(source, from, &[to.proposer]).await?;
+            ensure!(before != after, "the same balances for different states");
+        }
         Ok(Changes { node: source.name().clone(), of })
     }
 

@@ -305,7 +305,8 @@ impl Check<'_> {
                 Some(_) | None => continue,
             };
             let change = self.changes.as_ref().and_then(|it| it.of.get(&index)).copied();
-            if let Some(change) = change.filter(|_| !self.pay.rewards.contains_key(&block.slot))
+            if let Some(change) =
+                change.filter(|it| it.by != 0 && !self.pay.rewards.contains_key(&block.slot))
                 && let Some(withdrawn) = self.withdrawn(index).await
                 && let Some(Transfers { sums, is_open: false }) = self.transfers(index).await
                 && let [transfer] = sums[..]

@@ -229,6 +229,18 @@ async fn only_the_balances_find_out_a_lie_that_the_protocol_could_pay() {
 }
 
 #[tokio::test]
+async fn balances_that_stand_still_confirm_nothing_also_in_a_leak() {
+    let lab = Lab::new().await;
+    for is_leak in [false, true] {
+        let chain = busy(&Story { own: 40, is_leak, ..Story::default() });
+        for lacks in [&[][..], &["rewards/attestations"], &["rewards/"]] {
+            let outcome = lab.outcome(&chain, Habits { head_balances: true, ..lacking(lacks) }, None).await;
+            assert_eq!(outcome.unchecked[0] + outcome.unknown[0], 40, "{lacks:?}: {outcome:?}");
+        }
+    }
+}
+
+#[tokio::test]
 async fn without_balances_what_no_chain_pays_is_still_unknown() {
     let (lab, chain) = (Lab::new().await, busy(&Story { own: 40, ..Story::default() }));
     let blind = |lie| Habits { lies: [lie; 3], ..lacking(&["validator_balances"]) };

@@ -44,6 +44,8 @@ pub(super) struct Habits {
     pub is_sloppy: bool,
     pub no_post: bool,
     pub no_state_roots: bool,
+    /// It tells the head's balances for every state.
+    pub head_balances: bool,
     /// Validators in a request.
     pub limit: Option<usize>,
     /// Attestations, sync committee, blocks.
@@ -136,6 +138,7 @@ impl Client {
             }
             ["states", state, _] if habits.no_state_roots && state.starts_with("0x") => refusal(500),
             ["states", state, "validator_balances"] => {
+                let state = if habits.head_balances { "head" } else { state };
                 let balances = &self.chain.blocks[&self.slot(state)?].balances;
                 let rows: Vec<_> = named
                     .iter()
