@@ -114,9 +114,10 @@ fn income(sums: Option<&Sums>) -> Vec<Cell> {
 }
 
 /// Plainly `final` only if every figure is there and checked.
-fn state(is_final: bool, sums: &Sums, unknown_epochs: u64) -> String {
+fn state(is_final: bool, sums: &Sums, unknown_epochs: u64, is_part: bool) -> String {
     let is_unchecked = sums.unchecked > 0 || Part::ALL.iter().any(|part| sums.parts.get(*part).unchecked > 0);
     let flaws = [
+        (is_final && is_part, "only a part of the period"),
         (unknown_epochs > 0, "some epochs are unknown"),
         (sums.unknown > 0, "the beacon node's data is incomplete for some validators"),
         (sums.parts.payments.unknown > 0, "some payments are unknown"),
@@ -127,13 +128,23 @@ fn state(is_final: bool, sums: &Sums, unknown_epochs: u64) -> String {
     if flaws.is_empty() { state.to_owned() } else { format!("{state}, but {}", flaws.join(", and ")) }
 }
 
+/// Whether the epoch before a row of `range`, or the one after it, begins in the same day or month.
+fn is_part(row: &DayRewards, range: &Rewards) -> Option<bool> {
+    let (first, last) = range.span()?;
+    let epoch_seconds =
+        range.end_time?.checked_sub(range.time?)? / last.saturating_sub(first).saturating_add(1);
+    let is_inside = |seconds: u64| iso8601(seconds.saturating_mul(1_000)).starts_with(&row.day);
+    let lacks_start = row.first_epoch > 0 && is_inside(row.time.saturating_sub(epoch_seconds));
+    Some(lacks_start || is_inside(row.time.saturating_add(row.epochs().saturating_mul(epoch_seconds))))
+}
+
 fn epoch_state(one: &EpochRewards) -> Cell {
     let Some(sums) = &one.sums else { return text(one.unknown_because.as_deref().unwrap_or(UNKNOWN)) };
     let reasons = one
         .unknown_parts
         .iter()
         .map(|it| format!("{}: {}", it.part.name(), printable(&it.why, " ", MAX_TEXT)));
-    let all: Vec<_> = std::iter::once(state(one.is_final, sums, 0)).chain(reasons).collect();
+    let all: Vec<_> = std::iter::once(state(one.is_final, sums, 0, false)).chain(reasons).collect();
     Cell::Text(all.join(". "))
 }
 
@@ -184,7 +195,7 @@ impl RewardTable {
     /// A row for each day, of an answer by day.
     #[must_use]
     pub fn by_day(all: &Rewards) -> Self {
-        Self::of_periods("day", &all.days)
+        Self::of_periods("day", &all.days, all)
     }
 
     /// A row for each month, of an answer by day.
@@ -198,13 +209,14 @@ impl RewardTable {
                 None => months.push(DayRewards { day: month.to_owned(), ..one.clone() }),
             }
         }
-        Self::of_periods("month", &months)
+        Self::of_periods("month", &months, all)
     }
 
-    fn of_periods(name: &'static str, periods: &[DayRewards]) -> Self {
+    fn of_periods(name: &'static str, periods: &[DayRewards], range: &Rewards) -> Self {
         let rows = periods.iter().map(|one| {
             let (first, all) = (vec![text(&one.day), time(one.time)], one.sums.as_ref());
-            let state = all.map(|sums| state(one.open_epochs == 0, sums, one.unknown_epochs));
+            let is_part = is_part(one, range).unwrap_or(true);
+            let state = all.map(|sums| state(one.open_epochs == 0, sums, one.unknown_epochs, is_part));
             let state = text(state.as_deref().unwrap_or("no epoch has a record"));
             let epochs = [one.epochs(), one.unknown_epochs, one.first_epoch, one.last_epoch].map(number);
             [first, sums(all), vec![state], income(all), epochs.to_vec()].concat()

@@ -199,6 +199,18 @@ fn days_outlive_their_epochs_and_add_up_to_months() {
 }
 
 #[test]
+fn a_part_of_a_day_or_month_is_not_plainly_final() {
+    const PART: &str = "final, but only a part of the period";
+    let folder = TempDir::new().unwrap();
+    let books = started(&folder);
+    settle(&books, 1..10);
+    let (all, _) = ask(&books, 9, Range { by_day: true, ..Range::default() }, &Filter::default());
+    let states = |table| Vec::from_iter(cells(&table).iter().map(|row| row["state"].clone()));
+    assert_eq!(states(RewardTable::by_day(&all)), [PART, "final", PART]);
+    assert_eq!(states(RewardTable::by_month(&all)), [PART, PART]);
+}
+
+#[test]
 fn no_crash_reorg_or_damage_counts_an_epoch_twice_or_loses_one_that_has_a_file() {
     let folder = TempDir::new().unwrap();
     let (books, day) = (started(&folder), folder.path().join(DAYS_FOLDER).join("2026-01-30"));
