@@ -136,6 +136,17 @@ impl History {
         self.stays(times, is_ours).into_values().filter_map(subject).collect()
     }
 
+    /// The first slot whose events may be missing.
+    pub(crate) fn first_unread(&self, times: Times) -> Slot {
+        slot_of(times, self.read_until).next()
+    }
+
+    /// The slots in which a validator of which `is_ours` holds was registered or removed.
+    pub(crate) fn change_slots(&self, times: Times, is_ours: impl Fn(&ValidatorRow) -> bool) -> Vec<Slot> {
+        let stays = self.stays(times, is_ours).into_values().flatten();
+        stays.flat_map(|stay| [stay.from, stay.until]).flatten().collect()
+    }
+
     /// Whom an owner's block of a slot may pay.
     pub(crate) fn owed(&self, times: Times, owner: Address, slot: Slot) -> Owed {
         let change = |(at, action): (Slot, &Action)| {

@@ -3,6 +3,7 @@
 //! **Bound**: an epoch is tried [`ATTEMPTS`] times, and not after [`LOOK_BACK`] epochs: old states cost a beacon node minutes, if it has them.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -31,6 +32,8 @@ const ATTEMPTS: u32 = 6;
 const ATTEMPTS_FOR_GAPS: u32 = 3;
 /// Open epochs that are compared with the chain at one time.
 const REVIEWED: usize = 32;
+/// Accounts that wait for the registry, 18 days of them; an older one becomes final as it is.
+const UNREAD_KEPT: usize = 4_096;
 
 /// Keeps the books until the node stops.
 ///
@@ -56,6 +59,7 @@ async fn keep(host: &Arc<dyn Host>, books: &Books) {
         pace: &pace,
         statuses: Statuses::default(),
         first_blocks: FirstBlocks::default(),
+        unread: BTreeMap::new(),
     };
     // A slot later, so that the block which closes an epoch has a successor.
     let epoch_now = || network.epoch_of(host.slot().saturating_sub(1)).get();
@@ -66,6 +70,9 @@ async fn keep(host: &Arc<dyn Host>, books: &Books) {
         pace.turn().await;
         if !host.is_ready() {
             continue;
+        }
+        if let Err(error) = keeper.drop_outdated(&mut work).await {
+            tracing::debug!(%error, "cannot check stored rewards against the registry");
         }
         let now = epoch_now();
         let newest = now.saturating_sub(REWARDS_DELAY);
@@ -114,7 +121,7 @@ async fn keep(host: &Arc<dyn Host>, books: &Books) {
         }
         let before = seen.replace(now);
         if before != Some(now) {
-            let held = work.keys().copied().collect();
+            let held = work.keys().chain(keeper.unread.keys()).copied().collect();
             if let Err(error) = review(host.beacon(), books, &pace, network.slots_per_epoch(), &held).await {
                 tracing::debug!(%error, "cannot check stored rewards against the chain");
             }
@@ -181,6 +188,8 @@ struct Keeper<'a> {
     pace: &'a Pace<'a>,
     statuses: Statuses,
     first_blocks: FirstBlocks,
+    /// The accounts that were made before the registry had reached their epoch's end, with the slots that it lacked.
+    unread: BTreeMap<Epoch, Range<Slot>>,
 }
 
 impl Keeper<'_> {
@@ -229,6 +238,37 @@ impl Keeper<'_> {
             .await?
             .context("cannot write the epoch's rewards file")?;
         (work.blocks, work.findings) = (Some(findings.blocks.clone()), Some(findings));
+        let unread = history.first_unread(times)..first_slot(epoch, 1, slots_per_epoch);
+        if !unread.is_empty() {
+            self.unread.entry(epoch).or_insert(unread);
+        }
+        if self.unread.len() > UNREAD_KEPT {
+            self.unread.pop_first();
+        }
+        Ok(())
+    }
+
+    /// Drops the accounts whose validators turn out to have been others, so that they are made again. Waiting for the registry instead would
+    /// lose the epochs of every outage of the execution client.
+    async fn drop_outdated(&mut self, work: &mut BTreeMap<Epoch, Work>) -> anyhow::Result<()> {
+        let Some(end) = self.unread.values().next().map(|slots| slots.end) else { return Ok(()) };
+        let (host, times, history) = (Arc::clone(self.host), self.host.times(), self.host.history()?);
+        let reached = history.first_unread(times);
+        if reached < end {
+            return Ok(());
+        }
+        let changes =
+            spawn_blocking(move || history.change_slots(times, |row| host.is_selected(&history.set, row)))
+                .await?;
+        while let Some(oldest) = self.unread.first_entry().filter(|oldest| oldest.get().end <= reached) {
+            let epoch = *oldest.key();
+            if changes.iter().any(|slot| oldest.get().contains(slot)) {
+                blocking(self.books, move |books| books.remove(epoch)).await?;
+                self.books.lacks(epoch, "validators changed while the registry was behind".to_owned());
+                work.remove(&epoch);
+            }
+            oldest.remove();
+        }
         Ok(())
     }
 

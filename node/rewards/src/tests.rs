@@ -3,6 +3,7 @@
 mod chain;
 mod checks;
 mod client;
+mod running;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -20,7 +20,7 @@ fn ids(operators: [u64; 4]) -> Vec<OperatorId> {
     operators.map(OperatorId).to_vec()
 }
 
-fn added(operators: [u64; 4]) -> Action {
+pub(crate) fn added(operators: [u64; 4]) -> Action {
     Action::ValidatorAdded { validator: KEY, owner: OWNER, operators: ids(operators) }
 }
 
@@ -51,7 +51,7 @@ pub(crate) fn history(events: Vec<(u64, Action)>, present: Option<([u64; 4], boo
     }
 }
 
-fn active() -> Validator {
+pub(crate) fn active() -> Validator {
     Validator {
         public_key: KEY,
         index: ValidatorIndex(1),
