@@ -34,6 +34,14 @@ pub struct Leaving {
     pub allow_ignored: bool,
 }
 
+/// An exit or a removal for which the logs are read.
+pub(crate) struct Departure<'a> {
+    leaving: Leaving,
+    named: Vec<Selected>,
+    caller: Caller<'a>,
+    history: History,
+}
+
 /// What became of an exit or a removal.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct ValidatorsLeft {
@@ -99,26 +107,37 @@ impl Staking {
         named: &[Selected],
         signing: Signing,
     ) -> Result<ValidatorsLeft> {
-        Box::pin(self.leave_for(leaving, None, named, signing)).await
+        let departure = Box::pin(self.prepare_departure(leaving, named, signing)).await?;
+        Box::pin(self.depart(departure, None)).await
     }
 
-    /// The same, also as the first step of a move.
-    pub(crate) async fn leave_for(
+    /// Reads the logs, which can take minutes.
+    pub(crate) async fn prepare_departure(
         &self,
         leaving: Leaving,
-        moving: Option<Move>,
         named: &[Selected],
         signing: Signing,
-    ) -> Result<ValidatorsLeft> {
-        let (registry, Leaving { work, operators, allow_live, allow_ignored }) = (&self.registry, leaving);
+    ) -> Result<Departure<'_>> {
+        let registry = &self.registry;
         let caller = Caller::open(registry, signing, named.iter().find_map(|one| one.owner)).await?;
         named.iter().filter_map(|one| one.owner).try_for_each(|owner| caller.must_be(owner))?;
-        let history = if work == Work::Exit && !allow_ignored {
+        let history = if leaving.work == Work::Exit && !leaving.allow_ignored {
             Box::pin(history_of_running(registry, &caller, named)).await?
         } else {
             registry.current_history(&caller, &[], Proof::None).await?
         };
-        let registered = registered(work, registry, caller.account, &history, named).await?;
+        Ok(Departure { leaving, named: named.to_vec(), caller, history })
+    }
+
+    /// Makes the calls, also as the first step of a move.
+    pub(crate) async fn depart(
+        &self,
+        departure: Departure<'_>,
+        moving: Option<Move>,
+    ) -> Result<ValidatorsLeft> {
+        let Departure { leaving, named, caller, history } = departure;
+        let (registry, Leaving { work, operators, allow_live, .. }) = (&self.registry, leaving);
+        let registered = registered(work, registry, caller.account, &history, &named).await?;
         let clusters = by_cluster(&registered, operators.as_ref(), &history)?;
         if work == Work::Exit {
             for ids in clusters.keys().filter(|ids| !history.cluster(ids).cluster.active) {

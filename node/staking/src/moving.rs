@@ -27,7 +27,7 @@ use crate::chain::beacon::Beacon;
 use crate::chain::bulk::Work;
 use crate::chain::history::History;
 use crate::chain::{Caller, Registry};
-use crate::leave::Leaving;
+use crate::leave::{Departure, Leaving};
 use crate::{
     Error, Funding, Register, Result, Selected, Signing, Staking, ValidatorsLeft, ValidatorsRegistered,
     Wallet, register,
@@ -198,7 +198,7 @@ impl<'a> Mover<'a> {
 
     async fn to(&self, keyshares: &Keyshares) -> Result<Moved> {
         let (mut hold, mut moved) = (None, Moved::default());
-        let (history, left, held) = loop {
+        let (history, left, held, removal) = loop {
             let (history, gas) = self.rehearse(&keyshares.shares).await?;
             let left = &self.keys[count_done(&keyshares.shares, &history)..];
             let held = holders(left, &history);
@@ -210,21 +210,23 @@ impl<'a> Mover<'a> {
                     is_signer: self.sends(),
                 });
             }
+            let own = held.get(&self.account).map_or(&[][..], Vec::as_slice);
+            let named: Vec<_> =
+                own.iter().map(|key| Selected { key: *key, owner: Some(self.account), item: None }).collect();
+            let removal = self.prepare_removal(&named).await?;
             let rest = self.rest(left, &held, &history, gas);
             match Box::pin(self.look_ahead(rest, &mut hold, &mut moved)).await? {
-                Held::No => break (history, left, held),
+                Held::No => break (history, left, held, removal),
                 Held::Waited => {}
                 Held::Stopped(why) => return Ok(moved.unfinished(why)),
             }
         };
-        if let Some(own) = held.get(&self.account) {
+        if let Some(removal) = removal {
             // A warning must not fail the move.
             let _untold = Box::pin(self.registry.warn_of_empty_slots(self.beacon, history.last_block)).await;
             let note = "until the move is complete, the new owner must not register other validators: that would use up the nonces of these shares";
             self.registry.out.note(format_args!("{note}"));
-            let named: Vec<_> =
-                own.iter().map(|key| Selected { key: *key, owner: Some(self.account), item: None }).collect();
-            if !self.remove(&named, &mut moved).await? {
+            if !self.remove(removal, &mut moved).await? {
                 return Ok(moved.unsent());
             }
         } else if !left.is_empty() {
@@ -268,17 +270,20 @@ impl<'a> Mover<'a> {
             }
         }
         let mut hold = None;
-        loop {
+        let removal = loop {
+            let removal = self.prepare_removal(if own.is_empty() { &[] } else { named }).await?;
             let (stopping, gas) =
                 (if self.sends() { own.clone() } else { Vec::new() }, removal_gas(&own, &history));
             let rest = Rest { keys: &self.keys, stopping, epochs: EPOCHS_OFF_DUTY, gas };
             match Box::pin(self.look_ahead(rest, &mut hold, &mut moved)).await? {
-                Held::No => break,
+                Held::No => break removal,
                 Held::Waited => {}
                 Held::Stopped(why) => return Ok(moved.unfinished(why)),
             }
-        }
-        if !own.is_empty() && !self.remove(named, &mut moved).await? {
+        };
+        if let Some(removal) = removal
+            && !self.remove(removal, &mut moved).await?
+        {
             return Ok(moved.unsent());
         }
         let held = Holders::from([(self.owner, self.keys.clone())]);
@@ -341,15 +346,21 @@ impl<'a> Mover<'a> {
         Ok(keys.iter().zip(known).filter(|(_, is_known)| *is_known).map(|(key, _)| *key).collect())
     }
 
+    /// Comes before the look at proposers, which reading the logs would outdate. `None` if nobody is named.
+    async fn prepare_removal(&self, named: &[Selected]) -> Result<Option<Departure<'a>>> {
+        if named.is_empty() {
+            return Ok(None);
+        }
+        let leaving = Leaving { work: Work::Remove, operators: None, allow_live: true, allow_ignored: false };
+        Box::pin(self.staking.prepare_departure(leaving, named, self.signing.clone())).await.map(Some)
+    }
+
     /// Returns whether the removal is in a block.
-    async fn remove(&self, named: &[Selected], moved: &mut Moved) -> Result<bool> {
+    async fn remove(&self, removal: Departure<'_>, moved: &mut Moved) -> Result<bool> {
         // A beacon node that cannot show silence must be found out while the validators still run.
         self.registry.lately_live(self.beacon, &self.keys).await?;
         self.registry.out.note(format_args!("step: removing"));
-        let leaving = Leaving { work: Work::Remove, operators: None, allow_live: true, allow_ignored: false };
-        moved.removed = Some(
-            Box::pin(self.staking.leave_for(leaving, Some(self.how), named, self.signing.clone())).await?,
-        );
+        moved.removed = Some(Box::pin(self.staking.depart(removal, Some(self.how))).await?);
         self.registry.out.note(format_args!(
             "an empty cluster keeps its balance until you run `capstan cluster withdraw --all`"
         ));

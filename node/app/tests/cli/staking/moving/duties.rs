@@ -89,6 +89,25 @@ fn a_run_without_time_for_a_proposal_removes_nothing_and_a_later_one_does_not_wa
     );
 }
 
+/// Reading the logs can take longer than proposers are known ahead.
+#[test]
+fn no_logs_are_read_between_the_last_look_at_proposers_and_the_removal() {
+    for words in [OUT, "move --keyshares new --days 30"] {
+        let mut world = World::registered().with_long_slots();
+        world.split("new", OWNER, 1, OTHER);
+        let (node, (tell, told)) = (world.beacon.node.clone(), std::sync::mpsc::channel());
+        (world.chain.url, _) = test_support::execution::proxy::before(world.chain.rpc, move |method, _| {
+            let _ended = tell.send((method.to_owned(), node.seen(PATH_PROPOSERS).len()));
+            None
+        });
+        world.looks(&format!("{words} {SIGNER}"));
+        let calls: Vec<_> = told.try_iter().collect();
+        let sent = calls.iter().position(|(method, _)| method == "eth_sendRawTransaction").unwrap();
+        let (_, looks) = calls[..sent].iter().rfind(|(method, _)| method == "eth_getLogs").unwrap();
+        assert!(*looks < calls[sent].1, "{words}: {calls:?}");
+    }
+}
+
 #[test]
 fn a_known_proposal_outlasts_a_failure_of_the_beacon_node() {
     let world = World::registered();
