@@ -1,4 +1,7 @@
-//! Deprecated aliases of renamed public methods, kept for compatibility with earlier releases.
+//! Deprecated aliases of public items that have been renamed since a release. The alias of an enum variant
+//! constructs it, but cannot be used in a pattern.
+
+#![allow(non_snake_case, non_upper_case_globals, reason = "some aliases stand in for enum variants")]
 
 use qbft::{Controller, ValueRefusal};
 use types::consensus_data::ProposerConsensusData;
@@ -108,4 +111,22 @@ types::renamed_methods! { RunnerSetup:
 
 types::renamed_methods! { crate::sign_only::SignOnlyRunner:
     renew => update_preferences(self: &mut Self, newer: &Self);
+}
+
+types::renamed_methods! { crate::Input:
+    Foreseen => EarlierAttestationData(data: crate::LocalAttestationData) -> Self;
+    View => AttestationData(data: Option<crate::LocalAttestationData>) -> Self;
+    VotesSigned => CommitteeDutySigned(results: Vec<crate::SigningResult>) -> Self;
+    Observed => PayloadAttestationData(data: Option<types::beacon::gloas::payload_attestation::PayloadAttestationData>) -> Self;
+}
+
+types::renamed_methods! { crate::Effect:
+    SignVotes => SignCommitteeDuty(request: crate::SignRequest) -> Self;
+    SubmitVotes => SubmitCommitteeDuty(submission: crate::CommitteeSubmission) -> Self;
+}
+
+#[doc(hidden)]
+impl crate::Effect {
+    pub const FetchView: Self = Self::FetchAttestationData;
+    pub const Observe: Self = Self::FetchPayloadAttestationData;
 }

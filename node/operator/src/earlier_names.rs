@@ -1,4 +1,7 @@
-//! Deprecated aliases of public methods that have been renamed since a release.
+//! Deprecated aliases of public items that have been renamed since a release. The alias of an enum variant
+//! constructs it, but cannot be used in a pattern.
+
+#![allow(non_upper_case_globals, reason = "some aliases stand in for enum variants")]
 
 use std::sync::Arc;
 
@@ -100,4 +103,10 @@ types::renamed_methods! { RegistrySnapshot:
 
 types::renamed_methods! { SelectedValidators:
     of => update_and_get(self: &mut Self, selection: &ValidatorSelection, set: &ValidatorSet) -> impl Iterator<Item = &Arc<ValidatorRow>>;
+}
+
+#[doc(hidden)]
+impl SignError {
+    /// Deprecated alias of [`Self::DuplicateInstance`].
+    pub const SecondCopy: Self = Self::DuplicateInstance;
 }

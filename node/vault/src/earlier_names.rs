@@ -1,4 +1,7 @@
-//! Deprecated aliases of public methods that have been renamed since a release.
+//! Deprecated aliases of public items that have been renamed since a release. The alias of an enum variant
+//! constructs it, but cannot be used in a pattern.
+
+#![allow(non_snake_case, reason = "some aliases stand in for enum variants")]
 
 use std::sync::Arc;
 
@@ -48,6 +51,7 @@ types::renamed_methods! { HistoryBackup:
 }
 
 types::renamed_methods! { Message:
+    Vote => Attestation(data: types::beacon::AttestationData) -> Self;
     raise => watermarks_after_signing(self: &Self, watermarks: Watermarks) -> Watermarks;
 }
 
