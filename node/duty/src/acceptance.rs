@@ -77,9 +77,7 @@ pub(crate) trait ConsensusRunner {
         if message.ssv_message.data.is_empty() {
             return Err(Refusal::Empty);
         }
-        // Refuse a committee's message for another slot before any further check, so that it gets the same
-        // error code as in ssv-spec. ssv-spec keeps one runner per committee and slot, and returns
-        // `NoRunnerForSlot` at this point if it has none for the message's slot.
+        // Check the slot first, to return the same error code as ssv-spec (`NoRunnerForSlot`).
         let has_no_runner = |message_slot| is_addressed_by_committee(id) && message_slot != slot;
         match message.ssv_message.msg_type {
             MsgType::Consensus => match consensus::decode(message)? {

@@ -102,9 +102,8 @@ impl PartialsCollector {
         }
     }
 
-    /// Makes the signature `id` wait for one more partial signature, whose arrival triggers a new
-    /// recombination. Does not block. Call it when recombination failed but no partial signature was found to
-    /// be invalid.
+    /// Postpones the recombination of `id` until one more partial signature arrives. Call it when
+    /// recombination failed but no partial signature was found to be invalid.
     pub fn require_another_partial(&mut self, id: SignatureId) {
         if self.has_quorum(id) {
             self.awaiting_more.insert(id);

@@ -12,8 +12,7 @@ use types::{OperatorId, SignedSsvMessage};
 /// its own quota. A 14th quota is shared by all QBFT decided messages, which have several signers.
 pub const MAX_QUOTA_OWNERS: usize = 14;
 
-/// A quota of space in a message buffer, as a number of messages and of bytes. Used both for an operator's
-/// limit and for how much of that limit it has used.
+/// An amount of buffer space, in messages and bytes: an operator's limit, or its current usage.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Quota {
     /// Number of messages.
@@ -37,7 +36,7 @@ impl BufferQuotas {
         Self { quota, taken: BTreeMap::new() }
     }
 
-    /// Takes space for a message out of its signer's buffer quota. Returns `false`, and changes nothing, if
+    /// Reserves space for a message in its signer's buffer quota. Returns `false`, and changes nothing, if
     /// the message does not fit in the quota.
     pub fn try_reserve(&mut self, message: &SignedSsvMessage) -> bool {
         let account = quota_owner(message);
@@ -54,7 +53,7 @@ impl BufferQuotas {
         true
     }
 
-    /// Gives a message's space back to its signer's buffer quota, after the message has left the buffer.
+    /// Releases a message's space in its signer's buffer quota, after the message has left the buffer.
     pub fn release(&mut self, message: &SignedSsvMessage) {
         let account = quota_owner(message);
         let Some(taken) = self.taken.get_mut(&account) else { return };

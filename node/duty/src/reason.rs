@@ -6,7 +6,7 @@ use crate::step::DutyEnd;
 
 types::named_enum! {
     /// The phase in which a duty failed. The variants are in chronological order. In stored records, metrics
-    /// and documentation, the field that holds the phase is named `room`.
+    /// and documentation, the phase appears under the legacy field name `room`.
     #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
     pub enum DutyPhase {
         /// The duty was scheduled, but its runner never started or was stopped early.

@@ -69,8 +69,8 @@ impl Refusal {
     }
 
     /// Returns `true` if the refused message may just have arrived too early, so that a retry could succeed.
-    /// Call it only for a duty that has not ended. The code `NoRunningDuty` counts as too early here, but a
-    /// duty that has ended returns that code too.
+    /// Call it only for a duty that has not ended. `NoRunningDuty` is taken to mean "not started yet", but an
+    /// ended duty returns it too.
     #[must_use]
     pub(crate) fn is_retryable(&self) -> bool {
         if matches!(self, Self::Consensus(qbft::Refusal::NoInstance)) {

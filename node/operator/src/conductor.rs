@@ -128,8 +128,8 @@ pub enum StartError {
     Exits(#[from] vault::HistoryError),
 }
 
-/// The conductor starts and owns all background tasks of an operator's node, such as duty scheduling and
-/// monitoring. Dropping it aborts them.
+/// Starts and owns all background tasks of an operator's node, such as duty scheduling and monitoring.
+/// Dropping it aborts them.
 pub struct OperatorService {
     context: Arc<Context>,
     overview: Arc<Overview>,
@@ -248,7 +248,7 @@ impl OperatorService {
 
 /// Restores, from the slashing protection database, the slots in which this node may have sent SSV messages
 /// before it restarted. Also sets up the detection of a duplicate instance of this operator. Returns the last
-/// slot in which the node started consensus, and the used slots, in which it must not send again.
+/// slot in which the node started consensus, and the slots in which it must not send again.
 fn restore_sent_slots(parts: &OperatorInputs, clock: &SlotClock) -> Result<(Slot, SentSlots), StartError> {
     let OperatorInputs { rules, identity, beacon, vault, stranger, safety, .. } = parts;
     let status = beacon.status();

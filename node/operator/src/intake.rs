@@ -6,7 +6,7 @@
 //! 2. The crypto pool applies the validation rules, verifies the RSA signatures and records it as seen.
 //! 3. The verdict goes to the network, and an accepted message to the mailbox of its committee.
 //!
-//! **Bound**: each lane of the gate is limited ([`queue::BOUNDS`], [`queue::RELAY_BOUNDS`]); messages over
+//! **Bound**: each validation queue is limited ([`queue::BOUNDS`], [`queue::RELAY_BOUNDS`]); messages over
 //! the limit are ignored and counted by reason. Each thread of the pool validates one message at a time.
 
 pub(crate) mod duplicate_search;
@@ -67,8 +67,8 @@ impl GossipProcessor {
         handle_gossip(self, pool, network, events).await;
     }
 
-    /// Returns a clone of this gossip intake with a fresh (empty) record of seen messages. The search for a
-    /// duplicate instance uses the clone to validate the gossip that it receives under a temporary peer id.
+    /// Returns a clone with an empty cache of seen messages. The search for a duplicate instance uses the
+    /// clone to validate the gossip that it receives under a temporary peer id.
     pub(crate) fn with_empty_seen_cache(&self) -> Self {
         let slots_per_epoch = self.context.clock.slots_per_epoch();
         Self {
@@ -199,7 +199,7 @@ impl MessageHandler for GossipProcessor {
         self.context.directory.load().is_own_message(id)
     }
 
-    /// Returns the rank (scheduling priority) of the cluster or committee that the message id belongs to.
+    /// Returns the priority tier of the cluster or committee that the message id belongs to.
     fn priority_tier(&self, id: &MessageId) -> PriorityTier {
         self.context.ranks.table().message_priority(&self.context.directory.load(), id)
     }

@@ -40,8 +40,8 @@ use crate::ledger::message_times::{MessageTimes, MessageTimesKey};
 use crate::ledger::scope::DutyScope;
 use crate::state::directory::RegistrySnapshot;
 
-/// The balance of duties since the node started: how many were scheduled, and how many of those were
-/// submitted, failed or are still running.
+/// Duty counts since the node started: how many were scheduled, and how many of those were submitted, failed
+/// or are still running.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 pub struct DutyCounts {
     /// Duties that were scheduled, excluding aggregation duties whose validator was not selected as
@@ -330,8 +330,7 @@ impl Ledger {
         self.inner.lock().failed_proposals
     }
 
-    /// Returns the balance of duties: the numbers of scheduled, submitted, failed and running duties since
-    /// the node started.
+    /// Returns the numbers of scheduled, submitted, failed and running duties since the node started.
     #[must_use]
     pub fn duty_counts(&self) -> DutyCounts {
         self.inner.lock().balance

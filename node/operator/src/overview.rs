@@ -156,9 +156,8 @@ impl Overview {
             SearchStage::Silent => Some(0),
             SearchStage::Active => None,
         });
-        // The readiness check waits for duties to be fetched only for clusters that are already attesting
-        // successfully. Fetching a new validator's duties takes time, so if new clusters counted, anyone
-        // could keep this node unready by registering a validator in every block.
+        // Readiness requires fetched duties only for clusters that already attest. Otherwise anyone could
+        // keep this node unready by registering a new validator in every block.
         let ranks = self.priority_table();
         let asked = self.statuses.own_indices(&directory, |validator| {
             validator.attests_in(epoch)
@@ -220,8 +219,8 @@ impl Overview {
         self.signing.as_ref().map_or(0, |context| context.signer.count_awaiting_clock_check())
     }
 
-    /// Counts the newcomers that are still in the doppelganger check: validators that were added while the
-    /// node was running, or have a lower scheduling priority. See [`Status::watched_newcomers`].
+    /// Counts the validators still in the doppelganger check that were added while the node was running, or
+    /// have a lower scheduling priority. See [`Status::watched_newcomers`].
     fn count_new_in_doppelganger_check(&self, directory: &RegistrySnapshot, ranks: &PriorityTable) -> usize {
         let watch = &self.guards.watch;
         if !directory.has_several_owners || watch.status().is_none_or(|open| open.watched == 0) {
@@ -241,8 +240,7 @@ impl Overview {
         if signs { count } else { 0 }
     }
 
-    /// Returns the table of cluster ranks. A *rank* is the priority with which this node schedules a
-    /// cluster's work.
+    /// Returns the scheduling priority of each cluster.
     fn priority_table(&self) -> Arc<PriorityTable> {
         self.signing.as_ref().map(|context| Arc::clone(&context.ranks.table())).unwrap_or_default()
     }
@@ -256,8 +254,8 @@ impl Overview {
         })
     }
 
-    /// Returns the rank of an owner's cluster in a committee: the priority with which this node schedules its
-    /// work. Returns `None` if this node runs as an observer.
+    /// Returns the scheduling priority of an owner's cluster in a committee. Returns `None` if this node runs
+    /// as an observer.
     #[must_use]
     pub fn cluster_priority(&self, committee: CommitteeId, owner: Address) -> Option<PriorityTier> {
         Some(self.signing.as_ref()?.ranks.table().cluster_priority((committee, owner)))

@@ -26,8 +26,8 @@ pub struct Instance {
     /// Whether the instance was started before we had a value to propose.
     joined: bool,
     stopped: bool,
-    /// Whether we have proposed or still owe a proposal. It refers to the latest round in which we are the
-    /// leader and have received a quorum of round changes.
+    /// Whether we have sent our proposal in the latest round that we lead and that has a quorum of round
+    /// changes.
     pub(crate) leader_status: Option<LeaderProposalStatus>,
 }
 

@@ -1,5 +1,4 @@
-//! Loading and unloading of key shares. To "arm" a share is to load it for signing and set its minimum
-//! slashing protection watermarks. To "disarm" it is to unload it.
+//! Loads key shares for signing, which sets their minimum slashing protection watermarks, and unloads them.
 
 use types::{Epoch, PublicKeyBytes};
 
@@ -10,9 +9,9 @@ use crate::keys::SecretShare;
 use crate::permit::SignerId;
 use crate::vault::Vault;
 
-/// The reason for "arming" a key share, which means loading it for signing: a restart, or a new assignment or
-/// reactivation. It decides whether the share's slashing protection watermarks are kept, or raised to rule
-/// out conflicts with anything signed on another host.
+/// Why a key share is being loaded for signing: a restart, or a new assignment or reactivation. It decides
+/// whether the share's slashing protection watermarks are kept, or raised to rule out conflicts with anything
+/// signed on another host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LoadReason {
     /// The node restarted. A share that the database flags as loaded for signing (`armed`) keeps its
@@ -25,9 +24,9 @@ pub enum LoadReason {
 }
 
 impl Vault {
-    /// "Arms" key shares: stores their slashing protection watermarks, then loads their secret keys for
-    /// signing. The watermarks are raised to at least `floor`, except for a share that only resumes signing
-    /// after a restart ([`LoadReason::Resume`]). Idempotent.
+    /// Stores the key shares' slashing protection watermarks, then loads their secret keys for signing. The
+    /// watermarks are raised to at least `floor`, except for a share that only resumes signing after a
+    /// restart ([`LoadReason::Resume`]). Idempotent.
     ///
     /// # Errors
     /// A secret key does not match its share's public key, or the database failed. No share is loaded then.
@@ -40,7 +39,7 @@ impl Vault {
         self.load_shares_with_floors(shares.into_iter().map(|share| (share, floor)).collect(), arming)
     }
 
-    /// Loads ("arms") key shares for signing like [`Vault::load_shares`], but with separate minimum slashing
+    /// Loads key shares for signing like [`Vault::load_shares`], but with separate minimum slashing
     /// protection watermarks (a [`WatermarkFloor`]) for each share.
     ///
     /// # Errors
@@ -154,7 +153,7 @@ impl Vault {
         })
     }
 
-    /// Returns `true` if the database lists all these shares as loaded for signing ("armed"). A restart
+    /// Returns `true` if the database lists all these shares as loaded for signing. A restart
     /// ([`LoadReason::Resume`]) then leaves their watermarks unchanged.
     ///
     /// # Errors
@@ -196,8 +195,8 @@ impl Vault {
         })
     }
 
-    /// "Disarms" key shares: unloads them, so that they stop signing at once. Their watermarks stay in the
-    /// database, and are raised if the shares are loaded again.
+    /// Unloads key shares, so that they stop signing at once. Their watermarks stay in the database, and are
+    /// raised if the shares are loaded again.
     ///
     /// A share's secret key is dropped, unless another validator uses the same share.
     ///

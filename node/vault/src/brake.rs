@@ -41,8 +41,7 @@ pub struct SlashingPause {
 }
 
 impl SlashingPause {
-    /// Returns the database key of this signing pause after a slashing: `prefix`, then the owner, then the
-    /// slashed validator.
+    /// Returns the database key of this pause: `prefix`, then the owner, then the slashed validator.
     fn db_key(&self, prefix: &[u8]) -> Vec<u8> {
         [prefix, self.owner.as_slice(), &self.validator.0[..]].concat()
     }
@@ -59,8 +58,7 @@ impl SlashingPause {
         Some(Self { owner: Address::from(*owner), validator: validator.try_into().ok()?, is_released })
     }
 
-    /// Encodes this signing pause after a slashing as a row of the etcd database that an operator's active
-    /// and standby nodes share.
+    /// Encodes this pause as a row of the etcd database that an operator's active and standby nodes share.
     pub(crate) fn to_etcd_row(&self) -> ReplicatedRow {
         ReplicatedRow { key: self.db_key(&[SHARED]), value: vec![self.is_released.into()] }
     }

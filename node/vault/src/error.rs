@@ -108,7 +108,7 @@ pub enum HistoryError {
 }
 
 impl HistoryError {
-    /// Returns `true` if the error may be transient ("may pass"), so that a retry can succeed.
+    /// Returns `true` if the error may be transient, so that a retry can succeed.
     #[must_use]
     pub fn is_transient(&self) -> bool {
         if let Self::Store(error) = self { error.may_pass() } else { !self.needs_manual_action() }
@@ -130,7 +130,7 @@ impl HistoryError {
     }
 }
 
-/// Why key shares could not be loaded ("armed") for signing.
+/// Why key shares could not be loaded for signing.
 #[derive(Debug, thiserror::Error)]
 pub enum LoadError {
     /// The secret key does not match the share's public key.

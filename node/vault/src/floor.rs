@@ -1,11 +1,11 @@
 //! The watermark floor: the minimum values to which a key share's slashing protection watermarks are raised
-//! when it is loaded for signing ("armed").
+//! when it is loaded for signing.
 //!
 //! A share may have signed elsewhere until a moment ago: on another host of the same operator, or on this one
 //! before the slashing protection database was lost. Its validator may also have been with other operators
 //! until a moment ago. They have other shares and their own databases, and they keep signing until they see
-//! the move. This node knows none of those signatures, so arming sets watermarks under which no later
-//! attestation or block can conflict with them.
+//! the move. This node knows none of those signatures, so loading a share sets watermarks under which no
+//! later attestation or block can conflict with them.
 //!
 //! # Rule
 //!
@@ -30,7 +30,7 @@
 //! nothing. Nothing is signed before genesis, so a share that is assigned before it does not wait.
 //!
 //! Let `(s', t')` be the source and target of any attestation that was signed elsewhere, by the share or by
-//! those operators, and `(s, t)` those of any attestation after arming. Then `t' <= f < t`.
+//! those operators, and `(s, t)` those of any attestation after loading. Then `t' <= f < t`.
 //!
 //! * *There is no double vote*, as `t' < t`. The same argument excludes a double proposal.
 //! * *The old attestation does not surround the new one*, which would need `t < t'`.
@@ -44,7 +44,7 @@
 //!     epoch never decreases. In the second, `s >= t - 2 >= f - 1 >= s'`.
 //!
 //! The last case assumes that the old attestation was honest: its source was justified in blocks that a
-//! synced node has. A beacon node that is not synced when the share is armed may have missed them, so the
+//! synced node has. A beacon node that is not synced when the share is loaded may have missed them, so the
 //! plain rule applies then. The whole argument assumes a single branch of the chain. It fails if another
 //! branch justified an epoch that our node does not know, or lacks the move. For a validator that came from
 //! other operators, `operator::Handover` waits until there is no sign of such a branch.
@@ -54,8 +54,8 @@
 //! Watermarks are never lowered, so a guessed one would be permanent. While `j` is unknown the floor is
 //! [`FloorStatus::OpenSource`]: the plain rule applies, in memory only, until a synced node reports `j`. A
 //! later `j` is no lower, so the argument above holds for it. While `e` is unknown the floor is
-//! [`FloorStatus::OpenTime`], and the share signs nothing. In both cases the share's row is stored as
-//! disarmed, so a restart computes a new floor for it.
+//! [`FloorStatus::OpenTime`], and the share signs nothing. In both cases the share's row is flagged as not
+//! loaded, so a restart computes a new floor for it.
 //!
 //! # Why the plain rule is not enough
 //!
@@ -72,9 +72,9 @@ use crate::history::Watermarks;
 #[doc(hidden)]
 pub use self::{FloorStatus as Certainty, WatermarkFloor as Floor};
 
-/// A "floor" is the minimum source epoch, target epoch and slot to which a key share's slashing protection
-/// watermarks are raised when it is loaded. This rules out conflicts with anything that another host, or the
-/// validator's previous operators, may have signed.
+/// The minimum source epoch, target epoch and slot to which a key share's slashing protection watermarks are
+/// raised when it is loaded. This rules out conflicts with anything that another host, or the validator's
+/// previous operators, may have signed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WatermarkFloor {
     /// Any new attestation by the key share must have at least this source epoch.
@@ -106,7 +106,7 @@ pub enum FloorStatus {
 }
 
 impl WatermarkFloor {
-    /// Creates minimum slashing protection watermarks that are "known": final, and so safe to store.
+    /// Creates minimum slashing protection watermarks that are final, and so safe to store.
     #[must_use]
     pub const fn new_final(source: Epoch, target: Epoch, slot: Slot) -> Self {
         Self { source, target, slot, certainty: FloorStatus::Known }
@@ -144,8 +144,8 @@ impl WatermarkFloor {
     }
 
     /// Returns these minimum watermarks with the target epoch raised to at least `target`, the share's stored
-    /// target watermark. The stored one can be higher, because a newly registered validator's is set to the
-    /// next epoch. Minimums that are recomputed after a restart know only the current epoch.
+    /// target watermark. This keeps a newly registered validator's wait across a restart: its stored target
+    /// is the next epoch, while a recomputed floor has only the current one.
     #[must_use]
     pub fn with_min_target(self, target: Epoch) -> Self {
         let target = self.target.max(target);

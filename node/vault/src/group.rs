@@ -82,10 +82,10 @@ pub trait FencedWriter: Send + Sync {
 }
 
 impl Vault {
-    /// On failover, takes over the previous active node's "open floors": temporary minimum source epochs for
-    /// attestations. That node enforced them from memory while it waited to learn the justified epoch, so
-    /// etcd does not have them. They are recomputed here from the target watermarks in `rows`. Call this
-    /// after [`merge_replicated_rows`] with the same rows, and before this node signs.
+    /// On failover, takes over the previous active node's temporary minimum source epochs for attestations.
+    /// That node enforced them from memory while it waited to learn the justified epoch, so etcd does not
+    /// have them. They are recomputed here from the target watermarks in `rows`. Call this after
+    /// [`merge_replicated_rows`] with the same rows, and before this node signs.
     ///
     /// # Errors
     /// The database failed.
@@ -120,9 +120,8 @@ impl Vault {
     }
 }
 
-/// Recomputes the minimum watermarks that a standby group's active node may have enforced from memory without
-/// storing them. A row's `armed` flag is set once the share's final minimums are stored, so only the key
-/// shares in `rows` without that flag are returned.
+/// Recomputes the temporary minimum watermarks that a standby group's active node may have held only in
+/// memory. They concern the shares in `rows` whose `armed` flag (final watermarks stored) is unset.
 fn infer_temporary_floor(
     rows: &[ReplicatedRow],
 ) -> impl Iterator<Item = Result<(PublicKeyBytes, WatermarkFloor), HistoryError>> {
@@ -268,8 +267,8 @@ pub fn merge_replicated_rows(
     })
 }
 
-/// Flags as not loaded ("disarms") each key share whose local watermarks are lower than its standby group
-/// requires ("uncovered"). The next start then raises the watermarks of these shares.
+/// Flags as not loaded each key share whose local watermarks are lower than its standby group requires. The
+/// next start then raises the watermarks of these shares.
 ///
 /// A share is flagged in two cases. Its source watermark is below the minimum source epoch that the group's
 /// active node enforced without storing it. Or its target watermark is below `resumed`, the epoch in which
@@ -304,9 +303,8 @@ pub fn leave_group(db: &HistoryDb) -> Result<(), HistoryError> {
     db.transact(|transaction| Ok(transaction.remove(HistoryTable::Binding, MEMBERSHIP)?))
 }
 
-/// Abandons the standby group: removes `db` from it, even though `db` may lack some of what the group has
-/// signed. To stay safe, `db` is then treated as restored from a backup, so the next start raises its
-/// watermarks.
+/// Removes `db` from its standby group, even though `db` may lack some of what the group has signed. To stay
+/// safe, `db` is then treated as restored from a backup, so the next start raises its watermarks.
 ///
 /// # Errors
 /// The database failed.

@@ -11,7 +11,7 @@ use crate::floor::FloorStatus;
 use crate::open_floors::TemporaryMinWatermarks;
 use crate::permit::SignerId;
 
-/// A decrypted key share, to be loaded ("armed") for signing by [`crate::Vault::load_shares`].
+/// A decrypted key share, to be loaded for signing by [`crate::Vault::load_shares`].
 pub struct SecretShare {
     /// The public key of the share's validator.
     pub validator: PublicKeyBytes,

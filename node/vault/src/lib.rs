@@ -6,13 +6,13 @@
 //!   as in the "minimal" strategy of EIP-3076. They are never lowered.
 //! * **Permit** ([`Permit`]): proof that one attestation or block passed the slashing checks and is recorded
 //!   on disk.
-//! * **Armed**: a share is armed for signing once [`Vault::load_shares`] has stored its watermarks and loaded
-//!   its key.
-//! * **Watermark floor** ([`WatermarkFloor`]): the values to which arming raises the watermarks, so that no
+//! * **Loaded** (`armed` in the database): a share can sign once [`Vault::load_shares`] has stored its
+//!   watermarks and loaded its key.
+//! * **Watermark floor** ([`WatermarkFloor`]): the values to which loading raises the watermarks, so that no
 //!   new signature conflicts with one that may have been made elsewhere. See [`floor`].
-//! * **Open floor**: a watermark floor that is incomplete, because the current slot or the justified epoch is
-//!   not known yet ([`FloorStatus`]). It is enforced from memory until [`Vault::finalize_watermark_floors`]
-//!   stores it.
+//! * **Temporary (open) floor**: a watermark floor that is incomplete, because the current slot or the
+//!   justified epoch is not known yet ([`FloorStatus`]). It is enforced from memory until
+//!   [`Vault::finalize_watermark_floors`] stores it.
 //!
 //! In names, `history` is the slashing protection database (`history.redb`).
 //!
@@ -28,7 +28,7 @@
 //!    caller supplies.
 //! 3. **A check has three results:** safe, the same data as before (safe too: the signature is the same), or
 //!    refused with a reason. See [`rules`].
-//! 4. **A share without a record cannot sign.** It must first be armed, which stores its watermarks durably.
+//! 4. **A share without a record cannot sign.** It must first be loaded, which stores its watermarks durably.
 //! 5. **A failed write stops the shares concerned.** They sign nothing, slashable or not, until
 //!    [`Vault::recover`] has verified the database. Requests get [`SignRefusal::Stopped`], and the node is
 //!    not ready while [`Vault::disabled_shares`] lists a share.

@@ -1,4 +1,4 @@
-//! The messages that are not slashable, apart from sync committee messages.
+//! Non-slashable messages. Those of the sync committee are not slashable either, but are handled separately.
 //!
 //! These objects need no slashing check. Their domain and signing root are computed here, for the vault's
 //! chain. Voluntary exits always use Capella's fork version (EIP-7044). Builder registrations and

@@ -92,15 +92,15 @@ impl TemporaryMinWatermarks {
 }
 
 impl Vault {
-    /// Counts the key shares with an "open floor": minimum slashing protection watermarks that are still
-    /// temporary. `certainty` selects what they are waiting for: the justified epoch, or the current slot.
+    /// Counts the key shares whose minimum slashing protection watermarks are still temporary. `certainty`
+    /// selects what they are waiting for: the justified epoch, or the current slot.
     #[must_use]
     pub fn count_temporary_floors(&self, certainty: FloorStatus) -> usize {
         self.keys.floors.count_with_status(certainty)
     }
 
-    /// Computes and stores the final minimum watermarks ("floors") of key shares that were loaded before the
-    /// current slot or the justified epoch was known.
+    /// Computes and stores the final minimum watermarks of key shares that were loaded before the current
+    /// slot or the justified epoch was known.
     ///
     /// `present` is the current epoch, and the slot up to which no block may be signed. `justified` is the
     /// justified epoch of a synced beacon node. If an argument is `None`, the shares that need it keep

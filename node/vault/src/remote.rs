@@ -31,11 +31,11 @@ pub type PendingSignatures<'a> = Box<dyn FnOnce() -> Vec<Result<SignatureBytes, 
 
 /// A remote signer that holds the key shares: `capstan signer` or web3signer.
 pub trait RemoteSigning: Send + Sync {
-    /// Requests that the remote signer load ("hold") this key share and enforce at least these watermarks.
-    /// Does not wait for its response.
+    /// Requests that the remote signer load this key share and enforce at least these watermarks. Does not
+    /// wait for its response.
     fn hold(&self, share: EncryptedShare, watermarks: Watermarks);
 
-    /// Requests that the remote signer unload ("release") this key share. Does not wait for its response.
+    /// Requests that the remote signer unload this key share. Does not wait for its response.
     fn release(&self, signer: SignerId);
 
     /// Sends signing requests to the remote signer, and returns a closure that waits for the signatures. This
@@ -56,7 +56,7 @@ impl Vault {
         self
     }
 
-    /// "Arms" encrypted key shares: stores their slashing protection watermarks locally as
+    /// Stores the encrypted key shares' slashing protection watermarks locally as
     /// [`Vault::load_shares_with_floors`] does, then has the remote signer load the shares for signing.
     ///
     /// # Errors

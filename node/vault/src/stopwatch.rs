@@ -27,19 +27,19 @@ pub trait SigningIoTimer: Send + Sync {
 }
 
 impl Vault {
-    /// Sets the stopwatch that measures how long signing waits for the disk, etcd and the remote signer.
+    /// Sets the timer that measures how long signing waits for the disk, etcd and the remote signer.
     pub fn set_io_timer(&self, stopwatch: Arc<dyn SigningIoTimer>) {
         *self.stopwatch.write().unwrap_or_else(PoisonError::into_inner) = Some(stopwatch);
     }
 
-    /// Starts timing a wait for the disk, etcd or the remote signer, if a stopwatch is set. Timing ends when
-    /// the returned value is dropped.
+    /// Starts timing a wait for the disk, etcd or the remote signer, if a timer is set. Timing ends when the
+    /// returned value is dropped.
     pub(crate) fn start_timing(&self, awaited: SigningIo) -> Option<Box<dyn Send>> {
         let stopwatch = self.stopwatch.read().unwrap_or_else(PoisonError::into_inner);
         stopwatch.as_ref().map(|stopwatch| stopwatch.start(awaited))
     }
 
-    /// Runs `work` and reports its duration to the stopwatch.
+    /// Runs `work` and reports its duration to the [`SigningIoTimer`], if one is set.
     pub(crate) fn run_timed<T>(&self, awaited: SigningIo, work: impl FnOnce() -> T) -> T {
         let _timing = self.start_timing(awaited);
         work()

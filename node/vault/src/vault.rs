@@ -44,9 +44,9 @@ pub enum ConsensusStart {
     },
 }
 
-/// The version of the slashing protection database ("history"): its file identifier and last commit number.
-/// The node also stores both in its database of SSV contract state, and compares them to detect that the
-/// slashing protection database was replaced or rolled back.
+/// The version of the slashing protection database: its file identifier and last commit number. The node also
+/// stores both in its database of SSV contract state, and compares them to detect that the slashing
+/// protection database was replaced or rolled back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HistoryVersion {
     /// Identifier of the database file.
@@ -79,7 +79,7 @@ impl Vault {
         Self::open_replicated(history, chain, None)
     }
 
-    /// Opens the vault like [`Vault::open`], optionally "fenced" for a group of active and standby nodes.
+    /// Opens the vault like [`Vault::open`], optionally replicated to a group of active and standby nodes.
     /// `fence` writes to the group's shared database, and only succeeds for the active node. Each
     /// attestation, block and start of consensus must be recorded there before it is allowed.
     ///
@@ -373,8 +373,7 @@ impl Vault {
         self.keys.ready_share_count()
     }
 
-    /// Returns the version of the slashing protection database ("history"): its file identifier and last
-    /// commit number.
+    /// Returns the version of the slashing protection database: its file identifier and last commit number.
     #[must_use]
     pub fn history_version(&self) -> HistoryVersion {
         HistoryVersion { id: self.history.id(), generation: self.history.generation() }

@@ -8,9 +8,8 @@
 //!    only if our beacon node has reported that block.
 //! 5. The source and target epochs equal our beacon node's (`CheckpointMismatch`), so that a majority of
 //!    operators on another fork cannot make us attest to it. The roots are not compared.
-//! 6. No attesting share would sign a slashable attestation (`SlashableAttestation`). Repeating an
-//!    attestation counts as slashable, as in ssv-spec, which checks with an impossible committee index before
-//!    Gloas.
+//! 6. No attesting share would sign a slashable attestation (`SlashableAttestation`). As in ssv-spec,
+//!    repeating an attestation counts as slashable.
 
 use qbft::{ValueCheck, ValueRefusal};
 use types::{CommitteeIndex, RefusalCode, Root};
@@ -61,16 +60,15 @@ impl BeaconVoteCheck {
         Self { own: data.vote, slot_block: data.slot_block, watermarks: data.watermarks.clone() }
     }
 
-    /// Copies `slot_block` (the root of the block proposed in the duty's slot, if known) from `started_with`,
-    /// the value check with which QBFT started. A vote must not mark that block's payload as present. If we
-    /// learned the root only during consensus and applied the rule then, we could refuse to sign a beacon
-    /// vote for which we have already sent a prepare.
+    /// Takes `slot_block` (the root of this slot's block, if known) from `started_with`, the value check with
+    /// which QBFT started. The check must not become stricter during consensus, or we could refuse to sign a
+    /// beacon vote for which we have already sent a prepare.
     pub(super) fn inherit_block_root(mut self, started_with: Option<&Self>) -> Self {
         self.slot_block = started_with.and_then(|earlier| earlier.slot_block);
         self
     }
 
-    /// Judges whether we may sign a beacon vote: it must be well formed, have our beacon node's source and
+    /// Checks whether we may sign a beacon vote: it must be well formed, have our beacon node's source and
     /// target epochs, and not be slashable. This is the QBFT value check without the decoding step.
     ///
     /// # Errors

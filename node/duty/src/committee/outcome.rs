@@ -50,8 +50,8 @@ impl CommitteeRunner {
             return blocked_by;
         }
         match (&self.local_data, &self.decision) {
-            // We report missing attestation data even if QBFT started with an earlier slot's data, because
-            // our beacon node never gave us this slot's data to propose.
+            // Our beacon node never returned this slot's attestation data. Report that as the cause, even if
+            // QBFT could start with an earlier slot's data.
             (None, None) => FailureReason::NoAttestationData,
             (_, None) if self.consensus.saw_proposal() => FailureReason::NotDecided,
             (_, None) => FailureReason::NoProposal,

@@ -61,7 +61,7 @@ pub struct DutyValueCheck {
 }
 
 impl DutyValueCheck {
-    /// Judges whether we may accept a proposed QBFT value: runs ssv-spec's value check on the decoded
+    /// Checks whether we may accept a proposed QBFT value: runs ssv-spec's value check on the decoded
     /// consensus data.
     ///
     /// # Errors

@@ -229,9 +229,8 @@ impl Runner {
         }
     }
 
-    /// Returns `true` if ssv-spec would mark this runner as finished. That requires every validator's duty to
-    /// have ended. If one failed or was omitted from the decided value, the runner stays unfinished, unless
-    /// the whole duty expired or ended before consensus.
+    /// Returns ssv-spec's `Finished` flag. It is set when the duty expires or ends before consensus, or when
+    /// every validator's duty has ended and none failed or was omitted from the decided value.
     #[must_use]
     pub fn is_finished(&self) -> bool {
         self.begun && self.has_ended() && !self.unfinished_in_spec

@@ -24,8 +24,7 @@ pub(super) struct PendingDuty {
 }
 
 impl PendingDuty {
-    /// Requires the message with signature `id` to be submitted before this validator's duty counts as
-    /// complete.
+    /// Adds the signed message `id` to those that must be submitted to complete this validator's duty.
     pub(super) fn expect_submission(&mut self, id: SignatureId) {
         self.outstanding.insert(id);
     }
@@ -132,8 +131,8 @@ impl Runner {
         self.unfinished_in_spec = false;
     }
 
-    /// Returns `true` if disagreement prevented a pre-consensus quorum: some operators signed a different
-    /// root from ours, and with their partial signatures our root would have had a quorum.
+    /// Returns `true` if the pre-consensus quorum was missed only because some operators signed a different
+    /// root from ours.
     fn disagreement_prevented_quorum(&self) -> bool {
         let agreeing = |id: SignatureId| self.pre.collector().signer_count(id);
         let fewest = self.pre_expected.distinct_ids().into_iter().map(agreeing).min().unwrap_or(0);

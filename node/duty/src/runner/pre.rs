@@ -45,7 +45,7 @@ impl Runner {
             && let Err(code) = self.pre_expected.check_roots_match(&bundle.messages)
         {
             let mut ids = bundle.messages.iter().map(bundle::signature_id);
-            // This operator signed a different root from ours, for example a builder registration with
+            // The sender signed a different root from ours, for example a builder registration with
             // another gas limit. Report that once per operator and duty, to help diagnose a missing quorum.
             if code == RefusalCode::WrongSigningRoot
                 && let Some(id) = ids.find(|id| !self.pre_expected.contains(*id))

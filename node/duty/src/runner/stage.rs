@@ -80,8 +80,7 @@ impl Runner {
         matches!((&self.plan, stage), (DutySpec::Proposal(_), Stage::Post))
     }
 
-    /// Returns the `SignatureExchange` of a stage: the store of the partial signatures that operators
-    /// exchange before or after consensus.
+    /// Returns the store of pre-consensus or post-consensus partial signatures.
     const fn signatures_mut(&mut self, stage: Stage) -> &mut SignatureExchange {
         match stage {
             Stage::Pre => &mut self.pre,

@@ -171,7 +171,7 @@ impl SignOnlyRunner {
         self.ended && (self.objects.is_empty() || self.is_over)
     }
 
-    /// Renews this runner's proposer preferences after a reorg, by copying them from `newer`, a new runner
+    /// Updates this runner's proposer preferences after a reorg, by copying them from `newer`, a new runner
     /// for the same duty. They are signed when the duty restarts. The caller keeps this runner and discards
     /// `newer`, because only this runner knows which partial signatures we have created and received so far.
     pub fn update_preferences(&mut self, newer: &Self) {

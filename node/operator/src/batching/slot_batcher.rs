@@ -18,12 +18,11 @@ use types::Slot;
 
 use super::{MAX_BATCH_SIZE, QUEUE_CAPACITY};
 
-/// Limits how long a batch is delayed for missing requests. A request is missing if a caller has made a
-/// [`Reservation`] for it, but has not sent it yet.
+/// Limits how long a batch waits for requests that were announced (by a [`Reservation`]) but not sent yet.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct MaxBatchDelay {
-    /// How long to wait for each missing request. With `n` requests missing, the batch starts once no request
-    /// has arrived for `n` times this duration.
+    /// Idle timeout per announced request: with `n` of them outstanding, the batch starts once nothing has
+    /// arrived for `n` times this duration.
     pub per_missing: Duration,
     /// Maximum time that the batch waits after its first request, however many reserved requests are missing.
     pub total: Duration,

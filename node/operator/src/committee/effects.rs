@@ -27,8 +27,8 @@ use crate::committee::messages::unfinished_exits::UnfinishedExits;
 use crate::committee::{Context, DutyId, DutyRun, WeakMailbox};
 use crate::pool::Priority;
 
-/// The interpreter of one committee's effects: it performs the I/O (sign, publish, set a timer, submit) that
-/// the duty runners request.
+/// Executes one committee's effects: performs the I/O (sign, publish, set a timer, submit) that the duty
+/// runners request.
 pub(crate) struct EffectExecutor {
     pub committee: CommitteeId,
     pub context: Arc<Context>,
@@ -43,8 +43,8 @@ pub(crate) struct EffectExecutor {
     pub isolated_until: Slot,
 }
 
-/// The origin of a runner's step: details of the event that triggered it, such as which beacon node sent the
-/// head event. They are needed to execute the step's effects.
+/// Details of the event behind a runner's input, such as which beacon node sent the head event. They are
+/// needed to execute the resulting effects.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct InputOrigin<'a> {
     /// The beacon node whose head event started the duty. It has that head, so it is asked for data first.
@@ -52,7 +52,7 @@ pub(crate) struct InputOrigin<'a> {
     /// A reservation that makes the next batch of beacon node submissions wait for this duty. Present if the
     /// runner's input contains a committee duty's recombined signatures.
     pub submit_reservation: Option<&'a Reservation>,
-    /// Whether the runner's input contains partial signatures whose broadcast is not urgent.
+    /// Whether the partial signatures in this input may be broadcast with low priority.
     pub is_deferrable: bool,
     /// Whether the duty's attestation data have arrived in time, have arrived late, or are still missing.
     pub data: DataArrival,

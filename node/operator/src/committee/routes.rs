@@ -10,8 +10,8 @@ use types::{CommitteeId, Slot};
 use crate::committee::{CommitteeEvent, Context, Mailbox, spawn};
 use crate::state::directory::RegistrySnapshot;
 
-/// Routes events to committees: maps each committee that has a running task to that task's mailbox. Bounded
-/// by this operator's committees in the registry.
+/// Maps each committee that has a running task to that task's mailbox. Bounded by this operator's committees
+/// in the registry.
 #[derive(Default)]
 pub(crate) struct Mailboxes(Mutex<HashMap<CommitteeId, Mailbox>>);
 

@@ -19,7 +19,7 @@ use crate::ledger::scope::DutyScope;
 /// The note in a registration's record when no beacon node can forward the registration.
 const NO_RELAY: &str = "none of this operator's beacon nodes has an MEV relay";
 
-/// The IDs of the items in a beacon node submission that all had the same result, and that result.
+/// One result of a beacon node submission, with the IDs of the items to which it applies.
 pub(crate) type SubmitResult<K> = (Vec<K>, Result<(), SubmitError>);
 
 impl EffectExecutor {

@@ -33,8 +33,8 @@ pub trait MessageHandler: Send + Sync + 'static {
     /// cheap.
     fn is_own(&self, id: &MessageId) -> bool;
 
-    /// Returns the rank (scheduling priority) of the cluster that a message for one of our duties belongs to.
-    /// Called for every such message, so it must be cheap.
+    /// Returns the priority tier of the cluster that a message for one of our duties belongs to. Called for
+    /// every such message, so it must be cheap.
     fn priority_tier(&self, _id: &MessageId) -> PriorityTier {
         PriorityTier::Established
     }
@@ -115,9 +115,8 @@ enum SubQueueKey {
     /// One sub-queue for all gossip messages of a role. Used for high-volume messages: registrations, exits,
     /// and everything that we only relay.
     ///
-    /// With one sub-queue per duty, each would be small. A full queue drops from its largest sub-queue, so it
-    /// would drop a block proposal instead of these messages. It would also have to search 30,000 sub-queues
-    /// for each drop, on the network's thread.
+    /// A full queue drops from its largest sub-queue. If these messages were split by duty, that would be a
+    /// block proposal's, and each drop would scan 30,000 sub-queues on the network thread.
     Bulk(RunnerRole),
 }
 

@@ -197,8 +197,7 @@ impl<P: Eq + Hash + Clone, D: Eq + Hash + Clone, T> FairQueue<P, D, T> {
         self.weight == 0
     }
 
-    /// Returns `true` if the queue is short, meaning that it holds fewer than about `SHORT_QUEUE_MESSAGES`
-    /// messages.
+    /// Returns `true` if the queue holds fewer than about `SHORT_QUEUE_MESSAGES` messages.
     #[must_use]
     pub fn has_small_backlog(&self) -> bool {
         self.weight < SHORT_QUEUE_MESSAGES * self.bounds.base

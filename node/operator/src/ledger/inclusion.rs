@@ -223,8 +223,7 @@ impl InclusionCheck<'_> {
         self.result_if_included(self.block.slot == duty.slot && self.block.proposer == duty.validator_index)
     }
 
-    /// Returns the result for a duty that this block includes, without warnings. Returns `None` if `is_in`
-    /// (whether the block includes the duty) is `false`.
+    /// Returns an "included in this block" result without warnings if `is_in` is `true`.
     fn result_if_included(&self, is_in: bool) -> Option<InclusionResult> {
         is_in
             .then(|| InclusionResult { included: Some(inclusion_in_block(self.block)), warnings: Vec::new() })

@@ -1,7 +1,7 @@
 //! Checks every canonical block for the inclusion of our duties, and finalizes their records an epoch later.
 //!
-//! A lost proposal is reported sooner, once [`LOST_AFTER_BLOCKS`] blocks have been built without it. For an
-//! included proposal, [`payments`] checks who received the fees.
+//! An orphaned proposal is reported sooner, once [`LOST_AFTER_BLOCKS`] blocks have been built without it. For
+//! an included proposal, [`payments`] checks who received the fees.
 //!
 //! This work is the first to be skipped under load: blocks are checked one at a time, and no duty waits for
 //! it.
@@ -44,7 +44,7 @@ const SETTLE_SLOTS: u64 = 2;
 /// The check of a new head block for our duties is delayed by 1/24 of a slot. Attestation duties start on the
 /// same head event, and should get the beacon node and the CPU first.
 const HEAD_DELAY_SLOT_DIVISOR: u64 = 24;
-/// Our proposed block counts as lost once this many later blocks have been built without it. One is not
+/// Our proposed block counts as orphaned once this many later blocks have been built without it. One is not
 /// enough, since the block that skipped ours may itself be reorged out.
 const LOST_AFTER_BLOCKS: usize = 2;
 
@@ -337,7 +337,7 @@ impl<B: BlockSource> InclusionTracker<B> {
     }
 
     /// Returns `true` if at least [`LOST_AFTER_BLOCKS`] canonical blocks follow `slot`, and we know every
-    /// block since then. A proposal of `slot` that is still not canonical then counts as lost.
+    /// block since then. A proposal of `slot` that is still not canonical then counts as orphaned.
     fn is_past_orphan_depth(&self, slot: Slot) -> bool {
         let tip = self.window.tip_slot().unwrap_or(slot);
         let later = (slot.next().get()..=tip.get()).map(Slot);
@@ -351,7 +351,7 @@ fn is_orphaned_proposal(record: &DutyRecord) -> bool {
     record.warnings.iter().any(|name| name == Warning::NotCanonical.name())
 }
 
-/// Flags a block proposal as lost, by adding a warning to its record, if it was submitted but is not
+/// Flags a block proposal as orphaned, by adding a warning to its record, if it was submitted but is not
 /// canonical. Returns `true` if the warning is new. A reorg that restores the block clears the warning.
 fn flag_orphaned_proposal(record: &mut DutyRecord) -> bool {
     let is_news = (record.role, record.outcome) == (DutyRole::Proposer, Outcome::Submitted)

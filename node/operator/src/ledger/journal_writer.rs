@@ -75,7 +75,6 @@ impl PendingWrites {
         }
     }
 
-    /// Adds `count` to the number of dropped journal writes.
     fn add_dropped_writes(&self, count: usize) {
         self.dropped_writes.fetch_add(u64::try_from(count).unwrap_or(u64::MAX), Ordering::Relaxed);
     }

@@ -3,8 +3,7 @@
 use journal::{DutyRecord, DutyRole};
 use types::{CommitteeId, RunnerRole, Slot, ValidatorIndex};
 
-/// The scope of a duty runner: the slot, committee, role and optional validator that select the duty records
-/// that it updates.
+/// Selects the duty records that one runner updates: by slot, committee, role and, optionally, validator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct DutyScope {
     pub slot: Slot,

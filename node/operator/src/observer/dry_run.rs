@@ -74,14 +74,14 @@ impl DryRun {
         }
     }
 
-    /// Sets the slots that the dry run judges, meaning that it simulates their duties and records the
-    /// outcomes. The range must start at least two slots in the future.
+    /// Sets the slots whose duties the dry run simulates. The range must start at least two slots in the
+    /// future.
     pub fn set_slot_range(&self, slots: Range<Slot>) {
         *self.slots.lock() = slots;
     }
 
-    /// Returns the dry run's tally (results so far): counts of duty outcomes, causes of failure and beacon
-    /// node response times.
+    /// Returns the dry run's results so far: counts of duty outcomes, causes of failure and beacon node
+    /// response times.
     #[must_use]
     pub fn results(&self) -> DryRunResults {
         DryRunResults { dropped: self.collector.lock().dropped_count(), ..self.tally.lock().clone() }
@@ -231,7 +231,7 @@ impl DryRunTask {
 
     /// Records the outcome of committee duties and proposals for which no QBFT decision arrived. If a block
     /// includes the duty, the committee must have decided without this node receiving it, so the duty counts
-    /// as missed. Otherwise it is excused.
+    /// as missed. Otherwise it does not count against this node.
     fn record_undecided_duties(&self, state: &SlotState, decided: &HashSet<(CommitteeId, RunnerRole)>) {
         let records = self.node.ledger.slot_records(state.slot).unwrap_or_default();
         let done = records.iter().filter(|record| record.included.is_some());
@@ -255,9 +255,8 @@ impl DryRunTask {
         }
     }
 
-    /// Compares the attesters that the dry run planned with those that the operator's production node signed
-    /// for. If the production node signed for a validator that the dry run did not plan, that duty counts as
-    /// missed.
+    /// Compares the attesters that the dry run planned with those that the operator's live node signed for.
+    /// If the live node signed for a validator that the dry run did not plan, that duty counts as missed.
     fn compare_attesters(&self, state: &SlotState, attesters: &BTreeSet<ValidatorIndex>) {
         let planned = state.plans.values().flat_map(|plan| &plan.committee_duties);
         let planned: BTreeSet<_> = planned.map(|duty| duty.validator_index).collect();

@@ -27,7 +27,7 @@ impl Status {
         reasons
     }
 
-    /// Returns the readiness problems (reasons) that keep key shares from signing.
+    /// Returns the readiness problems that keep key shares from signing.
     fn key_share_problems(&self) -> Vec<Reason> {
         let DoppelgangerStatus { watched, alive, is_unanswered } = self.observation.unwrap_or_default();
         let is_checking = watched > self.watched_newcomers;

@@ -19,7 +19,7 @@ pub(crate) struct SlotCheckResults {
     /// The epoch in which slashing protection lets no key share attest, because the watermarks of all shares
     /// were raised to it as a precaution.
     pub sits_out: Option<Epoch>,
-    /// The latest future slot for which this operator has already sent messages.
+    /// The last slot for which we sent messages, if it is in the future because our clock was fast.
     pub silent_until: Option<Slot>,
     /// The lowest head slot among the synced beacon nodes.
     pub reached: Option<Slot>,
@@ -138,7 +138,7 @@ impl Overview {
         .then_some(epoch)
     }
 
-    /// Returns the latest future slot for which this operator has already sent messages.
+    /// Returns the last slot for which we sent messages, if it is in the future because our clock was fast.
     async fn sent_slot_ahead_of_clock(&self, context: &Context, used: &SentSlots) -> Option<Slot> {
         let committees = self.directory.load().own_committees().map(|own| own.id).collect();
         let latest = context.signer.last_committee_duty_slots(committees).await.into_iter().flatten().max();

@@ -10,9 +10,9 @@ use crate::intake::last_seen::LastSeenSlots;
 use crate::state::directory::{Committee, RegistrySnapshot};
 use crate::state::ranks::PriorityTier;
 
-/// If our committees on a subnet go silent, we check whether other committees on it are silent too, which
-/// would mean that we are cut off. A committee counts for this only if at least this many of its operators
-/// are not in our committees there, so that it could reach a quorum (3 of 4) without them.
+/// Minimum number of operators outside our committees that another committee needs, for its silence to
+/// suggest that we are cut off from the subnet. With three, it has a quorum (3 of 4) even if all of our
+/// fellow operators are offline.
 const MIN_INDEPENDENT_OPERATORS: usize = 3;
 
 /// Expected and received gossip on one subnet of our committees.
@@ -21,9 +21,8 @@ pub struct SubnetActivity {
     /// The operators with which we share a committee on this subnet. Only committees with recent duties
     /// count.
     pub fellows: BTreeSet<OperatorId>,
-    /// The slot for which a message is due: by now we should have received one on this subnet for this slot
-    /// or a later one. If several of our committees share the subnet, it is based on the duties of the one
-    /// that most recently sent a message.
+    /// By now we should have received a message on this subnet for this slot or a later one. Derived from the
+    /// duties of our most recently active committee on the subnet.
     pub due: Option<Slot>,
     /// The newest slot for which another operator of our committees on this subnet sent a message.
     pub heard: Option<Slot>,

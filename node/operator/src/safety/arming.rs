@@ -1,12 +1,12 @@
-//! Enables ("arms") the key shares that the registry assigns to us for signing in the vault, and stores the
-//! voluntary exits that owners request. Each share gets a watermark floor: minimum slashing protection
-//! watermarks, derived from the current slot.
+//! Loads the key shares that the registry assigns to us into the vault, and stores the voluntary exits that
+//! owners request. Each share gets a watermark floor: minimum slashing protection watermarks, derived from
+//! the current slot.
 //!
 //! The watermark floor is only as good as the clock. With a fast clock a share would refuse every attestation
 //! until that time has come; with a slow one it could attest in an epoch in which it has already attested
 //! elsewhere. So the clock is first checked against the beacon nodes ([`crate::safety::clock_check`]). While
-//! it is in doubt, new shares do not sign, but the registry keeps processing blocks. A share that is stored
-//! as armed needs no new floor after a restart, and signs at once.
+//! it is in doubt, new shares do not sign, but the registry keeps processing blocks. A share that the
+//! database flags as loaded needs no new floor after a restart, and signs at once.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -53,9 +53,9 @@ impl JustifiedEpoch {
     }
 }
 
-/// Loads key shares into the vault so that they can sign ("arms" them), and unloads them when the registry
-/// removes them. It also chooses each share's initial slashing protection watermarks, and stores the
-/// voluntary exit requests of validator owners.
+/// Loads key shares into the vault so that they can sign, and unloads them when the registry removes them. It
+/// also chooses each share's initial slashing protection watermarks, and stores the voluntary exit requests
+/// of validator owners.
 pub struct ShareLoader {
     vault: Arc<Vault>,
     clock: SlotClock,
@@ -141,9 +141,9 @@ impl ShareLoader {
             .finalize_watermark_floors(floor.map(|floor| (floor.target, floor.slot)), self.justified.get())
     }
 
-    /// Raises the slashing protection watermarks of all loaded key shares to the present: the current epoch
-    /// and the next slot. Used when this node takes over from another instance of the operator, because it
-    /// does not know what that instance has signed.
+    /// Raises the slashing protection watermarks of all loaded key shares to the current epoch and the next
+    /// slot. Used when this node takes over from another instance of the operator, because it does not know
+    /// what that instance has signed.
     ///
     /// # Errors
     /// The beacon nodes do not confirm our clock, or the slashing protection database failed.
@@ -167,7 +167,7 @@ impl ShareLoader {
         &self.vault
     }
 
-    /// Returns cautious slashing protection watermarks for a key share whose latest signatures are unknown,
+    /// Returns worst-case slashing protection watermarks for a key share whose latest signatures are unknown,
     /// because the records were lost or are on another host. They forbid a block in the next slot too, as a
     /// node with a fast clock may have signed one already.
     fn worst_case_watermarks(&self, now: Slot, justified: Option<Epoch>) -> WatermarkFloor {
@@ -200,9 +200,8 @@ impl ShareLoader {
         Some(WatermarkFloor::placeholder(&rules.network, since))
     }
 
-    /// Returns the initial slashing protection watermarks for a key share that is enabled for signing
-    /// ("armed") at slot `now`. `since` is the timestamp of the execution block that assigned the share to
-    /// us.
+    /// Returns the initial slashing protection watermarks for a key share that is enabled for signing at slot
+    /// `now`. `since` is the timestamp of the execution block that assigned the share to us.
     fn initial_watermarks(&self, now: Slot, since: Option<u64>, arming: Arming) -> WatermarkFloor {
         let (rules, justified) = (self.clock.rules(), self.justified.get());
         let epoch = rules.network.epoch_of(now);
@@ -237,8 +236,8 @@ const fn to_signer(place: &SharePlace) -> SignerId {
 }
 
 impl Armer for ShareLoader {
-    /// Records in the slashing protection database which validator each key share belongs to (claims the
-    /// share). Returns the shares that are already recorded for another validator.
+    /// Records in the slashing protection database which validator each key share belongs to. Returns the
+    /// shares that are already recorded for another validator.
     fn claim(&self, places: &[SharePlace]) -> Result<Vec<SharePlace>, ArmFailed> {
         let signers: Vec<SignerId> = places.iter().map(to_signer).collect();
         let foreign = self.recover_vault().bind_shares(&signers)?;
@@ -251,8 +250,7 @@ impl Armer for ShareLoader {
         Ok(self.recover_vault().rebind_shares(&places.iter().map(to_signer).collect::<Vec<_>>())?)
     }
 
-    /// Loads key shares into the vault for signing ("arms" them), each with its initial slashing protection
-    /// watermarks.
+    /// Loads key shares into the vault for signing, each with its initial slashing protection watermarks.
     fn arm(&self, shares: Vec<ShareToArm>, arming: Arming) -> Result<(), ArmFailed> {
         let now = self.checked_current_slot(shares.iter().filter_map(|share| share.since).max());
         let (mut plain, mut encrypted) = (Vec::new(), Vec::new());
@@ -285,8 +283,8 @@ impl Armer for ShareLoader {
         Ok(())
     }
 
-    /// Unloads ("disarms") key shares from the vault, so that they no longer sign. Their slashing protection
-    /// watermarks are kept.
+    /// Unloads key shares from the vault, so that they no longer sign. Their slashing protection watermarks
+    /// are kept.
     fn disarm(&self, places: &[SharePlace]) -> Result<(), ArmFailed> {
         self.recover_vault().unload_shares(&places.iter().map(to_signer).collect::<Vec<_>>())?;
         Ok(())

@@ -23,9 +23,8 @@ use crate::safety::clock_offset::ClockState;
 /// in either direction.
 const TOLERATED_EPOCHS: u64 = 8;
 
-/// A stored record that this operator sent messages in a future slot pauses our duties until that slot, but
-/// only if it is at most this many epochs ahead. This limits the pause that a wrong clock or a faulty beacon
-/// node can cause.
+/// Maximum number of epochs that a stored "last sent" slot may lie in the future and still be trusted. Duties
+/// pause until that slot, so this limits the pause that a wrong clock or a faulty beacon node can cause.
 pub(crate) const REACH_EPOCHS: u64 = 2;
 
 /// Why checking our clock against the beacon nodes failed. Each message tells the administrator what to
@@ -80,9 +79,9 @@ impl BeaconTimes {
         Self { clocks: nodes.filter_map(|node| node.clock).collect(), ..Self::from_heads(&heads) }
     }
 
-    /// Builds the evidence from each beacon node's head slot and whether it is syncing (`None` if it does not
-    /// respond). If any node is synced, unresponsive nodes do not count for the newest block, because their
-    /// last reported head may be wrong and is never updated.
+    /// Builds the head slot range from each beacon node's head slot and whether it is syncing (`None` if it
+    /// does not respond). If any node is synced, unresponsive nodes do not count for the newest block,
+    /// because their last reported head may be wrong and is never updated.
     fn from_heads(heads: &(impl Iterator<Item = (Slot, Option<bool>)> + Clone)) -> Self {
         let is_any_synced = heads.clone().any(|(_, syncing)| syncing == Some(false));
         let heard = heads.clone().filter(|(_, syncing)| syncing.is_some() || !is_any_synced);
@@ -141,7 +140,7 @@ pub(crate) fn is_plausible_timestamp(
     rules.slot_at(block_time.saturating_mul(1_000)) <= Some(known.next())
 }
 
-/// The signing horizon: the latest slots for which this node may sign attestations and blocks right now.
+/// The latest slots for which this node may sign attestations and blocks right now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct MaxSignableSlots {
     pub attestations: Slot,

@@ -107,7 +107,7 @@ impl ClockState {
         Some(health::ClockOffset { ahead_millis, error_millis: self.error_millis })
     }
 
-    /// Returns the problem (`Reason`) for the readiness check if our clock's offset has raised the alarm.
+    /// Returns the problem for the readiness check if our clock's offset has raised the alarm.
     #[must_use]
     pub fn readiness_problem(&self, slot_millis: u64) -> Option<Reason> {
         let offset = self.excessive_offset()?;

@@ -234,7 +234,6 @@ impl DoppelgangerHandle {
         Self(is_on.then(Arc::default))
     }
 
-    /// Returns `true` if doppelganger protection is enabled.
     pub(crate) const fn is_enabled(&self) -> bool {
         self.0.is_some()
     }
@@ -292,16 +291,16 @@ impl DoppelgangerHandle {
         }
     }
 
-    /// Returns a digest of our validators' indices if all of them have cleared (passed) the doppelganger
-    /// check. A standby node whose validators have the same digest can then skip the check. Returns `None` if
-    /// any validator has not passed, or if the protection is disabled.
+    /// Returns a digest of our validators' indices if all of them have passed the doppelganger check. A
+    /// standby node whose validators have the same digest can then skip the check. Returns `None` if any
+    /// validator has not passed, or if the protection is disabled.
     pub(crate) fn safe_validators_hash(&self) -> Option<Root> {
         self.lock().filter(|rules| rules.status().watched == 0).map(|rules| rules.validator_indices_hash())
     }
 
-    /// Lets a standby node inherit the doppelganger check results (clearance) of the active node. All our
-    /// validators pass the check if they are exactly those that passed it there. `cleared` is the active
-    /// node's [`Self::safe_validators_hash`].
+    /// Lets a standby node inherit the doppelganger check results of the active node. All our validators pass
+    /// the check if they are exactly those that passed it there. `cleared` is the active node's
+    /// [`Self::safe_validators_hash`].
     pub(crate) fn inherit_safe_validators(&self, cleared: Root) {
         if let Some(mut rules) = self.lock().filter(|rules| rules.validator_indices_hash() == cleared) {
             rules.validators.values_mut().for_each(|watched| watched.saw_quorum = true);

@@ -208,7 +208,6 @@ impl DuplicateDetector {
         self.has_worked.load(Ordering::Relaxed)
     }
 
-    /// Subscribes to this node's stage in the search for a duplicate instance.
     pub(crate) fn subscribe_to_stage(&self) -> watch::Receiver<SearchStage> {
         self.stage.subscribe()
     }

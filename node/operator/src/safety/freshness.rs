@@ -71,15 +71,15 @@ impl RegistryFreshness {
         Self { newest_block: Arc::new(newest_block), ..self }
     }
 
-    /// Returns `true` if our copy of the registry covers `slot`, meaning that it is fresh enough to allow all
-    /// our validators to sign attestations and blocks in that slot.
+    /// Returns `true` if our copy of the registry is fresh enough for all our validators to sign attestations
+    /// and blocks in `slot`.
     #[must_use]
     pub fn is_fresh_at(&self, slot: Slot) -> bool {
         self.freshness_window(&self.registry.borrow(), |tip| tip.leaving.is_empty()).is_fresh_at(slot)
     }
 
-    /// Returns `true` if our copy of the registry covers `slot` for this validator, meaning that it is fresh
-    /// enough to allow signing the validator's attestation or block in that slot.
+    /// Returns `true` if our copy of the registry is fresh enough to sign this validator's attestation or
+    /// block in `slot`.
     #[must_use]
     pub fn is_fresh_for_validator(&self, slot: Slot, validator: &PublicKeyBytes) -> bool {
         self.freshness_window(&self.registry.borrow(), |tip| !tip.leaving.contains(validator))
@@ -124,9 +124,9 @@ impl RegistryFreshness {
         RegistryAge { awaited: self.sync_blocker(&status, coverage.read), ..coverage.age_at(slot) }
     }
 
-    /// Returns the time span (coverage) in which our copy of the registry is fresh enough to allow signing,
-    /// measured from the last applied execution block. Newer blocks that are read but not applied yet (the
-    /// tip) extend the span if `counts` returns `true` for them.
+    /// Returns the time span in which our copy of the registry is fresh enough to allow signing, measured
+    /// from the last applied execution block. Newer blocks that are read but not applied yet (the tip) extend
+    /// the span if `counts` returns `true` for them.
     fn freshness_window(
         &self,
         status: &RegistryStatus,
@@ -142,9 +142,8 @@ impl RegistryFreshness {
         let until = cursor.saturating_add(limit).max(self.fresh_until_secs(tip.block_time));
         match until.checked_sub(read) {
             Some(limit) => FreshnessWindow { read: Some(read), limit, ..by_cursor },
-            // The signing deadline is earlier than the newest execution block read, which can happen if the
-            // follow distance exceeds an epoch. Measure the registry's age from the last applied block
-            // instead.
+            // With a follow distance above one epoch, blocks that are read but not applied may give a signing
+            // deadline before their own timestamp. Use the last applied block instead.
             None => by_cursor,
         }
     }
@@ -155,9 +154,8 @@ impl RegistryFreshness {
         let (network, limit) = (&self.clock.rules().network, self.limit.as_secs());
         let settled = self.slot_at(time).saturating_sub(network.follow_distance);
         let last = network.last_slot(network.epoch_of(settled).next());
-        // Signing normally stops before a moved validator's new committee could start. If the administrator
-        // has set the registry's age limit above one epoch, the risk of an overlap is accepted, so extend the
-        // deadline by the part of the limit that exceeds one epoch.
+        // A registry age limit above one epoch extends the deadline by the excess. With that setting, the
+        // administrator accepts that we may still sign when a moved validator's new committee starts.
         let accepted = limit.saturating_sub(self.slots_to_secs(network.slots_per_epoch()));
         time.saturating_add(limit).min(slot_start_secs(&self.clock, last).saturating_add(accepted))
     }

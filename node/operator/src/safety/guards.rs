@@ -40,8 +40,8 @@ use crate::state::validator_statuses::ValidatorStatuses;
 /// (`ssv doppelganger/doppelganger.go`).
 const LIVENESS_GRACE_MS: u64 = 100;
 
-/// The shared state of the safety checks and health monitors ("guards"): doppelganger protection, clock
-/// offset, CPU lag, committee health and recent duty outcomes.
+/// The shared state of the safety checks and health monitors: doppelganger protection, clock offset, CPU lag,
+/// committee health and recent duty outcomes.
 #[derive(Default)]
 pub(crate) struct SafetyState {
     pub watch: DoppelgangerHandle,

@@ -60,8 +60,8 @@ pub struct Handover {
     removed: Epoch,
     /// The first epoch in which the validator may sign.
     from: Epoch,
-    /// The first entry is the execution block at which the window for counting empty slots starts. The others
-    /// become the start in turn as the window slides forward.
+    /// Start points of the sliding window in which empty slots are counted: the current one first, then the
+    /// upcoming ones.
     starts: VecDeque<BlockPosition>,
 }
 

@@ -56,7 +56,7 @@ impl CpuLag {
         }
     }
 
-    /// Returns the problem (`Reason`) for the readiness check if the CPU is overloaded.
+    /// Returns the problem for the readiness check if the CPU is overloaded.
     #[must_use]
     pub fn readiness_problem(&self) -> Option<Reason> {
         self.is_starved.then_some(Reason::Overloaded { millis: self.millis })

@@ -46,14 +46,20 @@ pub trait Lease: Send + Sync {
     /// not keep the lease.
     fn tick(&self);
 
-    /// Reports that this node received ("heard") committee duty messages for `slot` from f + 1 operators.
-    /// Each node of a standby group reports its latest such slot, so one that falls behind the others is
-    /// known to be cut off from gossip.
+    /// Reports that this node received committee duty messages for `slot` from f + 1 operators. Each node of
+    /// a standby group reports its latest such slot, so one that falls behind the others is known to be cut
+    /// off from gossip.
     fn heard_committee(&self, slot: Slot);
 
     /// Reports to the lease that this node detected a duplicate instance of this operator outside the standby
     /// group. The next lease holder must search for it before it starts duties.
     fn on_duplicate_instance(&self);
+
+    /// Deprecated alias of [`Self::on_duplicate_instance`], for callers only.
+    #[doc(hidden)]
+    fn heard_second_copy(&self) {
+        self.on_duplicate_instance();
+    }
 }
 
 /// The slots in which this process is the active member of its standby group.
@@ -77,9 +83,8 @@ struct ClaimState {
     /// The latest slot for which we reported to the standby group that this node receives other operators'
     /// messages ([`Lease::heard_committee`]).
     last_reported: Option<Slot>,
-    /// The latest committee duty slot for which each operator sent us a message, by committee. A committee's
-    /// entry is dropped once we have reported to the standby group that we receive gossip up to its latest
-    /// slot.
+    /// The latest committee duty slot for which each operator sent us a message, by committee. Entries are
+    /// dropped once their slots have been reported to the standby group.
     senders: BTreeMap<CommitteeId, BTreeMap<OperatorId, Slot>>,
 }
 

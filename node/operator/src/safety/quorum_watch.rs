@@ -176,8 +176,8 @@ impl QuorumMonitor {
     }
 
     /// Returns `true` if enough other operators also skip a QBFT round whose leader is offline. We infer this
-    /// if they changed round with us the last time we skipped, and neither the offline operator `silent` nor
-    /// a starting operator's probe can have helped.
+    /// from our last skip having succeeded, unless it may have been helped by a round change from the offline
+    /// operator `silent`, or by a duplicate instance probe (which is a round change too).
     pub(crate) fn others_skip_offline_leaders(&self, committee: CommitteeId, silent: OperatorId) -> bool {
         let last_sent =
             |activity: &CommitteeActivity| activity.last_sent.get(&silent).copied().max(activity.probed);

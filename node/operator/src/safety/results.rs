@@ -36,9 +36,9 @@ pub(crate) struct DutyFailure {
     pub is_own: bool,
     /// The operators whose messages were missing.
     pub missing: Vec<OperatorId>,
-    /// The number of faulty operators (f) that the committee tolerates. Set only if the duty failed because
-    /// our beacon nodes rejected the head block in the QBFT leader's proposal. At most f leaders can be
-    /// faulty, so if this happens with more than f of them, our beacon nodes are to blame.
+    /// Set to the committee's fault tolerance f if our beacon nodes rejected the head block that the QBFT
+    /// leader proposed. If that happens with more than f leaders, one was honest, so our beacon nodes are to
+    /// blame.
     pub tolerated_leaders: Option<usize>,
     /// The slow dependency (beacon node, remote signer, disk, etcd or CPU) that explains a failure of this
     /// node.
@@ -164,7 +164,6 @@ fn is_our_fault(all: &Outcomes, committee: &CommitteeId, failure: &DutyFailure) 
         || (all.len() >= MIN_FAILED_SLOTS && all.values().flat_map(BTreeMap::values).all(Option::is_some))
 }
 
-/// Returns the number of items in the iterator, as a `u64`.
 fn count_as_u64<T>(all: impl Iterator<Item = T>) -> u64 {
     u64::try_from(all.count()).unwrap_or(u64::MAX)
 }

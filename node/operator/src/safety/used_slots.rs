@@ -25,8 +25,9 @@ pub(crate) struct SentSlots {
 }
 
 impl SentSlots {
-    /// Creates the set of used slots at start-up. This operator may have sent messages before the restart, so
-    /// all slots up to the current one, or the one `recorded` on disk if later, count as used.
+    /// Initialises the slots in which this operator must not send, at start-up. This operator may have sent
+    /// messages before the restart, so all slots up to the current one, or the one `recorded` on disk if
+    /// later, count as used.
     ///
     /// `now` is our clock in Unix milliseconds. If the beacon nodes report a later slot, that is taken as the
     /// current one. Slots more than [`REACH_EPOCHS`] ahead of our clock are ignored as implausible.
@@ -52,19 +53,18 @@ impl SentSlots {
         Self { last: Arc::new(Mutex::new(last)), reach }
     }
 
-    /// Returns the last used slot: the latest one in which this operator may already have sent messages.
-    /// `now` is the current slot.
+    /// Returns the latest slot in which this operator may already have sent messages. `now` is the current
+    /// slot.
     pub(crate) fn last_sent_slot(&self, now: Slot) -> Option<Slot> {
         *self.lock_last_sent_slot(now)
     }
 
-    /// Returns `true` if the current slot `now` is used: this operator may already have sent messages in it
-    /// or in a later slot.
+    /// Returns `true` if this operator may already have sent messages in slot `now` or later.
     pub(crate) fn may_have_sent_in(&self, now: Slot) -> bool {
         self.last_sent_slot(now) >= Some(now)
     }
 
-    /// Marks the current slot `now` as used, because this operator is sending messages in it.
+    /// Records that this operator sends messages in the current slot `now`.
     pub(crate) fn mark_sent(&self, now: Slot) {
         let mut last = self.lock_last_sent_slot(now);
         *last = (*last).max(Some(now));

@@ -275,7 +275,7 @@ impl PlanInputs<'_> {
     /// Returns `true` if no operator of the committee attests for the validator: in epoch 0, or in the
     /// waiting period after the validator's registration on the SSV contract.
     ///
-    /// The waiting period is recognised by slashing protection forbidding blocks too
+    /// We detect that period by the share's block watermark, which is then also in the future
     /// ([`vault::WatermarkFloor::for_new_share`]). In contrast, a database restore or a standby takeover,
     /// which stops only this node from attesting, forbids blocks for just one slot.
     fn committee_skips_attestation(&self, own: &OwnValidator, slot: Slot) -> bool {
@@ -355,8 +355,8 @@ impl PlanInputs<'_> {
         }
     }
 
-    /// Returns the registrants: our validators that register with builders. These are not liquidated, and
-    /// will be active in [`REGISTRATION_EPOCHS`] epochs. Empty if builders are disabled.
+    /// Returns our validators that register with builders. These are not liquidated, and will be active in
+    /// [`REGISTRATION_EPOCHS`] epochs. Empty if builders are disabled.
     fn validators_to_register(
         &self,
         now: Slot,

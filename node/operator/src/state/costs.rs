@@ -68,7 +68,7 @@ fn to_micros(time: Duration) -> u64 {
     u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
 }
 
-/// Who a cost is charged to: a committee and an owner, which identify a cluster. If the owner is `None`, all
+/// Who caused a cost: a committee and an owner, which identify a cluster. If the owner is `None`, all
 /// clusters of the committee share the cost.
 type Payer = (CommitteeId, Option<Address>);
 type Buckets = BTreeMap<u64, HashMap<Payer, DutyCost>>;
@@ -78,8 +78,8 @@ type Buckets = BTreeMap<u64, HashMap<Payer, DutyCost>>;
 pub(crate) struct ClusterCosts(Mutex<Buckets>);
 
 impl ClusterCosts {
-    /// Charges `cost` (duties, messages, CPU time) to `payer`, the cluster or committee that caused the work
-    /// in slot `now`.
+    /// Adds `cost` (duties, messages, CPU time) to `payer`, the cluster or committee that caused the work in
+    /// slot `now`.
     pub(crate) fn add_cost(&self, now: Slot, payer: Payer, cost: DutyCost) {
         self.recent_buckets(now)
             .entry(now.get() / BUCKET_SLOTS)
@@ -89,8 +89,8 @@ impl ClusterCosts {
             .add(cost);
     }
 
-    /// Charges the cost of signing or validating a message to the committee or cluster whose duty it belongs
-    /// to.
+    /// Attributes the cost of signing or validating a message to the committee or cluster whose duty it
+    /// belongs to.
     pub(crate) fn add_message_cost(
         &self,
         now: Slot,

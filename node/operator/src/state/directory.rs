@@ -59,8 +59,7 @@ pub(crate) struct RegistryEntry {
     pub liquidated: bool,
 }
 
-/// The *directory* is a snapshot of the SSV contract's operators, committees and validators at one execution
-/// block.
+/// A snapshot of the SSV contract's operators, committees and validators at one execution block.
 #[derive(Debug, Clone, Default)]
 pub struct RegistrySnapshot {
     /// The number of the last execution block applied to this snapshot.
@@ -94,19 +93,17 @@ impl RegistrySnapshot {
         self.own.get(key)
     }
 
-    /// Returns the validator with this key if it is *running*: we hold a share of it, and its cluster is not
-    /// liquidated.
+    /// Returns the validator with this key if we hold a share of it and its cluster is not liquidated.
     pub(crate) fn operated_validator(&self, key: &PublicKeyBytes) -> Option<&Arc<OwnValidator>> {
         self.own_validator(key).filter(|own| !own.liquidated)
     }
 
-    /// Returns `true` if the validator is *running*: we hold a share of it, and its cluster is not
-    /// liquidated.
+    /// Returns `true` if we hold a share of the validator and its cluster is not liquidated.
     pub(crate) fn operates_validator(&self, key: &PublicKeyBytes) -> bool {
         self.operated_validator(key).is_some()
     }
 
-    /// Iterates over our *running* validators: those whose clusters are not liquidated.
+    /// Iterates over our validators whose clusters are not liquidated.
     pub(crate) fn operated_validators(&self) -> impl Iterator<Item = &Arc<OwnValidator>> {
         self.own.values().filter(|own| !own.liquidated)
     }

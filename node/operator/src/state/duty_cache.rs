@@ -300,7 +300,6 @@ impl DutyCache {
         duties
     }
 
-    /// Returns the attester duties of `slot`.
     pub(crate) fn attester_duties(&self, epoch: Epoch, slot: Slot) -> Vec<AttesterDuty> {
         let cached = self.read();
         cached.attesters.duties(epoch).and_then(|by_slot| by_slot.get(&slot)).cloned().unwrap_or_default()

@@ -76,12 +76,10 @@ enum RequestKind {
 }
 
 impl WakeupSignals {
-    /// Returns the wake-up signal for this kind of request.
     const fn wakeup_for(&self, kind: RequestKind) -> &Notify {
         &self.requests[kind as usize]
     }
 
-    /// Wakes the request loop of every [`RequestKind`].
     fn wake_request_loops(&self) {
         self.requests.iter().for_each(Notify::notify_one);
     }

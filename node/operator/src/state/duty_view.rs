@@ -22,8 +22,8 @@ impl DutyView for DutyCacheView<'_> {
         to_duty_knowledge(self.duty_cache.is_proposer(self.rules.epoch_of(slot), slot, validator))
     }
 
-    /// Returns whether the validator may tell builders its proposer preferences for `slot`, which requires
-    /// that it proposes in that slot.
+    /// Returns whether the validator may publish proposer preferences for `slot`, which requires that it
+    /// proposes in that slot.
     fn tells_builders(&self, slot: Slot, validator: ValidatorIndex) -> DutyKnowledge {
         to_duty_knowledge(self.duty_cache.may_send_preferences(self.rules.epoch_of(slot), slot, validator))
     }

@@ -193,7 +193,7 @@ impl ExitTracker {
         self.requests.lock().pending.contains(&exit)
     }
 
-    /// Tries to claim the right to resend one voluntary exit's partial signature. Succeeds at most once per
+    /// Rate-limits resends of voluntary exits' partial signatures: returns `true` at most once per
     /// [`MIN_RESEND_INTERVAL`], across all exits.
     pub(crate) fn try_take_resend_permit(&self) -> bool {
         let (mut requests, now) = (self.requests.lock(), Instant::now());

@@ -24,8 +24,8 @@ const MAX_WARNINGS: u64 = 32;
 /// One owner's validators in one committee.
 pub(crate) type Cluster = (CommitteeId, Address);
 
-/// A *rank* is the scheduling priority of a cluster's work, on a node that serves several owners. Sorting in
-/// ascending order puts the highest priority first.
+/// The scheduling priority of a cluster's work (`rank` in the API), on a node that serves several owners.
+/// Sorting in ascending order puts the highest priority first.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum PriorityTier {
     /// The highest priority: the cluster's attestation duties are succeeding.
@@ -48,8 +48,8 @@ impl PriorityTier {
         }
     }
 
-    /// Converts this rank (a cluster's scheduling priority) to a job priority in the cryptography thread
-    /// pool. `usual` is the job's priority at the highest rank, [`Self::Established`].
+    /// Converts a cluster's priority tier to a job priority in the cryptography thread pool. `usual` is the
+    /// job's priority at the highest tier, [`Self::Established`].
     pub(crate) const fn pool_priority(self, usual: Priority) -> Priority {
         match self {
             Self::Established => usual,
@@ -58,15 +58,15 @@ impl PriorityTier {
         }
     }
 
-    /// Returns the rank (scheduling priority) of this cluster's duty of `role`. Block proposals always get
-    /// the highest rank. No owner can abuse that, because there is at most one proposal per slot, and the
-    /// beacon chain picks the proposer.
+    /// Returns the priority tier of this cluster's duty of `role`. Block proposals always get the highest
+    /// tier. No owner can abuse that, because there is at most one proposal per slot, and the beacon chain
+    /// picks the proposer.
     pub(crate) fn for_role(self, role: RunnerRole) -> Self {
         if role == RunnerRole::Proposer { Self::Established } else { self }
     }
 }
 
-/// A snapshot of the rank (scheduling priority) of each of our clusters and committees.
+/// A snapshot of the priority tier of each of our clusters and committees.
 #[derive(Debug, Default)]
 pub(crate) struct PriorityTable {
     /// `false` if the node serves a single owner, in which case every cluster has the highest priority.
@@ -79,9 +79,8 @@ pub(crate) struct PriorityTable {
 }
 
 impl PriorityTable {
-    /// Returns the rank (scheduling priority) that takes effect, given the stored `rank`. It is
-    /// [`PriorityTier::Unproven`] if none is stored, and always [`PriorityTier::Established`] if the node
-    /// serves a single owner.
+    /// Returns the priority tier that takes effect, given the stored `rank`. It is [`PriorityTier::Unproven`]
+    /// if none is stored, and always [`PriorityTier::Established`] if the node serves a single owner.
     fn effective_priority(&self, rank: Option<&PriorityTier>) -> PriorityTier {
         if self.is_ranked {
             rank.copied().unwrap_or(PriorityTier::Unproven)
@@ -90,18 +89,17 @@ impl PriorityTable {
         }
     }
 
-    /// Returns the cluster's rank (scheduling priority).
     pub(crate) fn cluster_priority(&self, cluster: Cluster) -> PriorityTier {
         self.effective_priority(self.clusters.get(&cluster))
     }
 
-    /// Returns the committee's rank (scheduling priority), which is the highest among its clusters. It
-    /// applies to the work that they share: the committee's task and the messages of its committee duties.
+    /// Returns the committee's priority tier, which is the highest among its clusters. It applies to the work
+    /// that they share: the committee's task and the messages of its committee duties.
     pub(crate) fn committee_priority(&self, committee: CommitteeId) -> PriorityTier {
         self.effective_priority(self.committees.get(&committee))
     }
 
-    /// Returns the rank (scheduling priority) of the validator's cluster.
+    /// Returns the priority tier of the validator's cluster.
     pub(crate) fn validator_priority(
         &self,
         directory: &RegistrySnapshot,
@@ -112,7 +110,7 @@ impl PriorityTable {
         )
     }
 
-    /// Returns the rank (scheduling priority) of a message for one of our duties.
+    /// Returns the priority tier of a message for one of our duties.
     pub(crate) fn message_priority(&self, directory: &RegistrySnapshot, id: &MessageId) -> PriorityTier {
         if id.role().is_committee_role() {
             self.committee_priority(id.committee_id())
@@ -134,8 +132,8 @@ impl PriorityTable {
 #[derive(Debug, Clone, Copy)]
 struct RecentResults {
     is_established: bool,
-    /// `true` if the last duty's result contradicts the cluster's priority: a failure at the highest
-    /// priority, or a success at a lower one. A second such result changes the priority.
+    /// Hysteresis flag: set after one failure at the highest priority, or one success at a lower one. A
+    /// second such result in a row changes the priority.
     is_in_doubt: bool,
     last_duty_slot: Option<Slot>,
 }
@@ -184,8 +182,8 @@ impl ClusterResults {
         }
     }
 
-    /// Computes the rank (scheduling priority) of each of our clusters. Drops the results of removed
-    /// clusters, so a cluster that is registered again starts as new.
+    /// Computes the priority tier of each of our clusters. Drops the results of removed clusters, so a
+    /// cluster that is registered again starts as new.
     pub(crate) fn build_priorities(
         &mut self,
         directory: &RegistrySnapshot,
@@ -210,7 +208,7 @@ impl ClusterResults {
     }
 }
 
-/// The current ranks (scheduling priorities) of our clusters, shared between tasks.
+/// The current priority tiers of our clusters, shared between tasks.
 #[derive(Debug, Default)]
 pub(crate) struct ClusterPriorities {
     order: ArcSwap<PriorityTable>,
@@ -229,9 +227,9 @@ impl ClusterPriorities {
         self.order.store(Arc::new(order));
     }
 
-    /// Returns `true` if a warning may be logged about a committee with this rank (scheduling priority).
-    /// Below the highest rank, only [`MAX_WARNINGS`] warnings per epoch are allowed, so that hundreds of
-    /// failing committees cannot flood the log.
+    /// Returns `true` if a warning may be logged about a committee with this priority tier. Below the highest
+    /// tier, only [`MAX_WARNINGS`] warnings per epoch are allowed, so that hundreds of failing committees
+    /// cannot flood the log.
     pub(crate) fn try_spend_warning_budget(&self, rank: PriorityTier) -> bool {
         rank == PriorityTier::Established || self.warnings.fetch_add(1, Ordering::Relaxed) < MAX_WARNINGS
     }

@@ -61,7 +61,6 @@ struct CommitteeIndices(SharedMap<CommitteeId, Arc<Vec<ValidatorIndex>>>);
 /// A validator's committee and index in [`CommitteeIndices`], if both are known.
 type IndexEntry = Option<(CommitteeId, ValidatorIndex)>;
 
-/// Returns a validator's committee and validator index, if both its registration and its status are known.
 fn committee_and_index(registered: Option<&RegistryEntry>, known: Option<&Validator>) -> IndexEntry {
     Some((registered?.committee, known?.index))
 }

@@ -34,8 +34,8 @@ pub(crate) struct SyncDutiesRequest {
 /// The validators whose sync committee duties are still to be requested for one period.
 #[derive(Default)]
 struct SyncPeriodQueue {
-    /// The validator statuses as of the last refill of the queue `open`. Each sync-eligible validator among
-    /// them is either in that queue, or has had its sync committee duties fetched.
+    /// The validator statuses from which the queue `open` was last filled. Their sync-eligible validators are
+    /// already queued or fetched.
     listed: Statuses,
     open: Vec<ValidatorIndex>,
 }

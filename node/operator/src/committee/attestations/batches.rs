@@ -67,9 +67,8 @@ pub(crate) struct AttestationBatchers {
     /// never waits for further committees.
     pub watermarks: SlotBatcher<Vec<PublicKeyBytes>, Vec<Watermark>>,
     pub signing: SlotBatcher<AttestationJob, Vec<SigningResult>>,
-    /// Recombines partial signatures into full signatures and verifies them. For each committee that it
-    /// finishes, it reserves a place in the submission batch, so that this batch waits for the committee's
-    /// attestations.
+    /// Recombines partial signatures into full signatures and verifies them. Also tells the submission
+    /// batcher to wait for the resulting attestations.
     pub recombining: SlotBatcher<(Slot, RecombineJob), (Vec<RecombineResult>, Reservation)>,
     pub submitting: SubmissionBatcher,
     clock: Arc<SlotClock>,

@@ -43,7 +43,7 @@ impl AttestationDataCache {
         Self { beacon, clock, last: Arc::default(), requests: Arc::default() }
     }
 
-    /// Returns a stand-in beacon vote for `slot`, built from the attestation data of an earlier slot of the
+    /// Returns a fallback beacon vote for `slot`, built from the attestation data of an earlier slot of the
     /// same epoch. Returns `None` if no such data are known.
     pub(crate) fn fallback_beacon_vote(&self, slot: Slot) -> Option<AnyBeaconVote> {
         let epoch = |slot| self.clock.rules().network.epoch_of(slot);

@@ -75,10 +75,9 @@ pub(crate) fn submit_batch(beacon: &BeaconNodes, rules: &Arc<ChainRules>, batch:
         let key = match first.object {
             SigningObject::SyncMessage(head) => (true, head, None),
             SigningObject::Attestation(data) => {
-                // Before Electra, send each SSV committee's attestations in a separate request. Converting to
-                // the pre-Electra format drops any attestation whose position in its beacon committee is
-                // invalid. The beacon node reports failures by index in the request, so in a shared request
-                // one dropped attestation would shift the failures onto other committees' attestations.
+                // Before Electra, use one request per SSV committee. The beacon node reports failures by
+                // index, and the conversion to the old format may drop an invalid attestation. In a shared
+                // request, that would shift the indices of other committees' attestations.
                 let is_single = rules.forks_at(data.slot).beacon.has_electra_attestations();
                 (false, data.beacon_block_root, (!is_single).then_some(number))
             }

@@ -114,9 +114,9 @@ impl Context {
 
     /// Returns `true` if our beacon nodes have stalled at block `parent` and are missing newer blocks.
     ///
-    /// To the beacon nodes, a stall looks like a run of empty slots. So the evidence is that the committee
-    /// attested to other heads in slots after their newest block. Those slots must have at least f + 1
-    /// different first-round QBFT leaders, so that at least one of these leaders is honest.
+    /// They cannot tell a stall from empty slots, so we check whether our SSV committee has since attested to
+    /// other heads. We require that in slots with f + 1 different first-round QBFT leaders, of whom at least
+    /// one is honest.
     pub(crate) fn is_head_stuck_at(
         &self,
         parent: Root,

@@ -42,9 +42,8 @@ impl EffectExecutor {
             run.duty.signers.values().find_map(|signer| directory.own_validator(&signer.validator).cloned());
         self.spawn_input_task(id, |context| async move {
             let note = |error: &str| context.record_beacon_error(scope, error);
-            // Tell the proposal's `ProposalMonitor` when we discard our first block and request a second. If
-            // the committee's mailbox is full, this event is lost, and `ProposalMonitor` uses the second
-            // block's arrival time in place of the first's.
+            // Report the time at which our first block arrived, if we discard it and request another. The
+            // report is lost if the mailbox is full; the second block's arrival time is then used.
             let on_retry = || mailbox.try_send(CommitteeEvent::BlockRequestedAgain(id));
             let fetch =
                 BlockFetcher { context: &context, scope, slot, randao, is_decided: &is_decided, note: &note };

@@ -133,9 +133,9 @@ impl FirstRoundState<'_> {
             return RoundAction::Release;
         }
         if self.own == self.leader {
-            // We lead the first QBFT round and our own block is faulty. Operators that run the Go SSV node
-            // would ignore our lone round change, and join the second round only when their timers expire. If
-            // that would be too late for the slot, propose the faulty block anyway.
+            // We lead round 1, but our own block failed our checks. Go SSV nodes ignore a single round
+            // change, and enter round 2 only on their timeout. If that is too late for the slot, propose the
+            // block anyway.
             if !is_worthless && !self.times.go_timeout_fits_slot(since) {
                 return RoundAction::Release;
             }
@@ -145,11 +145,10 @@ impl FirstRoundState<'_> {
                 RoundAction::Stay
             };
         }
-        // Leave the first QBFT round only if the second round's leader has a block to propose. Its prepare
-        // message is evidence of that, because the Go SSV node prepares only once it has fetched its own
-        // block. But a Capstan node also prepares when its beacon node chose the same parent as the proposed
-        // block. Ours may do so too, so we wait for our own block before we refuse the proposed one for its
-        // parent.
+        // Leave round 1 only if the leader of round 2 has a block. A prepare from it shows that, because Go
+        // SSV nodes prepare only after fetching their own block. If we object to the proposed parent, also
+        // wait for our own block: our beacon node may choose the same parent, in which case Capstan nodes
+        // accept the proposal.
         let is_confirmed = objection == BlockObjection::Payee || self.own_block != OwnBlockStatus::Missing;
         let is_ready =
             self.next_leader_has_block() || (self.heard.prepared.contains(&self.next_leader) && is_confirmed);
@@ -190,9 +189,8 @@ impl FirstRoundState<'_> {
     fn should_leave_expired_round(&self) -> bool {
         let is_leader_at_work =
             self.own != self.leader && self.is_online(self.leader) && !self.heard.left.contains(&self.leader);
-        // If only just a quorum of operators is online, the second QBFT round cannot decide without the first
-        // round's leader. That leader takes part in no round until it has fetched a block. Changing rounds
-        // would therefore gain nothing, so we keep waiting for its proposal.
+        // With exactly a quorum online, round 2 also needs the vote of round 1's leader, who votes only once
+        // it has fetched a block. So keep waiting for its proposal.
         let is_needed = !self.thresholds().has_quorum(self.count_online(|one| one != self.own));
         let settled = self.heard.proposed.map_or(0, |proposed| self.times.commits_due_millis(proposed));
         let waits_for_leader = is_leader_at_work

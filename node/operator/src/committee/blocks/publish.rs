@@ -44,8 +44,8 @@ pub(crate) async fn publish_block(
     Ok(Refused::new())
 }
 
-/// Counts one poll of whether a beacon node has our block or payload. Returns `true` if publishing should be
-/// retried now, which is at polls 1, 2, 4, 8 and so on (exponential backoff).
+/// Increments the poll counter, and returns `true` if the block or payload should be published again: at
+/// polls 1, 2, 4, 8 and so on (exponential backoff).
 fn is_republish_due(polls: &AtomicU32) -> bool {
     polls.fetch_add(1, Ordering::Relaxed).saturating_add(1).is_power_of_two()
 }

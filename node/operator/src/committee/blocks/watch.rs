@@ -102,8 +102,8 @@ impl ProposalMonitor {
         Some(watch)
     }
 
-    /// Returns a shared flag that is set while we seem to be the only online leader: we lead the first QBFT
-    /// round, and the second round's leader has sent no message. The task that requests our block reads it.
+    /// Returns a flag, read by the task that fetches our block, that is set while we lead QBFT round 1 and
+    /// the leader of round 2 seems offline.
     pub(crate) fn sole_online_leader_flag(&self) -> Arc<AtomicBool> {
         Arc::clone(&self.is_only_leader)
     }
@@ -208,9 +208,8 @@ impl ProposalMonitor {
         }
         for ProposedBlock { leader, value, claims, objection } in proposed {
             let was_signed = decided == Some(&value);
-            // We doubt a block's parent because of our beacon nodes' head events, which can be misleading. So
-            // record a wrong parent as the leader's fault only if our beacon node also built its own block on
-            // a different parent.
+            // The parent check relies on head events, which can mislead. So blame the leader only if our
+            // beacon node also built its own block on a different parent.
             let has_other_parent = self.own_parent.is_some_and(|parent| parent != claims.parent);
             let is_proven = |objection: &BlockObjection| match objection {
                 BlockObjection::Payee => true,
@@ -319,9 +318,8 @@ impl ProposalMonitor {
         objection.filter(|_| self.leader(Round::FIRST) == context.identity.id)
     }
 
-    /// Returns `true` if the leader's block, which we hold back for a doubtful parent, has the same parent as
-    /// our own block. The doubt came from head events, and the parent that our beacon node builds on is
-    /// better evidence of its head. So the leader's block can be accepted.
+    /// Returns `true` if the leader's block failed our parent check, but our beacon node built its own block
+    /// on the same parent. That overrides the check, which relies only on head events.
     fn withheld_block_has_our_parent(&self) -> bool {
         let is_of_parent = |one: &ProposedBlock| {
             one.objection.is_some_and(|objection| objection != BlockObjection::Payee)
@@ -330,7 +328,7 @@ impl ProposalMonitor {
         matches!(self.held, Some((_, Input::Message(_)))) && self.proposed.iter().any(is_of_parent)
     }
 
-    /// Returns the action that passes the withheld block to the runner, if a block is withheld.
+    /// Hands the runner the block that we held back for a wrong parent or fee recipient, if there is one.
     fn release_withheld_block(&mut self) -> ProposalAction {
         self.held.take().map_or(ProposalAction::Nothing, |(_, input)| ProposalAction::Feed(input))
     }

@@ -1,4 +1,4 @@
-//! Skips a QBFT round whose leader has been silent for many slots, without waiting for the round's timeout
+//! Skips a QBFT round whose leader has been offline for many slots, without waiting for the round's timeout
 //! (`decisions/0138-silent-leaders.md`).
 //!
 //! For QBFT, skipping a round is the same as an early timeout, so it does not affect safety. It does not
@@ -48,7 +48,7 @@ pub(crate) struct SlotLeaders {
     slot: Slot,
     own: OperatorId,
     silent: Vec<OperatorId>,
-    /// Whether earlier duties showed that at least f + 1 operators skip the QBFT round of a silent leader
+    /// Whether earlier duties showed that at least f + 1 operators skip the QBFT round of an offline leader
     /// without waiting for its timeout.
     others_skip: bool,
 }
@@ -74,8 +74,8 @@ impl SlotLeaders {
         types::leader(self.fork, &self.committee.members, self.slot, round).unwrap_or_default()
     }
 
-    /// Returns the current QBFT round if it may be skipped because its leader has been silent for many slots.
-    /// Returns `None` if this operator must wait for the round's timeout.
+    /// Returns the current QBFT round if it may be skipped because its leader has been offline for many
+    /// slots. Returns `None` if this operator must wait for the round's timeout.
     pub(crate) fn round_to_skip(
         &self,
         rules: &ChainRules,
@@ -91,24 +91,23 @@ impl SlotLeaders {
             let is_ready = role != RunnerRole::Proposer || self.is_next_leader_ready(instance);
             return is_ready.then_some(SkippableRound { round, leader, from: None });
         }
-        // Do not skip a silent leader's later QBFT round before the time at which it would normally begin.
-        // Peers ignore a round change that is more than one round ahead of what their clock expects, and we
-        // would not send ours again.
+        // After round 1, do not skip an offline leader's round before its scheduled start. Peers ignore a
+        // round change that is more than one round ahead of their clock, and we send ours only once.
         let begins = self.round_end_millis(rules, role, Round(round.get().saturating_sub(1)))?;
         let from = begins.saturating_add(rules.network.timeouts.quick_ms / CLOCK_MARGIN_ROUND_DIVISOR);
         Some(SkippableRound { round, leader, from: Some(from) })
     }
 
     /// Returns when our own QBFT round (the one we lead) would start if no round were skipped, in
-    /// milliseconds into the slot. Returns `None` unless there are earlier rounds and all of them have silent
-    /// (offline) leaders.
+    /// milliseconds into the slot. Returns `None` unless there are earlier rounds and all their leaders are
+    /// offline.
     pub(crate) fn own_round_start_millis(&self, rules: &ChainRules, role: RunnerRole) -> Option<u64> {
         let rounds = (1..).map(Round).take(self.silent.len());
         let last = rounds.take_while(|round| self.silent.contains(&self.leader_of(*round))).last()?;
         self.round_end_millis(rules, role, last).filter(|_| self.leader_of(last.next()) == self.own)
     }
 
-    /// Returns the other operators that have been silent for many slots.
+    /// Returns the other operators that have sent no message for many slots.
     pub(crate) fn silent_operators(&self) -> &[OperatorId] {
         &self.silent
     }
@@ -152,7 +151,7 @@ impl Context {
 }
 
 impl EffectExecutor {
-    /// Returns the duty's current round if it has no proposal yet, its leader is silent, and it may be
+    /// Returns the duty's current round if it has no proposal yet, its leader is offline, and it may be
     /// skipped.
     pub(crate) fn skippable_round(&self, run: &DutyRun) -> Option<SkippableRound> {
         let instance = run.duty.runner.instance()?;
@@ -163,7 +162,7 @@ impl EffectExecutor {
         leaders.round_to_skip(self.context.clock.rules(), run.id.role(), instance)
     }
 
-    /// Skips the QBFT round of a leader that has been silent for many slots, by returning an early timeout
+    /// Skips the QBFT round of a leader that has been offline for many slots, by returning an early timeout
     /// for the runner. If the round may be skipped only later, schedules a [`CommitteeEvent::MaySkip`] for
     /// that time and returns `None`.
     pub(crate) fn skip_silent_leader(&self, run: &mut DutyRun) -> Option<Input> {
@@ -178,7 +177,7 @@ impl EffectExecutor {
         None
     }
 
-    /// Records that a committee duty decided, and whether skipping a silent leader's QBFT round made it
+    /// Records that a committee duty decided, and whether skipping an offline leader's QBFT round made it
     /// decide sooner. From these records the node learns which operators are offline, and whether the other
     /// operators also skip the rounds of offline leaders.
     pub(crate) fn record_decided_round(&self, run: &DutyRun, round: Round) {

@@ -71,9 +71,8 @@ impl EffectExecutor {
     /// the leader's proposal if we had delayed its delivery. If neither is due yet, it may set a timer to
     /// check again.
     fn next_block_input(&self, run: &mut DutyRun) -> Option<Input> {
-        // Until the runner is told whether it may join consensus, it cannot skip a round. If it got the
-        // leader's proposal now, it would send a prepare even for a block with a wrong parent or fee
-        // recipient. So deliver nothing yet.
+        // The runner cannot skip a round until it is told whether it may join consensus. Hold the leader's
+        // proposal until then, or we would prepare a block with a wrong parent or fee recipient.
         if !run.has_consensus_answer {
             return None;
         }

@@ -127,9 +127,8 @@ impl Context {
         }
         let has_participated = |operator: &OperatorId| match micros.decided {
             Some(_) => heard.post_signatures.contains_key(operator),
-            // If QBFT has not decided, an operator has taken part if it sent any message for this duty.
-            // Requiring its round change would wrongly blame it: a new round has only just begun, so that
-            // message may still be in transit.
+            // Without a QBFT decision, any message for this duty counts as participation. Do not require a
+            // round change: the round has only just begun, so it may still be in transit.
             None => heard.any_of(*operator),
         };
         let mut missing = operators.clone();

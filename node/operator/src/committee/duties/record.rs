@@ -27,7 +27,6 @@ impl Context {
         self.clock.micros_into_slot(slot, unix_micros())
     }
 
-    /// Adds a warning to the records of a duty.
     pub(crate) fn record_warning(&self, scope: DutyScope, warning: Warning) {
         self.ledger.update_records(scope, |record| add_warning(record, warning));
     }

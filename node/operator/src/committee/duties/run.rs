@@ -93,7 +93,7 @@ impl ScheduledDuty {
     }
 }
 
-/// One run of a duty: its runner, timer and progress flags, which the committee's task keeps until the duty
+/// A duty in progress: its runner, timer and progress flags, which the committee's task keeps until the duty
 /// ends.
 pub(crate) struct DutyRun {
     /// The QBFT round timer, or the timer that ends the wait for the other operators' gas limit. Replacing or
@@ -214,10 +214,9 @@ impl DutyRun {
         self.reported.submission && !self.duty.lower_ranked.is_empty()
     }
 
-    /// Returns the reason why an overdue committee duty is delayed, and marks it as reported. Later calls
-    /// return `None`, with one exception: the first reason that lies with this node is returned even after an
-    /// external one. For example, a duty may first lack a QBFT decision (external), and then refuse to sign
-    /// the decided value (this node).
+    /// Returns why a committee duty is overdue, or `None` if that was already reported. A duty can be
+    /// reported a second time if the first cause was external (such as no QBFT decision) and the new one is
+    /// local (such as our refusal to sign).
     pub(crate) fn take_delay_reason(&mut self) -> Option<FailureReason> {
         let DutyRunner::Committee(runner) = &self.duty.runner else { return None };
         let obstacles = runner.pending_failures().filter(|reason| *reason != FailureReason::SlashingBrake);

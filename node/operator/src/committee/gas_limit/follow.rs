@@ -25,9 +25,8 @@ pub(crate) enum GasLimitEvent {
     WaitExpired,
 }
 
-/// What a committee remembers between duties in order to adopt the gas limit that the other operators sign.
-/// It affects how long a registration or proposer preferences duty waits for them, but never which gas limit
-/// the duty signs.
+/// State kept between duties for adopting the other operators' gas limit. It only affects how long a
+/// registration or proposer preferences duty waits for their signatures, not what it signs.
 #[derive(Default)]
 pub(crate) struct GasLimitFollower {
     search: GasLimitSearch,

@@ -22,8 +22,8 @@ use types::{
     SignedSsvMessage, Thresholds, TreeHash,
 };
 
-/// A draft (unsigned) validator registration or proposer preferences message with our own gas limit, and its
-/// signing domain. This node signs it unless it adopts the other operators' gas limit.
+/// An unsigned validator registration or proposer preferences message with our own gas limit, and its signing
+/// domain. This node signs it unless it adopts the other operators' gas limit.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum GasLimitMessage {
     Registration(ValidatorRegistration, BeaconDomain),
@@ -215,8 +215,8 @@ impl GasLimitVotes {
     /// this node should now sign with it. Proposer preferences can be signed a second time, but a
     /// registration cannot, because peers accept only one registration from each operator.
     pub(crate) fn adopt_gas_limit(&mut self, gas_limit: u64) -> bool {
-        // Ignore the gas limit that was found if it no longer gives a signing root that we searched for. A
-        // reorg during the search may have changed the dependent root in our proposer preferences.
+        // Discard a stale search result. A reorg during the search may have changed the dependent root in our
+        // proposer preferences, and so their signing root.
         if !self.searched.contains(&self.draft.root_with_gas_limit(gas_limit)) {
             return false;
         }

@@ -65,8 +65,8 @@ impl GasLimitSearch {
     }
 }
 
-/// Tries round gas limits (multiples of the [`STEPS`], up to [`MAX_GAS_LIMIT`]), and returns the first for
-/// which `fits` returns `true`.
+/// Tries round-number gas limits (multiples of the [`STEPS`], up to [`MAX_GAS_LIMIT`]), and returns the first
+/// for which `fits` returns `true`.
 async fn brute_force_gas_limit(
     context: &Context,
     priority: Priority,

@@ -89,8 +89,8 @@ impl Broadcaster {
     }
 
     /// Signs SSV messages with the operator key. A committee may serve several owners with different
-    /// scheduling priorities. The signing job gets the highest of them, because that owner's messages may be
-    /// queued behind these.
+    /// scheduling priorities. The job runs at the highest one, so that it cannot hold up a high-priority
+    /// message queued behind it.
     async fn sign(
         &self,
         all: Vec<OutgoingMsg>,

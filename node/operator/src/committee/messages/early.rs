@@ -102,10 +102,9 @@ impl EarlyMessages {
         let is_useless = if is_contract_triggered(&id) {
             self.ended.contains(&id)
         } else {
-            // Discard the message if its slot's duties have just been created, or if its slot is earlier than
-            // both that slot and the current one. The current slot matters after a clock that jumped ahead is
-            // corrected: the duties of the skipped slots are then still to be created, and need their
-            // messages.
+            // Discard the message if its slot's duties were already created, since no duty will claim it.
+            // Compare with the current slot too: after a fast clock is corrected, slots before the last
+            // prepared one are still to come.
             self.prepared == Some(id.slot)
                 || (id.slot < now && self.prepared.is_none_or(|last| id.slot < last))
         };

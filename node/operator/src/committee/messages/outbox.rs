@@ -42,8 +42,8 @@ pub(crate) struct Outbox {
     /// registrations are non-urgent. So an overloaded node finishes its running aggregations before it sends
     /// the selection proofs that begin new ones.
     queues: [VecDeque<OutgoingMsg>; 4],
-    /// The task that signs and publishes the current group of messages (a burst). Only one runs at a time,
-    /// which keeps the messages in order.
+    /// The task that signs and publishes the current batch of messages. Only one runs at a time, which keeps
+    /// the messages in order.
     sending: Option<JoinHandle<SignedMessages>>,
 }
 
@@ -98,7 +98,7 @@ impl Outbox {
         }
     }
 
-    /// Signs and publishes the next group of queued messages, or waits for the group in progress. Returns
+    /// Signs and publishes the next batch of queued messages, or waits for the batch in progress. Returns
     /// `None` if there is nothing to send. This method is cancel safe.
     pub(crate) async fn send_next_batch(&mut self) -> Option<SignedMessages> {
         if self.sending.is_none() && !self.queues.iter().all(VecDeque::is_empty) {
@@ -117,10 +117,10 @@ impl Outbox {
         Some(sent.unwrap_or_default())
     }
 
-    /// Takes the next group of messages to send from the first non-empty queue, after dropping the messages
-    /// of expired duties. Groups are small, because no message of a group is published until all are signed.
-    /// The exception is the queue of top-priority validators' non-urgent messages, which is sent in groups of
-    /// up to [`MAX_BURST`].
+    /// Takes the next batch of messages to send from the first non-empty queue, after dropping the messages
+    /// of expired duties. Batches are small, because no message of a batch is published until all are signed.
+    /// The exception is the queue of top-priority validators' non-urgent messages, which is sent in batches
+    /// of up to [`MAX_BURST`].
     fn take_next_batch(&mut self) -> Vec<OutgoingMsg> {
         let (rules, now) = (&self.context.clock.rules().network, self.context.clock.slot());
         for queue in &mut self.queues {

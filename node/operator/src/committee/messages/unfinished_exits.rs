@@ -21,9 +21,8 @@ use crate::committee::{CommitteeTask, DutyId};
 /// Time after which peers have forgotten a voluntary exit's messages, and so no longer penalise a repeat as a
 /// duplicate. This is 100 slots of 12 s; the Go SSV node remembers messages for 34 slots, and Anchor for 64.
 const PEER_MEMORY: Duration = Duration::from_mins(20);
-/// We resend our partial signature for a voluntary exit after no operator has sent a message for it for this
-/// long. The pause exceeds [`PEER_MEMORY`], so other Capstan nodes that receive ours know that they can
-/// resend theirs without a penalty, and do so.
+/// Idle time after which we resend our partial signature for a voluntary exit. It exceeds [`PEER_MEMORY`], so
+/// other Capstan nodes can respond by resending theirs without a gossip penalty.
 const PAUSE: Duration = Duration::from_mins(21);
 /// Maximum time between two sends of our exit message, even if peers may penalise the repetition. Without
 /// this limit, one peer that keeps replaying a message could stop us from ever resending.

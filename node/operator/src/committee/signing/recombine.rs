@@ -19,10 +19,10 @@ use crate::state::ranks::PriorityTier;
 const ISOLATION_EPOCHS: u64 = 64;
 
 impl EffectExecutor {
-    /// Isolates this committee if `input` reports a bad signature: for [`ISOLATION_EPOCHS`], its signatures
-    /// are verified apart from other committees'. In a shared batch, the search for the bad partial signature
-    /// would delay every committee. Bad signatures of low-priority validators do not count, because they are
-    /// never in the shared batch.
+    /// If `input` reports a bad signature, excludes this committee from shared batch verification for
+    /// [`ISOLATION_EPOCHS`]. In a shared batch, the search for the bad partial signature would delay every
+    /// committee. Bad signatures of low-priority validators do not count, because they are never in the
+    /// shared batch.
     pub(crate) fn unbatch_on_bad_signature(
         &mut self,
         slot: Slot,

@@ -36,8 +36,7 @@ impl EffectExecutor {
             let signed = context.batches.signing.request(slot, job, reservation).await.unwrap_or_default();
             context.record_recent_latencies(scope, began.elapsed());
             // If our signer refused to sign, report a failure to the health checks even if the other
-            // operators complete the duty. This node then already is one of the f faulty operators that the
-            // committee can tolerate.
+            // operators complete the duty. Our absence still uses up part of the committee's fault tolerance.
             let mut withheld = signed.iter().filter_map(|one| one.signature.err());
             if let Some(withheld) = withheld.find(|why| *why != WithholdReason::SlashingBrake)
                 && context.counts_as_node_failure(rank, slot)

@@ -109,21 +109,20 @@ impl DutySigner {
             .is_some_and(|own| self.vault.is_owner_paused(own.owner))
     }
 
-    /// Returns the evidence of the current time: the beacon nodes' head slots and clock offsets. The local
-    /// clock is checked against it before signing.
+    /// Returns the beacon nodes' head slots and clock offsets, against which the local clock is checked
+    /// before signing.
     fn beacon_time_reports(&self) -> BeaconTimes {
         self.beacon.as_ref().map(|beacon| BeaconTimes::from_status(&beacon.status())).unwrap_or_default()
     }
 
-    /// Returns the signing horizon: the highest slots for which attestations and blocks may be signed at
-    /// present.
+    /// Returns the highest slots for which attestations and blocks may be signed at present.
     pub(crate) fn max_signable_slots(&self) -> MaxSignableSlots {
         MaxSignableSlots::at_time(self.clock.rules(), unix_millis(), &self.beacon_time_reports())
     }
 
-    /// Returns the latest slot that is plausible in a stored record of consensus: two epochs after the latest
-    /// slot that our clock or a beacon node reports. A record with a later slot was written while our clock
-    /// was wrong, and is ignored.
+    /// Returns the upper limit for consensus slots read from the database: two epochs after the latest slot
+    /// that our clock or a beacon node reports. A record with a later slot was written while our clock was
+    /// wrong, and is ignored.
     pub(crate) fn latest_plausible_slot(&self) -> Slot {
         clock_check::max_plausible_slot(self.clock.rules(), unix_millis(), &self.beacon_time_reports())
     }

@@ -42,7 +42,7 @@ impl DryRunTask {
         let (plan, role) = (state.plans.get(&decision.committee), decision.id.role());
         if role == RunnerRole::Committee {
             // Ignore the decision of a committee for which the dry run planned no duty. If it should have
-            // planned one, `compare_attesters` notices that the operator's production node signed for it, and
+            // planned one, `compare_attesters` notices that the operator's live node signed for it, and
             // reports it.
             if let Some(plan) = plan.filter(|plan| !plan.committee_duties.is_empty()) {
                 self.check_committee_duty(state, plan, &decision).await;
@@ -228,7 +228,7 @@ impl DryRunTask {
     }
 
     /// Compares our signing roots for validator registrations and proposer preferences with those that the
-    /// operator's production node signed. These duties have no consensus, so they succeed only if a quorum of
+    /// operator's live node signed. These duties have no consensus, so they succeed only if a quorum of
     /// operators independently builds the same message.
     pub(super) fn compare_signing_roots(&self, state: &SlotState, signing_roots: &SigningRoots) {
         let guess = |duty: &ValidatorDuty, domain| {
@@ -265,8 +265,8 @@ fn check_beacon_vote(data: &LocalAttestationData, value: &[u8]) -> DutyResult {
     BeaconVoteCheck::new(data).check(value).map_err(|refusal| Failure::value_refused(refusal.reason))
 }
 
-/// Checks that our validator registration or proposer preferences match what the operator's production node
-/// signed. The gas limit may differ if we have none configured, since we would then adopt the committee's.
+/// Checks that our validator registration or proposer preferences match what the operator's live node signed.
+/// The gas limit may differ if we have none configured, since we would then adopt the committee's.
 fn check_matches_live_node(difference: Option<FieldDiff>, follows_gas_limit: bool) -> DutyResult {
     match difference {
         None => Ok(()),

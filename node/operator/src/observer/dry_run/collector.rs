@@ -1,4 +1,4 @@
-//! Extracts from accepted gossip messages the values that committees decided, and what the operator's real
+//! Extracts from accepted gossip messages the values that committees decided, and what the operator's live
 //! node signed.
 //!
 //! **Bound**: each slot holds [`MAX_VALUE_BYTES`] of values and queues [`MAX_DECISIONS`] decisions;
@@ -34,7 +34,7 @@ pub(super) struct Decision {
 /// The signing roots of validator registrations and proposer preferences.
 pub(super) type SigningRoots = BTreeMap<(ValidatorIndex, DutyRole), Root>;
 
-/// What the operator's production node, which runs alongside the dry run, signed in one slot.
+/// What the operator's live node, which runs alongside the dry run, signed in one slot.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct LiveNodeSignatures {
     pub attesters: BTreeSet<ValidatorIndex>,
@@ -57,14 +57,13 @@ struct SlotMessages {
     decisions: mpsc::Sender<Decision>,
 }
 
-/// Reconstructs from gossip the values that committees decided, and what the operator's production node
-/// signed.
+/// Reconstructs from gossip the values that committees decided, and what the operator's live node signed.
 pub(super) struct DecisionCollector {
     operator: OperatorId,
     slots: BTreeMap<Slot, SlotMessages>,
-    /// The signing roots of the validator registrations and proposer preferences that the operator's
-    /// production node signed. They are kept apart from the per-slot messages, because proposer preferences
-    /// arrive up to two epochs before we start collecting for their slot.
+    /// The signing roots of the validator registrations and proposer preferences that the operator's live
+    /// node signed. They are kept apart from the per-slot messages, because proposer preferences arrive up to
+    /// two epochs before we start collecting for their slot.
     signing_roots: BTreeMap<(Slot, ValidatorIndex, DutyRole), Root>,
     dropped: u64,
 }
@@ -89,7 +88,7 @@ impl DecisionCollector {
         receiver
     }
 
-    /// Stops collecting messages for `slot`, and returns what the operator's production node signed in it.
+    /// Stops collecting messages for `slot`, and returns what the operator's live node signed in it.
     pub(super) fn finish_slot(&mut self, slot: Slot) -> LiveNodeSignatures {
         let attesters = self.slots.remove(&slot).map(|open| open.attesters).unwrap_or_default();
         let of_slot = self.signing_roots.iter().filter(|((of, ..), _)| *of == slot);
@@ -152,7 +151,7 @@ impl DecisionCollector {
         }
     }
 
-    /// Records the validators and signing roots in partial signatures sent by the operator's production node.
+    /// Records the validators and signing roots in partial signatures sent by the operator's live node.
     fn record_live_node_signatures(&mut self, role: RunnerRole, bundle: &PartialSignatureMessages) {
         let stated = if bundle.msg_type == PartialSignatureType::ValidatorRegistration {
             DutyRole::ValidatorRegistration

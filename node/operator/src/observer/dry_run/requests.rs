@@ -1,4 +1,4 @@
-//! The beacon node requests of a dry run. None is sent before the operator's real node needs the same data.
+//! The beacon node requests of a dry run. None is sent before the operator's live node needs the same data.
 //!
 //! * Attestation data is requested when a real node would: on the slot's head event, or when attestations are
 //!   due.

@@ -100,7 +100,7 @@ pub struct DryRunResults {
     /// The number of validators with an attestation or sync committee duty, summed over all slots.
     pub voters: usize,
     /// The number of validators with an attestation or sync committee duty for which we saw a signature from
-    /// the operator's production node, summed over all slots.
+    /// the operator's live node, summed over all slots.
     pub voters_signed: usize,
     /// The number of proposed values, decisions and signing roots that the dry run dropped unchecked because
     /// a buffer was full.

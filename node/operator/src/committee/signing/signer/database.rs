@@ -26,9 +26,8 @@ impl ShareWatermarks {
     /// watermark is above `source`, the justified epoch. It is also blocked if its target watermark is more
     /// than two epochs after `epoch`, which is later than a newly activated share's would be.
     pub(crate) fn count_blocked_shares(&self, source: Option<Epoch>, epoch: Epoch) -> usize {
-        // A source watermark above the justified epoch is harmless if the target watermark already rules out
-        // attesting in this epoch, and the previous epoch is justified. By the time the share may attest, the
-        // justified epoch should have caught up.
+        // Do not count a share that must sit out this epoch anyway, if the previous epoch is justified. The
+        // justified epoch should reach its source watermark by the time it may attest.
         let is_ahead = |watermarks: &Watermarks, source: Epoch| {
             watermarks.source > source && (watermarks.target < epoch || source.next() < epoch)
         };

@@ -30,8 +30,8 @@ impl DutySigner {
         }
     }
 
-    /// Returns the work of signing `requests` as a closure for a blocking thread. It applies the safety
-    /// checks, such as doppelganger protection, and signs what passes them.
+    /// Returns a closure that signs `requests`, to be run on a blocking thread. It applies the safety checks,
+    /// such as doppelganger protection, and signs what passes them.
     fn signing_closure(
         &self,
         requests: Vec<SignJob>,
