@@ -95,11 +95,8 @@ impl PartialsCollector {
         let signatures = self.held.entry(id).or_default();
         signatures.insert(signer, signature);
         let is_more = signatures.len() > self.quorum && self.awaiting_more.remove(&id);
-        if signatures.len() == self.quorum || is_more {
-            InsertOutcome::NewlyQuorate
-        } else {
-            InsertOutcome::Held
-        }
+        let is_newly_quorate = signatures.len() == self.quorum || is_more;
+        if is_newly_quorate { InsertOutcome::NewlyQuorate } else { InsertOutcome::Held }
     }
 
     /// Postpones the recombination of `id` until one more partial signature arrives. Call it when

@@ -215,9 +215,8 @@ impl Consensus {
         let mut result = self.convert_qbft_step(step);
         if accepted && let Some(leader) = leader {
             self.saw_proposal = true;
-            result
-                .outputs
-                .insert(0, QbftOutput::Effect(Effect::Reached(Milestone::Proposal { round, leader })));
+            let reached = Effect::Reached(Milestone::Proposal { round, leader });
+            result.outputs.insert(0, QbftOutput::Effect(reached));
         }
         Ok(result)
     }
@@ -226,11 +225,8 @@ impl Consensus {
     /// `MessageIdentifierInvalid` if its identifier is wrong, as in the controller, otherwise
     /// `FutureMessage`.
     fn early_message_refusal_code(&self, message: &QbftMessage) -> RefusalCode {
-        if message.identifier.as_slice() == self.controller.id().as_ref() {
-            RefusalCode::FutureMessage
-        } else {
-            RefusalCode::MessageIdentifierInvalid
-        }
+        let has_our_id = message.identifier.as_slice() == self.controller.id().as_ref();
+        if has_our_id { RefusalCode::FutureMessage } else { RefusalCode::MessageIdentifierInvalid }
     }
 
     /// Passes the expiry of a round timer to QBFT. Does nothing before the start or after the decision.

@@ -175,9 +175,6 @@ fn pair_with_share_keys<'a>(
         let share_key = known.shares.get(operator)?;
         Some(Partial { operator: *operator, share_key, signature: *signature })
     });
-    Some(Reconstruction {
-        validator: &known.validator,
-        root: hashed.get(&task.id.root)?,
-        partials: partials.collect(),
-    })
+    let root = hashed.get(&task.id.root)?;
+    Some(Reconstruction { validator: &known.validator, root, partials: partials.collect() })
 }

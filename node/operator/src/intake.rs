@@ -85,13 +85,8 @@ impl GossipProcessor {
     pub(crate) fn validate_and_verify(&self, message: &InboundMessage) -> Result<Candidate, Refusal> {
         let (clock, exits) = (&self.context.clock, Some(&*self.context.exits));
         let duties = DutyCacheView { duty_cache: &self.duty_cache, exits, rules: &clock.rules().network };
-        validate(
-            message,
-            clock,
-            (&self.context.directory.load(), &self.registry_view.load()),
-            &duties,
-            &self.seen,
-        )
+        let directory = self.context.directory.load();
+        validate(message, clock, (&directory, &self.registry_view.load()), &duties, &self.seen)
     }
 
     /// Detects a duplicate instance: returns `true`, and reports it, if another process signed this gossip
@@ -152,14 +147,9 @@ impl GossipProcessor {
     /// `validation_time` is added to the recorded cost of serving the committee.
     fn deliver_to_committee(&self, candidate: Candidate, validation_time: Duration) {
         let (slot, committee) = (candidate.slot(), candidate.committee);
-        let Some(size) = self
-            .context
-            .directory
-            .load()
-            .committee(committee)
-            .filter(|known| known.ours)
-            .map(|own| own.members.len())
-        else {
+        let directory = &self.context.directory;
+        let size = directory.load().committee(committee).filter(|own| own.ours).map(|own| own.members.len());
+        let Some(size) = size else {
             tracing::debug!(%slot, %committee, "the message is for none of this node's committees");
             return;
         };
@@ -173,12 +163,8 @@ impl GossipProcessor {
         self.context.costs.add_message_cost(now, &self.context.directory.load(), &id.message_id, cost);
         if let Some(own) = self.context.identity.claimed_slots() {
             if id.role() == RunnerRole::Committee {
-                let others = candidate
-                    .message
-                    .operator_ids
-                    .iter()
-                    .copied()
-                    .filter(|id| *id != self.context.identity.id);
+                let signers = &candidate.message.operator_ids;
+                let others = signers.iter().copied().filter(|id| *id != self.context.identity.id);
                 own.record_committee_message(committee, Thresholds::of_size(size), others, slot);
             }
             if !own.needs_messages_for(slot) {

@@ -265,10 +265,8 @@ impl Overview {
     /// duties in the last [`DutyCost::SLOTS`] slots.
     #[must_use]
     pub fn costs_by_owner(&self) -> BTreeMap<Address, DutyCost> {
-        self.signing
-            .as_ref()
-            .map(|context| context.costs.costs_by_owner(self.clock.slot()))
-            .unwrap_or_default()
+        let costs = self.signing.as_ref().map(|context| context.costs.costs_by_owner(self.clock.slot()));
+        costs.unwrap_or_default()
     }
 
     /// Returns the operators of all our committees.
@@ -312,11 +310,9 @@ impl Overview {
     /// removed since the node started come last.
     #[must_use]
     pub fn validators(&self) -> Vec<AssignedValidator> {
-        let mut all = condition::own_validator_conditions(
-            &self.directory.load(),
-            &self.statuses,
-            &self.disabled_shares(),
-        );
+        let directory = self.directory.load();
+        let mut all =
+            condition::own_validator_conditions(&directory, &self.statuses, &self.disabled_shares());
         for one in &mut all {
             one.observed = one.index.and_then(|index| self.guards.watch.liveness_if_pending(index));
         }

@@ -395,10 +395,8 @@ impl DutyScheduler {
     /// Waits for our peers' clocks to reach `slot`, if our clock is ahead of theirs. Peers drop messages that
     /// arrive before their slot, and we do not resend a slot's first messages.
     async fn wait_for_peers_clocks(&self, slot: Slot) {
-        self.context
-            .clock
-            .sleep_until_slot_offset(slot, self.context.guards.clock_state().send_delay_ms())
-            .await;
+        let delay = self.context.guards.clock_state().send_delay_ms();
+        self.context.clock.sleep_until_slot_offset(slot, delay).await;
     }
 
     /// Persists, before the slot's first message, that this node sends messages in `slot` and which QBFT
@@ -586,10 +584,8 @@ impl DutyScheduler {
 
     /// Returns the current registry snapshot and validator statuses.
     fn snapshot(&self) -> SlotSnapshot {
-        SlotSnapshot {
-            directory: self.context.directory.load_full(),
-            statuses: self.context.statuses.snapshot(),
-        }
+        let directory = self.context.directory.load_full();
+        SlotSnapshot { directory, statuses: self.context.statuses.snapshot() }
     }
 
     /// Reads the slashing protection watermarks of the key shares that attest or propose in `slot`.

@@ -30,10 +30,8 @@ impl MessageContainer {
     /// Stores the message only if it is the first from its signers in its round. Returns `true` if it was
     /// stored.
     pub fn add_if_new_signer(&mut self, message: Arc<ProcessingMessage>) -> bool {
-        let known = self
-            .round_messages(message.round())
-            .iter()
-            .any(|other| other.signed().same_signers(message.signed()));
+        let held = self.round_messages(message.round());
+        let known = held.iter().any(|other| other.signed().same_signers(message.signed()));
         !known && self.add(message)
     }
 

@@ -91,14 +91,9 @@ impl Instance {
     /// stored fewer than a quorum, returns an empty list, as ssv-spec does. The round change then lacks its
     /// proof, so other operators refuse it.
     fn encode_prepares(&self, prepared: Round, root: Root) -> Vec<Vec<u8>> {
-        let prepares: Vec<&ProcessingMessage> = self
-            .state
-            .prepares
-            .round_messages(prepared)
-            .iter()
-            .map(Arc::as_ref)
-            .filter(|prepare| self.check_prepare(prepare, prepared, root).is_ok())
-            .collect();
+        let held = self.state.prepares.round_messages(prepared).iter().map(Arc::as_ref);
+        let prepares: Vec<&ProcessingMessage> =
+            held.filter(|prepare| self.check_prepare(prepare, prepared, root).is_ok()).collect();
         if !self.committee().has_quorum(count_signers(prepares.iter().copied())) {
             return Vec::new();
         }

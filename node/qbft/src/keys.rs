@@ -36,9 +36,7 @@ impl TryFrom<&CommitteeMember> for CommitteeKeys {
 impl SignatureVerifier for CommitteeKeys {
     /// Returns `true` if `signer` is in the committee and `signature` is its RSA signature over `digest`.
     fn verify(&self, signer: OperatorId, digest: &[u8; 32], signature: &[u8]) -> bool {
-        self.keys
-            .iter()
-            .find(|(operator, _)| *operator == signer)
-            .is_some_and(|(_, key)| key.verify_digest(digest, signature))
+        let entry = self.keys.iter().find(|(operator, _)| *operator == signer);
+        entry.is_some_and(|(_, key)| key.verify_digest(digest, signature))
     }
 }

@@ -136,10 +136,8 @@ fn infer_temporary_floor(
 
 /// Decodes a share's public key and watermarks from a row of the standby group's shared database.
 fn decode_watermarks(share: &[u8], value: &[u8]) -> Result<(PublicKeyBytes, WatermarksRow), HistoryError> {
-    PublicKeyBytes::try_from(share)
-        .ok()
-        .zip(WatermarksRow::decode(value).ok())
-        .ok_or(HistoryError::SharedLayout)
+    let share = PublicKeyBytes::try_from(share).ok();
+    share.zip(WatermarksRow::decode(value).ok()).ok_or(HistoryError::SharedLayout)
 }
 
 impl SlashingDbTxn<'_, '_> {
@@ -215,10 +213,9 @@ pub fn replication_position(db: &HistoryDb) -> Result<Option<Position>, HistoryE
 /// # Errors
 /// The database failed.
 pub fn replicated_rows(db: &HistoryDb) -> Result<Vec<ReplicatedRow>, HistoryError> {
-    let mut rows: Vec<_> = history::read_shares(db)?
-        .iter()
-        .map(|(share, row)| ReplicatedRow::from_watermarks(share, row))
-        .collect();
+    let shares = history::read_shares(db)?;
+    let mut rows: Vec<_> =
+        shares.iter().map(|(share, row)| ReplicatedRow::from_watermarks(share, row)).collect();
     db.visit(HistoryTable::Started, &[], |key, value| {
         decode_last_slot(value).map(|slot| rows.push(ReplicatedRow::from_consensus_start(key, slot)))
     })?;
@@ -230,10 +227,8 @@ pub fn replicated_rows(db: &HistoryDb) -> Result<Vec<ReplicatedRow>, HistoryErro
 /// group's shared database.
 #[must_use]
 pub fn last_consensus_slot(rows: &[ReplicatedRow]) -> Option<Slot> {
-    rows.iter()
-        .filter(|row| row.key.first() == Some(&STARTED))
-        .filter_map(|row| decode_last_slot(&row.value).ok())
-        .max()
+    let started = rows.iter().filter(|row| row.key.first() == Some(&STARTED));
+    started.filter_map(|row| decode_last_slot(&row.value).ok()).max()
 }
 
 /// Returns `true` if the slashing protection database `db` may be incomplete, so that its key shares may have

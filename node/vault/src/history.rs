@@ -227,11 +227,8 @@ impl SlashingDbTxn<'_, '_> {
             row.watermarks.source = row.watermarks.source.max(attestation.source);
             row.watermarks.target = row.watermarks.target.max(attestation.target);
             self.set_watermarks(share, &row)?;
-            self.prune_records(
-                HistoryTable::Attestations,
-                share,
-                attestation.target.get().saturating_sub(KEPT_EPOCHS),
-            )?;
+            let cutoff = attestation.target.get().saturating_sub(KEPT_EPOCHS);
+            self.prune_records(HistoryTable::Attestations, share, cutoff)?;
         }
         Ok(Some(verdict))
     }
@@ -304,12 +301,8 @@ impl SlashingDbTxn<'_, '_> {
     /// Stores the chain's genesis time, slot length and epoch length. Fails if different values are stored
     /// already.
     pub(crate) fn store_or_check_clock(&mut self, clock: ChainClock) -> Result<(), HistoryError> {
-        match self
-            .0
-            .get(HistoryTable::Binding, CLOCK_KEY)?
-            .map(|bytes| ChainClock::decode(&bytes))
-            .transpose()?
-        {
+        let stored_clock = self.0.get(HistoryTable::Binding, CLOCK_KEY)?;
+        match stored_clock.map(|bytes| ChainClock::decode(&bytes)).transpose()? {
             Some(noted) if noted != clock && noted != ChainClock::FASTEST => Err(HistoryError::OtherClock),
             Some(_) | None => self.set_chain_clock(clock),
         }

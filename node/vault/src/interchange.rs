@@ -203,10 +203,8 @@ fn highest_watermarks(entry: &Entry) -> Watermarks {
 /// [`ImportError::Unbound`], or a database failure.
 pub fn export(db: &HistoryDb) -> Result<Interchange, ImportError> {
     let genesis_validators_root = history::read_genesis_root(db)?.ok_or(ImportError::Unbound)?;
-    Ok(Interchange::from_watermarks(
-        genesis_validators_root,
-        history::read_shares(db)?.into_iter().map(|(share, row)| (share, row.watermarks)),
-    ))
+    let shares = history::read_shares(db)?.into_iter().map(|(share, row)| (share, row.watermarks));
+    Ok(Interchange::from_watermarks(genesis_validators_root, shares))
 }
 
 impl Interchange {

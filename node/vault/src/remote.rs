@@ -106,11 +106,8 @@ impl Vault {
                 );
                 (permits, signatures)
             };
-        permits
-            .into_iter()
-            .zip(signatures)
-            .map(|(permit, signature)| Ok(permit?.with_remote_signature(signature?)))
-            .collect()
+        let answered = permits.into_iter().zip(signatures);
+        answered.map(|(permit, signature)| Ok(permit?.with_remote_signature(signature?))).collect()
     }
 
     /// Requests signatures of non-slashable messages from the remote signer.

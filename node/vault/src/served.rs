@@ -209,11 +209,8 @@ impl Session {
                 Message::Block(_) => permitted(blocks.next()),
                 Message::Sync(..) | Message::Object(..) => Ok(message.signing_root(self.chain_rules())),
             };
-            SigningJob {
-                signer,
-                root: root.unwrap_or_default(),
-                secret: root.and_then(|_| self.vault.keys.secret_key(&signer)),
-            }
+            let secret = root.and_then(|_| self.vault.keys.secret_key(&signer));
+            SigningJob { signer, root: root.unwrap_or_default(), secret }
         };
         sign::sign_jobs(&requests.iter().map(job).collect::<Vec<_>>(), self.vault.fast)
     }

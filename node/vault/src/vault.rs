@@ -139,10 +139,8 @@ impl Vault {
             let (source, target) = (data.source.epoch, data.target.epoch);
             self.keys.floors.check_min_source(&request.signer.share, source)?;
             let root = roots.root_for(&Message::Attestation(*data));
-            Ok(PrecheckedRequest {
-                signer: request.signer,
-                message: AttestationRecord { source, target, root },
-            })
+            let message = AttestationRecord { source, target, root };
+            Ok(PrecheckedRequest { signer: request.signer, message })
         });
         let checked: Vec<_> = checked.collect();
         let record = || {

@@ -43,13 +43,8 @@ impl CommitteeRunner {
             return Ok(());
         }
         let kind = PartialSignatureType::PostConsensus;
-        let message = bundle::encode_partials(
-            self.setup.common.fork,
-            self.setup.message_id(),
-            kind,
-            self.duty.slot,
-            messages,
-        )?;
+        let fork = self.setup.common.fork;
+        let message = bundle::encode_partials(fork, self.setup.message_id(), kind, self.duty.slot, messages)?;
         out.push(Effect::Broadcast(message));
         Ok(())
     }

@@ -112,10 +112,8 @@ impl DutyValueCheck {
             return refuse_value(RefusalCode::WrongValidatorPubkey, "the duty is for a different validator");
         }
         if duty.validator_index != self.validator {
-            return refuse_value(
-                RefusalCode::WrongValidatorIndex,
-                "the duty has a different validator index",
-            );
+            let why = "the duty has a different validator index";
+            return refuse_value(RefusalCode::WrongValidatorIndex, why);
         }
         Ok(())
     }

@@ -150,11 +150,8 @@ fn decode_aggregators<P: Preset>(slot: Slot, setup: &RunnerSetup, bytes: &[u8]) 
         if let Some(public_key) = validator_public_key(setup, aggregator.validator_index) {
             let object = Signable::Aggregate(build_aggregate_and_proof(&data, aggregator, setup.preset)?);
             let validator = aggregator.validator_index;
-            push_unless_conflicting(
-                &mut items,
-                SignTask { public_key, validator, object },
-                BeaconRole::Aggregator,
-            );
+            let task = SignTask { public_key, validator, object };
+            push_unless_conflicting(&mut items, task, BeaconRole::Aggregator);
         }
     }
     for contributor in &data.contributors {

@@ -331,10 +331,8 @@ impl Runner {
             return Err(RefusalCode::DutyAlreadyPassed.into());
         }
         self.begun = true;
-        self.pre_expected = ExpectedSignatures::new(
-            pre_tasks::pre_consensus_tasks(&self.plan, &self.setup),
-            &self.setup.domains,
-        );
+        let expected = pre_tasks::pre_consensus_tasks(&self.plan, &self.setup);
+        self.pre_expected = ExpectedSignatures::new(expected, &self.setup.domains);
         if self.pre_expected.is_empty() {
             self.end_before_consensus(out);
             return Ok(());

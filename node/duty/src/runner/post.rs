@@ -71,12 +71,8 @@ impl Runner {
         let is_own = |task: &SignTask, role: BeaconRole| {
             self.plan.validator_duties().iter().any(|duty| duty_key(duty) == (task.validator, role))
         };
-        self.post_expected
-            .iter()
-            .zip(roles)
-            .filter(|((task, _), role)| is_own(task, *role))
-            .map(|((task, id), _)| (task.clone(), id))
-            .collect()
+        let own = self.post_expected.iter().zip(roles).filter(|((task, _), role)| is_own(task, *role));
+        own.map(|((task, id), _)| (task.clone(), id)).collect()
     }
 
     /// Validates and stores one operator's message of post-consensus partial signatures. The checks
@@ -153,11 +149,8 @@ impl Runner {
         let Some(decision) = &self.decision else { return };
         let (mut aggregates, mut contributions) = (Vec::new(), Vec::new());
         for &(id, signature) in verified {
-            let found = self
-                .post_expected
-                .iter()
-                .zip(&decision.items)
-                .find_map(|((task, at), (_, role))| (at == id).then_some((task, *role)));
+            let mut expected = self.post_expected.iter().zip(&decision.items);
+            let found = expected.find_map(|((task, at), (_, role))| (at == id).then_some((task, *role)));
             let Some((task, role)) = found else { continue };
             if !can_submit(task, self.own_payload.as_ref()) {
                 continue;

@@ -193,10 +193,8 @@ impl Runner {
         for duty in self.plan.validator_duties().iter().filter(is_meant) {
             if let Signable::SyncSelection(data) = &task.object {
                 let subcommittee = data.subcommittee_index;
-                if selects(
-                    SelectionScope::Subcommittee(subcommittee),
-                    sync_aggregator_modulo(self.setup.preset),
-                ) {
+                let modulo = sync_aggregator_modulo(self.setup.preset);
+                if selects(SelectionScope::Subcommittee(subcommittee), modulo) {
                     let one = SelectedAggregator::Contributor { validator, subcommittee, proof };
                     selected
                         .extend(std::iter::repeat_n(one, self.positions_in_subcommittee(duty, subcommittee)));

@@ -62,11 +62,8 @@ pub(super) fn aggregator_modulo(duty: &ValidatorDuty) -> u64 {
 /// Returns the modulo of the spec's `is_sync_committee_aggregator` test. About one in that many sync
 /// subcommittee members is selected as aggregator.
 pub(super) fn sync_aggregator_modulo(preset: PresetName) -> u64 {
-    preset
-        .sync_subcommittee_size()
-        .checked_div(PresetName::TARGET_AGGREGATORS_PER_SYNC_SUBCOMMITTEE)
-        .unwrap_or(1)
-        .max(1)
+    let size = preset.sync_subcommittee_size();
+    size.checked_div(PresetName::TARGET_AGGREGATORS_PER_SYNC_SUBCOMMITTEE).unwrap_or(1).max(1)
 }
 
 /// Converts a position in the sync committee to the index of the subcommittee that contains it.

@@ -47,13 +47,8 @@ impl Runner {
             (Stage::Post, Some(decision)) => (PartialSignatureType::PostConsensus, decision.slot),
             (Stage::Post, None) => return Err(RefusalCode::NoDecidedValue.into()),
         };
-        out.push(Effect::Broadcast(bundle::encode_partials(
-            self.setup.common.fork,
-            self.id,
-            kind,
-            slot,
-            messages,
-        )?));
+        let message = bundle::encode_partials(self.setup.common.fork, self.id, kind, slot, messages)?;
+        out.push(Effect::Broadcast(message));
         Ok(())
     }
 

@@ -43,11 +43,8 @@ impl EffectExecutor {
         let decided = Arc::clone(&self.decided);
         self.spawn_input_task(id, |context| async move {
             let (clock, slot) = (&context.clock, wanted.slot);
-            let due = clock.slot_start_ms(slot).saturating_add(deadlines::due_offset_millis(
-                clock.rules(),
-                id.role(),
-                slot,
-            ));
+            let offset = deadlines::due_offset_millis(clock.rules(), id.role(), slot);
+            let due = clock.slot_start_ms(slot).saturating_add(offset);
             clock.sleep_until(due).await;
             if !wanted.committees.is_empty() {
                 let has_sync = !wanted.subcommittees.is_empty();
@@ -103,10 +100,8 @@ impl AggregatesToFetch {
         let contributions = self.subcommittees.iter().copied().map(|subcommittee| async move {
             let slot = self.slot;
             let request = context.beacon.contribution(slot, subcommittee, head);
-            let result = context
-                .contribution_requests
-                .get_fresh_or_fetch((slot, head, subcommittee), since, request)
-                .await;
+            let key = (slot, head, subcommittee);
+            let result = context.contribution_requests.get_fresh_or_fetch(key, since, request).await;
             result.inspect_err(|error| {
                 note(&error.to_string());
                 tracing::warn!(%slot, subcommittee, %error, "no contribution");

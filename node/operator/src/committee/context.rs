@@ -116,11 +116,8 @@ impl Context {
     ) -> Vec<SignResult> {
         if rank != PriorityTier::Established {
             let _turn = self.precedence.acquire_permit(rank).await;
-            self.signer
-                .sign_batch(vec![job], rank.pool_priority(Priority::Later))
-                .await
-                .pop()
-                .unwrap_or_default()
+            let priority = rank.pool_priority(Priority::Later);
+            self.signer.sign_batch(vec![job], priority).await.pop().unwrap_or_default()
         } else if can_wait {
             self.signing.request(job).await.unwrap_or_default()
         } else {

@@ -106,11 +106,8 @@ async fn submit_objects(
                 registrations.push(signed);
             }
             Signable::PayloadAttestation(data) => {
-                payload_attestations.push(PayloadAttestationMessage {
-                    validator_index: validator,
-                    data,
-                    signature,
-                });
+                let message = PayloadAttestationMessage { validator_index: validator, data, signature };
+                payload_attestations.push(message);
             }
             Signable::Preferences(message) => {
                 let signed = message.sign(signature);
@@ -144,11 +141,7 @@ async fn submit_objects(
         return context.registering.submit(fork, registrations).await;
     }
     if !payload_attestations.is_empty() {
-        return context
-            .beacon
-            .submit_payload_attestations(&payload_attestations)
-            .await
-            .map(|done| done.refused);
+        return Ok(context.beacon.submit_payload_attestations(&payload_attestations).await?.refused);
     }
     if !preferences.is_empty() {
         let done = context.beacon.submit_proposer_preferences(&preferences).await.map(|done| done.refused);

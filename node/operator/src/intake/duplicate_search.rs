@@ -168,11 +168,8 @@ impl DuplicateSearcher {
     async fn committee_to_probe(&self, slot: Slot) -> Option<CommitteeId> {
         let committees = self.committees_by_size();
         let last = self.context.signer.last_committee_duty_slots(committees.clone()).await;
-        committees
-            .into_iter()
-            .zip(last)
-            .find(|(_, last)| last.is_none_or(|last| last < slot))
-            .map(|(id, _)| id)
+        let found = committees.into_iter().zip(last).find(|(_, last)| last.is_none_or(|last| last < slot));
+        found.map(|(id, _)| id)
     }
 }
 
@@ -184,10 +181,8 @@ impl DuplicateSearch<'_> {
         let (context, clock) = (&searcher.context, &searcher.context.clock);
         let used = searcher.used.last_sent_slot(clock.slot()).unwrap_or_default();
         let spoken = Some(searcher.spoken).filter(|spoken| *spoken <= context.signer.latest_plausible_slot());
-        context
-            .identity
-            .duplicate_detector()
-            .enable_after_slot(clock.slot().max(spoken.unwrap_or_default().max(used)));
+        let last_own_slot = clock.slot().max(spoken.unwrap_or_default().max(used));
+        context.identity.duplicate_detector().enable_after_slot(last_own_slot);
         let next = clock.slot().next();
         let is_due = self.listen_until(clock.slot_start_ms(next)).await;
         let slot = clock.slot();

@@ -101,10 +101,8 @@ impl DuplicateProbe {
             return false;
         };
         let (identity, sizes) = (context.identity.clone(), rules.forks_at(self.slot).sizes());
-        let Ok(Ok(signed)) = context
-            .identity
-            .run_signing_job(&context.pool, Priority::First, move || identity.sign(message))
-            .await
+        let job = move || identity.sign(message);
+        let Ok(Ok(signed)) = context.identity.run_signing_job(&context.pool, Priority::First, job).await
         else {
             return false;
         };

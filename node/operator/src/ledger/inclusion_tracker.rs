@@ -246,12 +246,9 @@ impl<B: BlockSource> InclusionTracker<B> {
         self.check_payment(block).await;
         for slot in slots.into_iter().map(Slot) {
             self.cache_committees(slot, block).await;
-            let inclusion = InclusionCheck {
-                block,
-                window: &self.window,
-                committees: self.cached_committees(slot),
-                slots_per_epoch: self.clock.slots_per_epoch(),
-            };
+            let committees = self.cached_committees(slot);
+            let slots_per_epoch = self.clock.slots_per_epoch();
+            let inclusion = InclusionCheck { block, window: &self.window, committees, slots_per_epoch };
             let micros = self.clock.micros_into_slot(slot, seen);
             self.ledger.update_slot_records(slot, |entry, _| {
                 let verdict = inclusion.check(entry);

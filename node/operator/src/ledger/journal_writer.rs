@@ -103,11 +103,8 @@ impl JournalWriter {
             while let Some(mut asked) = wakeups.recv().await {
                 if asked.is_none() {
                     let is_throttled = collected.is_throttled.load(Ordering::Relaxed);
-                    asked = wait_for_flush_request(
-                        &mut wakeups,
-                        if is_throttled { THROTTLED_DELAY } else { time_to_next_write(&ledger) },
-                    )
-                    .await;
+                    let delay = if is_throttled { THROTTLED_DELAY } else { time_to_next_write(&ledger) };
+                    asked = wait_for_flush_request(&mut wakeups, delay).await;
                 }
                 if !write_pending(&ledger, &log, &collected).await {
                     return;

@@ -28,10 +28,8 @@ impl AlertExemptions {
     /// Returns the alert exemption that covers this duty, or `None` if its committee has none or was active
     /// again by the duty's slot.
     pub(super) fn for_duty(&self, record: &DutyRecord) -> Option<AlertExemption> {
-        self.0
-            .get(&record.committee_id)
-            .copied()
-            .filter(|one| one.until.is_none_or(|back| record.slot < back))
+        let written_off = self.0.get(&record.committee_id).copied();
+        written_off.filter(|one| one.until.is_none_or(|back| record.slot < back))
     }
 }
 

@@ -261,12 +261,8 @@ impl DryRunTask {
         let planned = state.plans.values().flat_map(|plan| &plan.committee_duties);
         let planned: BTreeSet<_> = planned.map(|duty| duty.validator_index).collect();
         for validator in attesters.difference(&planned) {
-            self.record_outcome(
-                state.slot,
-                Some(*validator),
-                DutyRole::Attester,
-                Err(Failure::not_scheduled()),
-            );
+            let failure = Failure::not_scheduled();
+            self.record_outcome(state.slot, Some(*validator), DutyRole::Attester, Err(failure));
         }
         let mut tally = self.run.tally.lock();
         tally.voters = tally.voters.saturating_add(planned.len());

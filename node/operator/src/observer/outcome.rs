@@ -31,11 +31,8 @@ pub(super) fn infer_outcome(record: &DutyRecord, now: Slot, slots_per_epoch: u64
     if record.included.is_some() || micros.post_quorum.is_some() {
         return Some(DutyEnd::Submitted);
     }
-    let timeout_slots = if record.role == DutyRole::Attester {
-        slots_per_epoch.saturating_add(1)
-    } else {
-        INCLUSION_TIMEOUT_SLOTS
-    };
+    let is_attester = record.role == DutyRole::Attester;
+    let timeout_slots = if is_attester { slots_per_epoch.saturating_add(1) } else { INCLUSION_TIMEOUT_SLOTS };
     let reason = if micros.decided.is_some() {
         FailureReason::PartialSignaturesMissing
     } else if micros.proposal.is_some() {

@@ -120,11 +120,8 @@ impl Overview {
         let (now, directory) = (self.clock.slot(), self.directory.load_full());
         let network = &self.clock.rules().network;
         let epoch = network.epoch_of(now);
-        let coming = self
-            .duty_cache
-            .epoch_attesters(epoch)
-            .into_iter()
-            .filter(|duty| duty.slot > now && epoch > Epoch(0));
+        let attesters = self.duty_cache.epoch_attesters(epoch);
+        let coming = attesters.into_iter().filter(|duty| duty.slot > now && epoch > Epoch(0));
         let shares: Vec<_> =
             coming.filter_map(|duty| Some(directory.own_validator(&duty.public_key)?.share)).collect();
         let watermarks = context.signer.share_watermarks(shares.clone()).await;

@@ -25,12 +25,8 @@ impl Overview {
     pub fn upcoming_duties(&self) -> UpcomingDuties {
         let directory = self.directory.load();
         let committee_of = |key: &PublicKeyBytes| directory.operated_validator(key).map(|own| own.committee);
-        collect_upcoming_duties(
-            &self.duty_cache,
-            &self.clock.rules().network,
-            self.clock.slot(),
-            committee_of,
-        )
+        let network = &self.clock.rules().network;
+        collect_upcoming_duties(&self.duty_cache, network, self.clock.slot(), committee_of)
     }
 }
 
@@ -58,10 +54,8 @@ fn collect_upcoming_duties(
     for period in
         [period, period.saturating_add(1)].into_iter().filter(|period| duties.has_sync_period(*period))
     {
-        let own = duties
-            .own_sync_duties(period)
-            .into_iter()
-            .filter(|duty| committee_of(&duty.public_key).is_some());
+        let sync_duties = duties.own_sync_duties(period);
+        let own = sync_duties.into_iter().filter(|duty| committee_of(&duty.public_key).is_some());
         let mut members: Vec<_> = own.map(|duty| duty.validator_index).collect();
         members.sort_unstable();
         all.sync_committees

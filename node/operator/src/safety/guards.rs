@@ -87,12 +87,8 @@ impl SafetyState {
         (operator, theirs): (OperatorId, Root),
         ours: &types::beacon::ValidatorRegistration,
     ) {
-        let guess = self.field_diff_search(
-            rules,
-            directory.own_validator(&ours.pubkey),
-            BeaconDomainType::ApplicationBuilder,
-            slot,
-        );
+        let own = directory.own_validator(&ours.pubkey);
+        let guess = self.field_diff_search(rules, own, BeaconDomainType::ApplicationBuilder, slot);
         let difference = guess.registration_diff(ours, theirs);
         self.disagreements.record(operator, slot, ours.pubkey, difference);
         tracing::warn!(
@@ -113,12 +109,8 @@ impl SafetyState {
         ours: &ProposerPreferences,
     ) {
         let slot = ours.proposal_slot;
-        let guess = self.field_diff_search(
-            rules,
-            directory.own_validator(&validator),
-            BeaconDomainType::ProposerPreferences,
-            slot,
-        );
+        let own = directory.own_validator(&validator);
+        let guess = self.field_diff_search(rules, own, BeaconDomainType::ProposerPreferences, slot);
         let difference = guess.preferences_diff(ours, theirs);
         self.disagreements.record(operator, slot, validator, difference);
         tracing::warn!(

@@ -44,10 +44,8 @@ impl CpuLag {
     /// Computes the CPU lag as the mean of `samples`, in milliseconds. Until there are [`SAMPLES`] of them,
     /// the missing ones count as zero.
     fn from_samples(samples: &VecDeque<u64>, slot_millis: u64) -> Self {
-        let sum = samples
-            .iter()
-            .map(|millis| (slot_millis / SAMPLE_CAP_DIVISOR).min(*millis))
-            .fold(0, u64::saturating_add);
+        let capped = samples.iter().map(|millis| (slot_millis / SAMPLE_CAP_DIVISOR).min(*millis));
+        let sum = capped.fold(0, u64::saturating_add);
         let millis = u64::try_from(SAMPLES).ok().and_then(|count| sum.checked_div(count)).unwrap_or_default();
         Self {
             millis,

@@ -189,10 +189,8 @@ impl QuorumMonitor {
         let all = self.0.lock();
         let Some(activity) = all.get(&committee.id) else { return Vec::new() };
         let Some(since) = activity.decisions.offline_cutoff_slot(now) else { return Vec::new() };
-        committee
-            .members
-            .iter()
-            .copied()
+        let members = committee.members.iter().copied();
+        members
             .filter(|member| activity.evidence.is_silent(activity.last_sent.get(member), since, now))
             .collect()
     }
@@ -288,11 +286,8 @@ impl QuorumMonitor {
         let has_decided = |activity: &CommitteeActivity| {
             activity.decisions.0.back().is_some_and(|slot| slot.saturating_add(DUTY_OVER_SLOTS) >= now)
         };
-        all.iter()
-            .filter(|(id, _)| is_trusted(**id))
-            .filter_map(reached)
-            .max()
-            .filter(|_| !all.values().any(has_decided))
+        let trusted = all.iter().filter(|(id, _)| is_trusted(**id));
+        trusted.filter_map(reached).max().filter(|_| !all.values().any(has_decided))
     }
 
     /// Returns, for each committee with recent duties, the slot for which messages are expected by now: every
@@ -300,10 +295,8 @@ impl QuorumMonitor {
     /// [`SILENT_DUTIES`] of the committee's duties have finished.
     pub(crate) fn expected_message_slots(&self, now: Slot) -> HashMap<CommitteeId, Option<Slot>> {
         let all = self.0.lock();
-        all.iter()
-            .filter(|(_, activity)| activity.has_recent_duty(now))
-            .map(|(id, activity)| (*id, activity.duties.offline_cutoff_slot(now)))
-            .collect()
+        let active = all.iter().filter(|(_, activity)| activity.has_recent_duty(now));
+        active.map(|(id, activity)| (*id, activity.duties.offline_cutoff_slot(now))).collect()
     }
 
     /// Returns the earliest duty slot among the tracked committees.
@@ -340,11 +333,8 @@ impl QuorumMonitor {
                 evidence.undecided = evidence.undecided.filter(|_| activity.was_stuck);
                 // If one of the committee's attestations was included in a block, a quorum signed it. So the
                 // operators were online, and this node missed their messages.
-                if let Some(slot) = activity
-                    .duties
-                    .finished_slots(now)
-                    .take(SILENT_DUTIES)
-                    .find(|slot| is_in_chain(*id, *slot))
+                let is_included = |slot: &Slot| is_in_chain(*id, *slot);
+                if let Some(slot) = activity.duties.finished_slots(now).take(SILENT_DUTIES).find(is_included)
                 {
                     evidence.deaf_at = evidence.deaf_at.max(Some(slot));
                     health = evidence.judge(members, directory.operator, due, now);

@@ -63,10 +63,8 @@ impl CallTimer {
     pub(crate) fn longest_call_excluding(&self, inner: &Self, within: Duration) -> Option<Duration> {
         let now = Instant::now();
         let inner = inner.call_intervals(now);
-        let recent = self
-            .call_intervals(now)
-            .into_iter()
-            .filter(|(_, end)| now.saturating_duration_since(*end) <= within);
+        let calls = self.call_intervals(now);
+        let recent = calls.into_iter().filter(|(_, end)| now.saturating_duration_since(*end) <= within);
         recent.map(|span| duration_excluding(span, &inner)).max()
     }
 

@@ -107,15 +107,11 @@ impl RunnerFactory<'_> {
     fn gas_limit_votes(&self, runner: &DutyRunner) -> Option<GasLimitVotes> {
         let domain = |kind| self.rules.beacon.domain(kind, self.rules.network.epoch_of(runner.slot()));
         let draft = if let DutyRunner::SignOnly(runner) = runner {
-            GasLimitMessage::Preferences(
-                *runner.preferences()?,
-                domain(BeaconDomainType::ProposerPreferences),
-            )
+            let preferences = *runner.preferences()?;
+            GasLimitMessage::Preferences(preferences, domain(BeaconDomainType::ProposerPreferences))
         } else {
-            GasLimitMessage::Registration(
-                *runner.registration()?,
-                domain(BeaconDomainType::ApplicationBuilder),
-            )
+            let registration = *runner.registration()?;
+            GasLimitMessage::Registration(registration, domain(BeaconDomainType::ApplicationBuilder))
         };
         Some(GasLimitVotes::new(draft, self.own, &self.committee.members))
     }

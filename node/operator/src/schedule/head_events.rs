@@ -47,11 +47,8 @@ impl HeadListener {
                         first_byte_unix_micros: event.first_byte_unix_micros,
                         head_source: Some(event.node),
                     };
-                    self.guards.heads.insert(RecentHead {
-                        slot: seen.slot,
-                        root: seen.block,
-                        is_timely: self.is_timely(&seen),
-                    });
+                    let is_timely = self.is_timely(&seen);
+                    self.guards.heads.insert(RecentHead { slot: seen.slot, root: seen.block, is_timely });
                     // Only the first head event of a slot starts its duties.
                     self.heads.send_if_modified(|newest| {
                         let news = is_newer_head(newest.map(|head| head.slot), seen.slot, now);

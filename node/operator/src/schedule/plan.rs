@@ -139,12 +139,8 @@ pub(crate) fn plan_preferences(
             fee_recipient: own.fee_recipient,
             target_gas_limit: inputs.proposals.gas_limit_at(&inputs.rules.network, epoch),
         };
-        let entry = ValidatorDuty::without_committee(
-            BeaconRole::ProposerPreferences,
-            own.public_key,
-            duty.validator_index,
-            duty.slot,
-        );
+        let role = BeaconRole::ProposerPreferences;
+        let entry = ValidatorDuty::without_committee(role, own.public_key, duty.validator_index, duty.slot);
         let plan = plans.committee_plan_mut(own, duty.validator_index);
         plan.preferences.push((entry, preferences));
         plan.auth_data = inputs.proposals.builder_auth_data();
@@ -190,12 +186,8 @@ pub(crate) fn plan_exits(
     let plan = |exit: &PendingExit| {
         let own = inputs.directory.own_validator(&exit.validator)?;
         let validator = inputs.statuses.get(&exit.validator)?;
-        let duty = ValidatorDuty::without_committee(
-            BeaconRole::VoluntaryExit,
-            own.public_key,
-            validator.index,
-            exit.slot,
-        );
+        let role = BeaconRole::VoluntaryExit;
+        let duty = ValidatorDuty::without_committee(role, own.public_key, validator.index, exit.slot);
         let epoch = inputs.rules.network.epoch_of(exit.slot);
         let message = VoluntaryExit { epoch, validator_index: validator.index };
         let by_index = HashMap::from([(validator.index, Arc::clone(own))]);

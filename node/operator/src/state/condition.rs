@@ -219,14 +219,8 @@ pub(crate) fn own_validator_conditions(
         let slashed = known.is_some_and(|known| {
             ConditionCause::from_status(*known) == ConditionCause::Left { slashed: true }
         });
-        AssignedValidator {
-            public_key,
-            index: known.map(|known| known.index),
-            committee,
-            cause,
-            slashed,
-            observed: None,
-        }
+        let index = known.map(|known| known.index);
+        AssignedValidator { public_key, index, committee, cause, slashed, observed: None }
     };
     let usable = directory.own_validators().map(|own| {
         let cause = if stopped.contains(&own.share) {
@@ -291,11 +285,8 @@ impl ConditionTracker {
         let assigned: HashSet<_> = now.iter().map(|one| one.public_key).collect();
         // A validator whose status is unknown keeps its previous condition, and is not logged.
         let last_told = |one: AssignedValidator| {
-            if one.cause == ConditionCause::NotAsked {
-                seen.last.get(&one.public_key).copied()
-            } else {
-                Some(one)
-            }
+            let is_unknown = one.cause == ConditionCause::NotAsked;
+            if is_unknown { seen.last.get(&one.public_key).copied() } else { Some(one) }
         };
         let told = now.into_iter().filter_map(last_told);
         let now: BTreeMap<_, _> = told.map(|one| (one.public_key, one)).collect();

@@ -81,12 +81,8 @@ impl ClusterCosts {
     /// Adds `cost` (duties, messages, CPU time) to `payer`, the cluster or committee that caused the work in
     /// slot `now`.
     pub(crate) fn add_cost(&self, now: Slot, payer: Payer, cost: DutyCost) {
-        self.recent_buckets(now)
-            .entry(now.get() / BUCKET_SLOTS)
-            .or_default()
-            .entry(payer)
-            .or_default()
-            .add(cost);
+        let bucket = now.get() / BUCKET_SLOTS;
+        self.recent_buckets(now).entry(bucket).or_default().entry(payer).or_default().add(cost);
     }
 
     /// Attributes the cost of signing or validating a message to the committee or cluster whose duty it

@@ -135,10 +135,8 @@ pub(crate) struct DutyCache(RwLock<CachedDuties>);
 impl DutyCache {
     /// Returns `true` if fresh attester duties of `epoch` are cached for these validators.
     pub(crate) fn has_attesters(&self, epoch: Epoch, indices: &IndexSet, coverage: CachePolicy) -> bool {
-        self.read()
-            .attesters
-            .fresh_entry(epoch)
-            .is_some_and(|page| coverage.allows_reuse(&page.indices, indices))
+        let cached = self.read();
+        cached.attesters.fresh_entry(epoch).is_some_and(|page| coverage.allows_reuse(&page.indices, indices))
     }
 
     /// Returns `true` if fresh proposer duties of `epoch` are cached.
@@ -241,10 +239,8 @@ impl DutyCache {
 
     /// Returns `true` if fresh payload attestation (PTC) duties of `epoch` are cached for these validators.
     pub(crate) fn has_ptc_duties(&self, epoch: Epoch, indices: &IndexSet, coverage: CachePolicy) -> bool {
-        self.read()
-            .payloads
-            .fresh_entry(epoch)
-            .is_some_and(|page| coverage.allows_reuse(&page.indices, indices))
+        let cached = self.read();
+        cached.payloads.fresh_entry(epoch).is_some_and(|page| coverage.allows_reuse(&page.indices, indices))
     }
 
     /// Stores the payload attestation (PTC) duties of `epoch`.

@@ -244,10 +244,8 @@ impl DutyFetcher {
             let (leaving, active): (Vec<_>, Vec<_>) =
                 now.2.iter().cloned().partition(|seat| self.statuses.has_exit_epoch(seat.validator_index));
             ignore_rejection(self.beacon.subscribe_sync_committees(&active).await)?;
-            self.beacon
-                .subscribe_sync_committees(&leaving)
-                .await
-                .or_else(|error| if error.is_final() { Ok(()) } else { Err(error) })?;
+            let result = self.beacon.subscribe_sync_committees(&leaving).await;
+            result.or_else(|error| if error.is_final() { Ok(()) } else { Err(error) })?;
             *sent = Some(now);
         }
         Ok(())

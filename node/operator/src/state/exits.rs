@@ -95,13 +95,8 @@ impl ExitTracker {
         }
         let announced = pending.iter().map(|exit| ((exit.slot, exit.validator), 1)).collect();
         let requests = Mutex::new(ExitRequests { announced, pending, ..ExitRequests::default() });
-        Ok(Self {
-            vault,
-            clock,
-            requests,
-            offers: Semaphore::new(MAX_CONCURRENT_SUBMISSIONS),
-            erasing: Semaphore::new(1),
-        })
+        let offers = Semaphore::new(MAX_CONCURRENT_SUBMISSIONS);
+        Ok(Self { vault, clock, requests, offers, erasing: Semaphore::new(1) })
     }
 
     /// Processes exit requests from the registry until its channel closes.

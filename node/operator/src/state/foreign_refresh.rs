@@ -78,10 +78,8 @@ impl ForeignStatusPoller {
     /// until it is passed to [`Self::mark_fetched`].
     pub(crate) fn next_batch(&self, now: EpochPosition, statuses: &ValidatorStatuses) -> Option<StatusBatch> {
         if !self.never_asked.is_empty() {
-            return Some(StatusBatch {
-                keys: self.never_asked.iter().take(MAX_BATCH_VALIDATORS).copied().collect(),
-                turn: None,
-            });
+            let keys = self.never_asked.iter().take(MAX_BATCH_VALIDATORS).copied().collect();
+            return Some(StatusBatch { keys, turn: None });
         }
         let rests = self.passed.is_none() && self.begun == Some(now.epoch);
         if rests || !now.allows_background_requests() || self.last_turn == Some(now.slot) {

@@ -39,10 +39,8 @@ impl RegistrationCache {
         let mut held = self.0.lock();
         held.retain(|_, held| wanted(&held.message));
         let turn = slot.get().checked_rem(slots_per_epoch);
-        held.iter()
-            .filter(|(key, _)| slot_offset_for(key, slots_per_epoch) == turn)
-            .map(|(_, held)| *held)
-            .collect()
+        let due = held.iter().filter(|(key, _)| slot_offset_for(key, slots_per_epoch) == turn);
+        due.map(|(_, held)| *held).collect()
     }
 }
 

@@ -182,12 +182,8 @@ impl RegistryView for GossipRegistryView {
                 self.statuses.get(key).copied().map_or(ValidatorStanding::Unknown, to_gossip_status);
             Some((*self.directory.validators.get(key)?, standing))
         })?;
-        Some(ValidatorView {
-            committee,
-            operators: self.directory.committee(committee).map_or(&[], |committee| &committee.members),
-            liquidated,
-            standing,
-        })
+        let operators: &[_] = self.directory.committee(committee).map_or(&[], |committee| &committee.members);
+        Some(ValidatorView { committee, operators, liquidated, standing })
     }
 }
 

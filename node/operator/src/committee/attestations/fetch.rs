@@ -38,12 +38,8 @@ impl EffectExecutor {
         let turn =
             leaders.and_then(|leaders| leaders.own_round_start_millis(context.clock.rules(), id.role()));
         let until_turn = turn.map_or(0, |millis| {
-            context
-                .clock
-                .slot_start_ms(id.slot)
-                .saturating_add(millis)
-                .saturating_sub(unix_millis())
-                .min(millis)
+            let deadline = context.clock.slot_start_ms(id.slot).saturating_add(millis);
+            deadline.saturating_sub(unix_millis()).min(millis)
         });
         tokio::spawn(async move {
             let note = |error: &str| context.record_beacon_error(scope, error);

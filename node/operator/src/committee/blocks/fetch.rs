@@ -104,11 +104,8 @@ impl BlockFetcher<'_> {
             let recipients = [(validator, own.fee_recipient)];
             // Resend the fee recipient to the beacon nodes with a timeout, so that an unresponsive fallback
             // beacon node cannot delay the second block request.
-            let _ = timeout(
-                Duration::from_millis(times.network_delay_ms(2)),
-                context.resend_proposer_prep(&recipients, &preferences),
-            )
-            .await;
+            let limit = Duration::from_millis(times.network_delay_ms(2));
+            let _ = timeout(limit, context.resend_proposer_prep(&recipients, &preferences)).await;
             self.fetch_best_block(Some(own.fee_recipient)).await
         };
         timeout(Duration::from_millis(left), second).await.ok().flatten().or(Some(first))

@@ -139,11 +139,8 @@ impl FirstRoundState<'_> {
             if !is_worthless && !self.times.go_timeout_fits_slot(since) {
                 return RoundAction::Release;
             }
-            return if self.heard.alive.contains(&self.next_leader) {
-                RoundAction::Leave
-            } else {
-                RoundAction::Stay
-            };
+            let is_next_leader_alive = self.heard.alive.contains(&self.next_leader);
+            return if is_next_leader_alive { RoundAction::Leave } else { RoundAction::Stay };
         }
         // Leave round 1 only if the leader of round 2 has a block. A prepare from it shows that, because Go
         // SSV nodes prepare only after fetching their own block. If we object to the proposed parent, also

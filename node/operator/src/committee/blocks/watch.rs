@@ -121,10 +121,8 @@ impl ProposalMonitor {
         let Some(objection) = objection.filter(|_| self.held.is_none() && !self.is_over) else {
             return Some(input);
         };
-        let since = self
-            .first_built
-            .filter(|_| matches!(input, Input::Fetched(_)))
-            .unwrap_or_else(|| self.millis_into_slot());
+        let built = self.first_built.filter(|_| matches!(input, Input::Fetched(_)));
+        let since = built.unwrap_or_else(|| self.millis_into_slot());
         self.held = Some((WithheldBlock { objection, since }, input));
         None
     }
@@ -219,12 +217,8 @@ impl ProposalMonitor {
                 BlockObjection::UnknownParent => has_other_parent && decided.is_some() && !was_signed,
             };
             if let Some(objection) = objection.filter(is_proven) {
-                let fault = BlockFault {
-                    leader,
-                    flaw: objection.to_journal_flaw(),
-                    was_signed,
-                    fee_recipient: claims.payee,
-                };
+                let flaw = objection.to_journal_flaw();
+                let fault = BlockFault { leader, flaw, was_signed, fee_recipient: claims.payee };
                 ledger.record_block_fault(self.scope, fault);
             }
         }

@@ -49,12 +49,8 @@ impl CommitteeTask {
 
     /// Feeds a message from the network to its duty, or buffers it if that duty has not been created yet.
     pub(crate) async fn receive_message(&mut self, id: DutyId, message: SignedSsvMessage) {
-        self.context.ledger.record_message(
-            id.slot,
-            self.id,
-            &message,
-            self.context.micros_into_slot(id.slot),
-        );
+        let micros = self.context.micros_into_slot(id.slot);
+        self.context.ledger.record_message(id.slot, self.id, &message, micros);
         self.interpreter.exits.on_partial_received(&id);
         if let Some(has_gas_votes) = self.runs.get(&id).map(|run| run.duty.gas_limit_votes.is_some()) {
             self.feed_input(id, Input::Message(message)).await;

@@ -77,10 +77,8 @@ impl SigningThrottle {
     /// Waits while top-priority committees are attesting, for at most 1/12 of a slot.
     pub(crate) async fn yield_to_attestations(&self) {
         let end = |attesting: &Option<AttestingCommittees>| {
-            attesting
-                .as_ref()
-                .filter(|attesting| !attesting.committees.is_empty())
-                .map(|attesting| attesting.until)
+            let attesting = attesting.as_ref()?;
+            (!attesting.committees.is_empty()).then_some(attesting.until)
         };
         let until = end(&self.attesting.borrow());
         if let Some(until) = until {

@@ -75,11 +75,8 @@ impl DutyRunner {
     /// Returns the validator registration to be signed, if this is a registration duty.
     pub(crate) const fn registration(&self) -> Option<&ValidatorRegistration> {
         let Self::Other(runner) = self else { return None };
-        if let DutySpec::Registration(_, registration) = runner.duty_spec() {
-            Some(registration)
-        } else {
-            None
-        }
+        let DutySpec::Registration(_, registration) = runner.duty_spec() else { return None };
+        Some(registration)
     }
 
     /// Returns the proposer preferences to be signed, if this is a preferences duty.

@@ -163,10 +163,8 @@ impl GasLimitVotes {
     /// Marks the duty as started. Returns `true` if it must now wait to learn which gas limit the other
     /// operators sign, and `false` if it can sign at once.
     pub(crate) fn mark_duty_started(&mut self) -> bool {
-        self.try_transition(
-            GasLimitStage::Prepared,
-            if self.is_configured { GasLimitStage::Signed } else { GasLimitStage::Waiting },
-        ) && !self.is_configured
+        let next = if self.is_configured { GasLimitStage::Signed } else { GasLimitStage::Waiting };
+        self.try_transition(GasLimitStage::Prepared, next) && !self.is_configured
     }
 
     /// Stops waiting for the other operators' gas limit. Returns `true` if the duty was still waiting, and so

@@ -75,12 +75,8 @@ impl Broadcaster {
         let messages: Vec<_> = sent.iter().map(|(id, _, message)| (id.slot, message)).collect();
         for ((id, scope, message), is_published) in sent.iter().zip(self.publish(messages, can_wait).await) {
             if is_published {
-                ledger.record_message(
-                    id.slot,
-                    self.committee,
-                    message,
-                    self.context.micros_into_slot(id.slot),
-                );
+                let micros = self.context.micros_into_slot(id.slot);
+                ledger.record_message(id.slot, self.committee, message, micros);
             } else {
                 self.context.record_warning(*scope, Warning::NotPublished);
             }
@@ -117,12 +113,8 @@ impl Broadcaster {
         let mut signed = Vec::new();
         let (now, directory) = (self.context.clock.slot(), self.context.directory.load());
         for (id, scope, message, took) in answers.unwrap_or_default() {
-            self.context.costs.add_message_cost(
-                now,
-                &directory,
-                &id.message_id,
-                DutyCost::of_sent_message(took),
-            );
+            let cost = DutyCost::of_sent_message(took);
+            self.context.costs.add_message_cost(now, &directory, &id.message_id, cost);
             if !self.context.identity.is_local() && id.role() != RunnerRole::ValidatorRegistration {
                 self.context.record_latency(scope, Party::RemoteSigner, took);
             }

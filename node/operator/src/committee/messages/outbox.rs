@@ -126,11 +126,8 @@ impl Outbox {
         for queue in &mut self.queues {
             drop_stale(queue, &self.context, |one| is_expired(rules, one.id.role(), one.id.slot, now));
         }
-        let next = self
-            .queues
-            .iter_mut()
-            .zip([MESSAGES_PER_JOB, MAX_BURST, MESSAGES_PER_JOB, MESSAGES_PER_JOB])
-            .find(|(queue, _)| !queue.is_empty());
+        let limits = [MESSAGES_PER_JOB, MAX_BURST, MESSAGES_PER_JOB, MESSAGES_PER_JOB];
+        let next = self.queues.iter_mut().zip(limits).find(|(queue, _)| !queue.is_empty());
         next.map(|(queue, most)| queue.drain(..queue.len().min(most)).collect()).unwrap_or_default()
     }
 }

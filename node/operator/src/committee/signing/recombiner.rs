@@ -104,10 +104,8 @@ impl RecombineWorker {
                     .zip(&mut results)
                     .filter(|(parts, results)| parts.committee == committee && has_failure(results))
                     .unzip();
-                places
-                    .into_iter()
-                    .zip(self.recombine_batch(&own))
-                    .for_each(|(place, results)| *place = results);
+                let retried = self.recombine_batch(&own);
+                places.into_iter().zip(retried).for_each(|(place, results)| *place = results);
             }
         }
         results

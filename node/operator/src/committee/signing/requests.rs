@@ -41,11 +41,8 @@ impl EffectExecutor {
             if let Some(withheld) = withheld.find(|why| *why != WithholdReason::SlashingBrake)
                 && context.counts_as_node_failure(rank, slot)
             {
-                context.record_committee_duty_result(
-                    slot,
-                    scope.committee,
-                    DutyEnd::Failed(withheld.failure_reason()),
-                );
+                let end = DutyEnd::Failed(withheld.failure_reason());
+                context.record_committee_duty_result(slot, scope.committee, end);
             }
             for one in &signed {
                 record_refusal(&context, slot, (one.validator, one.role), &one.signature);

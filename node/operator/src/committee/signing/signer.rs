@@ -103,10 +103,8 @@ impl DutySigner {
 
     /// Returns `true` if signing is paused for this validator's owner after a slashing (the slashing brake).
     fn is_owner_paused(&self, validator: &PublicKeyBytes) -> bool {
-        self.directory
-            .load()
-            .own_validator(validator)
-            .is_some_and(|own| self.vault.is_owner_paused(own.owner))
+        let directory = self.directory.load();
+        directory.own_validator(validator).is_some_and(|own| self.vault.is_owner_paused(own.owner))
     }
 
     /// Returns the beacon nodes' head slots and clock offsets, against which the local clock is checked
@@ -190,10 +188,8 @@ impl DutySigner {
     /// Returns an error message if a write to the slashing protection database has been running for more than
     /// a slot. This detects a hung disk, which reports no error itself.
     pub(crate) fn stalled_write_error(&self) -> Option<String> {
-        let waited = self
-            .waits
-            .oldest_call_age_excluding(&self.times.etcd)
-            .saturating_sub(self.times.remote_signer.oldest_call_age());
+        let without_etcd = self.waits.oldest_call_age_excluding(&self.times.etcd);
+        let waited = without_etcd.saturating_sub(self.times.remote_signer.oldest_call_age());
         (waited > Duration::from_millis(self.clock.rules().network.slot_millis())).then(|| {
             format!("a write to the slashing protection database has been stuck for {} s", waited.as_secs())
         })

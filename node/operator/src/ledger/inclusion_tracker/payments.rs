@@ -51,11 +51,9 @@ impl<B: BlockSource> InclusionTracker<B> {
             false
         });
         if let Some(committee) = committee {
-            self.try_payment_check(
-                block.slot,
-                UncheckedPayment { root: block.root, proposer: block.proposer, committee, attempts: 0 },
-            )
-            .await;
+            let payment =
+                UncheckedPayment { root: block.root, proposer: block.proposer, committee, attempts: 0 };
+            self.try_payment_check(block.slot, payment).await;
         }
     }
 
@@ -96,12 +94,8 @@ impl<B: BlockSource> InclusionTracker<B> {
                 let (fork, round) =
                     (self.clock.rules().network.fork_at(slot), record.round.unwrap_or(Round::FIRST));
                 let by_turn = types::leader(fork, &record.operators, slot, round);
-                let leader = record
-                    .block
-                    .and_then(|block| block.proposed_by)
-                    .or(record.leader)
-                    .or(by_turn)
-                    .unwrap_or_default();
+                let proposed_by = record.block.and_then(|block| block.proposed_by);
+                let leader = proposed_by.or(record.leader).or(by_turn).unwrap_or_default();
                 let (committee, validator) = (payment.committee, Some(payment.proposer));
                 self.ledger.record_block_fault(
                     DutyScope { slot, committee, role: RunnerRole::Proposer, validator },

@@ -58,12 +58,8 @@ impl DryRunTask {
             Ok(tasks) => tasks,
             Err(why) => {
                 let validator = runner_plan.validator_duties().first().filter(|_| !role.is_committee_role());
-                return self.record_outcome(
-                    state.slot,
-                    validator.map(|it| it.validator_index),
-                    duty_role,
-                    Err(why),
-                );
+                let index = validator.map(|it| it.validator_index);
+                return self.record_outcome(state.slot, index, duty_role, Err(why));
             }
         };
         let mut ended = BTreeSet::new();
@@ -168,11 +164,8 @@ impl DryRunTask {
         if !MaxSignableSlots::at_time(rules, unix_millis(), &BeaconTimes::from_status(&self.beacon.status()))
             .allows_slot(slot)
         {
-            return Err(Failure::new(
-                Outcome::Refused,
-                "clock_ahead",
-                "this machine's clock is ahead of the chain",
-            ));
+            let detail = "this machine's clock is ahead of the chain";
+            return Err(Failure::new(Outcome::Refused, "clock_ahead", detail));
         }
         Ok(())
     }

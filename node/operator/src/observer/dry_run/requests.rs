@@ -68,15 +68,10 @@ impl DryRunTask {
         };
         let (said, began) = (common::sync::Mutex::new(None), Instant::now());
         let note = |failure: &str| *said.lock() = Some(failure.to_owned());
-        let left = start
-            .saturating_add(length)
-            .saturating_add(length / GRACE_SLOT_DIVISOR)
-            .saturating_sub(unix_millis());
-        let vote = timeout(
-            Duration::from_millis(left),
-            self.attestation_data.fetch_beacon_vote(slot, head_source, &note),
-        )
-        .await;
+        let deadline = start.saturating_add(length).saturating_add(length / GRACE_SLOT_DIVISOR);
+        let left = deadline.saturating_sub(unix_millis());
+        let limit = Duration::from_millis(left);
+        let vote = timeout(limit, self.attestation_data.fetch_beacon_vote(slot, head_source, &note)).await;
         let (vote, millis) = (vote.ok().flatten(), unix_millis().saturating_sub(start));
         let failure =
             said.lock().take().unwrap_or_else(|| "no beacon node answered within the slot".to_owned());
@@ -99,10 +94,8 @@ impl DryRunTask {
             let slot_block = (self.beacon.slot_of(head) == Some(slot)).then_some(head);
             LocalAttestationData { slot_block, ..LocalAttestationData::new(vote, Vec::new()) }
         });
-        OwnBeaconVote {
-            view: view.ok_or_else(|| Failure::new(Outcome::Missed, lack.name(), failure)),
-            in_time,
-        }
+        let view = view.ok_or_else(|| Failure::new(Outcome::Missed, lack.name(), failure));
+        OwnBeaconVote { view, in_time }
     }
 
     /// Requests the decided aggregates and contributions from our beacon nodes, to test that they could
@@ -187,10 +180,8 @@ impl DryRunTask {
     ) -> Result<T, String> {
         let began = Instant::now();
         let answer = request.await.map_err(|error| error.to_string());
-        self.run
-            .tally
-            .lock()
-            .record_response(kind, answer.as_ref().map(|_| began.elapsed()).map_err(String::as_str));
+        let took = answer.as_ref().map(|_| began.elapsed()).map_err(String::as_str);
+        self.run.tally.lock().record_response(kind, took);
         answer
     }
 }

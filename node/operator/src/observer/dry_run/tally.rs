@@ -134,11 +134,8 @@ impl Failure {
 
     /// Returns the failure of a duty that the committee worked on but this node had not scheduled.
     pub(super) fn not_scheduled() -> Self {
-        Self::new(
-            Outcome::Missed,
-            "not_scheduled",
-            "the committee worked on a duty that this node did not know of",
-        )
+        let detail = "the committee worked on a duty that this node did not know of";
+        Self::new(Outcome::Missed, "not_scheduled", detail)
     }
 }
 

@@ -177,12 +177,6 @@ fn to_signing_result(
     role: BeaconRole,
     answer: VaultResult,
 ) -> (usize, SigningResult) {
-    (
-        job,
-        SigningResult {
-            validator,
-            role,
-            signature: answer.map(|signed| signed.signature).map_err(to_withhold_reason),
-        },
-    )
+    let signature = answer.map(|signed| signed.signature).map_err(to_withhold_reason);
+    (job, SigningResult { validator, role, signature })
 }

@@ -37,10 +37,8 @@ impl DutySigner {
         requests: Vec<SignJob>,
     ) -> impl FnOnce() -> Vec<Vec<SignResult>> + Send + 'static {
         let (vault, now) = (Arc::clone(&self.vault), self.max_signable_slots().blocks);
-        let heads = requests
-            .iter()
-            .flat_map(|(_, request)| &request.tasks)
-            .filter_map(|task| task.object.head_block_root());
+        let tasks = requests.iter().flat_map(|(_, request)| &request.tasks);
+        let heads = tasks.filter_map(|task| task.object.head_block_root());
         let unverified: Vec<_> = heads.filter(|head| self.is_optimistic(*head)).collect();
         let signer = self.clone();
         let mut moved = Vec::new();
