@@ -30,7 +30,6 @@ types::renamed_methods! { Overview:
     waiting_shares => waiting_share_count(self: &Self) -> usize;
     entered => transition_count(self: &Self, condition: ValidatorCondition) -> u64;
     figures => duty_metrics(self: &Self) -> journal::Figures;
-    hearing => subnet_activity(self: &Self, fork: types::SsvFork) -> std::collections::BTreeMap<types::SubnetId, SubnetActivity>;
 }
 
 #[doc(hidden)]
@@ -48,7 +47,6 @@ types::renamed_methods! { ShareLoader:
 types::renamed_methods! { ClockState:
     problem => excessive_offset(self: &Self) -> Option<health::ClockOffset>;
     after => with_measurements(self: Self, nodes: &[beacon::ClockOffset]) -> Self;
-    is_unfit => exceeds_gossip_disparity(self: &Self) -> bool;
 }
 
 types::renamed_methods! { OperatorService:

@@ -87,8 +87,7 @@ pub use self::{
     ObserverInputs as ObserverParts, OperatorIdentity as Identity, OperatorInputs as Parts,
     OperatorKeyLookup as SignerKeys, OperatorService as Conductor, ProposalConfig as Proposals,
     RegistrationMismatch as Disagreement, RegistryFreshness as Freshness, RegistrySnapshot as Directory,
-    SafetyConfig as Safety, SelectedValidators as Selected, ShareLoader as Armory, SlowDependency as Slow,
-    SnapshotBuilder as Surveyor, SubnetActivity as Hearing, SubnetSilence as Unheard,
-    UnusableShare as Unusable, ValidationQueues as Gate, ValidatorCondition as Condition,
-    ValidatorSelection as Selection, validate_gossip as validate_signed,
+    SafetyConfig as Safety, SelectedValidators as Selected, ShareLoader as Armory,
+    SnapshotBuilder as Surveyor, UnusableShare as Unusable, ValidationQueues as Gate,
+    ValidatorCondition as Condition, ValidatorSelection as Selection, validate_gossip as validate_signed,
 };

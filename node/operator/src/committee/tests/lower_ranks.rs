@@ -223,7 +223,7 @@ async fn acknowledged_committees_make_no_obstacle_no_verdict_and_no_silent_subne
     }
     let (context, now) = (&joined.world.context, joined.world.slot);
     let fork = context.clock.rules().network.fork_at(now);
-    let is_due = || joined.overview().hearing(fork).values().any(|subnet| subnet.due.is_some());
+    let is_due = || joined.overview().subnet_activity(fork).values().any(|subnet| subnet.due.is_some());
     assert!(joined.judged(0).contains(&health::Code::NoCommitteeWorks) && is_due());
     joined.overview().set_muted_committees(Arc::new([id(), joined.theirs].into()));
     assert_eq!((joined.judged(0), is_due()), (vec![health::Code::CommitteeAcknowledged; 2], false));
