@@ -2,7 +2,7 @@
 
 use types::{Epoch, PublicKeyBytes};
 
-use crate::error::{HistoryError, LoadError};
+use crate::error::{LoadError, Result};
 use crate::floor::{FloorStatus, WatermarkFloor};
 use crate::history::{self, SlashingDbTxn, Watermarks, WatermarksRow};
 use crate::keys::SecretShare;
@@ -67,7 +67,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed.
-    pub fn last_attested_epoch(&self, share: &PublicKeyBytes) -> Result<Option<Epoch>, HistoryError> {
+    pub fn last_attested_epoch(&self, share: &PublicKeyBytes) -> Result<Option<Epoch>> {
         Ok(history::read_attestations(&self.history, share)?.last().map(|record| record.target))
     }
 
@@ -78,7 +78,7 @@ impl Vault {
         &self,
         shares: impl Iterator<Item = (SignerId, WatermarkFloor)>,
         arming: LoadReason,
-    ) -> Result<Vec<Watermarks>, HistoryError> {
+    ) -> Result<Vec<Watermarks>> {
         let (floors, mut closed) = (&self.keys.floors, Vec::new());
         let recorded = SlashingDbTxn::transact(&self.history, |tables| {
             let mut recorded = Vec::new();
@@ -116,7 +116,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed. Nothing is changed then.
-    pub fn bind_shares(&self, signers: &[SignerId]) -> Result<Vec<SignerId>, HistoryError> {
+    pub fn bind_shares(&self, signers: &[SignerId]) -> Result<Vec<SignerId>> {
         SlashingDbTxn::transact(&self.history, |tables| {
             let mut foreign = Vec::new();
             for signer in signers {
@@ -142,7 +142,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed. Nothing is changed then.
-    pub fn rebind_shares(&self, signers: &[SignerId]) -> Result<(), HistoryError> {
+    pub fn rebind_shares(&self, signers: &[SignerId]) -> Result<()> {
         SlashingDbTxn::transact(&self.history, |tables| {
             for &SignerId { validator, share } in signers {
                 let old = tables.watermarks(&share)?;
@@ -158,7 +158,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed.
-    pub fn are_shares_loaded(&self, shares: &[PublicKeyBytes]) -> Result<bool, HistoryError> {
+    pub fn are_shares_loaded(&self, shares: &[PublicKeyBytes]) -> Result<bool> {
         for share in shares {
             if !self.watermarks_row(share)?.is_some_and(|row| row.armed) {
                 return Ok(false);
@@ -172,7 +172,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed.
-    pub fn raise_all_watermarks(&self, floor: WatermarkFloor) -> Result<(), HistoryError> {
+    pub fn raise_all_watermarks(&self, floor: WatermarkFloor) -> Result<()> {
         let shares = history::read_shares(&self.history)?;
         SlashingDbTxn::transact(&self.history, |tables| {
             for (share, _) in &shares {
@@ -202,7 +202,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed. The shares are unloaded nevertheless.
-    pub fn unload_shares(&self, signers: &[SignerId]) -> Result<(), HistoryError> {
+    pub fn unload_shares(&self, signers: &[SignerId]) -> Result<()> {
         let unused: Vec<&SignerId> = signers.iter().filter(|signer| self.keys.unload(**signer)).collect();
         unused.iter().for_each(|signer| self.keys.floors.remove(&signer.share));
         if let Some(remote) = &self.remote {

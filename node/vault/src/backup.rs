@@ -10,7 +10,7 @@ use store::{HistoryDb, HistoryTable};
 use types::{Epoch, PublicKeyBytes, Root, Slot};
 
 use crate::brake::{self, SlashingPause};
-use crate::error::HistoryError;
+use crate::error::{HistoryError, Result};
 use crate::history::{self, ChainClock, SlashingDbTxn, Watermarks, WatermarksRow, decode_slot, read_rows};
 use crate::interchange::Interchange;
 use crate::vault::Vault;
@@ -52,7 +52,7 @@ impl HistoryBackup {
     ///
     /// # Errors
     /// The database failed.
-    pub fn from_db(db: &HistoryDb) -> Result<Self, HistoryError> {
+    pub fn from_db(db: &HistoryDb) -> Result<Self> {
         let share = |(share, WatermarksRow { validator, watermarks, .. })| Share {
             share,
             validator,
@@ -90,7 +90,7 @@ impl HistoryBackup {
     ///
     /// # Errors
     /// [`HistoryError::OtherChain`], or a database failure.
-    pub fn count_newer_shares(&self, db: &HistoryDb) -> Result<usize, HistoryError> {
+    pub fn count_newer_shares(&self, db: &HistoryDb) -> Result<usize> {
         if let Some((found, expected)) = history::read_genesis_root(db)?.zip(self.genesis_validators_root)
             && found != expected
         {
@@ -113,7 +113,7 @@ impl HistoryBackup {
     ///
     /// # Errors
     /// [`HistoryError::OtherChain`], or a database failure. Nothing is changed then.
-    pub fn restore(&self, db: &HistoryDb) -> Result<(), HistoryError> {
+    pub fn restore(&self, db: &HistoryDb) -> Result<()> {
         SlashingDbTxn::transact(db, |tables| {
             if let Some(root) = self.genesis_validators_root {
                 tables.store_or_check_genesis(root)?;
@@ -137,7 +137,7 @@ impl HistoryBackup {
 }
 
 /// Reads all rows of a table whose values are slots.
-fn read_slot_rows(db: &HistoryDb, table: HistoryTable) -> Result<Vec<(Vec<u8>, u64)>, HistoryError> {
+fn read_slot_rows(db: &HistoryDb, table: HistoryTable) -> Result<Vec<(Vec<u8>, u64)>> {
     read_rows(db, table, &[], |key, value| Ok((key.to_vec(), decode_slot(value, table)?.get())))
 }
 
@@ -148,7 +148,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed.
-    pub fn may_have_run_elsewhere(&self) -> Result<bool, HistoryError> {
+    pub fn may_have_run_elsewhere(&self) -> Result<bool> {
         Ok(self.is_restored()? || self.last_consensus_slot()?.is_none())
     }
 
@@ -157,7 +157,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed.
-    pub fn is_restored(&self) -> Result<bool, HistoryError> {
+    pub fn is_restored(&self) -> Result<bool> {
         Ok(self.history.get(HistoryTable::Binding, RESTORED)?.is_some())
     }
 
@@ -166,7 +166,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed.
-    pub fn confirm_restore(&self) -> Result<(), HistoryError> {
+    pub fn confirm_restore(&self) -> Result<()> {
         self.history.transact(|transaction| Ok(transaction.remove(HistoryTable::Binding, RESTORED)?))
     }
 }

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use store::{HistoryDb, HistoryTable};
 use types::{Address, PublicKeyBytes};
 
-use crate::error::HistoryError;
+use crate::error::{HistoryError, Result};
 use crate::group::ReplicatedRow;
 use crate::history::{SlashingDbTxn, read_rows};
 use crate::vault::Vault;
@@ -74,7 +74,7 @@ pub(crate) struct SlashingPauses(Mutex<States>);
 
 impl SlashingPauses {
     /// Loads the signing pauses after slashings from the database into memory.
-    pub(crate) fn load(db: &HistoryDb) -> Result<Self, HistoryError> {
+    pub(crate) fn load(db: &HistoryDb) -> Result<Self> {
         let brakes = Self::default();
         brakes.merge(&read_pauses(db)?);
         Ok(brakes)
@@ -95,7 +95,7 @@ impl SlashingPauses {
 }
 
 /// Reads all signing pauses after slashings from the database, including released ones.
-pub(crate) fn read_pauses(db: &HistoryDb) -> Result<Vec<SlashingPause>, HistoryError> {
+pub(crate) fn read_pauses(db: &HistoryDb) -> Result<Vec<SlashingPause>> {
     read_rows(db, HistoryTable::Binding, PREFIX, |key, value| {
         let brake = key.strip_prefix(PREFIX).and_then(|name| SlashingPause::decode(name, value));
         brake.ok_or(HistoryError::Layout { table: "binding" })
@@ -105,7 +105,7 @@ pub(crate) fn read_pauses(db: &HistoryDb) -> Result<Vec<SlashingPause>, HistoryE
 impl SlashingDbTxn<'_, '_> {
     /// Stores a signing pause after a slashing if the database lacks it, or has not recorded
     /// its release yet. A stored release is never undone. Returns `true` if the row was written.
-    pub(crate) fn merge_pause(&mut self, brake: &SlashingPause) -> Result<bool, HistoryError> {
+    pub(crate) fn merge_pause(&mut self, brake: &SlashingPause) -> Result<bool> {
         let (key, value) = (brake.db_key(PREFIX), vec![u8::from(brake.is_released)]);
         let is_later = self.0.get(HistoryTable::Binding, &key)?.is_none_or(|stored| stored < value);
         if is_later {
@@ -149,7 +149,7 @@ impl Vault {
     ///
     /// # Errors
     /// A database failure, or [`HistoryError::Fenced`]. The pauses still apply until the process ends.
-    pub fn save_pauses(&self) -> Result<(), HistoryError> {
+    pub fn save_pauses(&self) -> Result<()> {
         let mut unsaved = self.slashing_pauses();
         if !unsaved.is_empty() {
             let stored = read_pauses(&self.history)?;
@@ -163,7 +163,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed.
-    pub fn load_pauses(&self) -> Result<(), HistoryError> {
+    pub fn load_pauses(&self) -> Result<()> {
         read_pauses(&self.history).map(|stored| self.brakes.merge(&stored))
     }
 
@@ -172,7 +172,7 @@ impl Vault {
     ///
     /// # Errors
     /// A database failure, or [`HistoryError::Fenced`]. The pauses then still apply.
-    pub fn release_pauses(&self, owner: Address) -> Result<Vec<PublicKeyBytes>, HistoryError> {
+    pub fn release_pauses(&self, owner: Address) -> Result<Vec<PublicKeyBytes>> {
         let engaged =
             self.slashing_pauses().into_iter().filter(|brake| brake.owner == owner && !brake.is_released);
         let released: Vec<_> = engaged.map(|brake| SlashingPause { is_released: true, ..brake }).collect();
@@ -183,7 +183,7 @@ impl Vault {
 
     /// Writes signing pauses after slashings to the local database, and to the standby group's
     /// shared database if there is one.
-    fn write_pauses(&self, brakes: &[SlashingPause]) -> Result<(), HistoryError> {
+    fn write_pauses(&self, brakes: &[SlashingPause]) -> Result<()> {
         if brakes.is_empty() {
             return Ok(());
         }

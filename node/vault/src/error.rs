@@ -5,6 +5,9 @@ use types::{Epoch, PublicKeyBytes, Root, Slot};
 
 use crate::rules::RuleViolation;
 
+/// A result whose error is a [`HistoryError`], unless another type is named.
+pub(crate) type Result<T, E = HistoryError> = std::result::Result<T, E>;
+
 /// Why the vault refuses to sign.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SignRefusal {

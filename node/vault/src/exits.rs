@@ -12,7 +12,7 @@ use store::{HistoryTable, StoreError};
 use types::beacon::VoluntaryExit;
 use types::{PublicKeyBytes, Slot};
 
-use crate::error::{HistoryError, SignRefusal};
+use crate::error::{HistoryError, Result, SignRefusal};
 use crate::history::{SlashingDbTxn, decode_slot, read_rows, stored_slot};
 use crate::permit::SignerId;
 use crate::vault::Vault;
@@ -63,7 +63,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed. None of the requests is stored then.
-    pub fn put_exits(&self, exits: &[PendingExit]) -> Result<Vec<Result<bool, ExitError>>, HistoryError> {
+    pub fn put_exits(&self, exits: &[PendingExit]) -> Result<Vec<Result<bool, ExitError>>> {
         self.put_exits_with_limit(exits, MAX_PENDING)
     }
 
@@ -83,7 +83,7 @@ impl Vault {
         &self,
         exits: &[PendingExit],
         max_pending: usize,
-    ) -> Result<Vec<Result<bool, ExitError>>, HistoryError> {
+    ) -> Result<Vec<Result<bool, ExitError>>> {
         let epoch_of = |slot| self.chain.network.epoch_of(slot);
         SlashingDbTxn::transact(&self.history, |tables| {
             let mut count = tables.exit_rows()?.len();
@@ -108,7 +108,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed.
-    pub fn contains_exit(&self, exit: PendingExit) -> Result<bool, HistoryError> {
+    pub fn contains_exit(&self, exit: PendingExit) -> Result<bool> {
         Ok(stored_slot(self.slashing_db(), HistoryTable::Exits, &exit.validator.0)? == Some(exit.slot))
     }
 
@@ -116,7 +116,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed.
-    pub fn pending_exits(&self) -> Result<Vec<PendingExit>, HistoryError> {
+    pub fn pending_exits(&self) -> Result<Vec<PendingExit>> {
         let mut exits = read_rows(&self.history, HistoryTable::Exits, &[], decode_exit)?;
         exits.sort_unstable();
         Ok(exits)
@@ -127,7 +127,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed. The requests stay pending, and will be processed again.
-    pub fn remove_finished_exits(&self, exits: &[PendingExit]) -> Result<(), HistoryError> {
+    pub fn remove_finished_exits(&self, exits: &[PendingExit]) -> Result<()> {
         SlashingDbTxn::transact(&self.history, |tables| {
             for exit in exits {
                 if tables.exit_slot(&exit.validator)?.is_some_and(|slot| slot <= exit.slot) {
@@ -143,7 +143,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed. The requests stay pending then.
-    pub fn remove_exits(&self, validators: &[PublicKeyBytes]) -> Result<(), HistoryError> {
+    pub fn remove_exits(&self, validators: &[PublicKeyBytes]) -> Result<()> {
         SlashingDbTxn::transact(&self.history, |tables| {
             for validator in validators {
                 if tables.exit_slot(validator)?.is_some() {
@@ -172,30 +172,30 @@ impl Vault {
 }
 
 /// Decodes a stored exit request: the key is the validator, the value the duty's slot.
-pub(crate) fn decode_exit(key: &[u8], value: &[u8]) -> Result<PendingExit, HistoryError> {
+pub(crate) fn decode_exit(key: &[u8], value: &[u8]) -> Result<PendingExit> {
     let validator = PublicKeyBytes::try_from(key).map_err(|_| HistoryError::Layout { table: "exits" })?;
     Ok(PendingExit { slot: decode_slot(value, HistoryTable::Exits)?, validator })
 }
 
 impl SlashingDbTxn<'_, '_> {
     /// Returns the duty slot of a validator's pending exit request.
-    fn exit_slot(&mut self, validator: &PublicKeyBytes) -> Result<Option<Slot>, HistoryError> {
+    fn exit_slot(&mut self, validator: &PublicKeyBytes) -> Result<Option<Slot>> {
         self.get_slot(HistoryTable::Exits, &validator.0)
     }
 
     /// Returns the rows of all pending exit requests.
-    fn exit_rows(&mut self) -> Result<Vec<store::Row>, HistoryError> {
+    fn exit_rows(&mut self) -> Result<Vec<store::Row>> {
         // The table's keys are 48-byte validator public keys, so this range covers every row.
         Ok(self.0.rows_between(HistoryTable::Exits, &[], &[0xff; 49])?)
     }
 
     /// Stores a validator's voluntary exit request, replacing any earlier one.
-    fn set_exit(&mut self, exit: &PendingExit) -> Result<(), HistoryError> {
+    fn set_exit(&mut self, exit: &PendingExit) -> Result<()> {
         Ok(self.0.put(HistoryTable::Exits, &exit.validator.0, &exit.slot.get().to_le_bytes())?)
     }
 
     /// Removes a validator's pending voluntary exit request.
-    fn remove_exit(&mut self, validator: &PublicKeyBytes) -> Result<(), HistoryError> {
+    fn remove_exit(&mut self, validator: &PublicKeyBytes) -> Result<()> {
         Ok(self.0.remove(HistoryTable::Exits, &validator.0)?)
     }
 }

@@ -8,7 +8,7 @@ use types::{Epoch, PublicKeyBytes, Root, Slot};
 
 use crate::backup::{HistoryBackup, RESTORED};
 use crate::brake::{self, SlashingPause};
-use crate::error::HistoryError;
+use crate::error::{HistoryError, Result};
 use crate::floor::WatermarkFloor;
 use crate::history::{self, SlashingDbTxn, WatermarksRow, decode_last_slot, decode_three_u64};
 use crate::vault::Vault;
@@ -65,7 +65,7 @@ pub struct Position {
 impl Position {
     /// Decodes a stored position in the sequence of writes to the standby group's etcd database: group id,
     /// fencing token (`term`) and sequence number.
-    fn decode(bytes: &[u8]) -> Result<Self, HistoryError> {
+    fn decode(bytes: &[u8]) -> Result<Self> {
         let [group, term, sequence] = decode_three_u64(bytes)?;
         Ok(Self { group, term, sequence })
     }
@@ -89,7 +89,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed.
-    pub fn inherit_temporary_floors(&self, rows: &[ReplicatedRow]) -> Result<(), HistoryError> {
+    pub fn inherit_temporary_floors(&self, rows: &[ReplicatedRow]) -> Result<()> {
         let floors = &self.keys.floors;
         SlashingDbTxn::transact(&self.history, |tables| {
             for shared in infer_temporary_floor(rows) {
@@ -112,7 +112,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed.
-    pub fn has_target_watermark_below(&self, target: Epoch) -> Result<bool, HistoryError> {
+    pub fn has_target_watermark_below(&self, target: Epoch) -> Result<bool> {
         let is_below = |(share, row): &(PublicKeyBytes, WatermarksRow)| {
             row.watermarks.target < target && (row.armed || self.keys.floors.get(share).is_some())
         };
@@ -124,7 +124,7 @@ impl Vault {
 /// memory. They concern the shares in `rows` whose `armed` flag (final watermarks stored) is unset.
 fn infer_temporary_floor(
     rows: &[ReplicatedRow],
-) -> impl Iterator<Item = Result<(PublicKeyBytes, WatermarkFloor), HistoryError>> {
+) -> impl Iterator<Item = Result<(PublicKeyBytes, WatermarkFloor)>> {
     rows.iter().filter_map(|row| {
         let open = |(share, WatermarksRow { armed, watermarks, .. })| {
             (!armed)
@@ -135,7 +135,7 @@ fn infer_temporary_floor(
 }
 
 /// Decodes a share's public key and watermarks from a row of the standby group's shared database.
-fn decode_watermarks(share: &[u8], value: &[u8]) -> Result<(PublicKeyBytes, WatermarksRow), HistoryError> {
+fn decode_watermarks(share: &[u8], value: &[u8]) -> Result<(PublicKeyBytes, WatermarksRow)> {
     let share = PublicKeyBytes::try_from(share).ok();
     share.zip(WatermarksRow::decode(value).ok()).ok_or(HistoryError::SharedLayout)
 }
@@ -143,27 +143,20 @@ fn decode_watermarks(share: &[u8], value: &[u8]) -> Result<(PublicKeyBytes, Wate
 impl SlashingDbTxn<'_, '_> {
     /// Returns the position of the last write to the standby group's etcd database that is merged into the
     /// local database, or `None` if the local database is in no standby group.
-    pub(crate) fn replication_position(&mut self) -> Result<Option<Position>, HistoryError> {
+    pub(crate) fn replication_position(&mut self) -> Result<Option<Position>> {
         self.0.get(HistoryTable::Binding, MEMBERSHIP)?.map(|bytes| Position::decode(&bytes)).transpose()
     }
 
     /// Stores the position of the last write to the standby group's etcd database that the local database
     /// includes.
-    fn set_replication_position(
-        &mut self,
-        Position { group, term, sequence }: Position,
-    ) -> Result<(), HistoryError> {
+    fn set_replication_position(&mut self, Position { group, term, sequence }: Position) -> Result<()> {
         let bytes = [group, term, sequence].map(u64::to_le_bytes).concat();
         Ok(self.0.put(HistoryTable::Binding, MEMBERSHIP, &bytes)?)
     }
 
     /// Replicates this transaction's `rows` to the database that active and standby nodes share, through the
     /// writer `fence`. If that fails, the caller must not commit the local transaction.
-    pub(crate) fn replicate(
-        &mut self,
-        fence: &dyn FencedWriter,
-        rows: Vec<ReplicatedRow>,
-    ) -> Result<(), HistoryError> {
+    pub(crate) fn replicate(&mut self, fence: &dyn FencedWriter, rows: Vec<ReplicatedRow>) -> Result<()> {
         if rows.is_empty() {
             return Ok(());
         }
@@ -172,7 +165,7 @@ impl SlashingDbTxn<'_, '_> {
     }
 
     /// Merges one row of the standby group's shared database into the local one. No stored value is lowered.
-    fn merge_replicated_row(&mut self, row: &ReplicatedRow) -> Result<(), HistoryError> {
+    fn merge_replicated_row(&mut self, row: &ReplicatedRow) -> Result<()> {
         match row.key.split_first() {
             Some((&WATERMARKS, share)) => {
                 let (share, shared) = decode_watermarks(share, &row.value)?;
@@ -203,7 +196,7 @@ impl SlashingDbTxn<'_, '_> {
 ///
 /// # Errors
 /// The database failed.
-pub fn replication_position(db: &HistoryDb) -> Result<Option<Position>, HistoryError> {
+pub fn replication_position(db: &HistoryDb) -> Result<Option<Position>> {
     db.get(HistoryTable::Binding, MEMBERSHIP)?.map(|bytes| Position::decode(&bytes)).transpose()
 }
 
@@ -212,7 +205,7 @@ pub fn replication_position(db: &HistoryDb) -> Result<Option<Position>, HistoryE
 ///
 /// # Errors
 /// The database failed.
-pub fn replicated_rows(db: &HistoryDb) -> Result<Vec<ReplicatedRow>, HistoryError> {
+pub fn replicated_rows(db: &HistoryDb) -> Result<Vec<ReplicatedRow>> {
     let shares = history::read_shares(db)?;
     let mut rows: Vec<_> =
         shares.iter().map(|(share, row)| ReplicatedRow::from_watermarks(share, row)).collect();
@@ -237,7 +230,7 @@ pub fn last_consensus_slot(rows: &[ReplicatedRow]) -> Option<Slot> {
 ///
 /// # Errors
 /// The database failed.
-pub fn may_lack_history(db: &HistoryDb) -> Result<bool, HistoryError> {
+pub fn may_lack_history(db: &HistoryDb) -> Result<bool> {
     let rows = replicated_rows(db)?;
     Ok(db.get(HistoryTable::Binding, RESTORED)?.is_some()
         || (!rows.is_empty() && last_consensus_slot(&rows).is_none()))
@@ -254,7 +247,7 @@ pub fn merge_replicated_rows(
     chain: Root,
     position: Position,
     rows: &[ReplicatedRow],
-) -> Result<(), HistoryError> {
+) -> Result<()> {
     SlashingDbTxn::transact(db, |tables| {
         tables.store_or_check_genesis(chain)?;
         rows.iter().try_for_each(|row| tables.merge_replicated_row(row))?;
@@ -276,7 +269,7 @@ pub fn unload_shares_below_floor(
     db: &HistoryDb,
     rows: &[ReplicatedRow],
     resumed: Option<Epoch>,
-) -> Result<(), HistoryError> {
+) -> Result<()> {
     let open: BTreeMap<_, _> = infer_temporary_floor(rows).collect::<Result<_, _>>()?;
     let shares = history::read_shares(db)?;
     SlashingDbTxn::transact(db, |tables| {
@@ -294,7 +287,7 @@ pub fn unload_shares_below_floor(
 ///
 /// # Errors
 /// The database failed.
-pub fn leave_group(db: &HistoryDb) -> Result<(), HistoryError> {
+pub fn leave_group(db: &HistoryDb) -> Result<()> {
     db.transact(|transaction| Ok(transaction.remove(HistoryTable::Binding, MEMBERSHIP)?))
 }
 
@@ -303,7 +296,7 @@ pub fn leave_group(db: &HistoryDb) -> Result<(), HistoryError> {
 ///
 /// # Errors
 /// The database failed.
-pub fn force_leave_group(db: &HistoryDb) -> Result<(), HistoryError> {
+pub fn force_leave_group(db: &HistoryDb) -> Result<()> {
     HistoryBackup::from_db(db)?.restore(db)?;
     leave_group(db)
 }

@@ -4,7 +4,7 @@
 use store::{HistoryDb, HistoryTable, Table as _, Transaction};
 use types::{ChainRules, CommitteeId, Epoch, PublicKeyBytes, Root, RunnerRole, Slot};
 
-use crate::error::HistoryError;
+use crate::error::{HistoryError, Result};
 use crate::rules::{self, RuleViolation, Safe};
 
 /// Number of epochs for which individual attestations stay in the slashing protection database. Older ones
@@ -74,7 +74,7 @@ impl WatermarksRow {
     }
 
     /// Decodes a key share's stored row of watermarks.
-    pub(crate) fn decode(bytes: &[u8]) -> Result<Self, HistoryError> {
+    pub(crate) fn decode(bytes: &[u8]) -> Result<Self> {
         let layout = || HistoryError::Layout { table: "marks" };
         let bytes: &[u8; WATERMARKS_LEN] = bytes.try_into().map_err(|_| layout())?;
         let (head, numbers) = bytes.split_at(49);
@@ -92,29 +92,25 @@ impl WatermarksRow {
 }
 
 /// Decodes a little-endian `u64` from a database row. `table` is named in the error.
-pub(crate) fn decode_u64(bytes: &[u8], table: &'static str) -> Result<u64, HistoryError> {
+pub(crate) fn decode_u64(bytes: &[u8], table: &'static str) -> Result<u64> {
     let bytes: [u8; 8] = bytes.try_into().map_err(|_| HistoryError::Layout { table })?;
     Ok(u64::from_le_bytes(bytes))
 }
 
 /// Decodes a database value that consists of three little-endian `u64`s. A decoding error always names the
 /// `binding` table, which holds the database's metadata.
-pub(crate) fn decode_three_u64(bytes: &[u8]) -> Result<[u64; 3], HistoryError> {
+pub(crate) fn decode_three_u64(bytes: &[u8]) -> Result<[u64; 3]> {
     let (&[a, b, c], []) = bytes.as_chunks() else { return Err(HistoryError::Layout { table: "binding" }) };
     Ok([a, b, c].map(u64::from_le_bytes))
 }
 
 /// Decodes a row whose value is a single slot.
-pub(crate) fn decode_slot(bytes: &[u8], table: HistoryTable) -> Result<Slot, HistoryError> {
+pub(crate) fn decode_slot(bytes: &[u8], table: HistoryTable) -> Result<Slot> {
     decode_u64(bytes, table.name()).map(Slot)
 }
 
 /// Reads the slot number that `table` stores under `key`, without opening a write transaction.
-pub(crate) fn stored_slot(
-    db: &HistoryDb,
-    table: HistoryTable,
-    key: &[u8],
-) -> Result<Option<Slot>, HistoryError> {
+pub(crate) fn stored_slot(db: &HistoryDb, table: HistoryTable, key: &[u8]) -> Result<Option<Slot>> {
     db.get(table, key)?.map(|bytes| decode_slot(&bytes, table)).transpose()
 }
 
@@ -123,8 +119,8 @@ pub(crate) fn read_rows<T>(
     db: &HistoryDb,
     table: HistoryTable,
     prefix: &[u8],
-    decode: impl Fn(&[u8], &[u8]) -> Result<T, HistoryError>,
-) -> Result<Vec<T>, HistoryError> {
+    decode: impl Fn(&[u8], &[u8]) -> Result<T>,
+) -> Result<Vec<T>> {
     let mut rows = Vec::new();
     db.visit(table, prefix, |key, value| decode(key, value).map(|row| rows.push(row)))?;
     Ok(rows)
@@ -148,7 +144,7 @@ pub(crate) fn consensus_key(committee: &CommitteeId, role: RunnerRole) -> Vec<u8
 }
 
 /// Decodes the stored slot of a committee's last consensus instance.
-pub(crate) fn decode_last_slot(bytes: &[u8]) -> Result<Slot, HistoryError> {
+pub(crate) fn decode_last_slot(bytes: &[u8]) -> Result<Slot> {
     decode_slot(bytes, HistoryTable::Started)
 }
 
@@ -159,26 +155,19 @@ impl SlashingDbTxn<'_, '_> {
     /// Runs `work` in one transaction, which is committed to disk if it returns `Ok`.
     pub(crate) fn transact<R>(
         db: &HistoryDb,
-        work: impl FnOnce(&mut SlashingDbTxn<'_, '_>) -> Result<R, HistoryError>,
-    ) -> Result<R, HistoryError> {
+        work: impl FnOnce(&mut SlashingDbTxn<'_, '_>) -> Result<R>,
+    ) -> Result<R> {
         db.transact(|transaction| work(&mut SlashingDbTxn(transaction)))
     }
 
     /// Reads a key share's row of watermarks, if it has one.
-    pub(crate) fn watermarks(
-        &mut self,
-        share: &PublicKeyBytes,
-    ) -> Result<Option<WatermarksRow>, HistoryError> {
+    pub(crate) fn watermarks(&mut self, share: &PublicKeyBytes) -> Result<Option<WatermarksRow>> {
         let stored = self.0.get(HistoryTable::Marks, &share.0)?;
         stored.map(|bytes| WatermarksRow::decode(&bytes)).transpose()
     }
 
     /// Writes a key share's row of watermarks, replacing any earlier one.
-    pub(crate) fn set_watermarks(
-        &mut self,
-        share: &PublicKeyBytes,
-        row: &WatermarksRow,
-    ) -> Result<(), HistoryError> {
+    pub(crate) fn set_watermarks(&mut self, share: &PublicKeyBytes, row: &WatermarksRow) -> Result<()> {
         Ok(self.0.put(HistoryTable::Marks, &share.0, &row.encode())?)
     }
 
@@ -188,22 +177,17 @@ impl SlashingDbTxn<'_, '_> {
         share: &PublicKeyBytes,
         old: Option<WatermarksRow>,
         new: WatermarksRow,
-    ) -> Result<(), HistoryError> {
+    ) -> Result<()> {
         if old == Some(new) { Ok(()) } else { self.set_watermarks(share, &new) }
     }
 
     /// Reads the slot number that `table` stores under `key`, within this transaction.
-    pub(crate) fn get_slot(&mut self, table: HistoryTable, key: &[u8]) -> Result<Option<Slot>, HistoryError> {
+    pub(crate) fn get_slot(&mut self, table: HistoryTable, key: &[u8]) -> Result<Option<Slot>> {
         self.0.get(table, key)?.map(|bytes| decode_slot(&bytes, table)).transpose()
     }
 
     /// Stores `slot` under `key`, unless the same or a later slot is stored there.
-    pub(crate) fn store_slot_if_later(
-        &mut self,
-        table: HistoryTable,
-        key: &[u8],
-        slot: Slot,
-    ) -> Result<(), HistoryError> {
+    pub(crate) fn store_slot_if_later(&mut self, table: HistoryTable, key: &[u8], slot: Slot) -> Result<()> {
         if self.get_slot(table, key)? < Some(slot) {
             self.0.put(table, key, &slot.get().to_le_bytes())?;
         }
@@ -216,7 +200,7 @@ impl SlashingDbTxn<'_, '_> {
         &mut self,
         share: &PublicKeyBytes,
         attestation: AttestationRecord,
-    ) -> Result<Option<Result<Safe, RuleViolation>>, HistoryError> {
+    ) -> Result<Option<Result<Safe, RuleViolation>>> {
         let Some(mut row) = self.watermarks(share)? else { return Ok(None) };
         let key = record_key(share, attestation.target.get(), &attestation.root);
         let recorded = self.0.get(HistoryTable::Attestations, &key)?.is_some();
@@ -240,7 +224,7 @@ impl SlashingDbTxn<'_, '_> {
         share: &PublicKeyBytes,
         slot: Slot,
         root: &Root,
-    ) -> Result<Option<Result<Safe, RuleViolation>>, HistoryError> {
+    ) -> Result<Option<Result<Safe, RuleViolation>>> {
         let Some(mut row) = self.watermarks(share)? else { return Ok(None) };
         let key = record_key(share, slot.get(), root);
         let recorded = self.0.get(HistoryTable::Proposals, &key)?.is_some();
@@ -255,12 +239,7 @@ impl SlashingDbTxn<'_, '_> {
     }
 
     /// Removes a share's recorded attestations or blocks whose target epoch or slot is below `number`.
-    fn prune_records(
-        &mut self,
-        table: HistoryTable,
-        share: &PublicKeyBytes,
-        number: u64,
-    ) -> Result<(), HistoryError> {
+    fn prune_records(&mut self, table: HistoryTable, share: &PublicKeyBytes, number: u64) -> Result<()> {
         let rows = self.0.rows_between(table, &key_prefix(share, 0), &key_prefix(share, number))?;
         for (key, _) in rows {
             self.0.remove(table, &key)?;
@@ -277,7 +256,7 @@ impl SlashingDbTxn<'_, '_> {
         role: RunnerRole,
         slot: Slot,
         max_slot: Slot,
-    ) -> Result<Option<Slot>, HistoryError> {
+    ) -> Result<Option<Slot>> {
         let key = consensus_key(committee, role);
         if let Some(last) = self.get_slot(HistoryTable::Started, &key)?
             && slot <= last
@@ -290,7 +269,7 @@ impl SlashingDbTxn<'_, '_> {
     }
 
     /// Stores the genesis validators root if the database has none, and otherwise checks that it matches.
-    pub(crate) fn store_or_check_genesis(&mut self, chain: Root) -> Result<(), HistoryError> {
+    pub(crate) fn store_or_check_genesis(&mut self, chain: Root) -> Result<()> {
         match self.0.get(HistoryTable::Binding, CHAIN_KEY)? {
             None => Ok(self.0.put(HistoryTable::Binding, CHAIN_KEY, chain.as_slice())?),
             Some(bytes) if bytes == chain.as_slice() => Ok(()),
@@ -300,7 +279,7 @@ impl SlashingDbTxn<'_, '_> {
 
     /// Stores the chain's genesis time, slot length and epoch length. Fails if different values are stored
     /// already.
-    pub(crate) fn store_or_check_clock(&mut self, clock: ChainClock) -> Result<(), HistoryError> {
+    pub(crate) fn store_or_check_clock(&mut self, clock: ChainClock) -> Result<()> {
         let stored_clock = self.0.get(HistoryTable::Binding, CLOCK_KEY)?;
         match stored_clock.map(|bytes| ChainClock::decode(&bytes)).transpose()? {
             Some(noted) if noted != clock && noted != ChainClock::FASTEST => Err(HistoryError::OtherClock),
@@ -309,7 +288,7 @@ impl SlashingDbTxn<'_, '_> {
     }
 
     /// Stores the chain's genesis time, slot length and epoch length, replacing earlier values.
-    pub(crate) fn set_chain_clock(&mut self, clock: ChainClock) -> Result<(), HistoryError> {
+    pub(crate) fn set_chain_clock(&mut self, clock: ChainClock) -> Result<()> {
         let bytes = clock.encode();
         if self.0.get(HistoryTable::Binding, CLOCK_KEY)?.as_ref() != Some(&bytes) {
             self.0.put(HistoryTable::Binding, CLOCK_KEY, &bytes)?;
@@ -360,14 +339,14 @@ impl ChainClock {
     }
 
     /// Decodes the chain's stored time parameters.
-    fn decode(bytes: &[u8]) -> Result<Self, HistoryError> {
+    fn decode(bytes: &[u8]) -> Result<Self> {
         let [genesis_time, slot_millis, slots_per_epoch] = decode_three_u64(bytes)?;
         Ok(Self { genesis_time, slot_millis, slots_per_epoch })
     }
 }
 
 /// Reads the stored time parameters of the chain, or returns [`ChainClock::FASTEST`] if there are none.
-pub(crate) fn read_chain_clock(db: &HistoryDb) -> Result<ChainClock, HistoryError> {
+pub(crate) fn read_chain_clock(db: &HistoryDb) -> Result<ChainClock> {
     let stored = db.get(HistoryTable::Binding, CLOCK_KEY)?;
     stored.map_or(Ok(ChainClock::FASTEST), |bytes| ChainClock::decode(&bytes))
 }
@@ -381,20 +360,17 @@ pub(crate) struct AttestationRecord {
 }
 
 /// Decodes the stored genesis validators root.
-fn decode_root(bytes: &[u8]) -> Result<Root, HistoryError> {
+fn decode_root(bytes: &[u8]) -> Result<Root> {
     Root::try_from(bytes).map_err(|_| HistoryError::Layout { table: "binding" })
 }
 
 /// Reads the genesis validators root that the slashing protection database stores, if any.
-pub(crate) fn read_genesis_root(db: &HistoryDb) -> Result<Option<Root>, HistoryError> {
+pub(crate) fn read_genesis_root(db: &HistoryDb) -> Result<Option<Root>> {
     db.get(HistoryTable::Binding, CHAIN_KEY)?.map(|bytes| decode_root(&bytes)).transpose()
 }
 
 /// Returns the recorded attestations of a share, in ascending order of target epoch.
-pub(crate) fn read_attestations(
-    db: &HistoryDb,
-    share: &PublicKeyBytes,
-) -> Result<Vec<AttestationRecord>, HistoryError> {
+pub(crate) fn read_attestations(db: &HistoryDb, share: &PublicKeyBytes) -> Result<Vec<AttestationRecord>> {
     let table = "attestations";
     read_rows(db, HistoryTable::Attestations, &share.0, |key, value| {
         let (target, root) = decode_record_key(key, table)?;
@@ -404,7 +380,7 @@ pub(crate) fn read_attestations(
 
 /// Decodes the database key of a recorded attestation or block into its target epoch or slot, and its signing
 /// root.
-fn decode_record_key(key: &[u8], table: &'static str) -> Result<(u64, Root), HistoryError> {
+fn decode_record_key(key: &[u8], table: &'static str) -> Result<(u64, Root)> {
     let layout = || HistoryError::Layout { table };
     let (_, rest) = key.split_first_chunk::<48>().ok_or_else(layout)?;
     let (number, root) = rest.split_first_chunk::<8>().ok_or_else(layout)?;
@@ -412,7 +388,7 @@ fn decode_record_key(key: &[u8], table: &'static str) -> Result<(u64, Root), His
 }
 
 /// Returns every share in the database with its watermarks.
-pub(crate) fn read_shares(db: &HistoryDb) -> Result<Vec<(PublicKeyBytes, WatermarksRow)>, HistoryError> {
+pub(crate) fn read_shares(db: &HistoryDb) -> Result<Vec<(PublicKeyBytes, WatermarksRow)>> {
     read_rows(db, HistoryTable::Marks, &[], |key, value| {
         let share = PublicKeyBytes::try_from(key).map_err(|_| HistoryError::Layout { table: "marks" })?;
         Ok((share, WatermarksRow::decode(value)?))

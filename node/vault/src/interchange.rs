@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use store::HistoryDb;
 use types::{Epoch, PublicKeyBytes, Root, Slot};
 
-use crate::error::HistoryError;
+use crate::error::{HistoryError, Result};
 use crate::history::{self, AttestationRecord, ChainClock, SlashingDbTxn, Watermarks, WatermarksRow};
 use crate::rules::is_slashable_pair;
 
@@ -234,7 +234,7 @@ impl Interchange {
 ///
 /// # Errors
 /// The database failed.
-pub fn stored_genesis_root(db: &HistoryDb) -> Result<Option<Root>, HistoryError> {
+pub fn stored_genesis_root(db: &HistoryDb) -> Result<Option<Root>> {
     history::read_genesis_root(db)
 }
 
@@ -276,16 +276,12 @@ pub use self::{
 ///
 /// # Errors
 /// The database failed.
-pub fn share_reports(db: &HistoryDb) -> Result<Vec<ShareReport>, HistoryError> {
+pub fn share_reports(db: &HistoryDb) -> Result<Vec<ShareReport>> {
     history::read_shares(db)?.into_iter().map(|(share, row)| share_report(db, share, &row)).collect()
 }
 
 /// Returns a share's watermarks and recorded attestations, and counts the slashable pairs among them.
-fn share_report(
-    db: &HistoryDb,
-    share: PublicKeyBytes,
-    row: &WatermarksRow,
-) -> Result<ShareReport, HistoryError> {
+fn share_report(db: &HistoryDb, share: PublicKeyBytes, row: &WatermarksRow) -> Result<ShareReport> {
     let records = history::read_attestations(db, &share)?;
     let pair = |record: &AttestationRecord| (record.source, record.target);
     let later = |index: usize| records.iter().skip(index.saturating_add(1));

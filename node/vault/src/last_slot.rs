@@ -3,7 +3,7 @@
 use store::HistoryTable;
 use types::{CommitteeId, RunnerRole, Slot};
 
-use crate::error::HistoryError;
+use crate::error::Result;
 use crate::history::{SlashingDbTxn, stored_slot};
 use crate::stopwatch::SigningIo;
 use crate::vault::{ConsensusStart, Vault};
@@ -16,7 +16,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed.
-    pub fn last_send_slot(&self) -> Result<Option<Slot>, HistoryError> {
+    pub fn last_send_slot(&self) -> Result<Option<Slot>> {
         stored_slot(&self.history, HistoryTable::Binding, LAST_SLOT)
     }
 
@@ -26,7 +26,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed.
-    pub fn record_send_slot(&self, slot: Slot, max_slots_ahead: u64) -> Result<(), HistoryError> {
+    pub fn record_send_slot(&self, slot: Slot, max_slots_ahead: u64) -> Result<()> {
         self.record_send_slot_and_consensus(slot, max_slots_ahead, &[], slot).map(drop)
     }
 
@@ -42,7 +42,7 @@ impl Vault {
         max_slots_ahead: u64,
         committees: &[(CommitteeId, RunnerRole)],
         max_slot: Slot,
-    ) -> Result<Vec<ConsensusStart>, HistoryError> {
+    ) -> Result<Vec<ConsensusStart>> {
         let _timing = self.start_timing(SigningIo::History);
         self.history.transact(|transaction| {
             let last = SlashingDbTxn(&mut *transaction).get_slot(HistoryTable::Binding, LAST_SLOT)?;

@@ -9,7 +9,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use types::{Epoch, PublicKeyBytes, Slot};
 
-use crate::error::{HistoryError, SignRefusal};
+use crate::error::{Result, SignRefusal};
 use crate::floor::{FloorStatus, WatermarkFloor};
 use crate::history::{SlashingDbTxn, Watermarks, WatermarksRow};
 use crate::rules::RuleViolation;
@@ -113,7 +113,7 @@ impl Vault {
         &self,
         present: Option<(Epoch, Slot)>,
         justified: Option<Epoch>,
-    ) -> Result<(), HistoryError> {
+    ) -> Result<()> {
         let floors = &self.keys.floors;
         let shares: Vec<_> = floors.lock().keys().copied().collect();
         if shares.is_empty() {

@@ -9,7 +9,7 @@ use store::HistoryDb;
 use types::{ChainRules, PublicKeyBytes, Slot};
 
 use crate::arming::LoadReason;
-use crate::error::{HistoryError, LoadError, SignRefusal};
+use crate::error::{HistoryError, LoadError, Result, SignRefusal};
 use crate::floor::WatermarkFloor;
 use crate::group;
 use crate::history::{self, ChainClock, SlashingDbTxn, Watermarks};
@@ -53,7 +53,7 @@ impl SignerVault {
     ///
     /// # Errors
     /// The database belongs to a standby group, or cannot be read.
-    pub fn open(history: HistoryDb, limit: usize) -> Result<Self, HistoryError> {
+    pub fn open(history: HistoryDb, limit: usize) -> Result<Self> {
         if group::replication_position(&history)?.is_some() {
             return Err(HistoryError::InGroup);
         }
@@ -73,7 +73,7 @@ impl SignerVault {
     ///
     /// # Errors
     /// The database is bound to another chain, genesis time or slot length, or it failed.
-    pub fn open_session(&self, chain: Arc<ChainRules>) -> Result<Session, HistoryError> {
+    pub fn open_session(&self, chain: Arc<ChainRules>) -> Result<Session> {
         SlashingDbTxn::transact(&self.history, |tables| {
             tables.store_or_check_genesis(chain.beacon.genesis.genesis_validators_root)?;
             tables.store_or_check_clock(ChainClock::from_rules(&chain))
@@ -116,7 +116,7 @@ impl SignerVault {
     ///
     /// # Errors
     /// As [`Vault::recover`].
-    pub fn recover(&self) -> Result<(), HistoryError> {
+    pub fn recover(&self) -> Result<()> {
         crate::recovery::recover(&self.history, &self.keys)
     }
 

@@ -12,7 +12,7 @@ use types::rules::ChainRules;
 use types::{CommitteeId, PublicKeyBytes, Root, RunnerRole, Slot};
 
 use crate::brake::SlashingPauses;
-use crate::error::{HistoryError, SignRefusal};
+use crate::error::{HistoryError, Result, SignRefusal};
 use crate::group::{FencedWriter, ReplicatedRow};
 use crate::history::{
     self, AttestationRecord, ChainClock, SlashingDbTxn, Watermarks, WatermarksRow, consensus_key,
@@ -75,7 +75,7 @@ impl Vault {
     /// # Errors
     /// [`HistoryError::OtherChain`] if the database belongs to another beacon chain,
     /// [`HistoryError::InGroup`] if it belongs to a standby group, or a database failure.
-    pub fn open(history: HistoryDb, chain: Arc<ChainRules>) -> Result<Self, HistoryError> {
+    pub fn open(history: HistoryDb, chain: Arc<ChainRules>) -> Result<Self> {
         Self::open_replicated(history, chain, None)
     }
 
@@ -89,7 +89,7 @@ impl Vault {
         history: HistoryDb,
         chain: Arc<ChainRules>,
         fence: Option<Arc<dyn FencedWriter>>,
-    ) -> Result<Self, HistoryError> {
+    ) -> Result<Self> {
         let root = chain.beacon.genesis.genesis_validators_root;
         SlashingDbTxn::transact(&history, |tables| {
             tables.store_or_check_genesis(root)?;
@@ -253,7 +253,7 @@ impl Vault {
         &self,
         committees: &[(CommitteeId, RunnerRole)],
         slot: Slot,
-    ) -> Result<Vec<ConsensusStart>, HistoryError> {
+    ) -> Result<Vec<ConsensusStart>> {
         self.begin_consensus_bounded(committees, slot, Slot(u64::MAX))
     }
 
@@ -268,7 +268,7 @@ impl Vault {
         committees: &[(CommitteeId, RunnerRole)],
         slot: Slot,
         max_slot: Slot,
-    ) -> Result<Vec<ConsensusStart>, HistoryError> {
+    ) -> Result<Vec<ConsensusStart>> {
         let _timing = self.start_timing(SigningIo::History);
         SlashingDbTxn::transact(&self.history, |tables| {
             self.record_consensus_starts(tables, committees, slot, max_slot)
@@ -283,12 +283,12 @@ impl Vault {
         committees: &[(CommitteeId, RunnerRole)],
         slot: Slot,
         max_slot: Slot,
-    ) -> Result<Vec<ConsensusStart>, HistoryError> {
+    ) -> Result<Vec<ConsensusStart>> {
         let mut begin = |(committee, role): &(CommitteeId, RunnerRole)| {
             let last = tables.record_consensus_start(committee, *role, slot, max_slot)?;
             Ok(last.map_or(ConsensusStart::Started, |last| ConsensusStart::AlreadyStarted { last }))
         };
-        let answers = committees.iter().map(&mut begin).collect::<Result<Vec<_>, HistoryError>>()?;
+        let answers = committees.iter().map(&mut begin).collect::<Result<Vec<_>>>()?;
         if let Some(fence) = &self.fence {
             let started =
                 committees.iter().zip(&answers).filter(|(_, answer)| **answer == ConsensusStart::Started);
@@ -306,7 +306,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed.
-    pub fn last_consensus_slot(&self) -> Result<Option<Slot>, HistoryError> {
+    pub fn last_consensus_slot(&self) -> Result<Option<Slot>> {
         self.last_consensus_slot_up_to(Slot(u64::MAX))
     }
 
@@ -314,7 +314,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed.
-    pub fn last_consensus_slot_up_to(&self, max_slot: Slot) -> Result<Option<Slot>, HistoryError> {
+    pub fn last_consensus_slot_up_to(&self, max_slot: Slot) -> Result<Option<Slot>> {
         let slots = read_rows(&self.history, HistoryTable::Started, &[], |_, value| decode_last_slot(value))?;
         Ok(slots.into_iter().filter(|slot| *slot <= max_slot).max())
     }
@@ -323,11 +323,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed.
-    pub fn last_consensus_slot_of(
-        &self,
-        committee: CommitteeId,
-        role: RunnerRole,
-    ) -> Result<Option<Slot>, HistoryError> {
+    pub fn last_consensus_slot_of(&self, committee: CommitteeId, role: RunnerRole) -> Result<Option<Slot>> {
         stored_slot(&self.history, HistoryTable::Started, &consensus_key(&committee, role))
     }
 
@@ -337,7 +333,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed.
-    pub fn watermarks(&self, shares: &[PublicKeyBytes]) -> Result<Vec<Option<Watermarks>>, HistoryError> {
+    pub fn watermarks(&self, shares: &[PublicKeyBytes]) -> Result<Vec<Option<Watermarks>>> {
         let with_floors = |share, row: WatermarksRow| self.keys.floors.with_min_source(share, row.watermarks);
         if shares.len() < FULL_SCAN_MIN_SHARES {
             return shares
@@ -350,10 +346,7 @@ impl Vault {
     }
 
     /// Reads a share's row from the slashing protection database.
-    pub(crate) fn watermarks_row(
-        &self,
-        share: &PublicKeyBytes,
-    ) -> Result<Option<WatermarksRow>, HistoryError> {
+    pub(crate) fn watermarks_row(&self, share: &PublicKeyBytes) -> Result<Option<WatermarksRow>> {
         let stored = self.history.get(HistoryTable::Marks, &share.0)?;
         stored.map(|bytes| WatermarksRow::decode(&bytes)).transpose()
     }
@@ -391,7 +384,7 @@ impl Vault {
         check: impl Fn(
             &mut SlashingDbTxn<'_, '_>,
             &PrecheckedRequest<W>,
-        ) -> Result<(Option<Result<Safe, RuleViolation>>, Root), HistoryError>,
+        ) -> Result<(Option<Result<Safe, RuleViolation>>, Root)>,
     ) -> Vec<Result<Permit, SignRefusal>> {
         // Skip the transaction if there are no requests: even an empty one would wait for any write in
         // progress.
@@ -411,7 +404,7 @@ impl Vault {
                     })
                 }
             };
-            let answers = checked.iter().map(&mut decide).collect::<Result<Vec<_>, HistoryError>>()?;
+            let answers = checked.iter().map(&mut decide).collect::<Result<Vec<_>>>()?;
             if let Some(fence) = &self.fence {
                 let mut rows = Vec::new();
                 for (SignerId { share, .. }, _) in answers.iter().flatten() {
