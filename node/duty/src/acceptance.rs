@@ -11,7 +11,7 @@ use types::{
 
 use crate::bundle;
 use crate::consensus::{self, ConsensusStep, QbftDecision};
-use crate::refusal::Refusal;
+use crate::refusal::{Refusal, Result};
 use crate::step::{Effect, Step};
 use crate::waiting::EarlyMessages;
 
@@ -24,7 +24,7 @@ pub(crate) trait ConsensusRunner {
     fn early_messages(&mut self) -> Option<&mut EarlyMessages>;
 
     /// Handles a well-formed QBFT message that is addressed to this runner.
-    fn on_qbft_message(&mut self, message: ProcessingMessage, out: &mut Vec<Effect>) -> Result<(), Refusal>;
+    fn on_qbft_message(&mut self, message: ProcessingMessage, out: &mut Vec<Effect>) -> Result<()>;
 
     /// Handles one operator's well-formed partial signature message that is addressed to this runner.
     fn on_partial_signatures(
@@ -32,15 +32,15 @@ pub(crate) trait ConsensusRunner {
         signer: OperatorId,
         bundle: &PartialSignatureMessages,
         out: &mut Vec<Effect>,
-    ) -> Result<(), Refusal>;
+    ) -> Result<()>;
 
     /// Handles the value that QBFT decided.
-    fn on_decided(&mut self, decided: &QbftDecision, out: &mut Vec<Effect>) -> Result<(), Refusal>;
+    fn on_decided(&mut self, decided: &QbftDecision, out: &mut Vec<Effect>) -> Result<()>;
 
     /// Runs one step of the runner: calls `handle` to process an input, then retries the messages that were
     /// buffered for arriving too early. Repeats the retries until a pass accepts no message. Retries nothing
     /// if `handle` fails.
-    fn run_step(&mut self, handle: impl FnOnce(&mut Self, &mut Vec<Effect>) -> Result<(), Refusal>) -> Step {
+    fn run_step(&mut self, handle: impl FnOnce(&mut Self, &mut Vec<Effect>) -> Result<()>) -> Step {
         let mut effects = Vec::new();
         let refusal = handle(self, &mut effects).err();
         let mut progressed = refusal.is_none();
@@ -55,7 +55,7 @@ pub(crate) trait ConsensusRunner {
 
     /// Handles an incoming SSV message. If it is refused only because it arrived too early, buffers it for a
     /// retry.
-    fn on_message(&mut self, message: SignedSsvMessage, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    fn on_message(&mut self, message: SignedSsvMessage, out: &mut Vec<Effect>) -> Result<()> {
         let result = self.validate_and_route(&message, out);
         if result.as_ref().is_err_and(Refusal::is_retryable)
             && let Some(early) = self.early_messages()
@@ -67,11 +67,7 @@ pub(crate) trait ConsensusRunner {
 
     /// Validates and decodes an SSV message, and passes it to the handler for QBFT messages or for partial
     /// signatures.
-    fn validate_and_route(
-        &mut self,
-        message: &SignedSsvMessage,
-        out: &mut Vec<Effect>,
-    ) -> Result<(), Refusal> {
+    fn validate_and_route(&mut self, message: &SignedSsvMessage, out: &mut Vec<Effect>) -> Result<()> {
         let (id, slot) = self.message_id_and_slot();
         validate_message(message, id)?;
         if message.ssv_message.data.is_empty() {
@@ -96,7 +92,7 @@ pub(crate) trait ConsensusRunner {
 
     /// Appends the effects of a QBFT step to `out`, and calls [`Self::on_decided`] if the step decided a
     /// value.
-    fn apply_qbft_step(&mut self, step: ConsensusStep, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    fn apply_qbft_step(&mut self, step: ConsensusStep, out: &mut Vec<Effect>) -> Result<()> {
         step.apply_outputs(out, |decided, out| self.on_decided(decided, out))
     }
 }
@@ -104,7 +100,7 @@ pub(crate) trait ConsensusRunner {
 /// Checks that a signed SSV message is well-formed, and that its message id matches `expected`. The parts of
 /// the id are compared in ssv-spec's order, to get the same error codes: committee id and then role, or role
 /// and then validator public key.
-pub(crate) fn validate_message(message: &SignedSsvMessage, expected: MessageId) -> Result<(), Refusal> {
+pub(crate) fn validate_message(message: &SignedSsvMessage, expected: MessageId) -> Result<()> {
     message.validate()?;
     let id = message.ssv_message.msg_id;
     match is_addressed_by_committee(expected) {

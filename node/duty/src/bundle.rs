@@ -9,14 +9,12 @@ use types::{
 };
 
 use crate::collector::SignatureId;
-use crate::refusal::Refusal;
+use crate::refusal::{Refusal, Result};
 
 /// Decodes a message of partial signatures and applies the stateless checks of ssv-spec (`ssv/validator.go`,
 /// `ssv/committee.go`): the message has exactly one signer, and holds at least one partial signature, all
 /// from that signer.
-pub(crate) fn decode_partials(
-    message: &SignedSsvMessage,
-) -> Result<(OperatorId, PartialSignatureMessages), Refusal> {
+pub(crate) fn decode_partials(message: &SignedSsvMessage) -> Result<(OperatorId, PartialSignatureMessages)> {
     let bundle = PartialSignatureMessages::from_ssz_bytes(&message.ssv_message.data)
         .map_err(|_| Refusal::Undecodable)?;
     let [signer] = message.operator_ids.as_slice() else { return Err(Refusal::NotOneSigner) };
@@ -32,7 +30,7 @@ pub(crate) fn validate_partials(
     committee: &Committee,
     slot: Slot,
     validator: Option<ValidatorIndex>,
-) -> Result<(), Refusal> {
+) -> Result<()> {
     if bundle.slot < slot {
         return Err(RefusalCode::PartialSigMessageInvalidSlot.into());
     }
@@ -70,7 +68,7 @@ pub(crate) fn encode_partials(
     msg_type: PartialSignatureType,
     slot: Slot,
     messages: Vec<PartialSignatureMessage>,
-) -> Result<UnsignedMessage, Refusal> {
+) -> Result<UnsignedMessage> {
     if messages.len() > PartialSignatureMessages::max_messages(fork) {
         return Err(Refusal::TooManySignatures);
     }

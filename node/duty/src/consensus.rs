@@ -18,7 +18,7 @@ use std::sync::Arc;
 use qbft::{Controller, ProcessingMessage, Value, ValueCheck};
 use types::{QbftMessage, QbftMessageType, RefusalCode, Round, SignedSsvMessage, Slot};
 
-use crate::refusal::Refusal;
+use crate::refusal::{Refusal, Result};
 use crate::step::{Effect, Milestone};
 
 /// One output of a QBFT step: an effect to perform, or a decision for the runner to handle.
@@ -56,8 +56,8 @@ impl ConsensusStep {
     pub(crate) fn apply_outputs(
         self,
         out: &mut Vec<Effect>,
-        mut on_decided: impl FnMut(&QbftDecision, &mut Vec<Effect>) -> Result<(), Refusal>,
-    ) -> Result<(), Refusal> {
+        mut on_decided: impl FnMut(&QbftDecision, &mut Vec<Effect>) -> Result<()>,
+    ) -> Result<()> {
         let mut refusal = self.refusal;
         for output in self.outputs {
             match output {
@@ -82,7 +82,7 @@ pub(crate) struct Consensus {
 }
 
 /// Decodes a QBFT message and applies the checks that need no state.
-pub(crate) fn decode(message: &SignedSsvMessage) -> Result<ProcessingMessage, Refusal> {
+pub(crate) fn decode(message: &SignedSsvMessage) -> Result<ProcessingMessage> {
     let message = ProcessingMessage::new(message.clone()).map_err(|_| Refusal::Undecodable)?;
     message.qbft_message().validate()?;
     Ok(message)
@@ -90,7 +90,7 @@ pub(crate) fn decode(message: &SignedSsvMessage) -> Result<ProcessingMessage, Re
 
 /// Wraps encoded bytes as a QBFT value. Fails if they are too large for the `full_data` field of an SSV
 /// message.
-pub(crate) fn value_from_bytes(bytes: Vec<u8>) -> Result<Value, Refusal> {
+pub(crate) fn value_from_bytes(bytes: Vec<u8>) -> Result<Value> {
     Ok(Value::new(bytes).map_err(|_| qbft::Refusal::TooLarge)?)
 }
 
@@ -198,7 +198,7 @@ impl Consensus {
         message: ProcessingMessage,
         duty_is_running: bool,
         can_check_value: bool,
-    ) -> Result<ConsensusStep, Refusal> {
+    ) -> Result<ConsensusStep> {
         if self.decided && duty_is_running {
             return Err(RefusalCode::SkipConsensusMessageAsConsensusHasFinished.into());
         }

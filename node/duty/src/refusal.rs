@@ -3,6 +3,9 @@
 use qbft::ValueRefusal;
 use types::RefusalCode;
 
+/// A result whose error is a [`Refusal`], unless another type is named.
+pub(crate) type Result<T, E = Refusal> = std::result::Result<T, E>;
+
 /// Why a duty runner refused an input. [`Refusal::Rule`] holds the errors that have a code in ssv-spec (as of
 /// the Boole fork). Errors without a code have variants of their own.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -8,7 +8,7 @@ use crate::acceptance::ConsensusRunner;
 use crate::bundle;
 use crate::consensus::QbftDecision;
 use crate::reason::FailureReason;
-use crate::refusal::Refusal;
+use crate::refusal::{Refusal, Result};
 use crate::step::{Effect, Milestone};
 use crate::waiting::EarlyMessages;
 
@@ -25,7 +25,7 @@ impl ConsensusRunner for CommitteeRunner {
 
     /// Passes a QBFT message to the committee duty's QBFT controller, and handles the effects that it
     /// returns.
-    fn on_qbft_message(&mut self, message: ProcessingMessage, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    fn on_qbft_message(&mut self, message: ProcessingMessage, out: &mut Vec<Effect>) -> Result<()> {
         // If a QBFT decided message (a quorum of commits) arrives before our own instance starts, it is
         // buffered. We cannot check the decided beacon vote until we have our beacon node's attestation data.
         let step = self.consensus.on_message(message, !self.is_finished(), false)?;
@@ -39,7 +39,7 @@ impl ConsensusRunner for CommitteeRunner {
         signer: OperatorId,
         bundle: &PartialSignatureMessages,
         out: &mut Vec<Effect>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<()> {
         if bundle.msg_type != PartialSignatureType::PostConsensus {
             return Err(Refusal::WrongPhase);
         }
@@ -66,7 +66,7 @@ impl ConsensusRunner for CommitteeRunner {
     /// our partial signatures. The check is needed because the other operators can decide, without us, a vote
     /// that we must not sign. We do not store such a vote, so partial signatures for it are refused with
     /// [`RefusalCode::NoDecidedValue`], as in ssv-spec.
-    fn on_decided(&mut self, decided: &QbftDecision, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    fn on_decided(&mut self, decided: &QbftDecision, out: &mut Vec<Effect>) -> Result<()> {
         let vote = self.decode_beacon_vote(&decided.message.full_data)?;
         out.push(Effect::Reached(Milestone::Decided { round: decided.round }));
         if let Some(Err(refusal)) = self.check.as_ref().map(|check| check.check_vote(&vote)) {

@@ -18,7 +18,7 @@ use crate::acceptance::ConsensusRunner;
 use crate::collector::SignatureId;
 use crate::consensus::value_from_bytes;
 use crate::reason::FailureReason;
-use crate::refusal::Refusal;
+use crate::refusal::{Refusal, Result};
 use crate::step::{Effect, Milestone};
 
 impl CommitteeRunner {
@@ -29,7 +29,7 @@ impl CommitteeRunner {
         &mut self,
         data: LocalAttestationData,
         out: &mut Vec<Effect>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<()> {
         if self.local_data.is_some() {
             return Ok(());
         }
@@ -45,7 +45,7 @@ impl CommitteeRunner {
         &mut self,
         data: Option<LocalAttestationData>,
         out: &mut Vec<Effect>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<()> {
         let Some(data) = data else {
             if !self.consensus.is_started() {
                 self.blocked_by.get_or_insert(FailureReason::NoAttestationData);
@@ -71,7 +71,7 @@ impl CommitteeRunner {
 
     /// Checks that our beacon vote has the form of the slot's fork: with a payload status `index` from Gloas
     /// on, and without one before Gloas.
-    fn check_vote_matches_fork(&self, data: &LocalAttestationData) -> Result<(), Refusal> {
+    fn check_vote_matches_fork(&self, data: &LocalAttestationData) -> Result<()> {
         let is_gloas = self.setup.attestation_index.is_in_beacon_vote();
         if data.vote.index.is_some() == is_gloas { Ok(()) } else { Err(Refusal::Undecodable) }
     }
@@ -80,7 +80,7 @@ impl CommitteeRunner {
     /// this slot (so that we send no conflicting messages after a restart). An earlier slot's attestation
     /// data is enough to check the leader's proposal. If we lead round 1, we wait for this slot's data,
     /// because we must propose it.
-    pub(super) fn start_consensus_if_ready(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    pub(super) fn start_consensus_if_ready(&mut self, out: &mut Vec<Effect>) -> Result<()> {
         let earlier_data = self.earlier_data.as_ref().filter(|_| !self.leads_first_round());
         let data = self.local_data.as_ref().or(earlier_data);
         let (Some(data), Some(check), true) = (data, &self.check, self.consensus.may_start()) else {
@@ -105,13 +105,13 @@ impl CommitteeRunner {
     }
 
     /// Handles the expiry of the QBFT timer of `round`.
-    pub(super) fn on_timeout(&mut self, round: Round, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    pub(super) fn on_timeout(&mut self, round: Round, out: &mut Vec<Effect>) -> Result<()> {
         let step = self.consensus.on_timeout(round);
         self.apply_qbft_step(step, out)
     }
 
     /// Decodes a QBFT value as a beacon vote, in the SSZ layout of the duty's beacon fork.
-    pub(super) fn decode_beacon_vote(&self, bytes: &[u8]) -> Result<AnyBeaconVote, Refusal> {
+    pub(super) fn decode_beacon_vote(&self, bytes: &[u8]) -> Result<AnyBeaconVote> {
         AnyBeaconVote::decode(bytes, self.setup.attestation_index.is_in_beacon_vote())
             .ok_or(Refusal::Undecodable)
     }

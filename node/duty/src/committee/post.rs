@@ -9,18 +9,14 @@ use crate::answer::WithholdReason;
 use crate::bundle;
 use crate::collector::SignatureId;
 use crate::recombine::RecombineResult;
-use crate::refusal::Refusal;
+use crate::refusal::Result;
 use crate::signature_exchange::BatchResults;
 use crate::step::{Effect, Milestone, Stage};
 
 impl CommitteeRunner {
     /// Called when our key shares have signed the decided beacon vote. Broadcasts their partial signatures in
     /// one message, in the order of the validator duties.
-    pub(super) fn on_signed(
-        &mut self,
-        signed: &[SigningResult],
-        out: &mut Vec<Effect>,
-    ) -> Result<(), Refusal> {
+    pub(super) fn on_signed(&mut self, signed: &[SigningResult], out: &mut Vec<Effect>) -> Result<()> {
         let Some(decision) = &self.decision else { return Err(RefusalCode::NoDecidedValue.into()) };
         let signer = self.setup.common.committee.own_id();
         let mut messages = Vec::with_capacity(signed.len());
@@ -60,7 +56,7 @@ impl CommitteeRunner {
         &mut self,
         results: Vec<RecombineResult>,
         out: &mut Vec<Effect>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<()> {
         let BatchResults { verified, failed, retry } = self.post.split_results(results, out);
         failed.iter().for_each(|id| self.mark_signature_invalid(*id));
         let objects =

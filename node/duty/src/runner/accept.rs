@@ -10,7 +10,7 @@ use super::{DutySpec, Runner, decided};
 use crate::acceptance::ConsensusRunner;
 use crate::consensus::{QbftDecision, value_from_bytes};
 use crate::reason::FailureReason;
-use crate::refusal::Refusal;
+use crate::refusal::{Refusal, Result};
 use crate::step::{Effect, Milestone};
 use crate::waiting::EarlyMessages;
 
@@ -27,7 +27,7 @@ impl ConsensusRunner for Runner {
 
     /// Passes a QBFT message to the duty's QBFT controller. If the message proves that other operators have
     /// started QBFT and we have not, we first join the instance without an input value of our own.
-    fn on_qbft_message(&mut self, message: ProcessingMessage, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    fn on_qbft_message(&mut self, message: ProcessingMessage, out: &mut Vec<Effect>) -> Result<()> {
         match self.plan {
             DutySpec::Registration(..) => {
                 return Err(RefusalCode::ValidatorRegistrationNoConsensusPhase.into());
@@ -56,7 +56,7 @@ impl ConsensusRunner for Runner {
         signer: OperatorId,
         bundle: &PartialSignatureMessages,
         out: &mut Vec<Effect>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<()> {
         if bundle.msg_type == PartialSignatureType::PostConsensus {
             return self.on_post_consensus_partials(signer, bundle, out);
         }
@@ -72,7 +72,7 @@ impl ConsensusRunner for Runner {
     /// Handles the decided value: runs our QBFT value check on it and, if it passes, requests our partial
     /// signatures. The other operators can decide, without our vote, a value that we must not sign. We
     /// discard such a value, and refuse their partial signatures for it with [`RefusalCode::NoDecidedValue`].
-    fn on_decided(&mut self, decided: &QbftDecision, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    fn on_decided(&mut self, decided: &QbftDecision, out: &mut Vec<Effect>) -> Result<()> {
         if !self.is_running() {
             return Ok(());
         }
@@ -95,7 +95,7 @@ impl ConsensusRunner for Runner {
 
 impl Runner {
     /// Joins the QBFT instance without an input value of our own.
-    fn join_without_value(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    fn join_without_value(&mut self, out: &mut Vec<Effect>) -> Result<()> {
         let step = self.consensus.join_without_value(self.setup.value_check(&self.plan));
         self.fetching = true;
         self.blocked_by = None;
@@ -103,7 +103,7 @@ impl Runner {
     }
 
     /// Skips QBFT round 1 of a block proposal: moves to round 2 now, as if the timer of round 1 had expired.
-    pub(super) fn skip_first_round(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    pub(super) fn skip_first_round(&mut self, out: &mut Vec<Effect>) -> Result<()> {
         if self.plan.role() != RunnerRole::Proposer {
             return Ok(());
         }
@@ -140,7 +140,7 @@ impl Runner {
     }
 
     /// Sets or replaces our input value in a QBFT instance that is already running.
-    pub(super) fn replace_own_value(&mut self, value: Vec<u8>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    pub(super) fn replace_own_value(&mut self, value: Vec<u8>, out: &mut Vec<Effect>) -> Result<()> {
         let step = self.consensus.replace_value(value_from_bytes(value)?);
         self.apply_qbft_step(step, out)
     }
@@ -148,7 +148,7 @@ impl Runner {
     /// Starts QBFT if it is ready: we have an input value, and our participation in the instance is recorded
     /// on disk. An aggregator committee duty also waits for its pending beacon node requests and selection
     /// proof recombinations, because they may add aggregates to the input value.
-    pub(super) fn start_consensus_if_ready(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    pub(super) fn start_consensus_if_ready(&mut self, out: &mut Vec<Effect>) -> Result<()> {
         if self.is_aggregator_committee() && (self.pending_fetches > 0 || self.pre.recombining > 0) {
             return Ok(());
         }

@@ -19,7 +19,7 @@ use types::{
 use super::object::{Signable, VersionedAggregate};
 use super::request::SignTask;
 use super::setup::{DutySpec, RunnerSetup};
-use crate::refusal::Refusal;
+use crate::refusal::{Refusal, Result};
 
 /// A value that QBFT decided, with the block, aggregates or sync contributions to sign that were decoded from
 /// it.
@@ -36,11 +36,7 @@ pub(super) struct Decision {
 }
 
 /// Decodes the value that QBFT decided, and extracts the block, aggregates or sync contributions to sign.
-pub(super) fn decode_decision(
-    plan: &DutySpec,
-    setup: &RunnerSetup,
-    bytes: &[u8],
-) -> Result<Decision, Refusal> {
+pub(super) fn decode_decision(plan: &DutySpec, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision> {
     match plan {
         DutySpec::Proposal(duty) => decode_block(duty, setup, bytes),
         DutySpec::Aggregation(duty) => decode_aggregate(duty, setup, bytes),
@@ -57,12 +53,12 @@ pub(super) fn decode_decision(
 }
 
 /// Decodes the QBFT value of a single-validator duty as ssv-spec's consensus data.
-fn decode_consensus_data(bytes: &[u8]) -> Result<ProposerConsensusData, Refusal> {
+fn decode_consensus_data(bytes: &[u8]) -> Result<ProposerConsensusData> {
     ProposerConsensusData::from_ssz_bytes(bytes).map_err(|_| Refusal::Undecodable)
 }
 
 /// Decodes a decided block proposal into the block header and, if there is one, the payload envelope to sign.
-fn decode_block(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
+fn decode_block(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision> {
     let data = decode_consensus_data(bytes)?;
     let block = data.block(setup.preset)?;
     // The block must be the first item: the runner treats the first item's signature as required, and the
@@ -75,7 +71,7 @@ fn decode_block(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Resu
 
 /// Decodes the value that QBFT decided for a single-validator aggregation duty into the `AggregateAndProof`
 /// to sign.
-fn decode_aggregate(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
+fn decode_aggregate(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision> {
     let data = decode_consensus_data(bytes)?;
     let fork = data.version.fork().ok_or(Refusal::Undecodable)?;
     let object = if fork.has_electra_attestations() {
@@ -90,11 +86,7 @@ fn decode_aggregate(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> 
 
 /// Parses the SSZ bytes of an `AggregateAndProof` of Electra or later. Electra and Gloas encode it
 /// identically but compute different hash tree roots, so `fork` determines the type that is returned.
-fn parse_aggregate(
-    fork: BeaconFork,
-    preset: PresetName,
-    bytes: &[u8],
-) -> Result<VersionedAggregate, Refusal> {
+fn parse_aggregate(fork: BeaconFork, preset: PresetName, bytes: &[u8]) -> Result<VersionedAggregate> {
     let aggregate = if fork.is_gloas() {
         let aggregate = AnyAggregateAndProofGloas::from_ssz_bytes(preset, bytes);
         aggregate.map(|aggregate| VersionedAggregate::Gloas(Box::new(aggregate)))
@@ -111,7 +103,7 @@ fn decode_contributions<P: Preset>(
     duty: &ValidatorDuty,
     setup: &RunnerSetup,
     bytes: &[u8],
-) -> Result<Decision, Refusal> {
+) -> Result<Decision> {
     let data = decode_consensus_data(bytes)?;
     let contributions =
         Contributions::<P>::from_ssz_bytes(&data.data_ssz).map_err(|_| Refusal::Undecodable)?;
@@ -133,7 +125,7 @@ fn decode_contributions<P: Preset>(
 fn contribution_to_signable<P: Preset>(
     preset: PresetName,
     signed: &ContributionAndProof<P>,
-) -> Result<Signable, Refusal> {
+) -> Result<Signable> {
     let any = AnyContributionAndProof::from_ssz_bytes(preset, &signed.as_ssz_bytes());
     Ok(Signable::Contribution(Box::new(any.map_err(|_| Refusal::Undecodable)?)))
 }
@@ -142,7 +134,7 @@ fn contribution_to_signable<P: Preset>(
 /// first, then sync contributions. Includes every validator whose keys we have, even if it is not in our own
 /// duty. If a validator has two different aggregates, or two different contributions for one subcommittee,
 /// keeps only the first.
-fn decode_aggregators<P: Preset>(slot: Slot, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
+fn decode_aggregators<P: Preset>(slot: Slot, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision> {
     let data =
         AggregatorCommitteeConsensusData::<P>::from_ssz_bytes(bytes).map_err(|_| Refusal::Undecodable)?;
     let mut items = Vec::new();
@@ -211,7 +203,7 @@ fn build_aggregate_and_proof<P: Preset>(
     data: &AggregatorCommitteeConsensusData<P>,
     aggregator: &AssignedAggregator,
     preset: PresetName,
-) -> Result<VersionedAggregate, Refusal> {
+) -> Result<VersionedAggregate> {
     let position = data
         .aggregators_committee_indexes
         .iter()
@@ -237,7 +229,7 @@ fn build_contribution_and_proof<P: Preset>(
     data: &AggregatorCommitteeConsensusData<P>,
     contributor: &AssignedAggregator,
     preset: PresetName,
-) -> Result<Signable, Refusal> {
+) -> Result<Signable> {
     let contribution = data
         .sync_committee_contributions
         .iter()

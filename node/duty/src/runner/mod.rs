@@ -82,7 +82,7 @@ use crate::acceptance::ConsensusRunner;
 use crate::collector::{PartialsCollector, SignatureId};
 use crate::consensus::Consensus;
 use crate::reason::FailureReason;
-use crate::refusal::Refusal;
+use crate::refusal::{Refusal, Result};
 use crate::signature_exchange::SignatureExchange;
 use crate::step::{Effect, Input, Stage, Step, duty_key};
 use crate::waiting::EarlyMessages;
@@ -176,7 +176,7 @@ impl Runner {
     /// [`Refusal::NotOneShare`] if a single-validator duty does not have exactly one validator's keys,
     /// [`RefusalCode::NoValidatorShares`] if none of the duty's validators is ours, and the code for an empty
     /// or malformed duty.
-    pub fn new(setup: RunnerSetup, plan: DutySpec, past: PreviousDuty) -> Result<Self, Refusal> {
+    pub fn new(setup: RunnerSetup, plan: DutySpec, past: PreviousDuty) -> Result<Self> {
         let plan = validate_duty_spec(&setup, plan)?;
         let id = setup.message_id(&plan);
         let controller = past.controller.unwrap_or_else(|| Controller::new(setup.common.qbft_config(), id));
@@ -285,7 +285,7 @@ impl Runner {
 
     /// Dispatches an input to its handler. Ignores inputs that only other runners use, such as the
     /// attestation data of a committee duty.
-    fn dispatch(&mut self, input: Input, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    fn dispatch(&mut self, input: Input, out: &mut Vec<Effect>) -> Result<()> {
         match input {
             Input::Begin => self.start_duty(out)?,
             Input::ConsensusPermitted(may_send) => {
@@ -320,7 +320,7 @@ impl Runner {
 
     /// Begins the duty by requesting our pre-consensus partial signatures. Fails if this runner has already
     /// begun, or if a previous duty of this role was for the same or a later slot.
-    fn start_duty(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    fn start_duty(&mut self, out: &mut Vec<Effect>) -> Result<()> {
         let slot = self.plan.slot();
         let passed = if self.plan.uses_consensus() {
             self.consensus.has_reached_duty_slot()
@@ -360,7 +360,7 @@ impl Runner {
 
 /// Validates the duty that a runner is to perform. For an aggregator committee duty, also removes
 /// the validators whose keys we lack.
-fn validate_duty_spec(setup: &RunnerSetup, plan: DutySpec) -> Result<DutySpec, Refusal> {
+fn validate_duty_spec(setup: &RunnerSetup, plan: DutySpec) -> Result<DutySpec> {
     let ours = |validator| setup.common.keys.get(validator).is_some();
     let DutySpec::AggregatorCommittee(mut duty) = plan else {
         // Check that the setup holds the keys of exactly one validator before validating the duty. ssv-spec

@@ -16,12 +16,12 @@ use super::{DutySpec, Runner, duty_key};
 use crate::bundle;
 use crate::collector::SignatureId;
 use crate::recombine::RecombineResult;
-use crate::refusal::Refusal;
+use crate::refusal::{Refusal, Result};
 use crate::step::{Effect, Stage};
 
 impl Runner {
     /// Checks that a decided value decodes as the consensus data type of this duty.
-    pub(super) fn check_value_decodes(&self, bytes: &[u8]) -> Result<(), Refusal> {
+    pub(super) fn check_value_decodes(&self, bytes: &[u8]) -> Result<()> {
         let decodes = match (self.is_aggregator_committee(), self.setup.preset) {
             (false, _) => ProposerConsensusData::from_ssz_bytes(bytes).is_ok(),
             (true, PresetName::Mainnet) => {
@@ -82,7 +82,7 @@ impl Runner {
         signer: OperatorId,
         bundle: &PartialSignatureMessages,
         out: &mut Vec<Effect>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<()> {
         match self.plan {
             DutySpec::Registration(..) => {
                 return Err(RefusalCode::ValidatorRegistrationNoPostConsensusPhase.into());
@@ -130,7 +130,7 @@ impl Runner {
         &mut self,
         results: Vec<RecombineResult>,
         out: &mut Vec<Effect>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<()> {
         let (verified, all_verified) = self.process_recombination_results(Stage::Post, results, out);
         self.submit_recombined(&verified, out);
         if all_verified {

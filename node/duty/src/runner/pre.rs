@@ -18,7 +18,7 @@ use crate::bundle;
 use crate::collector::SignatureId;
 use crate::reason::FailureReason;
 use crate::recombine::RecombineResult;
-use crate::refusal::Refusal;
+use crate::refusal::Result;
 use crate::step::{Effect, Milestone, Stage};
 
 impl Runner {
@@ -29,7 +29,7 @@ impl Runner {
         signer: OperatorId,
         bundle: &PartialSignatureMessages,
         out: &mut Vec<Effect>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<()> {
         if self.is_aggregator_committee() {
             if self.consensus.is_started() || self.consensus.is_decided() {
                 return Ok(());
@@ -75,7 +75,7 @@ impl Runner {
         &mut self,
         results: Vec<RecombineResult>,
         out: &mut Vec<Effect>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<()> {
         let (verified, all_verified) = self.process_recombination_results(Stage::Pre, results, out);
         let fresh: BTreeSet<SignatureId> = verified.iter().map(|(id, _)| *id).collect();
         self.proofs.extend(verified);
@@ -246,11 +246,7 @@ impl Runner {
 
     /// Handles the block or aggregates fetched from our beacon node: builds our QBFT input value from them,
     /// and starts QBFT or updates the running instance's value.
-    pub(super) fn on_duty_data(
-        &mut self,
-        fetched: Option<FetchedData>,
-        out: &mut Vec<Effect>,
-    ) -> Result<(), Refusal> {
+    pub(super) fn on_duty_data(&mut self, fetched: Option<FetchedData>, out: &mut Vec<Effect>) -> Result<()> {
         self.pending_fetches = self.pending_fetches.saturating_sub(1);
         // A single-validator duty ignores beacon node responses once QBFT runs with its input value. An
         // aggregator committee duty still uses them, because each may add aggregates to that value.

@@ -8,7 +8,7 @@ use super::setup::{DutySpec, PreviousDuty, RunnerSetup};
 use super::{Runner, decided, pre_tasks};
 use crate::collector::SignatureId;
 use crate::consensus::Consensus;
-use crate::refusal::Refusal;
+use crate::refusal::Result;
 
 /// One operator's partial signature.
 pub type StoredSignature = (SignatureId, OperatorId, SignatureBytes);
@@ -37,7 +37,7 @@ impl Runner {
     ///
     /// # Errors
     /// The errors of [`Runner::new`], and a refusal if the decided value does not decode.
-    pub fn restore(setup: RunnerSetup, plan: DutySpec, progress: RunnerSnapshot) -> Result<Self, Refusal> {
+    pub fn restore(setup: RunnerSetup, plan: DutySpec, progress: RunnerSnapshot) -> Result<Self> {
         let mut runner = Self::new(setup, plan, PreviousDuty::default())?;
         let slot = runner.plan.slot();
         runner.begun = true;

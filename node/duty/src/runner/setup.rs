@@ -14,7 +14,7 @@ use super::decided;
 use super::object::Domains;
 use super::request::SignTask;
 use super::selection::AggregatorSelector;
-use crate::refusal::Refusal;
+use crate::refusal::Result;
 use crate::setup::CommonSetup;
 
 /// The duty that a runner is to perform: its kind, such as a block proposal or an exit, and its data. See
@@ -198,11 +198,7 @@ impl RunnerSetup {
     ///
     /// # Errors
     /// Fails if the value does not decode as the consensus data of this kind of duty.
-    pub fn signing_tasks(
-        &self,
-        plan: &DutySpec,
-        value: &[u8],
-    ) -> Result<Vec<(SignTask, BeaconRole)>, Refusal> {
+    pub fn signing_tasks(&self, plan: &DutySpec, value: &[u8]) -> Result<Vec<(SignTask, BeaconRole)>> {
         Ok(decided::decode_decision(plan, self, value)?.items)
     }
 

@@ -8,7 +8,7 @@ use crate::answer::WithholdReason;
 use crate::bundle;
 use crate::collector::SignatureId;
 use crate::recombine::RecombineResult;
-use crate::refusal::Refusal;
+use crate::refusal::Result;
 use crate::signature_exchange::{BatchResults, SignatureExchange};
 use crate::step::{Effect, Milestone, Stage};
 
@@ -22,7 +22,7 @@ impl Runner {
         stage: Stage,
         signatures: &[Result<SignatureBytes, WithholdReason>],
         out: &mut Vec<Effect>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<()> {
         let signer = self.setup.common.committee.own_id();
         let tasks: Vec<SignatureId> = match stage {
             Stage::Pre => self.pre_expected.iter().map(|(_, id)| id).collect(),

@@ -36,7 +36,7 @@ use types::{
 
 use crate::collector::SignatureId;
 use crate::recombine::CommitteeKeys;
-use crate::refusal::Refusal;
+use crate::refusal::Result;
 use crate::runner::{Domains, Signable};
 use crate::signature_exchange::SignatureExchange;
 use crate::step::Stage;
@@ -116,7 +116,7 @@ impl SignOnlyRunner {
     /// # Errors
     /// [`RefusalCode::WrongBeaconRoleType`] for any other role, and [`RefusalCode::NoValidatorShares`] if the
     /// validator's keys are not in `setup`.
-    pub fn new(setup: SignOnlySetup, duty: ValidatorDuty, objects: Vec<Signable>) -> Result<Self, Refusal> {
+    pub fn new(setup: SignOnlySetup, duty: ValidatorDuty, objects: Vec<Signable>) -> Result<Self> {
         let (role, per_signer) = match duty.role {
             BeaconRole::PayloadAttester => (RunnerRole::PayloadAttester, 1),
             BeaconRole::ProposerPreferences => {

@@ -9,7 +9,7 @@ use crate::bundle;
 use crate::collector::SignatureId;
 use crate::reason::FailureReason;
 use crate::recombine::RecombineResult;
-use crate::refusal::Refusal;
+use crate::refusal::{Refusal, Result};
 use crate::runner::{ShareSignRequest, SignTask, Signable, SignedDutyMessage, Submission};
 use crate::signature_exchange::{BatchResults, quorum_size};
 use crate::step::{DutyEnd, Effect, Input, Outcome, Stage, Step};
@@ -32,7 +32,7 @@ impl SignOnlyRunner {
     }
 
     /// Passes the input to its handler. Inputs that apply only to other duty types are ignored.
-    fn dispatch(&mut self, input: Input, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    fn dispatch(&mut self, input: Input, out: &mut Vec<Effect>) -> Result<()> {
         match input {
             Input::Begin if self.objects.is_empty() => {
                 self.fetching = true;
@@ -69,7 +69,7 @@ impl SignOnlyRunner {
     /// Begins or restarts the duty with the messages to sign (`objects`), and requests our partial signature
     /// for each one that we have not signed yet. At most [`MAX_PREFERENCES`] different proposer preferences
     /// are signed.
-    fn start_duty(&mut self, objects: Vec<Signable>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    fn start_duty(&mut self, objects: Vec<Signable>, out: &mut Vec<Effect>) -> Result<()> {
         let is_payload_attestation = self.duty.role == BeaconRole::PayloadAttester;
         if is_payload_attestation && (self.begun || self.ended) {
             return Err(RefusalCode::DutyAlreadyPassed.into());
@@ -80,7 +80,7 @@ impl SignOnlyRunner {
             let root = self.setup.domains.signing_root(&object);
             Ok(MessageToSign { object, kind, id: SignatureId { validator, root } })
         });
-        self.asked = asked.collect::<Result<_, Refusal>>()?;
+        self.asked = asked.collect::<Result<_>>()?;
         self.begun = true;
         let is_preferences = |kind: &PartialSignatureType| *kind == PartialSignatureType::ProposerPreferences;
         let is_at_limit = self.signed.values().filter(|kind| is_preferences(kind)).count() >= MAX_PREFERENCES;
@@ -106,7 +106,7 @@ impl SignOnlyRunner {
         &mut self,
         results: &[(Signable, Result<SignatureBytes, WithholdReason>)],
         out: &mut Vec<Effect>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<()> {
         let signer = self.setup.committee.own_id();
         let mut entries = Vec::new();
         for (object, signature) in results {
@@ -139,7 +139,7 @@ impl SignOnlyRunner {
 
     /// Validates and stores an operator's partial signatures, and requests recombination of each signature
     /// that reaches a quorum.
-    fn on_message(&mut self, message: &SignedSsvMessage, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    fn on_message(&mut self, message: &SignedSsvMessage, out: &mut Vec<Effect>) -> Result<()> {
         validate_message(message, self.id)?;
         if message.ssv_message.msg_type != MsgType::PartialSignature {
             return Err(Refusal::UnknownType);
@@ -194,7 +194,7 @@ impl SignOnlyRunner {
     /// # Errors
     /// [`RefusalCode::ReconstructSignature`] if any signature failed verification. The valid signatures are
     /// still submitted.
-    fn on_recombined(&mut self, results: Vec<RecombineResult>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    fn on_recombined(&mut self, results: Vec<RecombineResult>, out: &mut Vec<Effect>) -> Result<()> {
         let BatchResults { verified, failed, retry } = self.parts.split_results(results, out);
 
         for kind in SIGNATURE_TYPES {
