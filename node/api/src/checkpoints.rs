@@ -23,7 +23,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use crate::http::answer::{Answer, Refusal};
+use crate::http::answer::{Answer, Refusal, Result};
 use crate::http::node::Node;
 use crate::http::params::{NoParams, Params};
 use crate::view::NodeView;
@@ -91,7 +91,7 @@ fn unavailable(why: impl Into<String>) -> Refusal {
     Refusal::new(StatusCode::SERVICE_UNAVAILABLE, why)
 }
 
-async fn turn(turns: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, Refusal> {
+async fn turn(turns: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit> {
     let turn = timeout(PATIENCE, Arc::clone(turns).acquire_owned()).await.ok().and_then(Result::ok);
     turn.ok_or_else(|| unavailable("too many checkpoint requests: try again"))
 }
@@ -103,12 +103,12 @@ fn rest(turn: OwnedSemaphorePermit, work: Duration) {
     });
 }
 
-fn served<V: NodeView>(node: &Node<V>) -> Result<Arc<dyn Checkpoints>, Refusal> {
+fn served<V: NodeView>(node: &Node<V>) -> Result<Arc<dyn Checkpoints>> {
     let off = "checkpoint serving is disabled: set checkpoint.serve and restart the node";
     node.view.checkpoints().map_err(unavailable)?.ok_or_else(|| Refusal::new(StatusCode::NOT_FOUND, off))
 }
 
-pub(crate) async fn list<V: NodeView>(node: Node<V>, _: NoParams) -> Result<Json<Offers>, Refusal> {
+pub(crate) async fn list<V: NodeView>(node: Node<V>, _: NoParams) -> Result<Json<Offers>> {
     let (checkpoints, turn) = (served(&node)?, turn(&node.serving.list_turn).await?);
     let offers = spawn_blocking(move || {
         let (began, offers) = (Instant::now(), checkpoints.offers());
@@ -158,10 +158,7 @@ impl Answer for Download {
     }
 }
 
-pub(crate) async fn download<V: NodeView>(
-    node: Node<V>,
-    query: CheckpointQuery,
-) -> Result<Download, Refusal> {
+pub(crate) async fn download<V: NodeView>(node: Node<V>, query: CheckpointQuery) -> Result<Download> {
     let Json(offers) = list(node.clone(), NoParams {}).await?;
     let absent =
         || Refusal::new(StatusCode::NOT_FOUND, "checkpoint not found: see /v1/checkpoints for the list");

@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::committees::Committee;
-use crate::http::answer::Refusal;
+use crate::http::answer::Result;
 use crate::http::node::Node;
 use crate::http::params::Params;
 use crate::http::values::{AnyOf, Value};
@@ -118,10 +118,7 @@ impl Params for ClustersQuery {
     const HINT: &'static str = "parameters: owners and operators, as comma-separated lists";
 }
 
-pub(crate) async fn answer<V: NodeView>(
-    node: Node<V>,
-    params: ClustersQuery,
-) -> Result<Json<Clusters>, Refusal> {
+pub(crate) async fn answer<V: NodeView>(node: Node<V>, params: ClustersQuery) -> Result<Json<Clusters>> {
     let committees = node.committees().await?.committees;
     let (mut clusters, mut owners) = node.read(|view| Ok((view.clusters(), view.owners()))).await?;
     owners.retain(|one| params.owners.admits_with(|| Value::read(&one.owner).ok()));

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use types::{OperatorId, Slot};
 
 use crate::go_node::role_name;
-use crate::http::answer::Refusal;
+use crate::http::answer::{Refusal, Result};
 use crate::http::node::Node;
 use crate::http::params::Params;
 use crate::http::stream::{ListSource, Streamed};
@@ -81,19 +81,13 @@ struct Signers {
     signers: Vec<OperatorId>,
 }
 
-pub(crate) async fn by_body<V: NodeView>(
-    node: Node<V>,
-    params: InBody,
-) -> Result<Streamed<Decideds>, Refusal> {
+pub(crate) async fn by_body<V: NodeView>(node: Node<V>, params: InBody) -> Result<Streamed<Decideds>> {
     let Asked { from, to, roles, pubkeys, indices } = params;
     let indices = AnyOf(indices.into_iter().collect());
     by_query(node, Asked { from, to, roles: roles.into(), pubkeys: pubkeys.into(), indices }).await
 }
 
-pub(crate) async fn by_query<V: NodeView>(
-    node: Node<V>,
-    params: InQuery,
-) -> Result<Streamed<Decideds>, Refusal> {
+pub(crate) async fn by_query<V: NodeView>(node: Node<V>, params: InQuery) -> Result<Streamed<Decideds>> {
     if params.from > params.to {
         return Err(Refusal::bad_request("`from` must not be after `to`"));
     }

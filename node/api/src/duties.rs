@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use types::Slot;
 
-use crate::http::answer::Refusal;
+use crate::http::answer::{Refusal, Result};
 use crate::http::node::Node;
 use crate::http::params::{Params, limit_problem};
 use crate::http::stream::{ListSource, Streamed};
@@ -121,10 +121,7 @@ impl DutiesQuery {
     }
 }
 
-pub(crate) async fn answer<V: NodeView>(
-    node: Node<V>,
-    params: DutiesQuery,
-) -> Result<Streamed<Duties>, Refusal> {
+pub(crate) async fn answer<V: NodeView>(node: Node<V>, params: DutiesQuery) -> Result<Streamed<Duties>> {
     let slots = span(params.from_slot, params.to_slot).map_err(Refusal::bad_request)?;
     let first = params.after_place().map_or(0, |(slot, ..)| slot).max(*slots.start());
     let page = Page {

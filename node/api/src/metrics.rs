@@ -8,7 +8,7 @@ use prometheus_client::registry::Registry;
 use schemars::SchemaGenerator;
 use serde_json::{Value, json};
 
-use crate::http::answer::{Answer, Refusal};
+use crate::http::answer::{Answer, Refusal, Result};
 use crate::http::node::Node;
 use crate::series::{by, count, gauge, gauges};
 use crate::view::NodeView;
@@ -34,7 +34,7 @@ impl Answer for Metrics {
 }
 
 /// The metrics of this moment.
-pub(crate) async fn answer<V: NodeView>(node: Node<V>) -> Result<Metrics, Refusal> {
+pub(crate) async fn answer<V: NodeView>(node: Node<V>) -> Result<Metrics> {
     let (status, peers, counted) =
         (node.view.status().await, node.view.peers().await, node.view.counters().await);
     // Without them the rest is worth having.

@@ -5,7 +5,7 @@ use axum::Json;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::http::answer::Refusal;
+use crate::http::answer::Result;
 use crate::http::node::Node;
 use crate::http::params::Params;
 use crate::http::values::AnyOf;
@@ -22,10 +22,7 @@ impl Params for OperatorsQuery {
     const HINT: &'static str = "parameter: ids, as comma-separated numbers";
 }
 
-pub(crate) async fn answer<V: NodeView>(
-    node: Node<V>,
-    params: OperatorsQuery,
-) -> Result<Json<Operators>, Refusal> {
+pub(crate) async fn answer<V: NodeView>(node: Node<V>, params: OperatorsQuery) -> Result<Json<Operators>> {
     let status = node.view.status().await;
     let recent = node.recent(status.slot).await?;
     let mut operators = node.read(|view| Ok(view.operators())).await?;

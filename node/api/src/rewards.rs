@@ -13,7 +13,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use types::{Address, Epoch};
 
-use crate::http::answer::Refusal;
+use crate::http::answer::{Refusal, Result};
 use crate::http::node::Node;
 use crate::http::params::Params;
 use crate::http::values::{AnyOf, One, Value};
@@ -110,10 +110,7 @@ impl RewardsQuery {
     }
 }
 
-pub(crate) async fn answer<V: NodeView>(
-    node: Node<V>,
-    query: RewardsQuery,
-) -> Result<Json<Rewards>, Refusal> {
+pub(crate) async fn answer<V: NodeView>(node: Node<V>, query: RewardsQuery) -> Result<Json<Rewards>> {
     let status = node.view.status().await;
     let now = status.slot.checked_div(status.slots_per_epoch);
     let Some(newest) = now.and_then(|now| now.checked_sub(REWARDS_DELAY)) else {

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use types::Slot;
 
 use crate::duties::span;
-use crate::http::answer::Refusal;
+use crate::http::answer::{Refusal, Result};
 use crate::http::node::Node;
 use crate::http::params::Params;
 use crate::http::stream::{ListSource, Streamed};
@@ -85,10 +85,7 @@ impl Params for SlotsQuery {
     const HINT: &'static str = "parameters: from_slot and to_slot (slot numbers, each given once)";
 }
 
-pub(crate) async fn answer<V: NodeView>(
-    node: Node<V>,
-    params: SlotsQuery,
-) -> Result<Streamed<Slots>, Refusal> {
+pub(crate) async fn answer<V: NodeView>(node: Node<V>, params: SlotsQuery) -> Result<Streamed<Slots>> {
     let slots = span(params.from_slot, params.to_slot).map_err(Refusal::bad_request)?;
     Streamed::of(node, Summaries(slots)).await
 }

@@ -13,7 +13,7 @@ use serde::Deserialize;
 use tokio::time::timeout;
 use types::PublicKeyBytes;
 
-use crate::http::answer::Refusal;
+use crate::http::answer::{Refusal, Result};
 use crate::http::node::Node;
 use crate::http::params::Params;
 use crate::http::values::Value;
@@ -47,7 +47,7 @@ impl StakesQuery {
     }
 }
 
-pub(crate) async fn answer<V: NodeView>(node: Node<V>, params: StakesQuery) -> Result<Json<Stakes>, Refusal> {
+pub(crate) async fn answer<V: NodeView>(node: Node<V>, params: StakesQuery) -> Result<Json<Stakes>> {
     let keys = params.keys().map_err(Refusal::bad_request)?;
     let ask = async move {
         let turn = Arc::clone(&node.beacon_turns).acquire_owned().await.ok()?;

@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::go_validators::{GoValidator, RegisteredValidator};
-use crate::http::answer::Refusal;
+use crate::http::answer::Result;
 use crate::http::node::Node;
 use crate::http::params::{Params, limit_problem};
 use crate::http::stream::{ListSource, Streamed};
@@ -126,7 +126,7 @@ pub(crate) struct ValidatorLists {
 pub(crate) async fn answer<V: NodeView>(
     node: Node<V>,
     params: ValidatorsQuery,
-) -> Result<Streamed<ValidatorLists>, Refusal> {
+) -> Result<Streamed<ValidatorLists>> {
     let (own, params) = node.read(move |view| Ok((params.page(view.validators()), params))).await?;
     if !params.has_only_go_filters() {
         return Streamed::whole(&ValidatorLists { own, data: None });

@@ -15,7 +15,7 @@ use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::{Instant, timeout_at};
 
 use super::{Events, MAX_FOLLOWERS};
-use crate::http::answer::{Answer, Refusal};
+use crate::http::answer::{Answer, Refusal, Result};
 use crate::http::node::Node;
 use crate::http::params::Params;
 use crate::view::NodeView;
@@ -61,7 +61,7 @@ impl Params for EventsQuery {
 }
 
 impl EventsQuery {
-    fn parse(self) -> Result<(Start, Filter), Refusal> {
+    fn parse(self) -> Result<(Start, Filter)> {
         let Self {
             after, types, validator: validators, operator: operators, owner: owners, final_only, ..
         } = self;
@@ -72,7 +72,7 @@ impl EventsQuery {
 }
 
 impl Events {
-    fn admit_follower(&self) -> Result<OwnedSemaphorePermit, Refusal> {
+    fn admit_follower(&self) -> Result<OwnedSemaphorePermit> {
         self.followers.clone().try_acquire_owned().map_err(|_| {
             Refusal::new(
                 StatusCode::TOO_MANY_REQUESTS,
@@ -82,7 +82,7 @@ impl Events {
     }
 }
 
-pub(super) async fn page<V: NodeView>(node: Node<V>, params: EventsQuery) -> Result<Json<Page>, Refusal> {
+pub(super) async fn page<V: NodeView>(node: Node<V>, params: EventsQuery) -> Result<Json<Page>> {
     let events = Events::of(&*node.view)?;
     let (limit, wait) = (params.limit.unwrap_or(USUAL_PAGE), Duration::from_secs(params.wait));
     let (start, filter) = params.parse()?;
@@ -119,7 +119,7 @@ pub(super) async fn stream<V: NodeView>(
     node: Node<V>,
     mut params: EventsQuery,
     headers: HeaderMap,
-) -> Result<EventStream, Refusal> {
+) -> Result<EventStream> {
     let events = Events::of(&*node.view)?;
     if let Some(last) = headers.get("last-event-id").filter(|last| !last.is_empty()) {
         params.after = String::from_utf8_lossy(last.as_bytes()).into_owned();

@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Events;
-use crate::http::answer::Refusal;
+use crate::http::answer::Result;
 use crate::http::node::Node;
 use crate::http::params::{NoParams, Params};
 use crate::series::{by, counter, counters, gauges};
@@ -58,14 +58,14 @@ impl Params for ResendQuery {
     const HINT: &'static str = "parameters: subscriber and id";
 }
 
-pub(super) async fn status<V: NodeView>(node: Node<V>, _: NoParams) -> Result<Json<EventsStatus>, Refusal> {
+pub(super) async fn status<V: NodeView>(node: Node<V>, _: NoParams) -> Result<Json<EventsStatus>> {
     Ok(Json(Events::of(&*node.view)?.deliveries.status()))
 }
 
 pub(super) async fn dead_letters<V: NodeView>(
     node: Node<V>,
     params: SubscriberQuery,
-) -> Result<Json<DeadLetters>, Refusal> {
+) -> Result<Json<DeadLetters>> {
     let read =
         node.read(move |view| Ok(Events::of(view)?.deliveries.dead_letters(params.subscriber.as_deref())?));
     Ok(Json(DeadLetters { dead_letters: read.await? }))
@@ -74,16 +74,13 @@ pub(super) async fn dead_letters<V: NodeView>(
 pub(super) async fn resend<V: NodeView>(
     node: Node<V>,
     ResendQuery { subscriber, id }: ResendQuery,
-) -> Result<Json<Resent>, Refusal> {
+) -> Result<Json<Resent>> {
     let done = node
         .read(move |view| Ok(Events::of(view)?.deliveries.resend(subscriber.as_deref(), id.as_deref())?));
     Ok(Json(Resent { queued: done.await? }))
 }
 
-pub(super) async fn test<V: NodeView>(
-    node: Node<V>,
-    params: SubscriberQuery,
-) -> Result<Json<TestEvent>, Refusal> {
+pub(super) async fn test<V: NodeView>(node: Node<V>, params: SubscriberQuery) -> Result<Json<TestEvent>> {
     let done = node.read(move |view| Ok(Events::of(view)?.deliveries.test(params.subscriber.as_deref())?));
     Ok(Json(TestEvent { id: done.await? }))
 }

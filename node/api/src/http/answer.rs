@@ -9,6 +9,9 @@ use serde_json::{Value, json};
 
 use crate::view::ViewError;
 
+/// A result whose error is a [`Refusal`], unless another is named.
+pub(crate) type Result<T, E = Refusal> = std::result::Result<T, E>;
+
 /// An answer that can describe itself.
 pub(crate) trait Answer: IntoResponse + Send + 'static {
     /// Its OpenAPI responses, by status code.

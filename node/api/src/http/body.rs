@@ -2,11 +2,11 @@
 
 use serde_json::{Map, Value};
 
-use crate::http::answer::Refusal;
+use crate::http::answer::{Refusal, Result};
 use crate::http::params::{Params, checked};
 
 /// The parameters of query and body together. The body's are read as if they stood in the query.
-pub(crate) fn with_query<Q: Params>(query: &str, body: &[u8]) -> Result<Q, Refusal> {
+pub(crate) fn with_query<Q: Params>(query: &str, body: &[u8]) -> Result<Q> {
     let unusable =
         || Refusal::bad_request(format!("the body must be a JSON object of parameters; {}", Q::HINT));
     let fields: Map<String, Value> = serde_json::from_slice(body).map_err(|_| unusable())?;

@@ -12,7 +12,7 @@ use types::Slot;
 use crate::checkpoints::Serving;
 use crate::committees::{self, Committees, Tallies};
 use crate::go_metrics::Submissions;
-use crate::http::answer::Refusal;
+use crate::http::answer::{Refusal, Result};
 use crate::proposals::MissedProposals;
 use crate::view::{NodeView, ViewError};
 
@@ -59,8 +59,8 @@ impl<V: NodeView> Node<V> {
     /// Does `work` off the I/O threads.
     pub(crate) async fn read<T: Send + 'static>(
         &self,
-        work: impl FnOnce(&V) -> Result<T, Refusal> + Send + 'static,
-    ) -> Result<T, Refusal> {
+        work: impl FnOnce(&V) -> Result<T> + Send + 'static,
+    ) -> Result<T> {
         let (view, turn) = (Arc::clone(&self.view), Arc::clone(&self.turn).lock_owned().await);
         let done = tokio::task::spawn_blocking(move || {
             // Held here, since the work goes on when the client hangs up.
@@ -71,7 +71,7 @@ impl<V: NodeView> Node<V> {
     }
 
     /// The sums up to `slot`. They take thousands of records, so they are made once a slot, whoever asks how often.
-    pub(crate) async fn recent(&self, slot: u64) -> Result<Arc<Recent>, Refusal> {
+    pub(crate) async fn recent(&self, slot: u64) -> Result<Arc<Recent>> {
         let mut last = self.recent.lock().await;
         if let Some(recent) = last.as_ref().filter(|recent| recent.committees.to_slot == slot) {
             return Ok(Arc::clone(recent));
@@ -81,7 +81,7 @@ impl<V: NodeView> Node<V> {
     }
 
     /// The committees, as the status of this moment judges them.
-    pub(crate) async fn committees(&self) -> Result<Committees, Refusal> {
+    pub(crate) async fn committees(&self) -> Result<Committees> {
         let status = self.view.status().await;
         let recent = self.recent(status.slot).await?;
         Ok(recent.committees.with_health(&self.view.committees(), status.operator.id))

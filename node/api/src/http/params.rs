@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
-use crate::http::answer::Refusal;
+use crate::http::answer::{Refusal, Result};
 
 /// The parameters of a route.
 pub(crate) trait Params: DeserializeOwned + JsonSchema + Send + 'static {
@@ -23,7 +23,7 @@ pub(crate) trait Params: DeserializeOwned + JsonSchema + Send + 'static {
 }
 
 /// The parameters, or the refusal that says what is wrong with them.
-pub(crate) fn checked<Q: Params>(read: Result<Q, impl Error>) -> Result<Q, Refusal> {
+pub(crate) fn checked<Q: Params>(read: Result<Q, impl Error>) -> Result<Q> {
     let params = read.map_err(|error| {
         let why = error.source().map_or_else(|| error.to_string(), ToString::to_string);
         Refusal::bad_request(format!("{why}; {}", Q::HINT))

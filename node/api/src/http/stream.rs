@@ -12,7 +12,7 @@ use schemars::{JsonSchema, SchemaGenerator};
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::http::answer::{Answer, Refusal, json_response};
+use crate::http::answer::{Answer, Refusal, Result, json_response};
 use crate::http::node::Node;
 use crate::view::{NodeView, ViewError};
 
@@ -41,7 +41,7 @@ pub(crate) struct Streamed<T>(Body, PhantomData<fn() -> T>);
 
 impl<T: Serialize> Streamed<T> {
     /// An answer that is at hand.
-    pub(crate) fn whole(answer: &T) -> Result<Self, Refusal> {
+    pub(crate) fn whole(answer: &T) -> Result<Self> {
         Ok(Self(serde_json::to_vec(answer).map_err(Refusal::internal)?.into(), PhantomData))
     }
 
@@ -49,7 +49,7 @@ impl<T: Serialize> Streamed<T> {
     pub(crate) async fn of<V: NodeView, L: ListSource<V, Answer = T>>(
         node: Node<V>,
         listing: L,
-    ) -> Result<Self, Refusal> {
+    ) -> Result<Self> {
         let opening = format!("{{\"{}\":[", L::FIELD).into_bytes();
         let writer = Writer { listing, has_items: false };
         let (first, writer) = node.read(|view| writer.piece(view, opening)).await?;
@@ -72,7 +72,7 @@ struct Writer<L> {
 
 impl<L> Writer<L> {
     /// Appends the next piece to `text`, and gives itself back if there is more.
-    fn piece<V>(mut self, view: &V, mut text: Vec<u8>) -> Result<(Vec<u8>, Option<Self>), Refusal>
+    fn piece<V>(mut self, view: &V, mut text: Vec<u8>) -> Result<(Vec<u8>, Option<Self>)>
     where
         L: ListSource<V>,
     {

@@ -8,10 +8,10 @@ use axum::extract::Request;
 use axum::http::uri::Authority;
 use axum::http::{StatusCode, header};
 
-use crate::http::answer::Refusal;
+use crate::http::answer::{Refusal, Result};
 
 /// Refuses a request under a name that is not `allowed`. Addresses and `localhost` are nobody else's, and always pass; so does every name if none is listed.
-pub(super) fn check(request: &Request, allowed: &[String]) -> Result<(), Refusal> {
+pub(super) fn check(request: &Request, allowed: &[String]) -> Result<()> {
     // A browser always names the host.
     let Some(host) = request.headers().get(header::HOST).filter(|_| !allowed.is_empty()) else {
         return Ok(());
