@@ -8,7 +8,7 @@ use crate::ask::gather::{Wait, all_if_possible, gather};
 use crate::ask::parts::Batch;
 use crate::http::Reply;
 use crate::http::call::{Budget, Budgets, Call};
-use crate::http::error::{BeaconError, CallError, ChainError, NodeName, SettingsError};
+use crate::http::error::{BeaconError, CallError, ChainError, NodeName, Result, SettingsError};
 use crate::http::event::{BeaconEvent, NodeId};
 use crate::node::Node;
 use crate::node::agreement::Expectations;
@@ -193,11 +193,7 @@ impl BeaconNodes {
         self.supervision().note_uninformed();
     }
 
-    pub(crate) async fn submit(
-        &self,
-        call: Call,
-        request: impl Into<Outgoing>,
-    ) -> Result<Submission, BeaconError> {
+    pub(crate) async fn submit(&self, call: Call, request: impl Into<Outgoing>) -> Result<Submission> {
         to_all(self.supervision(), self.usable(call)?, call, request.into()).await
     }
 
@@ -208,7 +204,7 @@ impl BeaconNodes {
         path: &str,
         fork: Option<BeaconFork>,
         items: &[T],
-    ) -> Result<Submission, BeaconError> {
+    ) -> Result<Submission> {
         if items.is_empty() {
             return Err(BeaconError::Unsendable { call, why: "an empty batch" });
         }
@@ -223,16 +219,12 @@ impl BeaconNodes {
     }
 
     /// The usable nodes, best first; at least one.
-    pub(crate) fn usable(&self, call: Call) -> Result<Vec<Arc<Node>>, BeaconError> {
+    pub(crate) fn usable(&self, call: Call) -> Result<Vec<Arc<Node>>> {
         self.usable_after(call, None)
     }
 
     /// As [`Self::usable`], `head_source` before all others if it is usable.
-    pub(crate) fn usable_after(
-        &self,
-        call: Call,
-        head_source: Option<NodeId>,
-    ) -> Result<Vec<Arc<Node>>, BeaconError> {
+    pub(crate) fn usable_after(&self, call: Call, head_source: Option<NodeId>) -> Result<Vec<Arc<Node>>> {
         let nodes = self.ordered(head_source);
         if nodes.is_empty() { Err(self.no_usable_node(call)) } else { Ok(nodes) }
     }
@@ -299,11 +291,7 @@ impl BeaconNodes {
 
     /// The usable nodes in the order in which they are asked for a block, and how many of them at once: those that are in step and have kept
     /// up for an epoch. Where none has kept up, being in step is enough.
-    pub(crate) fn racers(
-        &self,
-        call: Call,
-        head_source: Option<NodeId>,
-    ) -> Result<(Vec<Arc<Node>>, usize), BeaconError> {
+    pub(crate) fn racers(&self, call: Call, head_source: Option<NodeId>) -> Result<(Vec<Arc<Node>>, usize)> {
         let (best_head, now, keep_up) =
             (self.best_head(), Instant::now(), self.inner.supervision.budgets.keep_up);
         let is_in_step =
@@ -320,29 +308,29 @@ impl BeaconNodes {
     }
 
     /// The chain, which a usable node has settled.
-    pub(crate) fn spec(&self, call: Call) -> Result<Arc<BeaconSpec>, BeaconError> {
+    pub(crate) fn spec(&self, call: Call) -> Result<Arc<BeaconSpec>> {
         self.supervision().agreement.spec().ok_or_else(|| self.no_usable_node(call))
     }
 
     /// The preset of the chain.
-    pub(crate) fn preset(&self, call: Call) -> Result<PresetName, BeaconError> {
+    pub(crate) fn preset(&self, call: Call) -> Result<PresetName> {
         Ok(self.spec(call)?.preset)
     }
 
     /// The slot that our clock shows.
-    pub(crate) fn slot_now(&self, call: Call) -> Result<Slot, BeaconError> {
+    pub(crate) fn slot_now(&self, call: Call) -> Result<Slot> {
         Ok(slot_now(&*self.spec(call)?))
     }
 
     /// The fork of a slot on the chain.
-    pub(crate) fn fork_of(&self, call: Call, slot: Slot) -> Result<BeaconFork, BeaconError> {
+    pub(crate) fn fork_of(&self, call: Call, slot: Slot) -> Result<BeaconFork> {
         let epoch = self.epoch_of(call, slot)?;
         let spec = self.spec(call)?;
         Ok(spec.forks.at(epoch))
     }
 
     /// The epoch of a slot by the preset of the chain.
-    pub(crate) fn epoch_of(&self, call: Call, slot: Slot) -> Result<Epoch, BeaconError> {
+    pub(crate) fn epoch_of(&self, call: Call, slot: Slot) -> Result<Epoch> {
         let slots_per_epoch = self.preset(call)?.slots_per_epoch();
         Ok(Epoch(slot.0.checked_div(slots_per_epoch).unwrap_or_default()))
     }
@@ -361,7 +349,7 @@ impl BeaconNodes {
         call: Call,
         question: impl Into<Query>,
         read: impl Fn(&Reply) -> Result<T, CallError> + Copy,
-    ) -> Result<T, BeaconError> {
+    ) -> Result<T> {
         let nodes = self.usable(call)?;
         let (question, supervision) = (&question.into(), self.supervision());
         let ask = |node: Arc<Node>, deadline| async move {
@@ -378,7 +366,7 @@ impl BeaconNodes {
         question: impl Into<Query>,
         read: impl Fn(&Reply) -> Result<T, CallError> + Copy,
         named: impl Fn(&T) -> Named + Copy,
-    ) -> Result<T, BeaconError> {
+    ) -> Result<T> {
         let nodes = self.usable(call)?;
         let (question, supervision) = (&question.into(), self.supervision());
         let ask = |node: Arc<Node>, deadline| async move {
@@ -396,7 +384,7 @@ impl BeaconNodes {
         read: impl Fn(&Reply) -> Result<T, CallError> + Copy,
         named: impl Fn(&T) -> Named + Copy,
         signers: impl Fn(&T) -> usize,
-    ) -> Result<T, BeaconError> {
+    ) -> Result<T> {
         let nodes = self.usable(call)?;
         let (question, supervision) = (&question.into(), self.supervision());
         let ask = |node: Arc<Node>, deadline| async move {

@@ -7,7 +7,7 @@
 
 use crate::ask::broadcast::Submission;
 use crate::http::call::Call;
-use crate::http::error::{BeaconError, CallError};
+use crate::http::error::{BeaconError, CallError, Result};
 use crate::http::json::read_object;
 use crate::http::{Reply, Request};
 use crate::node::optimism::Named;
@@ -39,7 +39,7 @@ impl BeaconNodes {
         fork: BeaconFork,
         data_root: Root,
         committee: CommitteeIndex,
-    ) -> Result<Aggregate, BeaconError> {
+    ) -> Result<Aggregate> {
         let preset = self.preset(Call::Aggregate)?;
         let path = format!(
             "/eth/v2/validator/aggregate_attestation?attestation_data_root={data_root}&slot={}&committee_index={}",
@@ -65,7 +65,7 @@ impl BeaconNodes {
         slot: Slot,
         subcommittee: u64,
         block_root: Root,
-    ) -> Result<AnyContribution, BeaconError> {
+    ) -> Result<AnyContribution> {
         let preset = self.preset(Call::Contribution)?;
         let path = format!(
             "/eth/v1/validator/sync_committee_contribution?slot={}&subcommittee_index={subcommittee}&beacon_block_root={block_root}",
@@ -101,7 +101,7 @@ impl BeaconNodes {
         &self,
         fork: BeaconFork,
         aggregates: &[SignedAggregate],
-    ) -> Result<Submission, BeaconError> {
+    ) -> Result<Submission> {
         let call = Call::SubmitAggregates;
         if !aggregates.iter().all(|aggregate| aggregate.fits(fork)) {
             return Err(BeaconError::Unsendable {
@@ -116,10 +116,7 @@ impl BeaconNodes {
     ///
     /// # Errors
     /// As [`Self::submit_aggregates`].
-    pub async fn submit_contributions(
-        &self,
-        contributions: &[SignedContribution],
-    ) -> Result<Submission, BeaconError> {
+    pub async fn submit_contributions(&self, contributions: &[SignedContribution]) -> Result<Submission> {
         let path = "/eth/v1/validator/contribution_and_proofs";
         self.submit_batch(Call::SubmitContributions, path, None, contributions).await
     }

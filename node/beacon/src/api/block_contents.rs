@@ -6,7 +6,7 @@
 
 use crate::api::aggregation::Aggregate;
 use crate::http::call::Call;
-use crate::http::error::{BeaconError, CallError};
+use crate::http::error::{CallError, Result};
 use crate::http::json::{Data, read_json};
 use crate::http::quoted::Quoted;
 use crate::http::slashing::{SignedMessage, Slashable, Slashing, of_attestations};
@@ -83,8 +83,8 @@ impl BeaconNodes {
     /// The votes in one block. Its slashings go to whoever listens to [`Self::slashings`].
     ///
     /// # Errors
-    /// See [`BeaconError`]; [`BeaconError::is_not_found`] for an empty slot or an unknown root.
-    pub async fn block_votes(&self, id: impl Into<BlockId>) -> Result<BlockVotes, BeaconError> {
+    /// See [`BeaconError`](crate::BeaconError); [`BeaconError::is_not_found`](crate::BeaconError::is_not_found) for an empty slot or an unknown root.
+    pub async fn block_votes(&self, id: impl Into<BlockId>) -> Result<BlockVotes> {
         let (call, id) = (Call::BlockVotes, id.into());
         let preset = self.preset(call)?;
         let form = if self.is_of_gloas(id).await? { "v2/beacon/blocks" } else { "v1/beacon/blinded_blocks" };
@@ -112,7 +112,7 @@ impl BeaconNodes {
     }
 
     /// Whether a block is of Gloas. Before that fork has a date no block is; the slot of one that was not heard of is asked for.
-    async fn is_of_gloas(&self, id: BlockId) -> Result<bool, BeaconError> {
+    async fn is_of_gloas(&self, id: BlockId) -> Result<bool> {
         let call = Call::BlockVotes;
         if !self.fork_of(call, Slot(u64::MAX))?.is_gloas() {
             return Ok(false);
@@ -132,8 +132,8 @@ impl BeaconNodes {
     /// main network has some 30,000 members.
     ///
     /// # Errors
-    /// See [`BeaconError`].
-    pub async fn committees(&self, slot: Slot) -> Result<Vec<Vec<ValidatorIndex>>, BeaconError> {
+    /// See [`BeaconError`](crate::BeaconError).
+    pub async fn committees(&self, slot: Slot) -> Result<Vec<Vec<ValidatorIndex>>> {
         let call = Call::Committees;
         let epoch = self.epoch_of(call, slot)?;
         let path = format!("/eth/v1/beacon/states/head/committees?epoch={}&slot={}", epoch.0, slot.0);

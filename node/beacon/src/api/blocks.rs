@@ -13,7 +13,7 @@ use crate::api::payloads;
 use crate::ask::broadcast::Outgoing;
 use crate::ask::failover::race;
 use crate::http::call::Call;
-use crate::http::error::{BeaconError, CallError, NodeName};
+use crate::http::error::{CallError, NodeName, Result};
 use crate::http::event::NodeId;
 use crate::http::{Encoding, Reply, Request};
 use crate::node::Node;
@@ -91,7 +91,7 @@ impl BlockRequest {
         format!("randao_reveal={}{skip}", self.randao)
     }
 
-    fn question(&self, fork: BeaconFork) -> Result<Query, BeaconError> {
+    fn question(&self, fork: BeaconFork) -> Result<Query> {
         if fork.is_gloas() {
             return payloads::question(self);
         }
@@ -130,8 +130,8 @@ impl BeaconNodes {
     /// The best block that the nodes build for this request.
     ///
     /// # Errors
-    /// See [`BeaconError`].
-    pub async fn produce_block(&self, request: &BlockRequest) -> Result<ProducedBlock, BeaconError> {
+    /// See [`BeaconError`](crate::BeaconError).
+    pub async fn produce_block(&self, request: &BlockRequest) -> Result<ProducedBlock> {
         let call = Call::ProduceBlock;
         let (fork, preset) = (self.fork_of(call, request.slot)?, self.preset(call)?);
         let read = |reply: &Reply| {
@@ -225,8 +225,8 @@ impl BeaconNodes {
     /// The first node that takes it ends the wait; a node that has the block already says 2xx too, or 202.
     ///
     /// # Errors
-    /// See [`BeaconError`]; no node took it.
-    pub async fn publish_block(&self, proposal: &AnySignedProposal) -> Result<(), BeaconError> {
+    /// See [`BeaconError`](crate::BeaconError); no node took it.
+    pub async fn publish_block(&self, proposal: &AnySignedProposal) -> Result<()> {
         let path =
             if proposal.is_blinded() { "/eth/v2/beacon/blinded_blocks" } else { "/eth/v2/beacon/blocks" };
         // Before Gloas there are no bids, and the root would cost the hashing of all transactions.

@@ -5,7 +5,7 @@ use crate::ask::choice::Choice;
 use crate::ask::gather::{Answers, Verdict, Wait, gather};
 use crate::ask::hold::Hold;
 use crate::http::call::Call;
-use crate::http::error::{BeaconError, CallError};
+use crate::http::error::{BeaconError, CallError, Result};
 use crate::http::event::NodeId;
 use crate::http::json::read_object;
 use crate::http::{Reply, Request};
@@ -37,7 +37,7 @@ impl BeaconNodes {
         slot: Slot,
         index: CommitteeIndex,
         head_source: Option<NodeId>,
-    ) -> Result<DataAnswer, BeaconError> {
+    ) -> Result<DataAnswer> {
         let question = (slot, index);
         let fetch = || {
             let fetcher = self.fetcher(question, head_source);
@@ -46,7 +46,7 @@ impl BeaconNodes {
         self.data_cache().get(question, fetch).await
     }
 
-    fn fetcher(&self, question: Question, head_source: Option<NodeId>) -> Result<Fetcher, BeaconError> {
+    fn fetcher(&self, question: Question, head_source: Option<NodeId>) -> Result<Fetcher> {
         let call = Call::AttestationData;
         let (slot, index) = question;
         let is_gloas = self.fork_of(call, slot)?.is_gloas();
@@ -61,12 +61,7 @@ impl BeaconNodes {
     }
 
     /// How long nodes that lack the block of a slot are not asked.
-    fn hold(
-        &self,
-        slot: Slot,
-        nodes: &[Arc<Node>],
-        head_source: Option<NodeId>,
-    ) -> Result<Hold, BeaconError> {
+    fn hold(&self, slot: Slot, nodes: &[Arc<Node>], head_source: Option<NodeId>) -> Result<Hold> {
         let (call, now) = (Call::AttestationData, Instant::now());
         let (budgets, spec, agreement) = (self.budgets(), self.spec(call)?, self.agreement());
         let has_block = |node: &Arc<Node>| node.health().head_slot >= Some(slot);
@@ -126,7 +121,7 @@ struct Fetcher {
 }
 
 impl Fetcher {
-    async fn fetch(self) -> Result<DataAnswer, BeaconError> {
+    async fn fetch(self) -> Result<DataAnswer> {
         let choice = Choice {
             slot: self.asked.slot,
             agreement: self.agreement,

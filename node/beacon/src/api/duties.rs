@@ -1,7 +1,7 @@
 //! Duties as the beacon node assigns them.
 
 use crate::http::call::Call;
-use crate::http::error::{BeaconError, CallError};
+use crate::http::error::{BeaconError, CallError, Result};
 use crate::http::json::{Data, encode, read_json};
 use crate::http::quoted::Quoted;
 use crate::http::{Reply, Request};
@@ -137,11 +137,7 @@ impl BeaconNodes {
     ///
     /// # Errors
     /// See [`BeaconError`].
-    pub async fn attester_duties(
-        &self,
-        epoch: Epoch,
-        indices: &[ValidatorIndex],
-    ) -> Result<AttesterDuties, BeaconError> {
+    pub async fn attester_duties(&self, epoch: Epoch, indices: &[ValidatorIndex]) -> Result<AttesterDuties> {
         let call = Call::AttesterDuties;
         let request = indices_request(call, "attester", epoch, indices)?;
         let slots_per_epoch = self.preset(call)?.slots_per_epoch();
@@ -154,11 +150,7 @@ impl BeaconNodes {
     ///
     /// # Errors
     /// See [`BeaconError`].
-    pub async fn sync_duties(
-        &self,
-        epoch: Epoch,
-        indices: &[ValidatorIndex],
-    ) -> Result<SyncDuties, BeaconError> {
+    pub async fn sync_duties(&self, epoch: Epoch, indices: &[ValidatorIndex]) -> Result<SyncDuties> {
         let request = indices_request(Call::SyncDuties, "sync", epoch, indices)?;
         let answer: SyncDutiesJson = self.read(Call::SyncDuties, request, read_json).await?;
         Ok(answer.into())
@@ -168,7 +160,7 @@ impl BeaconNodes {
     ///
     /// # Errors
     /// See [`BeaconError`].
-    pub async fn sync_committee(&self, epoch: Epoch) -> Result<Vec<ValidatorIndex>, BeaconError> {
+    pub async fn sync_committee(&self, epoch: Epoch) -> Result<Vec<ValidatorIndex>> {
         let request = Request::get(format!("/eth/v1/beacon/states/head/sync_committees?epoch={}", epoch.0));
         // A committee has 512 seats, each named twice.
         let request = request.up_to(64 * 1024);
@@ -181,7 +173,7 @@ impl BeaconNodes {
     ///
     /// # Errors
     /// See [`BeaconError`].
-    pub async fn proposer_duties(&self, epoch: Epoch) -> Result<ProposerDuties, BeaconError> {
+    pub async fn proposer_duties(&self, epoch: Epoch) -> Result<ProposerDuties> {
         let first = self.proposers("v1", epoch).await;
         match first {
             Err(error) if error.failures().any(CallError::is_unknown_call) => {
@@ -195,11 +187,11 @@ impl BeaconNodes {
     ///
     /// # Errors
     /// See [`BeaconError`].
-    pub async fn proposers_to_prefer(&self, epoch: Epoch) -> Result<ProposerDuties, BeaconError> {
+    pub async fn proposers_to_prefer(&self, epoch: Epoch) -> Result<ProposerDuties> {
         self.proposers("v2", epoch).await
     }
 
-    async fn proposers(&self, form: &str, epoch: Epoch) -> Result<ProposerDuties, BeaconError> {
+    async fn proposers(&self, form: &str, epoch: Epoch) -> Result<ProposerDuties> {
         let call = Call::ProposerDuties;
         let slots_per_epoch = self.preset(call)?.slots_per_epoch();
         let request = Request::get(format!("/eth/{form}/validator/duties/proposer/{}", epoch.0));
@@ -229,7 +221,7 @@ pub(crate) fn indices_request(
     kind: &str,
     epoch: Epoch,
     indices: &[ValidatorIndex],
-) -> Result<Request, BeaconError> {
+) -> Result<Request> {
     if indices.is_empty() {
         return Err(BeaconError::Unsendable { call, why: "no validators to ask for" });
     }

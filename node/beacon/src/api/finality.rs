@@ -1,7 +1,7 @@
 //! What is justified and final. Both end in records that last, so both obey `beacon.agreement`.
 
 use crate::http::call::Call;
-use crate::http::error::{BeaconError, CallError, NodeName};
+use crate::http::error::{BeaconError, CallError, NodeName, Result};
 use crate::http::json::read_json;
 use crate::http::{Reply, Request};
 use crate::node::Node;
@@ -49,7 +49,7 @@ impl BeaconNodes {
     ///
     /// # Errors
     /// See [`BeaconError`].
-    pub async fn finality(&self) -> Result<Finality, BeaconError> {
+    pub async fn finality(&self) -> Result<Finality> {
         let needed = self.agreement();
         if needed == 1 {
             return self.read(CALL, finality_request(), read_finality).await;
@@ -67,7 +67,7 @@ impl BeaconNodes {
     /// # Errors
     /// It is not known: too few nodes are synced and verified, they do not agree, one that could dispute it has not answered,
     /// or as many have told a later one, even if they are down or behind by now.
-    pub async fn justified(&self) -> Result<Epoch, BeaconError> {
+    pub async fn justified(&self) -> Result<Epoch> {
         let (poll, which) = (self.poll().await?, |finality: &Finality| finality.current_justified);
         let (needed, counted) = (self.agreement(), poll.count(which));
         let epochs =
@@ -98,7 +98,7 @@ impl BeaconNodes {
     }
 
     /// A start forgets every word. So where one node is enough, a spare's counts only once the first node has told its own, or if none can be later.
-    fn first_untold(&self, agreed: Epoch) -> Result<Option<(NodeName, CallError)>, BeaconError> {
+    fn first_untold(&self, agreed: Epoch) -> Result<Option<(NodeName, CallError)>> {
         let slots = self.preset(CALL)?.slots_per_epoch();
         let is_latest = self.slot_now(CALL)?.get() < agreed.get().saturating_add(2).saturating_mul(slots);
         let is_awaited = |node: &&Arc<Node>| {
@@ -112,7 +112,7 @@ impl BeaconNodes {
     }
 
     /// Asks all verified nodes, and counts those in step. One that has failed for an epoch is not hoped for any more.
-    async fn poll(&self) -> Result<Poll, BeaconError> {
+    async fn poll(&self) -> Result<Poll> {
         let [in_step, behind] = self.witnesses()?;
         let (request, deadline) =
             (&finality_request(), tokio::time::Instant::now() + self.budget(CALL).total);
@@ -151,7 +151,7 @@ impl BeaconNodes {
 
     /// The synced and verified nodes that are at most an epoch behind, and those further behind. The measure is a head that as many have reached as
     /// must agree, and no later than our clock: a single node on a wrong chain, or with a block of the future, does not put the others behind.
-    fn witnesses(&self) -> Result<[Vec<Arc<Node>>; 2], BeaconError> {
+    fn witnesses(&self) -> Result<[Vec<Arc<Node>>; 2]> {
         let with_head = |node: Arc<Node>| {
             let head = node.health().verified_head();
             head.map(|head| (head, node))

@@ -6,7 +6,7 @@
 use crate::ask::gather::{Wait, all_if_possible, gather};
 use crate::http::Request;
 use crate::http::call::Call;
-use crate::http::error::BeaconError;
+use crate::http::error::Result;
 use crate::http::json::{Data, encode, read_json};
 use crate::http::quoted::Quoted;
 use crate::node::Node;
@@ -39,12 +39,12 @@ impl BeaconNodes {
     /// Whether a block has a timely attestation of these validators for an epoch that is too old for [`Self::liveness`].
     ///
     /// # Errors
-    /// See [`BeaconError`].
+    /// See [`BeaconError`](crate::BeaconError).
     pub async fn attested(
         &self,
         epoch: Epoch,
         validators: &[ValidatorIndex],
-    ) -> Result<Vec<(ValidatorIndex, bool)>, BeaconError> {
+    ) -> Result<Vec<(ValidatorIndex, bool)>> {
         let (call, path) = (Call::Rewards, format!("/eth/v1/beacon/rewards/attestations/{}", epoch.0));
         let indices: Vec<Quoted> = validators.iter().map(|index| Quoted(index.0)).collect();
         let answer = self
@@ -63,12 +63,12 @@ impl BeaconNodes {
     /// said anything is missing in the answer. No validators, no call.
     ///
     /// # Errors
-    /// See [`BeaconError`].
+    /// See [`BeaconError`](crate::BeaconError).
     pub async fn liveness(
         &self,
         epoch: Epoch,
         validators: &[ValidatorIndex],
-    ) -> Result<Vec<(ValidatorIndex, bool)>, BeaconError> {
+    ) -> Result<Vec<(ValidatorIndex, bool)>> {
         if validators.is_empty() {
             return Ok(Vec::new());
         }

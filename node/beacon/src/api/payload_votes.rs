@@ -6,7 +6,7 @@
 use crate::api::duties::{DutiesJson, SlotDutyJson, indices_request, read_duties};
 use crate::ask::broadcast::Submission;
 use crate::http::call::Call;
-use crate::http::error::{BeaconError, CallError};
+use crate::http::error::{CallError, Result};
 use crate::http::json::read_object;
 use crate::http::{Reply, Request};
 use crate::node::optimism::Named;
@@ -47,12 +47,8 @@ impl BeaconNodes {
     /// The seats of these validators in an epoch, at most one ahead. No validators, no call.
     ///
     /// # Errors
-    /// See [`BeaconError`].
-    pub async fn ptc_duties(
-        &self,
-        epoch: Epoch,
-        indices: &[ValidatorIndex],
-    ) -> Result<PtcDuties, BeaconError> {
+    /// See [`BeaconError`](crate::BeaconError).
+    pub async fn ptc_duties(&self, epoch: Epoch, indices: &[ValidatorIndex]) -> Result<PtcDuties> {
         let call = Call::PtcDuties;
         let request = indices_request(call, "ptc", epoch, indices)?;
         let slots_per_epoch = self.preset(call)?.slots_per_epoch();
@@ -64,11 +60,8 @@ impl BeaconNodes {
     /// What a node saw of the payload of this slot; `None` when no node saw a block, so that there is nothing to vote on.
     ///
     /// # Errors
-    /// See [`BeaconError`].
-    pub async fn payload_attestation_data(
-        &self,
-        slot: Slot,
-    ) -> Result<Option<PayloadAttestationData>, BeaconError> {
+    /// See [`BeaconError`](crate::BeaconError).
+    pub async fn payload_attestation_data(&self, slot: Slot) -> Result<Option<PayloadAttestationData>> {
         let call = Call::PayloadAttestationData;
         let path = "/eth/v1/validator/payload_attestation_data";
         let asked = Request::get(format!("{path}?slot={}", slot.0)).prefer_ssz();
@@ -85,11 +78,11 @@ impl BeaconNodes {
     /// Submits signed votes of one slot to every node.
     ///
     /// # Errors
-    /// See [`BeaconError`]. A batch that is accepted in part is no error: look at [`Submission::refused`].
+    /// See [`BeaconError`](crate::BeaconError). A batch that is accepted in part is no error: look at [`Submission::refused`].
     pub async fn submit_payload_attestations(
         &self,
         messages: &[PayloadAttestationMessage],
-    ) -> Result<Submission, BeaconError> {
+    ) -> Result<Submission> {
         let path = "/eth/v1/beacon/pool/payload_attestations";
         self.submit_batch(Call::SubmitPayloadAttestations, path, Some(BeaconFork::Gloas), messages).await
     }

@@ -6,7 +6,7 @@
 use crate::api::blocks::BlockRequest;
 use crate::ask::broadcast::Outgoing;
 use crate::http::call::Call;
-use crate::http::error::{BeaconError, CallError};
+use crate::http::error::{CallError, Result};
 use crate::http::json::{encode, read_ssz};
 use crate::http::{Encoding, Reply, Request};
 use crate::node::supervise::Query;
@@ -23,7 +23,7 @@ use types::preset::{ByPreset, Preset};
 use types::{BeaconFork, Decode, Encode, Mainnet, Minimal, PresetName, Root};
 
 /// The question in both forms.
-pub(crate) fn question(wanted: &BlockRequest) -> Result<Query, BeaconError> {
+pub(crate) fn question(wanted: &BlockRequest) -> Result<Query> {
     let BlockRequest { slot, graffiti, boost, .. } = *wanted;
     let reveal = wanted.reveal();
     let config = wanted.builders.body(boost);
@@ -122,8 +122,8 @@ impl BeaconNodes {
     /// takes it ends the wait.
     ///
     /// # Errors
-    /// See [`BeaconError`]; no node took it.
-    pub async fn publish_payload(&self, payload: SignedEnvelopeContents) -> Result<(), BeaconError> {
+    /// See [`BeaconError`](crate::BeaconError); no node took it.
+    pub async fn publish_payload(&self, payload: SignedEnvelopeContents) -> Result<()> {
         let path = "/eth/v1/beacon/execution_payload_envelopes";
         let request = Request::post_ssz(path.into(), payload.as_ssz_bytes().into());
         let payload = Arc::new(payload);

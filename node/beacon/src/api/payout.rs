@@ -5,7 +5,7 @@
 //! Read from JSON, in which the few fields are the same in every fork.
 
 use crate::http::call::Call;
-use crate::http::error::{BeaconError, CallError};
+use crate::http::error::{CallError, Result};
 use crate::http::json::{Data, Signed, read_json};
 use crate::http::quoted::Quoted;
 use crate::http::{MAX_BODY, Reply, Request};
@@ -43,8 +43,8 @@ impl BeaconNodes {
     /// the block and does not show what the protocol pays for a bid.
     ///
     /// # Errors
-    /// See [`BeaconError`]; no node gave the payload.
-    pub async fn payout(&self, block: Root, slot: Slot, owed_to: &[Address]) -> Result<Payout, BeaconError> {
+    /// See [`BeaconError`](crate::BeaconError); no node gave the payload.
+    pub async fn payout(&self, block: Root, slot: Slot, owed_to: &[Address]) -> Result<Payout> {
         let call = Call::Payout;
         let is_gloas = self.fork_of(call, slot)?.is_gloas();
         let read = |reply: &Reply| {

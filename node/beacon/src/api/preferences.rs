@@ -4,7 +4,7 @@
 
 use crate::ask::broadcast::Submission;
 use crate::http::call::Call;
-use crate::http::error::BeaconError;
+use crate::http::error::Result;
 use crate::http::quoted::Quoted;
 use crate::nodes::BeaconNodes;
 use serde::{Serialize, Serializer};
@@ -34,11 +34,11 @@ impl BeaconNodes {
     /// [`Self::uninformed`] counts up.
     ///
     /// # Errors
-    /// See [`BeaconError`]. A batch that is accepted in part is no error: look at [`Submission::refused`].
+    /// See [`BeaconError`](crate::BeaconError). A batch that is accepted in part is no error: look at [`Submission::refused`].
     pub async fn submit_proposer_preferences(
         &self,
         preferences: &[SignedProposerPreferences],
-    ) -> Result<Submission, BeaconError> {
+    ) -> Result<Submission> {
         let path = "/eth/v1/validator/proposer_preferences";
         self.submit_batch(Call::SubmitPreferences, path, Some(BeaconFork::Gloas), preferences).await
     }
@@ -47,10 +47,7 @@ impl BeaconNodes {
     ///
     /// # Errors
     /// As [`Self::submit_proposer_preferences`].
-    pub async fn submit_builder_preferences(
-        &self,
-        preferences: &[BuilderPreferences],
-    ) -> Result<Submission, BeaconError> {
+    pub async fn submit_builder_preferences(&self, preferences: &[BuilderPreferences]) -> Result<Submission> {
         let path = "/eth/v1/validator/builder_preferences";
         self.submit_batch(Call::SubmitBuilderPreferences, path, Some(BeaconFork::Gloas), preferences).await
     }

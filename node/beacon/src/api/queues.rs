@@ -1,7 +1,7 @@
 //! What waits in the queues of the head state: deposits, consolidations and partial withdrawals. They can only be had whole.
 
 use crate::http::call::Call;
-use crate::http::error::{BeaconError, CallError};
+use crate::http::error::{BeaconError, CallError, Result};
 use crate::http::json::{Data, read_json};
 use crate::http::quoted::Quoted;
 use crate::http::{Encoding, Reply, Request};
@@ -58,7 +58,7 @@ impl BeaconNodes {
     ///
     /// # Errors
     /// See [`BeaconError`].
-    pub async fn pending_deposits(&self) -> Result<Vec<PendingDeposit>, BeaconError> {
+    pub async fn pending_deposits(&self) -> Result<Vec<PendingDeposit>> {
         let call = Call::Stakes;
         let reply =
             self.read(call, request("pending_deposits").prefer_ssz(), |reply| Ok(reply.clone())).await?;
@@ -73,7 +73,7 @@ impl BeaconNodes {
     ///
     /// # Errors
     /// See [`BeaconError`].
-    pub async fn pending_consolidations(&self) -> Result<Vec<PendingConsolidation>, BeaconError> {
+    pub async fn pending_consolidations(&self) -> Result<Vec<PendingConsolidation>> {
         self.read(Call::Stakes, request("pending_consolidations"), read_list).await
     }
 
@@ -81,7 +81,7 @@ impl BeaconNodes {
     ///
     /// # Errors
     /// See [`BeaconError`].
-    pub async fn pending_withdrawals(&self) -> Result<Vec<PendingWithdrawal>, BeaconError> {
+    pub async fn pending_withdrawals(&self) -> Result<Vec<PendingWithdrawal>> {
         self.read(Call::Stakes, request("pending_partial_withdrawals"), read_list).await
     }
 }

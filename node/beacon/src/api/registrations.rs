@@ -8,7 +8,7 @@ use crate::api::submissions::warn_of_refused;
 use crate::ask::parts::Batch;
 use crate::http::Request;
 use crate::http::call::Call;
-use crate::http::error::{BeaconError, CallError, ItemFailure};
+use crate::http::error::{BeaconError, CallError, ItemFailure, Result};
 use crate::http::json::encode;
 use crate::http::quoted::Quoted;
 use crate::node::Node;
@@ -37,7 +37,7 @@ impl BeaconNodes {
     pub async fn register_validators(
         &self,
         registrations: &[SignedValidatorRegistration],
-    ) -> Result<Vec<ItemFailure>, BeaconError> {
+    ) -> Result<Vec<ItemFailure>> {
         let call = Call::RegisterValidators;
         self.submit_each(call, batches(call, PATH_REGISTER, registrations)?).await
     }
@@ -51,7 +51,7 @@ impl BeaconNodes {
     ///
     /// # Errors
     /// See [`BeaconError`]; a validator that has left already, or is too young to, is refused with 400.
-    pub async fn submit_exit(&self, exit: &SignedVoluntaryExit) -> Result<(), BeaconError> {
+    pub async fn submit_exit(&self, exit: &SignedVoluntaryExit) -> Result<()> {
         let call = Call::SubmitExit;
         let request = Request::post("/eth/v1/beacon/pool/voluntary_exits".into(), encode(call, exit)?);
         self.submit(call, request).await.map(|_| ())
@@ -63,10 +63,7 @@ impl BeaconNodes {
     /// # Errors
     /// Of the first batch that no node took; later ones are sent all the same. From Gloas on signed preferences say the same, so that nodes may not know this call any more: that
     /// is no error then.
-    pub async fn prepare_proposers(
-        &self,
-        recipients: &[(ValidatorIndex, Address)],
-    ) -> Result<(), BeaconError> {
+    pub async fn prepare_proposers(&self, recipients: &[(ValidatorIndex, Address)]) -> Result<()> {
         let (call, batches) = (Call::PrepareProposers, preparations(recipients)?);
         self.supervision().remember(batches.iter().map(Batch::whole).collect());
         self.unless_obsolete(
@@ -79,10 +76,7 @@ impl BeaconNodes {
     ///
     /// # Errors
     /// As [`Self::prepare_proposers`].
-    pub async fn remind_proposers(
-        &self,
-        recipients: &[(ValidatorIndex, Address)],
-    ) -> Result<(), BeaconError> {
+    pub async fn remind_proposers(&self, recipients: &[(ValidatorIndex, Address)]) -> Result<()> {
         let (call, supervision) = (Call::PrepareProposers, self.supervision());
         let (batches, budget) = (preparations(recipients)?, self.budget(call).total);
         let (deadline, round) = (Instant::now() + budget, supervision.remembered().round);
@@ -111,14 +105,14 @@ impl BeaconNodes {
         )
     }
 
-    fn unless_obsolete(&self, told: Result<(), BeaconError>) -> Result<(), BeaconError> {
+    fn unless_obsolete(&self, told: Result<()>) -> Result<()> {
         told.or_else(|error| {
             if error.is_unknown_call() && self.supervision().is_gloas() { Ok(()) } else { Err(error) }
         })
     }
 
     /// The items that no node took, by their place among all.
-    async fn submit_each(&self, call: Call, batches: Vec<Batch>) -> Result<Vec<ItemFailure>, BeaconError> {
+    async fn submit_each(&self, call: Call, batches: Vec<Batch>) -> Result<Vec<ItemFailure>> {
         let (mut refused, mut failure) = (Vec::new(), None);
         for (batch, start) in batches.into_iter().zip((0_usize..).step_by(ITEMS_PER_CALL)) {
             let moved = |item: ItemFailure| ItemFailure { index: start.saturating_add(item.index), ..item };
@@ -131,7 +125,7 @@ impl BeaconNodes {
     }
 }
 
-fn preparations(recipients: &[(ValidatorIndex, Address)]) -> Result<Vec<Batch>, BeaconError> {
+fn preparations(recipients: &[(ValidatorIndex, Address)]) -> Result<Vec<Batch>> {
     let item = |&(index, fee_recipient): &(ValidatorIndex, Address)| PreparationJson {
         validator_index: Quoted(index.0),
         fee_recipient,
@@ -140,6 +134,6 @@ fn preparations(recipients: &[(ValidatorIndex, Address)]) -> Result<Vec<Batch>, 
     batches(Call::PrepareProposers, "/eth/v1/validator/prepare_beacon_proposer", &items)
 }
 
-fn batches<T: Serialize>(call: Call, path: &str, items: &[T]) -> Result<Vec<Batch>, BeaconError> {
+fn batches<T: Serialize>(call: Call, path: &str, items: &[T]) -> Result<Vec<Batch>> {
     items.chunks(ITEMS_PER_CALL).map(|batch| Batch::new(call, path, None, batch)).collect()
 }

@@ -9,7 +9,7 @@ mod rounding;
 pub(crate) mod states;
 
 use crate::http::call::Call;
-use crate::http::error::{BeaconError, CallError, NodeName};
+use crate::http::error::{CallError, NodeName, Result};
 use crate::http::json::{encode, read_json};
 use crate::http::quoted::Quoted;
 use crate::http::{Reply, Request};
@@ -89,7 +89,7 @@ impl BeaconNodes {
     ///
     /// # Errors
     /// There is none.
-    pub fn reward_sources(&self) -> Result<Vec<RewardSource>, BeaconError> {
+    pub fn reward_sources(&self) -> Result<Vec<RewardSource>> {
         let (mut nodes, needed) = (self.usable(CALL)?, self.agreement());
         nodes.retain(|node| node.health().verified_head().is_some());
         if nodes.is_empty() {

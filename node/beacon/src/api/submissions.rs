@@ -5,7 +5,7 @@ use serde::Serialize;
 use crate::ask::broadcast::Submission;
 use crate::http::Request;
 use crate::http::call::Call;
-use crate::http::error::{BeaconError, ItemFailure};
+use crate::http::error::{BeaconError, ItemFailure, Result};
 use crate::http::json::unencodable;
 use crate::http::quoted::Quoted;
 use crate::nodes::BeaconNodes;
@@ -119,7 +119,7 @@ impl BeaconNodes {
         &self,
         fork: BeaconFork,
         attestations: Attestations<'_>,
-    ) -> Result<Submission, BeaconError> {
+    ) -> Result<Submission> {
         let call = Call::SubmitAttestations;
         if attestations.len() == 0 {
             return Err(BeaconError::Unsendable { call, why: "an empty batch" });
@@ -138,10 +138,7 @@ impl BeaconNodes {
     ///
     /// # Errors
     /// As [`Self::submit_attestations`].
-    pub async fn submit_sync_messages(
-        &self,
-        messages: &[SyncCommitteeMessage],
-    ) -> Result<Submission, BeaconError> {
+    pub async fn submit_sync_messages(&self, messages: &[SyncCommitteeMessage]) -> Result<Submission> {
         self.submit_batch(Call::SubmitSyncMessages, "/eth/v1/beacon/pool/sync_committees", None, messages)
             .await
     }
@@ -150,7 +147,7 @@ impl BeaconNodes {
     ///
     /// # Errors
     /// See [`BeaconError`]. A list that is taken in part is no error, and is told in the log.
-    pub async fn subscribe_committees(&self, items: &[CommitteeSubscription]) -> Result<(), BeaconError> {
+    pub async fn subscribe_committees(&self, items: &[CommitteeSubscription]) -> Result<()> {
         let items: Vec<CommitteeSubscriptionJson> = items.iter().map(Into::into).collect();
         self.announce(
             Call::CommitteeSubscriptions,
@@ -164,12 +161,12 @@ impl BeaconNodes {
     ///
     /// # Errors
     /// As [`Self::subscribe_committees`].
-    pub async fn subscribe_sync_committees(&self, items: &[SyncSubscription]) -> Result<(), BeaconError> {
+    pub async fn subscribe_sync_committees(&self, items: &[SyncSubscription]) -> Result<()> {
         let items: Vec<SyncSubscriptionJson> = items.iter().map(Into::into).collect();
         self.announce(Call::SyncSubscriptions, "/eth/v1/validator/sync_committee_subscriptions", &items).await
     }
 
-    async fn announce<T: Serialize>(&self, call: Call, path: &str, items: &[T]) -> Result<(), BeaconError> {
+    async fn announce<T: Serialize>(&self, call: Call, path: &str, items: &[T]) -> Result<()> {
         if !items.is_empty() {
             warn_of_refused(call, &self.submit_batch(call, path, None, items).await?.refused);
         }

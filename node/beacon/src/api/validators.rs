@@ -3,7 +3,7 @@
 use crate::ask::failover::first_good;
 use crate::http::Request;
 use crate::http::call::Call;
-use crate::http::error::{BeaconError, CallError};
+use crate::http::error::{CallError, Result};
 use crate::http::json::{Data, read_json};
 use crate::http::quoted::Quoted;
 use crate::node::Node;
@@ -138,8 +138,8 @@ impl BeaconNodes {
     /// 512, or in smaller ones and by GET where a node refuses that; the order of the answer is the nodes'.
     ///
     /// # Errors
-    /// See [`BeaconError`]; a batch that fails fails the call.
-    pub async fn validators(&self, keys: &[PublicKeyBytes]) -> Result<Vec<Validator>, BeaconError> {
+    /// See [`BeaconError`](crate::BeaconError); a batch that fails fails the call.
+    pub async fn validators(&self, keys: &[PublicKeyBytes]) -> Result<Vec<Validator>> {
         Ok(self
             .entries::<ValidatorJson>(Call::Validators, keys)
             .await?
@@ -152,7 +152,7 @@ impl BeaconNodes {
     ///
     /// # Errors
     /// As [`Self::validators`].
-    pub async fn balances(&self, ids: &[impl ToString + Sync]) -> Result<Vec<Balance>, BeaconError> {
+    pub async fn balances(&self, ids: &[impl ToString + Sync]) -> Result<Vec<Balance>> {
         Ok(self.entries::<BalanceJson>(Call::Stakes, ids).await?.into_iter().map(Balance::from).collect())
     }
 
@@ -160,7 +160,7 @@ impl BeaconNodes {
         &self,
         call: Call,
         keys: &[impl ToString + Sync],
-    ) -> Result<Vec<T>, BeaconError> {
+    ) -> Result<Vec<T>> {
         let mut found = Vec::with_capacity(keys.len());
         for batch in keys.chunks(KEYS_PER_POST) {
             let ask =

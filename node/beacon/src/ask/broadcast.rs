@@ -8,7 +8,7 @@
 use crate::ask::parts::Batch;
 use crate::http::Request;
 use crate::http::call::{Budget, Call};
-use crate::http::error::{BeaconError, CallError, ItemFailure, NodeName};
+use crate::http::error::{BeaconError, CallError, ItemFailure, NodeName, Result};
 use crate::node::Node;
 use crate::node::supervise::Supervision;
 use std::sync::Arc;
@@ -85,7 +85,7 @@ pub(crate) async fn to_all(
     nodes: Vec<Arc<Node>>,
     call: Call,
     request: Outgoing,
-) -> Result<Submission, BeaconError> {
+) -> Result<Submission> {
     let budget = supervision.budgets.of(call);
     let deadline = Instant::now() + budget.total;
     let has_items = call.is_itemwise() || matches!(request, Outgoing::Many(_));

@@ -7,7 +7,7 @@
 
 use crate::ask::gather::Answers;
 use crate::http::call::{Budget, Call};
-use crate::http::error::{BeaconError, CallError};
+use crate::http::error::{BeaconError, CallError, Result};
 use crate::node::Node;
 use futures::stream::{FuturesUnordered, StreamExt};
 use std::future::Future;
@@ -21,7 +21,7 @@ pub(crate) async fn first_good<T, F>(
     call: Call,
     budget: Budget,
     ask: impl Fn(Arc<Node>, Instant) -> F,
-) -> Result<(Arc<Node>, T), BeaconError>
+) -> Result<(Arc<Node>, T)>
 where
     F: Future<Output = Result<T, CallError>>,
 {
@@ -38,7 +38,7 @@ pub(crate) async fn race<T, F>(
     call: Call,
     budget: Budget,
     ask: impl Fn(Arc<Node>, Instant) -> F,
-) -> Result<((Arc<Node>, T), Answers<T>), BeaconError>
+) -> Result<((Arc<Node>, T), Answers<T>)>
 where
     F: Future<Output = Result<T, CallError>>,
 {

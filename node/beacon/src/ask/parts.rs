@@ -7,7 +7,7 @@
 
 use crate::http::Request;
 use crate::http::call::Call;
-use crate::http::error::{BeaconError, CallError, ItemFailure};
+use crate::http::error::{CallError, ItemFailure, Result};
 use crate::http::json::encode;
 use bytes::Bytes;
 use futures::future::join_all;
@@ -32,7 +32,7 @@ impl Batch {
         path: &str,
         fork: Option<&'static str>,
         items: &[T],
-    ) -> Result<Self, BeaconError> {
+    ) -> Result<Self> {
         let mut template = Request::get(path.into());
         if let Some(fork) = fork {
             template = template.version(fork);

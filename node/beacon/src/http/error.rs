@@ -9,6 +9,9 @@ use std::fmt;
 use std::time::Duration;
 use types::{Checkpoint, Epoch, PresetName, Root};
 
+/// A result whose error is a [`BeaconError`], unless another is named.
+pub(crate) type Result<T, E = BeaconError> = std::result::Result<T, E>;
+
 /// The configuration cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum SettingsError {

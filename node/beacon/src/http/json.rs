@@ -1,7 +1,7 @@
 //! Requests and answers in JSON, and answers that may come in SSZ instead.
 
 use crate::http::call::Call;
-use crate::http::error::{BeaconError, CallError};
+use crate::http::error::{BeaconError, CallError, Result};
 use crate::http::{Encoding, Reply};
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
@@ -42,7 +42,7 @@ pub(crate) fn read_object<T: Decode + DeserializeOwned>(reply: &Reply) -> Result
 }
 
 /// The body of a request.
-pub(crate) fn encode<T: Serialize + ?Sized>(call: Call, value: &T) -> Result<Bytes, BeaconError> {
+pub(crate) fn encode<T: Serialize + ?Sized>(call: Call, value: &T) -> Result<Bytes> {
     serde_json::to_vec(value).map(Bytes::from).map_err(|_| unencodable(call))
 }
 
