@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 use types::{Epoch, Slot};
 use vault::Vault;
 
-use crate::error::StandbyError;
+use crate::error::{Result, StandbyError};
 use crate::group::{GroupState, Head, MachineReport};
 use crate::machine::Machine;
 use crate::member::Member;
@@ -162,7 +162,7 @@ impl Election {
     }
 
     /// Reads the group, reports to it, and acts on it.
-    async fn poll(&mut self, lease: Option<i64>) -> Result<(), StandbyError> {
+    async fn poll(&mut self, lease: Option<i64>) -> Result<()> {
         let member = Arc::clone(&self.member);
         let seen = self.replica.position().await?;
         let state = member.group.state().await?;
@@ -231,7 +231,7 @@ impl Election {
     /// While the group was down, a person may have run the operator from a backup. Such a node votes from the epoch after its start on, so
     /// after a pause that reaches into a new epoch the group leaves that epoch out. The holder that ends the pause can raise only the shares
     /// that it has, so a later one with further shares does the same. Returns the epoch that is left out.
-    async fn raise_after_pause(&self, head: &Head) -> Result<Option<Epoch>, StandbyError> {
+    async fn raise_after_pause(&self, head: &Head) -> Result<Option<Epoch>> {
         let (now, network) = (self.clock.slot(), &self.clock.rules().network);
         let (last, epoch) = (head.slot.unwrap_or(Slot(0)), network.epoch_of(now));
         let has_paused = now > last.saturating_add(SHORT_PAUSE) && network.epoch_of(last) != epoch;
@@ -251,11 +251,7 @@ impl Election {
     }
 
     /// Checks that etcd has lost nothing. A standby merges the shared history twice a slot, and before it tries to take over.
-    async fn follow(
-        &mut self,
-        state: &GroupState,
-        seen: Option<vault::group::Position>,
-    ) -> Result<(), StandbyError> {
+    async fn follow(&mut self, state: &GroupState, seen: Option<vault::group::Position>) -> Result<()> {
         let stored = self.member.group.intact_head(state, seen).await?;
         if self.member.term().is_some() {
             return Ok(());

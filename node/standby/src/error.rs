@@ -4,6 +4,9 @@ use health::Reason;
 use types::Slot;
 use vault::HistoryError;
 
+/// A result whose error is a [`StandbyError`], unless another is named.
+pub(crate) type Result<T, E = StandbyError> = std::result::Result<T, E>;
+
 /// etcd's words for what does not pass by itself, and the remedy. Its statuses differ between versions.
 const REFUSALS: [(&str, &str); 5] = [
     ("database space exceeded", "etcd is full: compact and defragment it, then run `etcdctl alarm disarm`"),

@@ -14,7 +14,7 @@ use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
 use url::Url;
 
-use crate::error::StandbyError;
+use crate::error::{Result, StandbyError};
 
 /// Keys in one answer.
 pub(crate) const PAGE: usize = 2_000;
@@ -122,7 +122,7 @@ impl Etcd {
     ///
     /// # Errors
     /// [`StandbyError::Tls`].
-    pub fn new(urls: Vec<Url>, tls: Tls<'_>, timeout: Duration) -> Result<Self, StandbyError> {
+    pub fn new(urls: Vec<Url>, tls: Tls<'_>, timeout: Duration) -> Result<Self> {
         let trust = tls.authorities.map_or(Trust::Usual, Trust::Only);
         let unusable = |key: &str, why: String| StandbyError::Tls(format!("standby.{key}: {why}"));
         tls::config(trust, None).map_err(|error| unusable("ca_file", error.0))?;
@@ -138,39 +138,35 @@ impl Etcd {
     }
 
     /// The keys under `prefix`, beginning at `from`, that were written in revision `since` or later.
-    pub(crate) async fn page(&self, prefix: &[u8], from: &[u8], since: i64) -> Result<Page, StandbyError> {
+    pub(crate) async fn page(&self, prefix: &[u8], from: &[u8], since: i64) -> Result<Page> {
         let range = json!({ "key": encoded(from), "range_end": end_of(prefix), "limit": PAGE, "min_mod_revision": since.to_string() });
         self.call("kv/range", &range).await
     }
 
     /// Makes all changes if all conditions hold; whether they did.
-    pub(crate) async fn transact(
-        &self,
-        conditions: &[Value],
-        changes: &[Value],
-    ) -> Result<bool, StandbyError> {
+    pub(crate) async fn transact(&self, conditions: &[Value], changes: &[Value]) -> Result<bool> {
         let outcome: Outcome =
             self.call("kv/txn", &json!({ "compare": conditions, "success": changes })).await?;
         Ok(outcome.succeeded)
     }
 
     /// A new lease and its length, which is at least one and a half of etcd's election timeout.
-    pub(crate) async fn grant(&self, length: Duration) -> Result<(i64, Duration), StandbyError> {
+    pub(crate) async fn grant(&self, length: Duration) -> Result<(i64, Duration)> {
         let Granted { id, seconds } = self.call("lease/grant", &json!({ "TTL": length.as_secs() })).await?;
         Ok((id, Duration::from_secs(seconds.unsigned_abs())))
     }
 
     /// False if the lease has expired.
-    pub(crate) async fn renew(&self, lease: i64) -> Result<bool, StandbyError> {
+    pub(crate) async fn renew(&self, lease: i64) -> Result<bool> {
         Ok(self.call::<Renewed>("lease/keepalive", &json!({ "ID": lease.to_string() })).await?.result.seconds
             > 0)
     }
 
-    pub(crate) async fn revoke(&self, lease: i64) -> Result<(), StandbyError> {
+    pub(crate) async fn revoke(&self, lease: i64) -> Result<()> {
         self.call::<IgnoredAny>("lease/revoke", &json!({ "ID": lease.to_string() })).await.map(drop)
     }
 
-    async fn call<T: DeserializeOwned>(&self, path: &str, request: &Value) -> Result<T, StandbyError> {
+    async fn call<T: DeserializeOwned>(&self, path: &str, request: &Value) -> Result<T> {
         let (first, mut failures) = (self.preferred.load(Ordering::Relaxed), Vec::new());
         for (place, url) in self.urls.iter().enumerate().cycle().skip(first).take(self.urls.len()) {
             match self.ask(url, path, request).await {

@@ -4,14 +4,14 @@ use store::HistoryDb;
 use vault::group::{self as history, Position};
 use vault::interchange;
 
-use crate::error::StandbyError;
+use crate::error::{Result, StandbyError};
 use crate::group::{Group, Head};
 
 /// Founds the group on this history. Returns the number of rows that it begins with.
 ///
 /// # Errors
 /// There is a group already, the history may be incomplete, or etcd does not answer.
-pub async fn found(group: &Group, db: &HistoryDb) -> Result<usize, StandbyError> {
+pub async fn found(group: &Group, db: &HistoryDb) -> Result<usize> {
     if group.state().await?.head.is_some() {
         return Err(StandbyError::Exists);
     }
@@ -47,7 +47,7 @@ pub async fn found(group: &Group, db: &HistoryDb) -> Result<usize, StandbyError>
 ///
 /// # Errors
 /// Machines of the group run; a failure of the history. Without `force` also: etcd does not answer or has lost data.
-pub async fn dissolve(group: &Group, db: &HistoryDb, force: bool) -> Result<bool, StandbyError> {
+pub async fn dissolve(group: &Group, db: &HistoryDb, force: bool) -> Result<bool> {
     let is_removed = match remove(group, db, force).await {
         Ok(()) => true,
         Err(StandbyError::NoGroup) if force => true,
@@ -58,7 +58,7 @@ pub async fn dissolve(group: &Group, db: &HistoryDb, force: bool) -> Result<bool
     Ok(is_removed)
 }
 
-async fn remove(group: &Group, db: &HistoryDb, force: bool) -> Result<(), StandbyError> {
+async fn remove(group: &Group, db: &HistoryDb, force: bool) -> Result<()> {
     let state = group.state().await?;
     if !state.machines.is_empty() {
         let names: Vec<_> = state.machines.iter().map(|machine| machine.name.as_str()).collect();

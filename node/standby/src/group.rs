@@ -15,7 +15,7 @@ use store::FileId;
 use types::{Epoch, Root, Slot};
 use vault::group::{Position, ReplicatedRow};
 
-use crate::error::StandbyError;
+use crate::error::{Result, StandbyError};
 use crate::etcd::{Etcd, absent, delete_prefix, equals, put};
 
 /// etcd takes 128 changes in a transaction unless it is told otherwise.
@@ -108,7 +108,7 @@ impl GroupState {
     }
 
     /// The head, unless it is behind what a history had seen before this state was read.
-    pub(crate) fn head_after(&self, seen: Option<Position>) -> Result<&StoredHead, StandbyError> {
+    pub(crate) fn head_after(&self, seen: Option<Position>) -> Result<&StoredHead> {
         let stored = self.head.as_ref().ok_or(if seen.is_some() {
             StandbyError::Lost
         } else {
@@ -147,7 +147,7 @@ impl Group {
     ///
     /// # Errors
     /// etcd does not answer, or holds what this version cannot read.
-    pub async fn state(&self) -> Result<GroupState, StandbyError> {
+    pub async fn state(&self) -> Result<GroupState> {
         let (prefix, mut state) = (self.key("state/"), GroupState::default());
         for entry in self.etcd.page(&prefix, &prefix, 0).await?.entries {
             if entry.key == self.key(HEAD) {
@@ -167,7 +167,7 @@ impl Group {
         &self,
         state: &'a GroupState,
         seen: Option<Position>,
-    ) -> Result<&'a StoredHead, StandbyError> {
+    ) -> Result<&'a StoredHead> {
         let intact = state.head_after(seen);
         if let Some(stored) = state.head.as_ref().filter(|stored| intact.is_err() && !stored.head.is_lost) {
             self.advance(
@@ -185,7 +185,7 @@ impl Group {
     }
 
     /// The rows that were written in etcd's revision `since` or later; all for 0.
-    pub(crate) async fn rows(&self, head: &Head, since: i64) -> Result<Vec<ReplicatedRow>, StandbyError> {
+    pub(crate) async fn rows(&self, head: &Head, since: i64) -> Result<Vec<ReplicatedRow>> {
         let prefix = self.rows_prefix(head);
         let (mut from, mut rows) = (prefix.clone(), Vec::new());
         for _ in 0..MAX_ROWS / crate::etcd::PAGE {
@@ -210,12 +210,7 @@ impl Group {
     }
 
     /// Makes `next` the head, with further changes, if the conditions hold; whether that has happened.
-    async fn advance(
-        &self,
-        conditions: &[Value],
-        next: &Head,
-        mut changes: Vec<Value>,
-    ) -> Result<bool, StandbyError> {
+    async fn advance(&self, conditions: &[Value], next: &Head, mut changes: Vec<Value>) -> Result<bool> {
         changes.push(put(&self.key(HEAD), &serde_json::to_vec(next)?, None));
         // An earlier try, whose answer was lost, may have succeeded.
         Ok(self.etcd.transact(conditions, &changes).await?
@@ -223,7 +218,7 @@ impl Group {
     }
 
     /// Founds the group unless there is one. Nobody reads the rows before the head names them.
-    pub(crate) async fn create(&self, head: &Head, rows: &[ReplicatedRow]) -> Result<bool, StandbyError> {
+    pub(crate) async fn create(&self, head: &Head, rows: &[ReplicatedRow]) -> Result<bool> {
         let no_group = [absent(&self.key(HEAD))];
         for chunk in rows.chunks(ROWS_PER_WRITE) {
             if !self.etcd.transact(&no_group, &self.puts(head, chunk)).await? {
@@ -240,7 +235,7 @@ impl Group {
         writer: u64,
         lease: i64,
         raised: Option<Epoch>,
-    ) -> Result<Option<Head>, StandbyError> {
+    ) -> Result<Option<Head>> {
         let mut next = Head { writer, resumed: raised.or(last.head.resumed), ..last.head.next() };
         next.position.term = next.position.term.saturating_add(1);
         let conditions = [equals(&self.key(HEAD), &last.bytes), absent(&self.key(HOLDER))];
@@ -249,18 +244,13 @@ impl Group {
     }
 
     /// Writes rows if nothing was written since `last`, which this process wrote.
-    pub(crate) async fn write(
-        &self,
-        last: &Head,
-        next: &Head,
-        rows: &[ReplicatedRow],
-    ) -> Result<bool, StandbyError> {
+    pub(crate) async fn write(&self, last: &Head, next: &Head, rows: &[ReplicatedRow]) -> Result<bool> {
         self.advance(&[equals(&self.key(HEAD), &serde_json::to_vec(last)?)], next, self.puts(next, rows))
             .await
     }
 
     /// Frees the lease that this process took with this head.
-    pub(crate) async fn release(&self, holder: &Head) -> Result<(), StandbyError> {
+    pub(crate) async fn release(&self, holder: &Head) -> Result<()> {
         let key = self.key(HOLDER);
         self.etcd
             .transact(&[equals(&key, &serde_json::to_vec(holder)?)], &[delete_prefix(&key)])
@@ -268,13 +258,13 @@ impl Group {
             .map(drop)
     }
 
-    pub(crate) async fn report(&self, report: &MachineReport, lease: i64) -> Result<(), StandbyError> {
+    pub(crate) async fn report(&self, report: &MachineReport, lease: i64) -> Result<()> {
         let key = self.key(&format!("{MACHINES}{:016x}", report.id));
         self.etcd.transact(&[], &[put(&key, &serde_json::to_vec(report)?, Some(lease))]).await.map(drop)
     }
 
     /// Deletes the group if nothing was written since `last`, which the history `heir` covers.
-    pub(crate) async fn remove(&self, last: &StoredHead, heir: FileId) -> Result<bool, StandbyError> {
+    pub(crate) async fn remove(&self, last: &StoredHead, heir: FileId) -> Result<bool> {
         let position = last.head.position;
         let changes = [
             delete_prefix(&self.key("state/")),
@@ -286,11 +276,7 @@ impl Group {
     }
 
     /// Whether an earlier [`Self::remove`] has succeeded. A missing head does not show that: another machine may have dissolved the group.
-    pub(crate) async fn was_removed_by(
-        &self,
-        heir: FileId,
-        position: Position,
-    ) -> Result<bool, StandbyError> {
+    pub(crate) async fn was_removed_by(&self, heir: FileId, position: Position) -> Result<bool> {
         let conditions = [absent(&self.key(HEAD)), equals(&self.key(DISSOLVED), &receipt(heir, position)?)];
         self.etcd.transact(&conditions, &[]).await
     }

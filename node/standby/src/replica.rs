@@ -7,7 +7,7 @@ use types::Epoch;
 use vault::Vault;
 use vault::group::{self, Position, ReplicatedRow};
 
-use crate::error::StandbyError;
+use crate::error::{Result, StandbyError};
 use crate::group::{Head, StoredHead};
 use crate::member::Member;
 use crate::term::Term;
@@ -26,7 +26,7 @@ impl Replica {
     }
 
     /// What the own history has seen of its group. Waits for a write that is under way.
-    pub(crate) async fn position(&self) -> Result<Option<Position>, StandbyError> {
+    pub(crate) async fn position(&self) -> Result<Option<Position>> {
         let vault = Arc::clone(&self.vault);
         Ok(spawn_blocking(move || {
             // Called only because it takes the lock of the writer.
@@ -37,13 +37,13 @@ impl Replica {
     }
 
     /// Whether a share of this machine lacks the floor of the group's last pause. Call after [`Self::follow`].
-    pub(crate) async fn lacks_floor(&self, head: &Head) -> Result<bool, StandbyError> {
+    pub(crate) async fn lacks_floor(&self, head: &Head) -> Result<bool> {
         let (Some(resumed), vault) = (head.resumed, Arc::clone(&self.vault)) else { return Ok(false) };
         Ok(spawn_blocking(move || vault.has_target_watermark_below(resumed)).await??)
     }
 
     /// Merges what was written since the last call.
-    pub(crate) async fn follow(&mut self, stored: &StoredHead) -> Result<(), StandbyError> {
+    pub(crate) async fn follow(&mut self, stored: &StoredHead) -> Result<()> {
         let last = self.followed.take().filter(|last| last.head.position.group == stored.head.position.group);
         if last.as_ref().is_none_or(|last| last.head != stored.head) {
             self.merge(stored.head, last.map_or(0, |last| last.revision)).await?;
@@ -60,7 +60,7 @@ impl Replica {
         last: &StoredHead,
         lease: i64,
         raised: Option<Epoch>,
-    ) -> Result<bool, StandbyError> {
+    ) -> Result<bool> {
         let Some(head) = self.member.group.begin_term(last, self.member.id, lease, raised).await? else {
             return Ok(false);
         };
@@ -80,7 +80,7 @@ impl Replica {
     }
 
     /// Merges the rows that were written after a revision, and returns them.
-    async fn merge(&self, head: Head, since: i64) -> Result<Vec<ReplicatedRow>, StandbyError> {
+    async fn merge(&self, head: Head, since: i64) -> Result<Vec<ReplicatedRow>> {
         let (rows, vault) = (self.member.group.rows(&head, since).await?, Arc::clone(&self.vault));
         let merge = move || {
             let joins = group::replication_position(vault.slashing_db())?
