@@ -17,7 +17,7 @@ use vault::{
 
 use crate::RemoteSigner;
 use crate::connection::{Connection, Target};
-use crate::error::SignerError;
+use crate::error::{Result, SignerError};
 use crate::health::{Health, Status};
 use crate::pool::{Borrowed, Pool};
 use crate::shares::Shares;
@@ -60,16 +60,12 @@ impl Client {
         }
     }
 
-    fn borrow(&self) -> Result<Borrowed<'_>, SignerError> {
+    fn borrow(&self) -> Result<Borrowed<'_>> {
         self.pool.take(self.target.timeout, || self.target.open(&self.chain))
     }
 
     /// Repeats a failed exchange on a new connection until the timeout, which bridges a restart of the signer.
-    fn retry<T>(
-        &self,
-        begun: Instant,
-        mut attempt: impl FnMut() -> Result<T, SignerError>,
-    ) -> Result<T, SignerError> {
+    fn retry<T>(&self, begun: Instant, mut attempt: impl FnMut() -> Result<T>) -> Result<T> {
         loop {
             let outcome = attempt();
             if matches!(outcome, Err(SignerError::Unreachable(_))) {
@@ -84,7 +80,7 @@ impl Client {
     }
 
     /// Sends a question now. The returned function waits for its answer.
-    fn begin(&self, question: &Question) -> impl FnOnce() -> Result<Answer, SignerError> + use<'_> {
+    fn begin(&self, question: &Question) -> impl FnOnce() -> Result<Answer> + use<'_> {
         let (begun, frame) = (Instant::now(), frame(question));
         let send = move || {
             let mut borrowed = self.borrow()?;
@@ -97,11 +93,11 @@ impl Client {
         }
     }
 
-    fn ask(&self, question: &Question) -> Result<Answer, SignerError> {
+    fn ask(&self, question: &Question) -> Result<Answer> {
         self.begin(question)()
     }
 
-    fn load(&self, shares: &[(EncryptedShare, Watermarks)]) -> Result<(), SignerError> {
+    fn load(&self, shares: &[(EncryptedShare, Watermarks)]) -> Result<()> {
         let to_load =
             |&(ref share, Watermarks { source, target, slot }): &(EncryptedShare, Watermarks)| ShareToLoad {
                 validator: share.signer.validator,
@@ -125,7 +121,7 @@ impl Client {
     }
 
     /// The verdicts in an answer. If the signer lacks shares, as after its restart, they are loaded and the batch is asked for again.
-    fn verdicts(&self, requests: &[Request], answer: Answer) -> Result<Vec<Verdict>, SignerError> {
+    fn verdicts(&self, requests: &[Request], answer: Answer) -> Result<Vec<Verdict>> {
         let read = |answer| {
             if let Answer::Signed(verdicts) = answer
                 && verdicts.len() == requests.len()
@@ -151,7 +147,7 @@ impl Client {
     }
 
     /// The first scheduled fork whose messages the signer would refuse.
-    fn find_unknown_fork(&self) -> Result<Option<ForkRow>, SignerError> {
+    fn find_unknown_fork(&self) -> Result<Option<ForkRow>> {
         for fork in self.chain.network.forks.rows().iter().filter(|fork| fork.epoch != Epoch::FAR_FUTURE) {
             match self.ask(&Question::KnowsDomain(fork.domain)) {
                 Ok(Answer::Accepted(false)) => return Ok(Some(*fork)),
@@ -163,7 +159,7 @@ impl Client {
         Ok(None)
     }
 
-    fn try_maintain(&self) -> Result<bool, SignerError> {
+    fn try_maintain(&self) -> Result<bool> {
         let check = || finish(self.borrow()?, |connection| self.target.check(connection));
         let (about, round_trip) = self.retry(Instant::now(), check)?;
         self.health.note_up(Some(about.version.read()), round_trip);
@@ -188,10 +184,7 @@ impl Client {
 }
 
 /// Completes an exchange, and keeps the connection if it went well.
-fn finish<T>(
-    mut borrowed: Borrowed<'_>,
-    exchange: impl FnOnce(&mut Connection) -> Result<T, SignerError>,
-) -> Result<T, SignerError> {
+fn finish<T>(mut borrowed: Borrowed<'_>, exchange: impl FnOnce(&mut Connection) -> Result<T>) -> Result<T> {
     exchange(&mut borrowed.connection).inspect(|_| borrowed.give_back())
 }
 

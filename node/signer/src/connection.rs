@@ -16,7 +16,7 @@ use socket2::{Domain, SockAddr, Socket, Type};
 use ssz::Decode;
 use types::{ChainRules, NetworkRules};
 
-use crate::error::SignerError;
+use crate::error::{Result, SignerError};
 use crate::wire::{self, About, Answer, Chain, PROTOCOL, Question};
 
 /// Where a signer is.
@@ -95,7 +95,7 @@ impl Target {
     ///
     /// # Errors
     /// It is not there, or not the expected one, or not fit.
-    pub fn probe(&self) -> Result<(String, Duration), SignerError> {
+    pub fn probe(&self) -> Result<(String, Duration)> {
         let mut connection = self.endpoint.connect(self.timeout)?;
         // The first answer includes the handshake.
         self.check(&mut connection)?;
@@ -103,7 +103,7 @@ impl Target {
     }
 
     /// A connection that is ready for every question.
-    pub(crate) fn open(&self, chain: &ChainRules) -> Result<Connection, SignerError> {
+    pub(crate) fn open(&self, chain: &ChainRules) -> Result<Connection> {
         let mut connection = self.endpoint.connect(self.timeout)?;
         self.check(&mut connection)?;
         if connection.ask(&Question::Chain(Chain::of(&chain.beacon))).map_err(unfit)?
@@ -117,7 +117,7 @@ impl Target {
     }
 
     /// Asks for the signer's status and checks it. Also returns the time of the round trip.
-    pub(crate) fn check(&self, connection: &mut Connection) -> Result<(About, Duration), SignerError> {
+    pub(crate) fn check(&self, connection: &mut Connection) -> Result<(About, Duration)> {
         let (begun, sent) = (Instant::now(), unix_millis());
         let Answer::Status(about) = connection.ask(&Question::Status(PROTOCOL)).map_err(unfit)? else {
             return Err(SignerError::Malformed);
@@ -163,17 +163,17 @@ impl<T: Read + Write + Send> Stream for T {}
 pub(crate) struct Connection(BufReader<Box<dyn Stream>>);
 
 impl Connection {
-    pub(crate) fn ask(&mut self, question: &Question) -> Result<Answer, SignerError> {
+    pub(crate) fn ask(&mut self, question: &Question) -> Result<Answer> {
         self.send(&wire::frame(question))?;
         self.receive()
     }
 
-    pub(crate) fn send(&mut self, frame: &[u8]) -> Result<(), SignerError> {
+    pub(crate) fn send(&mut self, frame: &[u8]) -> Result<()> {
         self.0.get_mut().write_all(frame)?;
         Ok(self.0.get_mut().flush()?)
     }
 
-    pub(crate) fn receive(&mut self) -> Result<Answer, SignerError> {
+    pub(crate) fn receive(&mut self) -> Result<Answer> {
         let content = wire::read_frame(&mut self.0)?.ok_or(SignerError::Malformed)?;
         let answer = Answer::from_ssz_bytes(&content).map_err(|_| SignerError::Malformed)?;
         if let Answer::Refused(why) = answer { Err(SignerError::Refused(why.read())) } else { Ok(answer) }

@@ -2,6 +2,9 @@
 
 use std::io;
 
+/// A result whose error is a [`SignerError`], unless another is named.
+pub(crate) type Result<T, E = SignerError> = std::result::Result<T, E>;
+
 /// A failure of a remote signer, with its remedy.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum SignerError {

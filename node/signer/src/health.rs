@@ -6,7 +6,7 @@ use common::sync::Mutex;
 use types::SignatureBytes;
 use vault::SignRefusal;
 
-use crate::error::SignerError;
+use crate::error::{Result, SignerError};
 use crate::shares::Shares;
 
 /// The state of a node's signer.
@@ -44,7 +44,7 @@ impl Health {
     }
 
     /// While the signer is down requests fail at once, so that no thread and no duty waits for it.
-    pub(crate) fn require_up(&self) -> Result<(), SignerError> {
+    pub(crate) fn require_up(&self) -> Result<()> {
         self.0.lock().problem.clone().map_or(Ok(()), Err)
     }
 

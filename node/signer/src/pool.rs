@@ -9,7 +9,7 @@ use std::time::Duration;
 use common::sync::Mutex;
 
 use crate::connection::Connection;
-use crate::error::SignerError;
+use crate::error::{Result, SignerError};
 
 const CONNECTIONS: usize = 16;
 
@@ -39,8 +39,8 @@ impl Pool {
     pub(crate) fn take(
         &self,
         timeout: Duration,
-        open: impl FnOnce() -> Result<Connection, SignerError>,
-    ) -> Result<Borrowed<'_>, SignerError> {
+        open: impl FnOnce() -> Result<Connection>,
+    ) -> Result<Borrowed<'_>> {
         let waited =
             self.freed.wait_timeout_while(self.state.lock(), timeout, |state| state.in_use >= CONNECTIONS);
         let (mut state, waited) = waited.unwrap_or_else(PoisonError::into_inner);

@@ -31,7 +31,7 @@ use self::api::Reply;
 use self::gloas::Gloas;
 use self::lanes::Lanes;
 use crate::RemoteSigner;
-use crate::error::SignerError;
+use crate::error::{Result, SignerError};
 use crate::health::{Health, Status};
 use crate::shares::Shares;
 
@@ -90,7 +90,7 @@ impl Web3Signer {
         &self,
         Request { signer, message }: &Request,
         asked: Instant,
-    ) -> Result<SignatureBytes, SignerError> {
+    ) -> Result<SignatureBytes> {
         let slot = Duration::from_millis(self.chain.network.slot_millis());
         let _place = self.lanes.place(message, asked + slot).await?;
         self.health.require_up()?;
@@ -165,7 +165,7 @@ impl Web3Signer {
         Ok((keystore.to_json()?, password))
     }
 
-    async fn import(&self, share: &EncryptedShare, watermarks: Watermarks) -> Result<(), SignerError> {
+    async fn import(&self, share: &EncryptedShare, watermarks: Watermarks) -> Result<()> {
         let (keystore, password) =
             self.keystore(share).map_err(|error| SignerError::Refused(error.to_string()))?;
         let history = Interchange::from_watermarks(
@@ -176,7 +176,7 @@ impl Web3Signer {
     }
 
     /// Learns which shares it holds; false if it does not tell, which keeps nothing from being signed.
-    async fn read_list(&self) -> Result<bool, SignerError> {
+    async fn read_list(&self) -> Result<bool> {
         let held = self.api.keys().await;
         let failure = held.as_ref().err().map(ToString::to_string);
         let was_failing = std::mem::replace(&mut *self.list_failure.lock(), failure).is_some();
@@ -192,7 +192,7 @@ impl Web3Signer {
         Ok(held.is_ok())
     }
 
-    async fn try_maintain(&self) -> Result<bool, SignerError> {
+    async fn try_maintain(&self) -> Result<bool> {
         let round_trip = self.api.upcheck().await?;
         let was_down = self.health.require_up().is_err();
         let is_stale = self.is_list_stale.swap(false, Ordering::Relaxed) || was_down;

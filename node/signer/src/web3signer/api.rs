@@ -17,7 +17,7 @@ use url::Url;
 use vault::interchange::Interchange;
 use zeroize::Zeroizing;
 
-use crate::error::SignerError;
+use crate::error::{Result, SignerError};
 
 const KEYSTORES: &str = "eth/v1/keystores";
 const JSON: &str = "application/json";
@@ -63,7 +63,7 @@ impl Web3Api {
     ///
     /// # Errors
     /// The HTTP client cannot be made.
-    pub fn new(url: &Url, tls: Option<&ClientConfig>, timeout: Duration) -> Result<Self, SignerError> {
+    pub fn new(url: &Url, tls: Option<&ClientConfig>, timeout: Duration) -> Result<Self> {
         let tls = tls.cloned().map_or_else(|| common::tls::client(None), Ok);
         let tls = tls.map_err(|error| SignerError::Unreachable(error.0))?;
         let http = http::client_with(Some(tls)).pool_idle_timeout(IDLE).http1_only();
@@ -81,13 +81,13 @@ impl Web3Api {
     ///
     /// # Errors
     /// It is not there, or its key manager API is off.
-    pub async fn probe(&self) -> Result<(usize, Duration), SignerError> {
+    pub async fn probe(&self) -> Result<(usize, Duration)> {
         // The first answer includes the handshake.
         self.upcheck().await?;
         Ok((self.keys().await?.len(), self.upcheck().await?))
     }
 
-    pub(super) async fn upcheck(&self) -> Result<Duration, SignerError> {
+    pub(super) async fn upcheck(&self) -> Result<Duration> {
         let begun = Instant::now();
         match self.repeat(|| self.request(Method::GET, "upcheck")).await?.0 {
             status if status.is_success() => Ok(begun.elapsed()),
@@ -97,7 +97,7 @@ impl Web3Api {
         }
     }
 
-    pub(super) async fn keys(&self) -> Result<BTreeSet<PublicKeyBytes>, SignerError> {
+    pub(super) async fn keys(&self) -> Result<BTreeSet<PublicKeyBytes>> {
         let keys: Vec<Value> = manage(self.request(Method::GET, KEYSTORES)).await?;
         // An entry that is no BLS key is somebody else's.
         let key = |entry: &Value| PublicKeyBytes::deserialize(entry.get("validating_pubkey")?).ok();
@@ -105,12 +105,7 @@ impl Web3Api {
     }
 
     /// `password` must need no escaping in JSON.
-    pub(super) async fn import(
-        &self,
-        keystore: &str,
-        password: &str,
-        history: &Interchange,
-    ) -> Result<(), SignerError> {
+    pub(super) async fn import(&self, keystore: &str, password: &str, history: &Interchange) -> Result<()> {
         let (keystore, history) = (json!(keystore), json!(json!(history).to_string()));
         let public = format!(r#"{{"keystores":[{keystore}],"slashing_protection":{history},"passwords":[""#);
         let body = Bytes::from_owner(Zeroizing::new([&public, password, "\"]}"].concat().into_bytes()));
@@ -118,12 +113,12 @@ impl Web3Api {
         expect(manage(request).await?, &["imported", "duplicate"])
     }
 
-    pub(super) async fn delete(&self, key: PublicKeyBytes) -> Result<(), SignerError> {
+    pub(super) async fn delete(&self, key: PublicKeyBytes) -> Result<()> {
         let request = self.request(Method::DELETE, KEYSTORES).json(&json!({ "pubkeys": [key] }));
         expect(manage(request).await?, &["deleted", "not_active", "not_found"])
     }
 
-    pub(super) async fn sign(&self, key: PublicKeyBytes, body: &Value) -> Result<Reply, SignerError> {
+    pub(super) async fn sign(&self, key: PublicKeyBytes, body: &Value) -> Result<Reply> {
         #[derive(Deserialize)]
         struct Signed {
             signature: SignatureBytes,
@@ -141,10 +136,7 @@ impl Web3Api {
     }
 
     /// Repeats a request within the timeout while its failure may pass. Slashing protection permits the same root twice.
-    async fn repeat(
-        &self,
-        request: impl Fn() -> RequestBuilder,
-    ) -> Result<(StatusCode, Vec<u8>), SignerError> {
+    async fn repeat(&self, request: impl Fn() -> RequestBuilder) -> Result<(StatusCode, Vec<u8>)> {
         let (begun, mut is_first) = (Instant::now(), true);
         loop {
             let outcome = send(request().timeout(self.timeout.saturating_sub(begun.elapsed()))).await;
@@ -166,7 +158,7 @@ impl Web3Api {
     }
 }
 
-async fn send(request: RequestBuilder) -> Result<(StatusCode, Vec<u8>), SignerError> {
+async fn send(request: RequestBuilder) -> Result<(StatusCode, Vec<u8>)> {
     let response = request.send().await?;
     let status = response.status();
     match status.as_u16() {
@@ -181,7 +173,7 @@ async fn send(request: RequestBuilder) -> Result<(StatusCode, Vec<u8>), SignerEr
     }
 }
 
-async fn manage<T: DeserializeOwned>(request: RequestBuilder) -> Result<Vec<T>, SignerError> {
+async fn manage<T: DeserializeOwned>(request: RequestBuilder) -> Result<Vec<T>> {
     match send(request.timeout(SLOW_CALL)).await? {
         (status, answer) if status.is_success() => Ok(parse::<Data<T>>(&answer)?.data),
         (StatusCode::NOT_FOUND | StatusCode::METHOD_NOT_ALLOWED | StatusCode::NOT_IMPLEMENTED, _) => {
@@ -194,7 +186,7 @@ async fn manage<T: DeserializeOwned>(request: RequestBuilder) -> Result<Vec<T>, 
     }
 }
 
-fn expect(mut outcomes: Vec<Outcome>, good: &[&str]) -> Result<(), SignerError> {
+fn expect(mut outcomes: Vec<Outcome>, good: &[&str]) -> Result<()> {
     let Outcome { status, message } = outcomes.pop().ok_or(SignerError::Malformed)?;
     if good.contains(&status.to_ascii_lowercase().as_str()) {
         return Ok(());
@@ -215,7 +207,7 @@ pub(super) fn refused(status: StatusCode) -> SignerError {
     SignerError::Refused(format!("{status}; {advice}"))
 }
 
-fn parse<T: DeserializeOwned>(answer: &[u8]) -> Result<T, SignerError> {
+fn parse<T: DeserializeOwned>(answer: &[u8]) -> Result<T> {
     serde_json::from_slice(answer).map_err(|_| SignerError::Malformed)
 }
 

@@ -5,7 +5,7 @@ use std::time::Instant;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use vault::{Message, NonSlashable};
 
-use crate::error::SignerError;
+use crate::error::{Result, SignerError};
 
 /// For votes and blocks. With 3,000 validators a slot's 94 votes take three turns.
 pub(crate) const URGENT: usize = 32;
@@ -30,11 +30,7 @@ impl Lanes {
     }
 
     /// Waits for a place. A slot's duty that gets one only when it is `stale` is given up, so that those of later slots do not queue without end.
-    pub(super) async fn place(
-        &self,
-        message: &Message,
-        stale: Instant,
-    ) -> Result<SemaphorePermit<'_>, SignerError> {
+    pub(super) async fn place(&self, message: &Message, stale: Instant) -> Result<SemaphorePermit<'_>> {
         let lane = self.of(message);
         let place = lane.acquire().await.ok();
         place
