@@ -4,6 +4,9 @@
 //! rules in the same order, some with another content, and so have the slots of the beacon chain's fork Gloas. The texts are the reference's: they are the reasons in its metrics, which
 //! dashboards count by. `RULES.md` beside this crate is written from this table.
 
+/// A result whose error is a [`Refusal`], unless another is named.
+pub(crate) type Result<T, E = Refusal> = std::result::Result<T, E>;
+
 /// One rule, by the message that breaks it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rule {

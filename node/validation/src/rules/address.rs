@@ -6,7 +6,7 @@ use super::Context;
 use super::envelope::Envelope;
 use crate::inbound::{Inbound, Topic};
 use crate::ports::{ValidatorStanding, ValidatorView};
-use crate::refusal::Refusal;
+use crate::refusal::{Refusal, Result};
 
 /// Whose duty a message is about.
 pub(super) struct Address<'a> {
@@ -35,7 +35,7 @@ pub(super) fn resolve<'a>(
     context: &Context<'a>,
     inbound: &Inbound<'_>,
     envelope: &Envelope,
-) -> Result<Address<'a>, Refusal> {
+) -> Result<Address<'a>> {
     let message = &envelope.message;
     let id = message.ssv_message.msg_id;
     if context.rules.network.forks.domain(envelope.forks.ssv) != Some(id.domain()) {
@@ -60,7 +60,7 @@ pub(super) fn resolve<'a>(
 }
 
 /// Rules 21 and 22. Liquidation and validator states are not looked at.
-fn committee<'a>(context: &Context<'a>, id: CommitteeId) -> Result<Address<'a>, Refusal> {
+fn committee<'a>(context: &Context<'a>, id: CommitteeId) -> Result<Address<'a>> {
     let view = context.registry.committee(&id).ok_or(Refusal::NonExistentCommittee)?;
     if view.registered == 0 {
         return Err(Refusal::NoValidators);
@@ -70,11 +70,7 @@ fn committee<'a>(context: &Context<'a>, id: CommitteeId) -> Result<Address<'a>, 
 }
 
 /// Rules 23 to 26.
-fn validator<'a>(
-    context: &Context<'a>,
-    inbound: &Inbound<'_>,
-    key: PublicKeyBytes,
-) -> Result<Address<'a>, Refusal> {
+fn validator<'a>(context: &Context<'a>, inbound: &Inbound<'_>, key: PublicKeyBytes) -> Result<Address<'a>> {
     let view = context.registry.validator(&key).ok_or(Refusal::UnknownValidator)?;
     if view.liquidated {
         return Err(Refusal::ValidatorLiquidated);
@@ -91,7 +87,7 @@ fn attesting(
     context: &Context<'_>,
     inbound: &Inbound<'_>,
     view: &ValidatorView<'_>,
-) -> Result<ValidatorIndex, Refusal> {
+) -> Result<ValidatorIndex> {
     let now = context.rules.epoch_at(inbound.received_at_millis);
     match view.standing {
         ValidatorStanding::Unknown => Err(Refusal::NoShareMetadata),

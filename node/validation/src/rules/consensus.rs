@@ -5,11 +5,11 @@ use types::{QbftMessage, QbftMessageType, Round, Thresholds, leader};
 
 use super::Subject;
 use super::weight::is_overweight;
-use crate::refusal::Refusal;
+use crate::refusal::{Refusal, Result};
 use crate::seen::{Before, Observation};
 
 /// Rules 31 to 45; rule 30 is the caller's.
-pub(super) fn examine(subject: &Subject<'_>, message: &QbftMessage) -> Result<Observation, Refusal> {
+pub(super) fn examine(subject: &Subject<'_>, message: &QbftMessage) -> Result<Observation> {
     signers_and_data(subject, message)?;
     shape(subject, message)?;
     justifications(message)?;
@@ -18,11 +18,7 @@ pub(super) fn examine(subject: &Subject<'_>, message: &QbftMessage) -> Result<Ob
 }
 
 /// Rules 46 to 55.
-pub(super) fn judge(
-    subject: &Subject<'_>,
-    message: &QbftMessage,
-    before: &Before<'_>,
-) -> Result<(), Refusal> {
+pub(super) fn judge(subject: &Subject<'_>, message: &QbftMessage, before: &Before<'_>) -> Result<()> {
     before.step_is_new()?;
     round_is_plausible(subject, message)?;
     before.slot_is_not_behind()?;
@@ -33,7 +29,7 @@ pub(super) fn judge(
 }
 
 /// Rules 31 to 35: how many signed what, and what data goes with it.
-fn signers_and_data(subject: &Subject<'_>, message: &QbftMessage) -> Result<(), Refusal> {
+fn signers_and_data(subject: &Subject<'_>, message: &QbftMessage) -> Result<()> {
     let signers = subject.message.operator_ids.len();
     let full_data = &subject.message.full_data;
     if signers > 1 {
@@ -76,7 +72,7 @@ fn needs_full_data(message: &QbftMessage, signers: usize) -> bool {
 }
 
 /// Rules 36 to 40.
-fn shape(subject: &Subject<'_>, message: &QbftMessage) -> Result<(), Refusal> {
+fn shape(subject: &Subject<'_>, message: &QbftMessage) -> Result<()> {
     if let QbftMessageType::Other(_) = message.msg_type {
         return Err(Refusal::UnknownQbftType);
     }
@@ -94,7 +90,7 @@ fn shape(subject: &Subject<'_>, message: &QbftMessage) -> Result<(), Refusal> {
 }
 
 /// Rules 41 to 44. Justifications are decoded, not verified.
-fn justifications(message: &QbftMessage) -> Result<(), Refusal> {
+fn justifications(message: &QbftMessage) -> Result<()> {
     let (proposal, round_change) = (QbftMessageType::Proposal, QbftMessageType::RoundChange);
     let prepares = message.prepare_justifications().map_err(|_| Refusal::MalformedPrepareJustifications)?;
     if !prepares.is_empty() && message.msg_type != proposal {
@@ -109,7 +105,7 @@ fn justifications(message: &QbftMessage) -> Result<(), Refusal> {
 }
 
 /// Rule 45.
-fn leads(subject: &Subject<'_>, message: &QbftMessage) -> Result<(), Refusal> {
+fn leads(subject: &Subject<'_>, message: &QbftMessage) -> Result<()> {
     if message.msg_type != QbftMessageType::Proposal {
         return Ok(());
     }
@@ -122,7 +118,7 @@ fn leads(subject: &Subject<'_>, message: &QbftMessage) -> Result<(), Refusal> {
 
 /// Rule 50: a single operator cannot be far ahead of the clock. A decided message may be of any round, and so may one of the two that a
 /// proposer has.
-fn round_is_plausible(subject: &Subject<'_>, message: &QbftMessage) -> Result<(), Refusal> {
+fn round_is_plausible(subject: &Subject<'_>, message: &QbftMessage) -> Result<()> {
     if subject.message.operator_ids.len() > 1 {
         return Ok(());
     }

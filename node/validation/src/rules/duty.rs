@@ -5,16 +5,12 @@ use types::{PartialSignatureType, RunnerRole, Slot, ValidatorIndex};
 use super::Subject;
 use super::address::Executor;
 use crate::ports::DutyKnowledge;
-use crate::refusal::Refusal;
+use crate::refusal::{Refusal, Result};
 use crate::seen::{Observation, Update};
 
 impl Subject<'_> {
     /// Rules 52 and 67. `partial` is the kind of a bundle of partial signatures.
-    pub(super) fn duty_exists(
-        &self,
-        slot: Slot,
-        partial: Option<PartialSignatureType>,
-    ) -> Result<(), Refusal> {
+    pub(super) fn duty_exists(&self, slot: Slot, partial: Option<PartialSignatureType>) -> Result<()> {
         let Executor::Validator(_, index) = self.address.executor else {
             return Ok(());
         };

@@ -9,7 +9,7 @@ use types::{
 use super::Context;
 use crate::candidate::Content;
 use crate::inbound::Inbound;
-use crate::refusal::Refusal;
+use crate::refusal::{Refusal, Result};
 
 /// Bytes of an RSA-2048 signature.
 const SIGNATURE_LEN: usize = RsaSignature::LIMIT;
@@ -26,7 +26,7 @@ pub(super) struct Envelope {
 }
 
 /// Rules 1 to 18.
-pub(super) fn open(context: &Context<'_>, inbound: &Inbound<'_>) -> Result<Envelope, Refusal> {
+pub(super) fn open(context: &Context<'_>, inbound: &Inbound<'_>) -> Result<Envelope> {
     let envelope = decode(context, inbound)?;
     signatures(&envelope.message)?;
     signers(context, &envelope.message.operator_ids)?;
@@ -35,7 +35,7 @@ pub(super) fn open(context: &Context<'_>, inbound: &Inbound<'_>) -> Result<Envel
 }
 
 /// Rules 1 to 3: present, not too large, SSZ within the limits of its fork.
-fn decode(context: &Context<'_>, inbound: &Inbound<'_>) -> Result<Envelope, Refusal> {
+fn decode(context: &Context<'_>, inbound: &Inbound<'_>) -> Result<Envelope> {
     if inbound.data.is_empty() {
         return Err(Refusal::NoData);
     }
@@ -63,7 +63,7 @@ fn content_of(message: &SignedSsvMessage) -> Option<Content> {
 }
 
 /// Rules 5 to 9.
-fn signatures(message: &SignedSsvMessage) -> Result<(), Refusal> {
+fn signatures(message: &SignedSsvMessage) -> Result<()> {
     if message.operator_ids.is_empty() {
         return Err(Refusal::NoSigners);
     }
@@ -83,7 +83,7 @@ fn signatures(message: &SignedSsvMessage) -> Result<(), Refusal> {
 }
 
 /// Rules 10 to 13, signer by signer: the first one that offends decides.
-fn signers(context: &Context<'_>, ids: &[OperatorId]) -> Result<(), Refusal> {
+fn signers(context: &Context<'_>, ids: &[OperatorId]) -> Result<()> {
     let mut previous = None;
     for id in ids {
         if *id == OperatorId(0) {
@@ -100,7 +100,7 @@ fn signers(context: &Context<'_>, ids: &[OperatorId]) -> Result<(), Refusal> {
 }
 
 /// Rules 15 to 18.
-fn kind(message: &SignedSsvMessage) -> Result<(), Refusal> {
+fn kind(message: &SignedSsvMessage) -> Result<()> {
     if message.ssv_message.data.is_empty() {
         return Err(Refusal::EmptyData);
     }

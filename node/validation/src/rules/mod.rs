@@ -15,7 +15,7 @@ use self::envelope::Envelope;
 use crate::candidate::{Candidate, Content};
 use crate::inbound::Inbound;
 use crate::ports::{DutyView, RegistryView};
-use crate::refusal::Refusal;
+use crate::refusal::{Refusal, Result};
 use crate::seen::{SeenState, Update};
 
 /// Everything that validation reads, except the seen state. It changes none of it.
@@ -35,7 +35,7 @@ impl<'a> Context<'a> {
     ///
     /// # Errors
     /// The first rule that it breaks.
-    pub fn examine(&self, inbound: &Inbound<'a>) -> Result<Examined<'a>, Refusal> {
+    pub fn examine(&self, inbound: &Inbound<'a>) -> Result<Examined<'a>> {
         let envelope = envelope::open(self, inbound)?;
         let address = address::resolve(self, inbound, &envelope)?;
         let subject = Subject {
@@ -61,7 +61,7 @@ impl<'a> Context<'a> {
     ///
     /// # Errors
     /// The first rule that it breaks.
-    pub fn judge(&self, inbound: &Inbound<'a>, seen: &SeenState) -> Result<Candidate, Refusal> {
+    pub fn judge(&self, inbound: &Inbound<'a>, seen: &SeenState) -> Result<Candidate> {
         self.examine(inbound)?.judge(seen)
     }
 }
@@ -77,7 +77,7 @@ pub struct Examined<'a> {
     address: Address<'a>,
     update: Update,
     /// Rules 72 to 75, which come last.
-    count: Result<(), Refusal>,
+    count: Result<()>,
 }
 
 impl Examined<'_> {
@@ -86,7 +86,7 @@ impl Examined<'_> {
     ///
     /// # Errors
     /// The first rule that it breaks.
-    pub fn judge(self, seen: &SeenState) -> Result<Candidate, Refusal> {
+    pub fn judge(self, seen: &SeenState) -> Result<Candidate> {
         let subject = Subject {
             context: &self.context,
             inbound: &self.inbound,
@@ -133,7 +133,7 @@ impl Subject<'_> {
     }
 
     /// Of the role at the slot; rule 20 refuses a role that has none.
-    fn role_rules(&self) -> Result<RoleRules, Refusal> {
+    fn role_rules(&self) -> Result<RoleRules> {
         self.context.rules.network.role_rules(self.forks, self.role()).ok_or(Refusal::InvalidRole)
     }
 
@@ -147,7 +147,7 @@ impl Subject<'_> {
     }
 
     /// Rules 53 and 54, 69 and 70: the message arrived while it is of use.
-    fn arrived_in_time(&self, slot: Slot) -> Result<(), Refusal> {
+    fn arrived_in_time(&self, slot: Slot) -> Result<()> {
         let window = self.context.rules.window(slot, &self.role_rules()?);
         if self.inbound.received_at_millis < window.earliest {
             return Err(Refusal::EarlySlot);

@@ -5,14 +5,14 @@ use types::{PartialSignatureMessages, PartialSignatureType, RunnerRole, SsvFork}
 
 use super::Subject;
 use super::address::Executor;
-use crate::refusal::Refusal;
+use crate::refusal::{Refusal, Result};
 use crate::seen::{Before, BuilderMessage, Observation, Phase};
 
 /// Rules 57 and 59 to 65 (from Gloas on 75 too, for one validator), and what rules 72 to 75 will say; rule 58 is the caller's.
 pub(super) fn examine(
     subject: &Subject<'_>,
     bundle: &PartialSignatureMessages,
-) -> Result<(Observation, Result<(), Refusal>), Refusal> {
+) -> Result<(Observation, Result<()>)> {
     data_fits(subject)?;
     kind(subject, bundle)?;
     if bundle.messages.is_empty() {
@@ -28,7 +28,7 @@ pub(super) fn examine(
 }
 
 /// From Gloas on, one validator's bundle is looked at as a whole before its validator is.
-fn is_of_one_validator(bundle: &PartialSignatureMessages) -> Result<(), Refusal> {
+fn is_of_one_validator(bundle: &PartialSignatureMessages) -> Result<()> {
     let mut indices = bundle.messages.iter().map(|entry| entry.validator_index);
     let first = indices.next();
     if indices.any(|index| Some(index) != first) {
@@ -42,7 +42,7 @@ pub(super) fn judge(
     subject: &Subject<'_>,
     bundle: &PartialSignatureMessages,
     before: &Before<'_>,
-) -> Result<(), Refusal> {
+) -> Result<()> {
     before.slot_is_not_behind()?;
     subject.duty_exists(bundle.slot, Some(bundle.msg_type))?;
     before.step_is_new()?;
@@ -52,7 +52,7 @@ pub(super) fn judge(
 }
 
 /// Rule 57.
-pub(super) fn data_fits(subject: &Subject<'_>) -> Result<(), Refusal> {
+pub(super) fn data_fits(subject: &Subject<'_>) -> Result<()> {
     let limit = GossipLimits::of(subject.forks).max_partial_signatures_len;
     if subject.message.ssv_message.data.len() > limit {
         return Err(Refusal::PartialSignaturesTooBig);
@@ -61,7 +61,7 @@ pub(super) fn data_fits(subject: &Subject<'_>) -> Result<(), Refusal> {
 }
 
 /// Rules 59 to 62.
-fn kind(subject: &Subject<'_>, bundle: &PartialSignatureMessages) -> Result<(), Refusal> {
+fn kind(subject: &Subject<'_>, bundle: &PartialSignatureMessages) -> Result<()> {
     if subject.message.operator_ids.len() != 1 {
         return Err(Refusal::PartialSignatureOneSigner);
     }
@@ -116,7 +116,7 @@ fn observation(bundle: &PartialSignatureMessages) -> Observation {
 }
 
 /// Rules 64 and 65, entry by entry.
-fn entries(subject: &Subject<'_>, bundle: &PartialSignatureMessages) -> Result<(), Refusal> {
+fn entries(subject: &Subject<'_>, bundle: &PartialSignatureMessages) -> Result<()> {
     let signer = subject.message.operator_ids.first().copied();
     for entry in &bundle.messages {
         if Some(entry.signer) != signer {
@@ -140,7 +140,7 @@ struct CountLimits {
 }
 
 /// Rules 72 to 75.
-fn count(subject: &Subject<'_>, bundle: &PartialSignatureMessages) -> Result<(), Refusal> {
+fn count(subject: &Subject<'_>, bundle: &PartialSignatureMessages) -> Result<()> {
     let limits = count_limits(subject, bundle.msg_type);
     if bundle.messages.len() > limits.entries {
         return Err(Refusal::TooManyPartialSignatures);

@@ -6,7 +6,7 @@ use types::Root;
 
 use super::note::{Note, Step, fingerprint, short};
 use super::{BuilderMessage, Observation, Update};
-use crate::refusal::Refusal;
+use crate::refusal::{Refusal, Result};
 
 /// What was seen before a message, under its message id.
 pub(crate) struct Before<'a> {
@@ -98,7 +98,7 @@ impl<'a> Before<'a> {
     }
 
     /// Rules 46 to 49 and 68: no signer repeats a step or goes back.
-    pub(crate) fn step_is_new(&self) -> Result<(), Refusal> {
+    pub(crate) fn step_is_new(&self) -> Result<()> {
         let forwarded = self.forwarded(self.of_slot);
         match self.update.observation {
             Observation::Consensus { decided: true, .. } => {
@@ -136,7 +136,7 @@ impl<'a> Before<'a> {
     }
 
     /// Whether one signer's step is none of these, which are of its slot. Of what builders are told, roots count and not bundles.
-    fn is_new_among(&self, notes: impl Iterator<Item = &'a Note>) -> Result<(), Refusal> {
+    fn is_new_among(&self, notes: impl Iterator<Item = &'a Note>) -> Result<()> {
         let mut same = notes.filter(|note| self.is_repeated_by(note));
         match &self.update.observation {
             Observation::Consensus { .. } => refuse_if(same.next().is_some(), Refusal::DuplicatedMessage),
@@ -159,14 +159,14 @@ impl<'a> Before<'a> {
     }
 
     /// Rules 51 and 66: no signer returns to an earlier slot, where duties come one after the other.
-    pub(crate) fn slot_is_not_behind(&self) -> Result<(), Refusal> {
+    pub(crate) fn slot_is_not_behind(&self) -> Result<()> {
         let later = || between(self.all, self.note.slot.saturating_add(1), u32::MAX);
         let is_behind = !self.update.slots_may_overlap && self.forwarded(later()).next().is_some();
         refuse_if(is_behind, Refusal::SlotAlreadyAdvanced)
     }
 
     /// Rules 55 and 71: no signer has more duties in an epoch than there are.
-    pub(crate) fn duty_is_within_limit(&self) -> Result<(), Refusal> {
+    pub(crate) fn duty_is_within_limit(&self) -> Result<()> {
         // A duty in every slot cannot be exceeded, which spares large committees the counting.
         let Some(limit) = self.update.duty_limit.filter(|limit| *limit < self.slots_per_epoch) else {
             return Ok(());
@@ -188,7 +188,7 @@ impl<'a> Before<'a> {
 
     /// Rules 47, 48 and 68 once more: no signer repeats a step by way of another forwarder. Their order is arbitrary, so only a repeated step counts.
     /// Checked last, so that the reference's reasons take precedence.
-    pub(crate) fn is_first_version(&self) -> Result<(), Refusal> {
+    pub(crate) fn is_first_version(&self) -> Result<()> {
         if self.note.step == Step::Decided {
             return Ok(());
         }
@@ -202,7 +202,7 @@ impl<'a> Before<'a> {
     }
 
     /// All of them, in their order.
-    pub(super) fn still_holds(&self) -> Result<(), Refusal> {
+    pub(super) fn still_holds(&self) -> Result<()> {
         match &self.update.observation {
             Observation::Consensus { .. } => {
                 self.step_is_new()?;
@@ -236,6 +236,6 @@ fn distinct(roots: impl Iterator<Item = u32>) -> Vec<u32> {
     roots
 }
 
-const fn refuse_if(is_broken: bool, refusal: Refusal) -> Result<(), Refusal> {
+const fn refuse_if(is_broken: bool, refusal: Refusal) -> Result<()> {
     if is_broken { Err(refusal) } else { Ok(()) }
 }

@@ -25,7 +25,7 @@ pub(crate) use self::before::Before;
 use self::note::{Note, short};
 pub use self::update::Update;
 pub(crate) use self::update::{BuilderMessage, Observation, Phase};
-use crate::refusal::Refusal;
+use crate::refusal::Result;
 
 /// Notes of one message id: four times what a committee of thirteen says. They are searched and moved under the caller's lock.
 const MAX_OF_AN_ID: usize = 1 << 14;
@@ -139,7 +139,7 @@ impl SeenState {
     ///
     /// # Errors
     /// The rule it breaks now; nothing of it is remembered then.
-    pub fn commit(&mut self, update: &Update, now: Slot) -> Result<(), Refusal> {
+    pub fn commit(&mut self, update: &Update, now: Slot) -> Result<()> {
         let now = self.follow_clock(short(now.get()));
         self.forget_the_old(now);
         let id = self.key.hash_one(update.id);
