@@ -60,6 +60,9 @@ pub(crate) use change_over::{Difference, Other};
 pub(crate) use from_checkpoint::Confirmed;
 pub(crate) use range::{EventAt, EventBlock, KeeperError, Range, Report};
 
+/// A result whose error is a [`KeeperError`], unless another is named.
+type Result<T, E = KeeperError> = std::result::Result<T, E>;
+
 /// Blocks below the cursor that can be taken back; a deeper reorganisation rebuilds the state.
 pub const UNDO_BLOCKS: u64 = 256;
 /// Skipped events that are kept with their reason; the oldest are forgotten first.
@@ -256,17 +259,13 @@ impl Keeper {
     }
 
     /// Applies blocks after the cursor.
-    pub(crate) fn apply(&mut self, range: &Range) -> Result<Report, KeeperError> {
+    pub(crate) fn apply(&mut self, range: &Range) -> Result<Report> {
         let nonces = OwnerNonces::verify(self.next_nonces(), range, self.setup.threads);
         self.apply_verified(range, &nonces)
     }
 
     /// Applies blocks after the cursor whose signatures were verified before.
-    pub(crate) fn apply_verified(
-        &mut self,
-        range: &Range,
-        nonces: &OwnerNonces,
-    ) -> Result<Report, KeeperError> {
+    pub(crate) fn apply_verified(&mut self, range: &Range, nonces: &OwnerNonces) -> Result<Report> {
         if let Some(cursor) = self.cursor.filter(|cursor| range.end.number <= cursor.number) {
             return Err(KeeperError::NotAfter { end: range.end.number, cursor: cursor.number });
         }
@@ -285,12 +284,7 @@ impl Keeper {
         Ok(work.report)
     }
 
-    fn apply_block(
-        &mut self,
-        block: &EventBlock,
-        nonces: &OwnerNonces,
-        work: &mut Work,
-    ) -> Result<(), KeeperError> {
+    fn apply_block(&mut self, block: &EventBlock, nonces: &OwnerNonces, work: &mut Work) -> Result<()> {
         let (first, number, mut position) = (work.changes.len(), block.block.number, 0);
         for at in &block.events {
             let own_text = Arc::clone(&self.setup.own_text);
@@ -378,7 +372,7 @@ impl Keeper {
     }
 
     /// Goes back to a block that is kept, taking back what was changed after it.
-    pub(crate) fn roll_back(&mut self, ancestor: BlockRef) -> Result<Report, KeeperError> {
+    pub(crate) fn roll_back(&mut self, ancestor: BlockRef) -> Result<Report> {
         let mut work = Work::default();
         let later: Vec<u64> =
             self.undo.range(ancestor.number.saturating_add(1)..).map(|(at, _)| *at).collect();
@@ -395,7 +389,7 @@ impl Keeper {
         Ok(work.report)
     }
 
-    fn undo_blocks(&mut self, numbers: &[u64], work: &mut Work) -> Result<(), KeeperError> {
+    fn undo_blocks(&mut self, numbers: &[u64], work: &mut Work) -> Result<()> {
         for number in numbers.iter().rev() {
             let block = db::load_undo(&self.db, *number)?;
             for row in block.rows.iter().rev() {
@@ -411,7 +405,7 @@ impl Keeper {
     }
 
     /// The newest block is reached.
-    pub(crate) fn arrive(&mut self) -> Result<(), KeeperError> {
+    pub(crate) fn arrive(&mut self) -> Result<()> {
         if self.proven {
             self.verdicts.forget();
         }

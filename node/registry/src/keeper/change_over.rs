@@ -9,7 +9,7 @@ use execution::BlockRef;
 use types::PublicKeyBytes;
 
 use super::work::Work;
-use super::{Keeper, KeeperError, Report, archiving};
+use super::{Keeper, Report, Result, archiving};
 use crate::state::{Change, Changed, State, changes};
 use crate::storage::activity::Repair;
 use crate::storage::db;
@@ -65,7 +65,7 @@ impl Difference {
 impl Keeper {
     /// Takes over state and cursor of another reading. Shares stay armed unless their validator is not ours there; what becomes ours is armed before,
     /// as with any block.
-    pub(crate) fn change_over(&mut self, other: Other<'_>) -> Result<(Report, Difference), KeeperError> {
+    pub(crate) fn change_over(&mut self, other: Other<'_>) -> Result<(Report, Difference)> {
         let Some(end) = other.keeper.cursor else { return Ok(Default::default()) };
         let (changes, difference) = self.changes_to(&other.keeper.state);
         let removal = Some(other.keeper.was_removed);
@@ -90,12 +90,7 @@ impl Keeper {
     }
 
     /// Enters changes that are not those of blocks, and commits them.
-    pub(super) fn replace_state(
-        &mut self,
-        work: &mut Work,
-        end: BlockRef,
-        is_proven: bool,
-    ) -> Result<(), KeeperError> {
+    pub(super) fn replace_state(&mut self, work: &mut Work, end: BlockRef, is_proven: bool) -> Result<()> {
         work.changes.iter().for_each(|change| self.state.absorb(change));
         let was_proven = std::mem::replace(&mut self.proven, is_proven);
         self.commit(work, end).inspect_err(|_| {

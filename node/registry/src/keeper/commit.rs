@@ -8,7 +8,7 @@ use store::{Batch, RegistryTable};
 use types::PublicKeyBytes;
 
 use super::work::{Work, lost_share, returned};
-use super::{Keeper, KeeperError, SKIPPED_KEPT, UNDO_BLOCKS, archiving};
+use super::{Keeper, KeeperError, Result, SKIPPED_KEPT, UNDO_BLOCKS, archiving};
 use crate::error::RegistryError;
 use crate::state::digest::RowsDigest;
 use crate::state::faults::ShareFault;
@@ -22,7 +22,7 @@ use crate::storage::origin::{self, Milestone};
 
 impl Keeper {
     /// Arms, cancels and keeps exits, commits, disarms.
-    pub(super) fn commit(&mut self, work: &mut Work, end: BlockRef) -> Result<(), KeeperError> {
+    pub(super) fn commit(&mut self, work: &mut Work, end: BlockRef) -> Result<()> {
         self.judge_shares(work)?;
         self.leave_out_foreign(work)?;
         work.taken = self.taken_at(work, end);
@@ -42,7 +42,7 @@ impl Keeper {
 
     /// Shares stand on the chain for everybody, and a vote does not name its validator. Who registers a validator of his own with the shares of another
     /// one would have us sign for that one, which may be with other operators by now.
-    fn leave_out_foreign(&mut self, work: &mut Work) -> Result<(), KeeperError> {
+    fn leave_out_foreign(&mut self, work: &mut Work) -> Result<()> {
         if work.given.is_empty() {
             return Ok(());
         }
@@ -69,12 +69,7 @@ impl Keeper {
     }
 
     /// Everything that must be on disk before the blocks count as applied.
-    fn write(
-        &mut self,
-        ours: &BTreeSet<SharePlace>,
-        work: &mut Work,
-        end: BlockRef,
-    ) -> Result<(), KeeperError> {
+    fn write(&mut self, ours: &BTreeSet<SharePlace>, work: &mut Work, end: BlockRef) -> Result<()> {
         if work.report.changed || !work.again.is_empty() {
             self.arm(ours, work)?;
             self.remove_exits(&work.changes)?;
@@ -108,7 +103,7 @@ impl Keeper {
         }
     }
 
-    fn arm(&mut self, ours: &BTreeSet<SharePlace>, work: &mut Work) -> Result<(), KeeperError> {
+    fn arm(&mut self, ours: &BTreeSet<SharePlace>, work: &mut Work) -> Result<()> {
         let mut returned = returned(&work.changes);
         returned.append(&mut work.again);
         let wanted =
@@ -125,7 +120,7 @@ impl Keeper {
 
     /// An exit is asked for under one registration, and not meant for the next. A chain that is read for the first time tells of removals of long
     /// ago, so they cancel nothing.
-    fn remove_exits(&self, changes: &[Change]) -> Result<(), KeeperError> {
+    fn remove_exits(&self, changes: &[Change]) -> Result<()> {
         let removed: Vec<PublicKeyBytes> = changes.iter().filter_map(lost_share).collect();
         if removed.is_empty() || self.first_reading {
             return Ok(());
@@ -133,7 +128,7 @@ impl Keeper {
         self.setup.armer.remove_exits(&removed).map_err(KeeperError::Exits)
     }
 
-    fn keep_exits(&self, exits: &[ExitRequest]) -> Result<(), KeeperError> {
+    fn keep_exits(&self, exits: &[ExitRequest]) -> Result<()> {
         let own: Vec<ExitRequest> = exits.iter().filter(|exit| exit.own).copied().collect();
         if own.is_empty() {
             return Ok(());

@@ -14,7 +14,7 @@ use types::{OperatorId, PublicKeyBytes};
 use super::candidate::Candidate;
 use super::own_shares::unproven_recipients;
 use super::work::Work;
-use super::{Difference, EventBlock, Keeper, KeeperError, Report, UNDO_BLOCKS, archiving};
+use super::{Difference, EventBlock, Keeper, KeeperError, Report, Result, UNDO_BLOCKS, archiving};
 use crate::state::apply::{Malformed, Outcome};
 use crate::state::faults::{self, ShareFault};
 use crate::state::oddities::Oddities;
@@ -98,7 +98,7 @@ impl Keeper {
         Confirmed { mut candidate, time, .. }: Confirmed,
         taken: Taken,
         file: &Path,
-    ) -> Result<(Report, Difference), KeeperError> {
+    ) -> Result<(Report, Difference)> {
         let end = BlockRef { number: candidate.head.block, hash: candidate.head.block_hash };
         let mut work = Work { has_own_archive: true, taken: Some(taken), ..Work::default() };
         self.open_shares(&mut candidate, &mut work)?;
@@ -149,7 +149,7 @@ impl Keeper {
     }
 
     /// Opens our shares, and lists all that we were ever given, for the signing history to note whose they are.
-    fn open_shares(&self, candidate: &mut Candidate, work: &mut Work) -> Result<(), KeeperError> {
+    fn open_shares(&self, candidate: &mut Candidate, work: &mut Work) -> Result<()> {
         let Some(own) = candidate.own_operator else { return Ok(()) };
         // Share keys whose first registration is removed, so that nobody can tell whether it was the real one or a copy that does not decrypt.
         let mut first = BTreeMap::new();
@@ -192,7 +192,7 @@ impl Keeper {
     }
 
     /// Decides anew about the shares that rest on the checkpoint.
-    pub(crate) fn treat_unproven(&mut self, unproven: UnprovenShares) -> Result<Report, KeeperError> {
+    pub(crate) fn treat_unproven(&mut self, unproven: UnprovenShares) -> Result<Report> {
         let is_other = |taken: &Taken| taken.word().is_some_and(|word| word.unproven != unproven);
         let Some(mut taken) = self.taken.clone().filter(is_other) else { return Ok(Report::default()) };
         taken.word.unproven = unproven;

@@ -9,7 +9,7 @@ use contracts_abi::RegistryEvent;
 use types::{Address, OperatorId, Root};
 
 use super::work::Work;
-use super::{Keeper, KeeperError, Report};
+use super::{Keeper, KeeperError, Report, Result};
 use crate::state::faults::{self, ShareFault};
 use crate::state::ports::SharePlace;
 use crate::state::receipts::{Entry, NO_VALIDATOR, Receipts, Search};
@@ -62,12 +62,7 @@ impl Keeper {
 
     /// Takes over what was proven of the checkpoint with this digest, and arms the shares that may sign now. They get the floor of a
     /// registration at `time`, that of the cursor: unlike one by the clock, it can be stored while no beacon node answers.
-    pub(crate) fn take_proofs(
-        &mut self,
-        digest: Root,
-        found: Search,
-        time: u64,
-    ) -> Result<Report, KeeperError> {
+    pub(crate) fn take_proofs(&mut self, digest: Root, found: Search, time: u64) -> Result<Report> {
         let Some(mut taken) = self.resting_on().filter(|taken| taken.digest == digest).cloned() else {
             return Ok(Report::default());
         };
@@ -77,7 +72,7 @@ impl Keeper {
     }
 
     /// Commits what is new of the checkpoint, at the cursor.
-    pub(super) fn commit_taken(&mut self, taken: Taken, mut work: Work) -> Result<Report, KeeperError> {
+    pub(super) fn commit_taken(&mut self, taken: Taken, mut work: Work) -> Result<Report> {
         (work.taken, work.has_own_archive) = (Some(taken), true);
         if let Some(end) = self.cursor {
             self.replace_state(&mut work, end, self.proven)?;
@@ -91,7 +86,7 @@ impl Keeper {
     }
 
     /// Finds those registrations in the archive, which is the checkpoint and the logs after it. Reads all its rows.
-    pub(crate) fn list_from_archive(&mut self) -> Result<Report, KeeperError> {
+    pub(crate) fn list_from_archive(&mut self) -> Result<Report> {
         let (Some(mut taken), Some(end)) = (self.resting_on().cloned(), self.cursor) else {
             return Ok(Report::default());
         };
@@ -153,7 +148,7 @@ impl Keeper {
     }
 
     /// Decides anew which shares are proven, and tells the signing history of those. Of the others it is not told, unless they are trusted.
-    pub(super) fn judge_shares(&mut self, work: &mut Work) -> Result<(), KeeperError> {
+    pub(super) fn judge_shares(&mut self, work: &mut Work) -> Result<()> {
         let taken = work.taken.as_ref().or(self.taken.as_ref().filter(|_| !work.given.is_empty()));
         let Some(mut taken) = taken.filter(|taken| taken.word().is_some()).cloned() else { return Ok(()) };
         if let Some(receipts) = &mut taken.receipts {
@@ -223,7 +218,7 @@ impl Keeper {
     }
 
     /// Notes whose these shares are, and returns those that are another validator's. An audit goes by what it has read itself.
-    pub(super) fn claim(&mut self, given: &[SharePlace]) -> Result<Vec<SharePlace>, KeeperError> {
+    pub(super) fn claim(&mut self, given: &[SharePlace]) -> Result<Vec<SharePlace>> {
         let foreign = self.setup.armer.claim(given).map_err(KeeperError::Arm)?;
         Ok(self.firsts.as_mut().map_or(foreign, |firsts| firsts.claim(given)))
     }
@@ -234,7 +229,7 @@ impl Keeper {
     }
 
     /// Corrects the signing history by an audit. Until its state is committed, a restart may undo that, and then does it again.
-    pub(super) fn rebind(&self, audit: &Self) -> Result<(), KeeperError> {
+    pub(super) fn rebind(&self, audit: &Self) -> Result<()> {
         let Some(firsts) = &audit.firsts else { return Ok(()) };
         self.setup.armer.rebind(&firsts.places()).map_err(KeeperError::Arm)
     }

@@ -7,7 +7,7 @@ use contracts_abi::RegistryEvent;
 use types::{OperatorId, Root};
 
 use super::work::{Work, returned};
-use super::{Difference, EventBlock, Keeper, KeeperError, Report, archiving};
+use super::{Difference, EventBlock, Keeper, Report, Result, archiving};
 use crate::state::apply::{Outcome, set_liquidated};
 use crate::state::{Change, cluster_of};
 use crate::storage::activity::Action;
@@ -30,7 +30,7 @@ impl Keeper {
 
     /// Marks validators as the last tuple of their cluster says. An earlier version did not, and a false checkpoint may have said otherwise than the
     /// logs after it. `time` is that of the cursor: a share that comes back waits as after a reactivation then.
-    pub(crate) fn follow_tuples(&mut self, time: u64) -> Result<Report, KeeperError> {
+    pub(crate) fn follow_tuples(&mut self, time: u64) -> Result<Report> {
         let mut work = Work { has_own_archive: true, ..Work::default() };
         let rows = self.archive.clusters().map_err(|error| archiving::tell(Err(error))).unwrap_or_default();
         let last: BTreeMap<_, _> = rows
