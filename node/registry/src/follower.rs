@@ -50,6 +50,9 @@ use crate::keeper::{Keeper, KeeperError, KeeperSetup, Range, Report};
 use crate::state::set::{ExitRequest, RecipientChange, ValidatorSet};
 use crate::storage::activity::Activity;
 
+/// A result whose error is a [`Trouble`], unless another is named.
+type Result<T, E = Trouble> = std::result::Result<T, E>;
+
 /// The channels that the follower publishes to.
 pub(crate) struct Senders {
     pub set: watch::Sender<Arc<ValidatorSet>>,
@@ -279,7 +282,7 @@ impl Follower {
     }
 
     /// Reads and applies everything up to the target; tells whether the client stands still there.
-    async fn advance(&mut self, client: &Client) -> Result<bool, Trouble> {
+    async fn advance(&mut self, client: &Client) -> Result<bool> {
         loop {
             if self.clients.are_outdated() {
                 return Err(Trouble::Elsewhere);
@@ -321,7 +324,7 @@ impl Follower {
     }
 
     /// The client's head is below what was read: another one may be further, a lone one is waited for.
-    fn behind(&self, client: &Client, head: u64, read: u64) -> Result<bool, Trouble> {
+    fn behind(&self, client: &Client, head: u64, read: u64) -> Result<bool> {
         let problem = Problem::ClientBehind { url: client.name.to_string(), head, read };
         if self.clients.count() > 1 {
             return Err(Trouble::Client(problem));
@@ -331,7 +334,7 @@ impl Follower {
     }
 
     /// Applies the next range. Meanwhile the one after it is read and verified: on a long history neither network nor disk keep the processors waiting.
-    async fn step(&mut self, client: &Client, from: u64, target: u64, head: &Header) -> Result<(), Trouble> {
+    async fn step(&mut self, client: &Client, from: u64, target: u64, head: &Header) -> Result<()> {
         if !self.live && from.saturating_add(WINDOW) <= target {
             self.report(Problem::Syncing);
         }
@@ -383,7 +386,7 @@ impl Follower {
         target.checked_sub(self.timing.proven_first).filter(|_| is_first)
     }
 
-    async fn apply(&mut self, client: &Client, range: Range, nonces: OwnerNonces) -> Result<(), Trouble> {
+    async fn apply(&mut self, client: &Client, range: Range, nonces: OwnerNonces) -> Result<()> {
         self.count_holes(u64::try_from(range.holes).unwrap_or(u64::MAX));
         let report = self.with_keeper(move |keeper| keeper.apply_verified(&range, &nonces)).await?;
         self.note(&report);
@@ -424,12 +427,7 @@ impl Follower {
     }
 
     /// When the block at the cursor was made, in Unix seconds; `None` if it is not in the chain of this head any more.
-    async fn time_of(
-        &mut self,
-        client: &Client,
-        cursor: BlockRef,
-        head: &Header,
-    ) -> Result<Option<u64>, Trouble> {
+    async fn time_of(&mut self, client: &Client, cursor: BlockRef, head: &Header) -> Result<Option<u64>> {
         if let Some((known_head, known_cursor, time)) = self.confirmed
             && (known_head.hash, known_cursor) == (head.hash, cursor)
         {
@@ -445,7 +443,7 @@ impl Follower {
     }
 
     /// The target is reached: publish. `time` is that of the block at the cursor. Tells whether the client stands still.
-    async fn arrived(&mut self, client: &Client, head: &Header, time: u64) -> Result<bool, Trouble> {
+    async fn arrived(&mut self, client: &Client, head: &Header, time: u64) -> Result<bool> {
         self.found(client);
         // What becomes of the proof, the state in use is published first: it would grow too old to sign by.
         let proven = self.prove(client, head).await;
@@ -494,7 +492,7 @@ impl Follower {
     }
 
     /// See [`Keeper::follow_tuples`].
-    async fn follow_tuples(&mut self, time: u64) -> Result<(), Trouble> {
+    async fn follow_tuples(&mut self, time: u64) -> Result<()> {
         if self.keeper.as_ref().is_some_and(Keeper::has_unread_tuples) {
             let report = self.with_keeper(move |keeper| keeper.follow_tuples(time)).await?;
             self.note(&report);
@@ -551,7 +549,7 @@ impl Follower {
     async fn with_keeper<R: Send + 'static>(
         &mut self,
         work: impl FnOnce(&mut Keeper) -> Result<R, KeeperError> + Send + 'static,
-    ) -> Result<R, Trouble> {
+    ) -> Result<R> {
         let mut keeper = self.keeper.take().ok_or(Trouble::Fatal(RegistryError::Worker))?;
         let done = tokio::task::spawn_blocking(move || {
             let answer = work(&mut keeper);

@@ -7,7 +7,7 @@ use execution::{Client, Header};
 use tokio::task::JoinSet;
 
 use super::audit::Task;
-use super::{Follower, Trouble, lost, read_trouble, staleness};
+use super::{Follower, Result, Trouble, lost, read_trouble, staleness};
 use crate::error::RegistryError;
 use crate::follower::second_reading::{SecondError, SecondReading};
 use crate::follower::status::Problem;
@@ -25,11 +25,7 @@ pub(super) enum Second {
 
 impl Follower {
     /// Whether a client whose newest block is below our last one has left our branch for a shorter one, and is not just behind on ours.
-    pub(super) async fn is_on_a_shorter_branch(
-        &self,
-        client: &Client,
-        head: &Header,
-    ) -> Result<bool, Trouble> {
+    pub(super) async fn is_on_a_shorter_branch(&self, client: &Client, head: &Header) -> Result<bool> {
         let known = self.keeper.as_ref().map(Keeper::known_blocks).unwrap_or_default();
         if let Some(block) = known.into_iter().find(|block| block.number <= head.number()) {
             let found = client.header(block.number).await.map_err(|error| lost(client, &error))?;
@@ -41,7 +37,7 @@ impl Follower {
     }
 
     /// Goes back to the newest block that is still in the chain.
-    pub(super) async fn reorganise(&mut self, client: &Client) -> Result<(), Trouble> {
+    pub(super) async fn reorganise(&mut self, client: &Client) -> Result<()> {
         self.withdraw_tip();
         let known = self.keeper.as_ref().map(Keeper::known_blocks).unwrap_or_default();
         let Some(header) = client.newest_of(&known).await.map_err(|error| lost(client, &error))? else {
@@ -61,7 +57,7 @@ impl Follower {
     /// None of the blocks we know is in this client's chain. It is believed when no other client has them either: a lone one is asked
     /// twice, and others that do not answer are waited for until the registry is too old to sign by in any case. Then the new branch is read
     /// beside the present state, which stays until it is read.
-    pub(super) async fn start_over(&mut self, client: &Client) -> Result<(), Trouble> {
+    pub(super) async fn start_over(&mut self, client: &Client) -> Result<()> {
         self.withdraw_tip();
         let is_known = !self.diverged.insert(client.name.to_string());
         let lost_since = *self.lost_since.get_or_insert_with(Instant::now);
@@ -170,7 +166,7 @@ impl Follower {
     }
 
     /// At the head: a history that was never held against its headers is read once more, and compared with what we have.
-    pub(super) async fn prove(&mut self, client: &Client, head: &Header) -> Result<(), Trouble> {
+    pub(super) async fn prove(&mut self, client: &Client, head: &Header) -> Result<()> {
         if !self.needs_second_reading() {
             // A branch that was read beside this one turned out to be none.
             self.second = Second::None;
@@ -225,7 +221,7 @@ impl Follower {
         mut second: Box<SecondReading>,
         client: &Client,
         present: Option<&Header>,
-    ) -> Result<(), Trouble> {
+    ) -> Result<()> {
         let head = client.head().await.map_err(|error| lost(client, &error))?;
         let last = match (present, self.cursor()) {
             (Some(_), Some(cursor)) => cursor.number,

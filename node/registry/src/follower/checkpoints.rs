@@ -19,7 +19,7 @@ use types::{OperatorId, Root};
 use super::branches::Second;
 use super::confirm::{Contract, Unconfirmed};
 use super::receipts::{Seeking, Sought};
-use super::{Follower, Trouble, read_trouble};
+use super::{Follower, Result, Trouble, read_trouble};
 use crate::error::RegistryError;
 use crate::follower::handle::Timing;
 use crate::follower::status::Problem;
@@ -155,7 +155,7 @@ impl Follower {
     }
 
     /// Before blocks are read: takes a checkpoint if there is no state to go on from. Without one, the logs are read as always.
-    pub(super) async fn begin_with_checkpoint(&mut self, client: &Client) -> Result<(), Trouble> {
+    pub(super) async fn begin_with_checkpoint(&mut self, client: &Client) -> Result<()> {
         let Some((_, unproven)) = self.checkpoints.source else { return Ok(()) };
         if self.keeper.as_ref().and_then(Keeper::basis).is_some_and(|basis| {
             basis.finding == Finding::Unread && basis.signs_unproven != (unproven == UnprovenShares::Sign)
@@ -171,7 +171,7 @@ impl Follower {
     }
 
     /// Tries a checkpoint of any block, where the history can be read instead.
-    pub(super) async fn takes_any_checkpoint(&mut self, client: &Client) -> Result<bool, Trouble> {
+    pub(super) async fn takes_any_checkpoint(&mut self, client: &Client) -> Result<bool> {
         if !self.checkpoints.has_source() {
             return Ok(false);
         }
@@ -182,11 +182,7 @@ impl Follower {
     }
 
     /// Takes a checkpoint of a block after `newer_than`, unless the last attempt has failed a moment ago.
-    pub(super) async fn take_checkpoint(
-        &mut self,
-        client: &Client,
-        newer_than: Option<u64>,
-    ) -> Result<(), Trouble> {
+    pub(super) async fn take_checkpoint(&mut self, client: &Client, newer_than: Option<u64>) -> Result<()> {
         if let Some((problem, _)) = self.checkpoints.failed.as_ref().filter(|(_, due)| Instant::now() < *due)
         {
             return Err(Trouble::Client(problem.clone()));
@@ -216,7 +212,7 @@ impl Follower {
         &mut self,
         client: &Client,
         newer_than: Option<u64>,
-    ) -> Result<Result<u64, NotTaken>, Trouble> {
+    ) -> Result<Result<u64, NotTaken>> {
         self.report(Problem::Syncing);
         let file = self.setup.folder.join(FETCHED);
         // What a crash has left.

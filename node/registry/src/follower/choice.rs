@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use execution::{CallError, Client, Syncing};
 
-use super::{Follower, Trouble, staleness, unreachable};
+use super::{Follower, Result, Trouble, staleness, unreachable};
 use crate::error::RegistryError;
 use crate::follower::status::Problem;
 
@@ -36,7 +36,7 @@ impl Follower {
     /// The first client that can be used. One that has a problem or does not know our blocks comes after the others, and one that failed at the work last.
     ///
     /// On a chain with few blocks all heads are old most of the time, so among those with a problem the newest head wins.
-    pub(super) async fn connect(&mut self) -> Result<Choice, Trouble> {
+    pub(super) async fn connect(&mut self) -> Result<Choice> {
         let mut worst = Problem::Starting;
         let (mut second_best, mut last_resort) = (None::<(Arc<Client>, u64)>, None);
         for place in self.clients.by_failures() {
@@ -66,7 +66,7 @@ impl Follower {
     }
 
     /// Connects to a client and checks that it serves our contract. A client that is behind comes with that problem.
-    async fn try_client(&mut self, place: usize) -> Result<Tried, Trouble> {
+    async fn try_client(&mut self, place: usize) -> Result<Tried> {
         let name = self.clients.name(place);
         let failed = |error: CallError| Trouble::Client(unreachable(&name, &error));
         let client = self.clients.connect(place).await.map_err(failed)?;

@@ -22,7 +22,7 @@ use types::rules::NetworkRules;
 use types::{Address, OperatorId, Root};
 
 use super::checkpoints::CheckpointSource;
-use super::{Follower, Trouble};
+use super::{Follower, Result};
 use crate::follower::handle::Timing;
 use crate::keeper::Keeper;
 use crate::state::receipts::Search;
@@ -343,7 +343,7 @@ impl Follower {
     }
 
     /// At the head: takes what the last search has found, and begins the next when it is due.
-    pub(super) async fn seek_proofs(&mut self, client: &Client, time: u64) -> Result<(), Trouble> {
+    pub(super) async fn seek_proofs(&mut self, client: &Client, time: u64) -> Result<()> {
         if !self.checkpoints.seeking.has_listed && self.keeper.as_ref().is_some_and(Keeper::lacks_listing) {
             let report = self.with_keeper(Keeper::list_from_archive).await?;
             self.checkpoints.seeking.has_listed = true;
@@ -384,12 +384,7 @@ impl Follower {
     }
 
     /// Arms what a search has proven. `time` is that of the cursor.
-    pub(super) async fn take_proofs(
-        &mut self,
-        digest: Root,
-        sought: Sought,
-        time: u64,
-    ) -> Result<(), Trouble> {
+    pub(super) async fn take_proofs(&mut self, digest: Root, sought: Sought, time: u64) -> Result<()> {
         let Sought { search, missing } = sought;
         let report = self.with_keeper(move |keeper| keeper.take_proofs(digest, search, time)).await?;
         self.note(&report);
