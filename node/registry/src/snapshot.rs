@@ -28,6 +28,9 @@ use crate::storage::db;
 pub use compare::{Difference, Differences};
 pub use error::SnapshotError;
 
+/// A result whose error is a [`SnapshotError`], unless another is named.
+type Result<T, E = SnapshotError> = std::result::Result<T, E>;
+
 /// Which registry a state is of.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RegistryName {
@@ -91,11 +94,11 @@ impl Snapshot {
     ///
     /// # Errors
     /// [`SnapshotError`]
-    pub fn of_data_folder(folder: &Path, block: Option<u64>) -> Result<Self, SnapshotError> {
+    pub fn of_data_folder(folder: &Path, block: Option<u64>) -> Result<Self> {
         copy::with(folder, |db| Self::of_database(db, block))
     }
 
-    fn of_database(db: &RegistryDb, block: Option<u64>) -> Result<Self, SnapshotError> {
+    fn of_database(db: &RegistryDb, block: Option<u64>) -> Result<Self> {
         let of = RegistryName::of_database(db)?.ok_or(SnapshotError::Empty)?;
         let BlockRef { number: newest, hash } = db::load_cursor(db)?.ok_or(SnapshotError::Empty)?;
         let mut state = db::load_state(db)?;

@@ -7,19 +7,16 @@ use std::path::Path;
 use store::RegistryDb;
 use tempfile::TempDir;
 
-use super::SnapshotError;
+use super::{Result, SnapshotError};
 
 /// Opens a copy of the registry and reads from it.
-pub(super) fn with<R>(
-    data: &Path,
-    read: impl Fn(&RegistryDb) -> Result<R, SnapshotError>,
-) -> Result<R, SnapshotError> {
+pub(super) fn with<R>(data: &Path, read: impl Fn(&RegistryDb) -> Result<R>) -> Result<R> {
     let copy = temporary_folder()?;
     read(&RegistryDb::open_copy(data, copy.path())?)
 }
 
 /// A folder of ours that only we may enter, removed in the end.
-pub(super) fn temporary_folder() -> Result<TempDir, SnapshotError> {
+pub(super) fn temporary_folder() -> Result<TempDir> {
     let made = tempfile::Builder::new()
         .prefix("capstan-registry-")
         .permissions(Permissions::from_mode(0o700))

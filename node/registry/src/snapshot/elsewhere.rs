@@ -8,7 +8,7 @@ use types::rules::NetworkRules;
 use url::Url;
 
 use super::copy::temporary_folder;
-use super::{Snapshot, SnapshotError};
+use super::{Result, Snapshot, SnapshotError};
 use crate::error::RegistryError;
 use crate::follower::handle::{Registry, RegistryConfig, Timing};
 use crate::follower::status::RegistryStatus;
@@ -31,7 +31,7 @@ impl Snapshot {
         rules: &NetworkRules,
         block: u64,
         mut progress: impl FnMut(u64),
-    ) -> Result<Self, SnapshotError> {
+    ) -> Result<Self> {
         let folder = temporary_folder()?;
         // So far behind the head there is nothing to read: this tells where the head is.
         let head = read(&folder.path().join("head"), urls, rules, u64::MAX, &mut |_| {}).await?.head_block;
@@ -56,7 +56,7 @@ async fn read(
     rules: &NetworkRules,
     follow_distance: u64,
     progress: &mut impl FnMut(u64),
-) -> Result<RegistryStatus, SnapshotError> {
+) -> Result<RegistryStatus> {
     // Who compares wants to know, however long it takes.
     let (timing, mut rules) = (Timing { proven_first: u64::MAX, ..Timing::of(rules) }, rules.clone());
     rules.follow_distance = follow_distance;

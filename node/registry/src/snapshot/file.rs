@@ -20,7 +20,7 @@ use sha2::{Digest as _, Sha256};
 use ssz::{Decode, Encode};
 use types::{Address, COMMITTEE_SIZES, Root};
 
-use super::{RegistryName, Snapshot, SnapshotError};
+use super::{RegistryName, Result, Snapshot, SnapshotError};
 use crate::state::rows::{OperatorRow, OwnerRow, ValidatorRow};
 use crate::state::{Change, Changed, State};
 
@@ -39,7 +39,7 @@ impl Snapshot {
     ///
     /// # Errors
     /// The file system refuses, or the block's hash is not known.
-    pub fn write(&self, to: &mut dyn Write) -> Result<(), SnapshotError> {
+    pub fn write(&self, to: &mut dyn Write) -> Result<()> {
         let hash = self.block_hash.ok_or(SnapshotError::File("the hash of its block is not known"))?;
         let mut to = Hashed { inner: to, hasher: Sha256::new() };
         to.write_all(MAGIC)?;
@@ -60,7 +60,7 @@ impl Snapshot {
     ///
     /// # Errors
     /// It is none, damaged, or contradicts itself.
-    pub fn read(from: &mut dyn Read) -> Result<Self, SnapshotError> {
+    pub fn read(from: &mut dyn Read) -> Result<Self> {
         let mut from = Source(Hashed { inner: from.take(MAX_BYTES), hasher: Sha256::new() });
         if from.array::<19>()? != *MAGIC {
             return Err(SnapshotError::File("wrong file header"));
@@ -89,7 +89,7 @@ impl Snapshot {
     }
 }
 
-fn put(to: &mut dyn Write, bytes: &[u8]) -> Result<(), SnapshotError> {
+fn put(to: &mut dyn Write, bytes: &[u8]) -> Result<()> {
     let length = u32::try_from(bytes.len()).map_err(|_| SnapshotError::File("a row is too long"))?;
     to.write_all(&length.to_le_bytes())?;
     Ok(to.write_all(bytes)?)
@@ -98,7 +98,7 @@ fn put(to: &mut dyn Write, bytes: &[u8]) -> Result<(), SnapshotError> {
 fn put_table<'a, R: Encode + 'a>(
     to: &mut dyn Write,
     rows: impl ExactSizeIterator<Item = &'a R>,
-) -> Result<(), SnapshotError> {
+) -> Result<()> {
     to.write_all(&u64::try_from(rows.len()).unwrap_or(u64::MAX).to_le_bytes())?;
     for row in rows {
         put(to, &row.as_ssz_bytes())?;
@@ -135,17 +135,17 @@ impl<R: Read> Read for Hashed<R> {
 struct Source<R>(Hashed<R>);
 
 impl<R: Read> Source<R> {
-    fn array<const N: usize>(&mut self) -> Result<[u8; N], SnapshotError> {
+    fn array<const N: usize>(&mut self) -> Result<[u8; N]> {
         let mut bytes = [0; N];
         self.0.read_exact(&mut bytes).map_err(short)?;
         Ok(bytes)
     }
 
-    fn number(&mut self) -> Result<u64, SnapshotError> {
+    fn number(&mut self) -> Result<u64> {
         Ok(u64::from_le_bytes(self.array()?))
     }
 
-    fn bytes(&mut self, most: u32) -> Result<Vec<u8>, SnapshotError> {
+    fn bytes(&mut self, most: u32) -> Result<Vec<u8>> {
         let length = u32::from_le_bytes(self.array()?);
         if length > most {
             return Err(SnapshotError::File("a row exceeds the maximum length"));
@@ -164,8 +164,8 @@ impl<R: Read> Source<R> {
         &mut self,
         most: u32,
         key: impl Fn(&R2) -> K,
-        mut each: impl FnMut(R2) -> Result<(), SnapshotError>,
-    ) -> Result<(), SnapshotError> {
+        mut each: impl FnMut(R2) -> Result<()>,
+    ) -> Result<()> {
         let mut last = None;
         for _ in 0..self.number()? {
             let row =
@@ -180,7 +180,7 @@ impl<R: Read> Source<R> {
         Ok(())
     }
 
-    fn state(&mut self) -> Result<State, SnapshotError> {
+    fn state(&mut self) -> Result<State> {
         let mut state = State::default();
         self.table(
             MAX_OPERATOR,

@@ -8,7 +8,7 @@ use execution::BlockRef;
 use store::{Batch, DatabaseFile, RegistryDb};
 use types::rules::NetworkRules;
 
-use super::{RegistryName, Snapshot, SnapshotError};
+use super::{RegistryName, Result, Snapshot, SnapshotError};
 use crate::follower::second_reading::SecondReading;
 use crate::state::{Change, Changed};
 use crate::storage::binding;
@@ -26,7 +26,7 @@ impl Snapshot {
     ///
     /// # Errors
     /// The snapshot is of another registry, there is one already, or the file system refuses.
-    pub fn restore(&self, data: &Path, rules: &NetworkRules, own_text: &str) -> Result<(), SnapshotError> {
+    pub fn restore(&self, data: &Path, rules: &NetworkRules, own_text: &str) -> Result<()> {
         let expected = RegistryName::of(rules);
         if self.of != expected {
             return Err(SnapshotError::OtherRegistry {
@@ -52,13 +52,7 @@ impl Snapshot {
         put
     }
 
-    fn make(
-        &self,
-        folder: &Path,
-        rules: &NetworkRules,
-        own_text: &str,
-        end: BlockRef,
-    ) -> Result<(), SnapshotError> {
+    fn make(&self, folder: &Path, rules: &NetworkRules, own_text: &str, end: BlockRef) -> Result<()> {
         let db = RegistryDb::open(folder)?;
         binding::check(&db, rules, own_text.as_bytes())?;
         let operators =
@@ -86,7 +80,7 @@ impl Snapshot {
     }
 }
 
-fn remove(folder: &Path) -> Result<(), SnapshotError> {
+fn remove(folder: &Path) -> Result<()> {
     match fs::remove_dir_all(folder) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.into()),
         _ => Ok(()),
