@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, OnceLock};
 
 use anyhow::{Context, bail, ensure};
+use api::StoppedOwner;
 use common::sync::Mutex;
 use health::Reason;
 use operator::{AssignedValidator, ConditionCause, Overview};
@@ -75,7 +76,7 @@ impl Slashings {
         for brake in self.brakes().into_iter().filter(|brake| !brake.is_released) {
             engaged.entry(format!("{:#x}", brake.owner)).or_default().push(brake.validator.to_string());
         }
-        let stopped = |(owner, slashed): (String, _)| api::StoppedOwner {
+        let stopped = |(owner, slashed): (String, _)| StoppedOwner {
             validators: validators.iter().filter(|one| one.owner.as_ref() == Some(&owner)).count(),
             owner,
             slashed,
@@ -114,10 +115,8 @@ impl Slashings {
 
 /// Notes, not obstacles: one owner must not make the node unready for the others.
 pub(crate) fn reasons(brake: &api::SlashingBrake) -> Vec<Reason> {
-    let stopped = |one: &api::StoppedOwner| Reason::SlashingBrake {
-        owner: one.owner.clone(),
-        validators: one.validators,
-    };
+    let stopped =
+        |one: &StoppedOwner| Reason::SlashingBrake { owner: one.owner.clone(), validators: one.validators };
     let count = brake.unconfirmed.len();
     let unconfirmed =
         brake.unconfirmed.first().map(|first| Reason::SlashingUnconfirmed { first: first.clone(), count });

@@ -12,7 +12,7 @@ mod watch;
 
 use std::sync::{Arc, OnceLock};
 
-use anyhow::Context;
+use anyhow::{Context, Result};
 use common::Reporter;
 use operator::dry_run::DryRun;
 use tokio::signal::unix::{SignalKind, signal};
@@ -60,12 +60,7 @@ impl Trial {
 ///
 /// # Errors
 /// It cannot even begin. A later failure is in [`Seen::failure`].
-pub async fn run(
-    order: &Order,
-    layers: Layers,
-    loaded: Loaded,
-    out: impl Reporter + Copy,
-) -> anyhow::Result<Seen> {
+pub async fn run(order: &Order, layers: Layers, loaded: Loaded, out: impl Reporter + Copy) -> Result<Seen> {
     let filter = logging::start(&loaded.config.log)?;
     // A signal ends the watch first, which has last questions for the node.
     let (interrupt, stop) = (stop_on_signals()?, CancellationToken::new());

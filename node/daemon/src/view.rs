@@ -27,7 +27,7 @@ use duty::FailureReason;
 use health::{Cause, Report};
 use journal::{DutyRecord, Figures, Flaw};
 use network::{PeerRecord, PeerState, SubnetBits};
-use operator::{AssignedValidator, Overview, RegistryAge};
+use operator::{AssignedValidator, Overview, RegistryAge, ValidatorCondition};
 use registry::{Problem, ValidatorSet};
 use staking::chain::beacon::Beacon;
 use tokio_util::task::AbortOnDropHandle;
@@ -109,7 +109,7 @@ impl View {
             let committee = conductor
                 .committees
                 .get(one.committee)
-                .filter(|_| one.cause.condition() != operator::ValidatorCondition::Removed);
+                .filter(|_| one.cause.condition() != ValidatorCondition::Removed);
             let committee_state = committee.map(|committee| committee.health.state.name().to_owned());
             let active = if is_braked(&one) { Some(results::BRAKED) } else { active.as_deref() };
             Validator { committee_state, ..validator(one, &set, active) }
@@ -394,9 +394,7 @@ fn snapshot(origin: &registry::Origin) -> api::Snapshot {
 
 /// `active` replaces the usual words for an active validator.
 fn validator(one: AssignedValidator, set: &ValidatorSet, active: Option<&str>) -> Validator {
-    let row = set
-        .validator(&one.public_key)
-        .filter(|_| one.cause.condition() != operator::ValidatorCondition::Removed);
+    let row = set.validator(&one.public_key).filter(|_| one.cause.condition() != ValidatorCondition::Removed);
     Validator {
         public_key: one.public_key.to_string(),
         index: one.index.map(ValidatorIndex::get),

@@ -2,6 +2,8 @@
 
 use std::io;
 
+use vault::SignRefusal;
+
 /// A result whose error is a [`SignerError`], unless another is named.
 pub(crate) type Result<T, E = SignerError> = std::result::Result<T, E>;
 
@@ -49,11 +51,7 @@ impl From<io::Error> for SignerError {
 
 impl SignerError {
     /// What it means for a request to the vault.
-    pub(crate) const fn refusal(&self) -> vault::SignRefusal {
-        if matches!(self, Self::Refused(_)) {
-            vault::SignRefusal::SignerRefused
-        } else {
-            vault::SignRefusal::SignerDown
-        }
+    pub(crate) const fn refusal(&self) -> SignRefusal {
+        if matches!(self, Self::Refused(_)) { SignRefusal::SignerRefused } else { SignRefusal::SignerDown }
     }
 }

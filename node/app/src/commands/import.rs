@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::path::{Path, PathBuf, absolute};
 
-use anyhow::Context;
+use anyhow::{Context, Result};
 use clap::{Args, Subcommand};
 use common::files;
 use common::hex_key;
@@ -74,7 +74,7 @@ struct Imported<'a> {
 ///
 /// # Errors
 /// The Go node's files cannot be used, or one to write is there with other content. Nothing is written then.
-pub fn run(ImportCommand::Ssv(args): &ImportCommand, out: Output) -> anyhow::Result<()> {
+pub fn run(ImportCommand::Ssv(args): &ImportCommand, out: Output) -> Result<()> {
     let shown = args.file.display();
     let text =
         text::read(&args.file, MAX_FILE).map_err(|error| usage(format!("cannot read {shown}: {error}")))?;
@@ -116,7 +116,7 @@ impl Plan<'_> {
         self.files.push((files::folder_of(&self.args.out).join(name), content));
     }
 
-    fn network(&mut self, out: Output) -> anyhow::Result<()> {
+    fn network(&mut self, out: Output) -> Result<()> {
         let named = self.go.take(go_node::NETWORK);
         let is_custom =
             self.go.names().any(|name| name.starts_with("ssv.Custom") || name.starts_with("CUSTOM_"));
@@ -142,7 +142,7 @@ impl Plan<'_> {
         Ok(())
     }
 
-    fn operator_key(&mut self, out: Output) -> anyhow::Result<()> {
+    fn operator_key(&mut self, out: Output) -> Result<()> {
         let inline = self.go.take(go_node::OPERATOR_KEY);
         let key = self.locate(go_node::KEY_FILE, self.args.key.as_deref(), "--key")?;
         let password =
@@ -166,12 +166,7 @@ impl Plan<'_> {
 
     /// The Go node's paths are often those inside its container, so the file is also looked for where ssv-stack,
     /// eth-docker and Stereum keep it.
-    fn locate(
-        &mut self,
-        name: go_node::Name,
-        given: Option<&Path>,
-        flag: &str,
-    ) -> anyhow::Result<Option<PathBuf>> {
+    fn locate(&mut self, name: go_node::Name, given: Option<&Path>, flag: &str) -> Result<Option<PathBuf>> {
         let (Some(named), None) = (self.go.take(name), given) else { return Ok(given.map(Path::to_owned)) };
         let (path, near) = (Path::new(named.as_str()), files::folder_of(&self.args.file));
         let by_name = ["", "data", "ssv-node-data", "secrets", "../secrets"]
@@ -182,7 +177,7 @@ impl Plan<'_> {
             .ok_or_else(|| usage(format!("file not found for setting {}: pass its path with {flag}", name.0)))
     }
 
-    fn data_folder(&mut self) -> anyhow::Result<()> {
+    fn data_folder(&mut self) -> Result<()> {
         let folder =
             self.args.data_dir.as_ref().map(absolute).transpose()?.map(|folder| folder.display().to_string());
         set(&mut self.config, "data_dir", folder.as_deref().unwrap_or("data"));
@@ -198,7 +193,7 @@ impl Plan<'_> {
         Ok(())
     }
 
-    fn write(&mut self, out: Output) -> anyhow::Result<()> {
+    fn write(&mut self, out: Output) -> Result<()> {
         let (text, folder) =
             (Zeroizing::new(toml::to_string(&self.config)?), files::folder_of(&self.args.out));
         files::create_folder(&folder)?;

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::Context;
+use anyhow::{Context, Result};
 use clap::{Args, Subcommand};
 use common::files::write_new_secret;
 use crypto::keystore::encrypt_operator_key;
@@ -74,14 +74,14 @@ struct Shown<'a> {
 ///
 /// # Errors
 /// A file cannot be read or written, or a password does not fit.
-pub fn run(command: OperatorKeyCommand, out: Output) -> anyhow::Result<()> {
+pub fn run(command: OperatorKeyCommand, out: Output) -> Result<()> {
     match command {
         OperatorKeyCommand::New(args) => new(&args, out),
         OperatorKeyCommand::Show(args) => show(&args, out),
     }
 }
 
-fn new(args: &NewArgs, out: Output) -> anyhow::Result<()> {
+fn new(args: &NewArgs, out: Output) -> Result<()> {
     let what = args.out.display().to_string();
     let password = password::fresh(args.password_file.as_deref(), &what, "--password-file", out)?;
     let key = OperatorPrivateKey::generate()?;
@@ -90,7 +90,7 @@ fn new(args: &NewArgs, out: Output) -> anyhow::Result<()> {
     print_public_key(&args.out, key.public_key(), true, out)
 }
 
-fn show(args: &ShowArgs, out: Output) -> anyhow::Result<()> {
+fn show(args: &ShowArgs, out: Output) -> Result<()> {
     let file = parse(&args.key)?;
     let stated = file.public_key();
     if let (Some(public), None) = (&stated, &args.password_file) {
@@ -102,12 +102,7 @@ fn show(args: &ShowArgs, out: Output) -> anyhow::Result<()> {
     print_public_key(&args.key, key.public_key(), true, out)
 }
 
-fn print_public_key(
-    file: &Path,
-    public: &OperatorPublicKey,
-    opened: bool,
-    out: Output,
-) -> anyhow::Result<()> {
+fn print_public_key(file: &Path, public: &OperatorPublicKey, opened: bool, out: Output) -> Result<()> {
     let shown = Shown {
         file,
         public_key: public.to_base64(),

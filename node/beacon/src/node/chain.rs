@@ -7,6 +7,7 @@ use crate::http::json::{Data, read_json};
 use crate::http::{Reply, Request};
 use crate::node::forks::{self, Schedule};
 use common::time::unix_seconds;
+use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use types::Slot;
@@ -51,19 +52,14 @@ pub(crate) fn read_genesis(reply: &Reply) -> Result<BeaconGenesis, CallError> {
 
 /// The configuration as key and text. Of the few values that are tables only the gas limits matter here; they stay JSON.
 pub(crate) fn read_config(reply: &Reply) -> Result<BTreeMap<String, String>, CallError> {
-    let Data { data } = read_json::<Data<BTreeMap<String, serde_json::Value>>>(reply)?;
+    let Data { data } = read_json::<Data<BTreeMap<String, Value>>>(reply)?;
     let mut config: BTreeMap<String, String> = data
         .into_iter()
         .filter_map(|(key, value)| match value {
-            serde_json::Value::String(text) => Some((key, text)),
-            serde_json::Value::Number(number) => Some((key, number.to_string())),
-            table @ serde_json::Value::Array(_) if key == GasLimitSchedule::KEY => {
-                Some((key, table.to_string()))
-            }
-            serde_json::Value::Null
-            | serde_json::Value::Bool(_)
-            | serde_json::Value::Array(_)
-            | serde_json::Value::Object(_) => None,
+            Value::String(text) => Some((key, text)),
+            Value::Number(number) => Some((key, number.to_string())),
+            table @ Value::Array(_) if key == GasLimitSchedule::KEY => Some((key, table.to_string())),
+            Value::Null | Value::Bool(_) | Value::Array(_) | Value::Object(_) => None,
         })
         .collect();
     // The key's successor (consensus-specs, 2025), for nodes that have dropped the old one.

@@ -5,7 +5,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::Context;
+use anyhow::{Context, Result};
 use common::time::unix_seconds;
 use futures::future::join_all;
 use registry::{Probe, ProbeError, Timing};
@@ -74,12 +74,7 @@ pub struct Reloaded {
 
 impl Reloader {
     /// For a node that starts with `loaded`.
-    pub fn new(
-        layers: Layers,
-        loaded: Loaded,
-        rules: Arc<NetworkRules>,
-        filter: LogFilter,
-    ) -> anyhow::Result<Self> {
+    pub fn new(layers: Layers, loaded: Loaded, rules: Arc<NetworkRules>, filter: LogFilter) -> Result<Self> {
         let execution = watch::Sender::new(execution_urls(&loaded.config)?);
         let addresses_at_start = [
             loaded.config.execution.history_urls.clone(),
@@ -122,7 +117,7 @@ impl Reloader {
     }
 
     /// Reloads and logs the outcome.
-    pub(super) async fn reload(&mut self, node: &RunningNode) -> anyhow::Result<Reloaded> {
+    pub(super) async fn reload(&mut self, node: &RunningNode) -> Result<Reloaded> {
         let outcome = self.apply(node).await.context("nothing was reloaded");
         match &outcome {
             Ok(done) => {
@@ -133,7 +128,7 @@ impl Reloader {
         outcome
     }
 
-    async fn apply(&mut self, node: &RunningNode) -> anyhow::Result<Reloaded> {
+    async fn apply(&mut self, node: &RunningNode) -> Result<Reloaded> {
         let layers = self.layers.clone();
         let read =
             move || load(&layers).and_then(|loaded| Ok((EventSettings::read(&loaded.config)?, loaded)));
@@ -217,7 +212,7 @@ fn unusable(error: beacon::ReplaceError) -> anyhow::Error {
 }
 
 /// None may be on another chain, and one must be synced.
-async fn test_execution_clients(urls: &[Url], rules: &NetworkRules) -> anyhow::Result<()> {
+async fn test_execution_clients(urls: &[Url], rules: &NetworkRules) -> Result<()> {
     let oldest = unix_seconds().saturating_sub(Timing::of(rules).stale_after.as_secs());
     let mut problems = Vec::new();
     for probe in join_all(urls.iter().map(|url| Probe::connect(url, rules, PROBE_TIMEOUT))).await {

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
+use api::Token;
 use common::files;
 use duty::{FailureReason, Warning};
 use events::delivery::{Deliveries, Subscriber};
@@ -34,7 +35,7 @@ const LAST_DELIVERY: Duration = Duration::from_secs(1);
 pub struct EventSettings {
     retention: Retention,
     subscribers: Vec<Subscriber>,
-    token: Option<api::Token>,
+    token: Option<Token>,
 }
 
 impl EventSettings {
@@ -52,13 +53,7 @@ impl EventSettings {
                 .map(subscribers::read)
                 .transpose()?
                 .unwrap_or_default(),
-            token: config
-                .api
-                .token_file
-                .as_deref()
-                .map(token)
-                .transpose()?
-                .map(|text| api::Token::new(&text)),
+            token: config.api.token_file.as_deref().map(token).transpose()?.map(|text| Token::new(&text)),
         })
     }
 

@@ -3,7 +3,7 @@
 use std::io::{self, IsTerminal};
 use std::path::Path;
 
-use anyhow::Context;
+use anyhow::{Context, Result};
 use common::Reporter;
 use common::files::{Secret, read_secret};
 use crypto::keystore::Password;
@@ -18,7 +18,7 @@ const SHORTEST: usize = 8;
 ///
 /// # Errors
 /// The file cannot be read, or holds no password.
-pub fn from_file(path: &Path, out: impl Reporter + Copy) -> anyhow::Result<Password> {
+pub fn from_file(path: &Path, out: impl Reporter + Copy) -> Result<Password> {
     let file = read_secret(path)?;
     if let Some(warning) = file.check_mode(path, Secret::Password)? {
         out.note(format_args!("warning: {warning}"));
@@ -57,12 +57,7 @@ fn surprise(text: &str, password: &Password) -> Option<&'static str> {
 ///
 /// # Errors
 /// As [`from_file`]; without a file, there must be a terminal.
-pub fn existing(
-    file: Option<&Path>,
-    what: &str,
-    flag: &str,
-    out: impl Reporter + Copy,
-) -> anyhow::Result<Password> {
+pub fn existing(file: Option<&Path>, what: &str, flag: &str, out: impl Reporter + Copy) -> Result<Password> {
     match file {
         Some(path) => from_file(path, out),
         None => Ok(Password::new(&ask(&format!("Password for {what}: "), flag)?)?),
@@ -73,12 +68,7 @@ pub fn existing(
 ///
 /// # Errors
 /// As [`existing`]; a typed one may also be too short or typed differently the second time.
-pub fn fresh(
-    file: Option<&Path>,
-    what: &str,
-    flag: &str,
-    out: impl Reporter + Copy,
-) -> anyhow::Result<Password> {
+pub fn fresh(file: Option<&Path>, what: &str, flag: &str, out: impl Reporter + Copy) -> Result<Password> {
     if let Some(path) = file {
         return from_file(path, out);
     }
@@ -93,7 +83,7 @@ pub fn fresh(
     Ok(Password::new(&first)?)
 }
 
-fn ask(prompt: &str, flag: &str) -> anyhow::Result<Zeroizing<String>> {
+fn ask(prompt: &str, flag: &str) -> Result<Zeroizing<String>> {
     if !io::stdin().is_terminal() {
         return Err(usage(format!("cannot prompt for the password without a terminal: pass {flag} FILE")));
     }

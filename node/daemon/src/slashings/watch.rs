@@ -7,6 +7,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::Result;
 use beacon::{BeaconNodes, HeardSlashing, SaidSlashed, Slashing};
 use common::sync::Mutex;
 use futures::StreamExt;
@@ -86,11 +87,7 @@ pub(super) struct Watch {
 }
 
 /// Runs until the node stops.
-pub(crate) async fn run(
-    node: Arc<RunningNode>,
-    clock: SlotClock,
-    stop: CancellationToken,
-) -> anyhow::Result<()> {
+pub(crate) async fn run(node: Arc<RunningNode>, clock: SlotClock, stop: CancellationToken) -> Result<()> {
     let (beacon, slashings, member) =
         (node.beacon.clone(), Arc::clone(&node.slashings), node.standby.clone());
     let ours = move || {
@@ -287,7 +284,7 @@ impl Watch {
     }
 
     /// Stores the brakes. A machine that stands by reads those of its group instead, and keeps its own until it is active.
-    async fn save(&self) -> anyhow::Result<()> {
+    async fn save(&self) -> Result<()> {
         let Some(vault) = self.slashings.vault.get().cloned() else { return Ok(()) };
         let may_write = (self.may_write)();
         Ok(spawn_blocking(move || if may_write { vault.save_pauses() } else { vault.load_pauses() })

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use anyhow::anyhow;
+use anyhow::{Result, anyhow};
 use arc_swap::ArcSwapOption;
 use beacon::BeaconNodes;
 use journal::DutyLog;
@@ -51,7 +51,7 @@ pub(crate) async fn run_operator(
     parts: OperatorParts,
     place: Arc<ArcSwapOption<Overview>>,
     stop: CancellationToken,
-) -> anyhow::Result<()> {
+) -> Result<()> {
     let mut sets = parts.registry.sets();
     let mut running = None;
     let outcome = stop.run_until_cancelled(follow_registry(parts, &mut sets, &place, &mut running)).await;
@@ -63,10 +63,7 @@ pub(crate) async fn run_operator(
 }
 
 /// How this task ends. When the registry ended, its task says why: this one must not end first, or that reason would be lost.
-pub(crate) async fn until_closed(
-    outcome: Option<anyhow::Result<()>>,
-    stop: &CancellationToken,
-) -> anyhow::Result<()> {
+pub(crate) async fn until_closed(outcome: Option<Result<()>>, stop: &CancellationToken) -> Result<()> {
     match outcome {
         None => Ok(()),
         Some(Err(error)) => Err(error),
@@ -83,7 +80,7 @@ async fn follow_registry(
     sets: &mut watch::Receiver<Arc<ValidatorSet>>,
     place: &ArcSwapOption<Overview>,
     running: &mut Option<OperatorService>,
-) -> anyhow::Result<()> {
+) -> Result<()> {
     // From before the blocks are read that were made while the node was away.
     let (exits, recipient_changes) = (parts.registry.exits(), parts.registry.recipient_changes());
     let mut statuses = parts.registry.statuses();
@@ -154,7 +151,7 @@ async fn follow_registry(
 }
 
 /// A node that lacks one of these would look well and do nothing.
-pub(crate) fn ended(task: &'static str) -> anyhow::Result<()> {
+pub(crate) fn ended(task: &'static str) -> Result<()> {
     Err(anyhow!("task {task} exited unexpectedly: restart the node, and report this with the log"))
 }
 
@@ -180,7 +177,7 @@ pub(crate) async fn registered(sets: &mut watch::Receiver<Arc<ValidatorSet>>) ->
 }
 
 /// The conductor keeps one operator id. A removal is no error: a removed operator has no validators, and so sends nothing.
-fn same_operator(running: OperatorId, now: Option<OperatorId>) -> anyhow::Result<()> {
+fn same_operator(running: OperatorId, now: Option<OperatorId>) -> Result<()> {
     match now {
         Some(now) if now != running => Err(anyhow!(
             "operator id changed: the contract now lists this key as operator {now}, previously {running}; restart the node"
@@ -190,7 +187,7 @@ fn same_operator(running: OperatorId, now: Option<OperatorId>) -> anyhow::Result
 }
 
 /// The journal is read at the start, so this is off the I/O threads; the tasks still belong to the runtime.
-async fn start(parts: OperatorInputs) -> anyhow::Result<OperatorService> {
+async fn start(parts: OperatorInputs) -> Result<OperatorService> {
     let runtime = tokio::runtime::Handle::current();
     let start = move || {
         let _inside = runtime.enter();
@@ -202,7 +199,7 @@ async fn start(parts: OperatorInputs) -> anyhow::Result<OperatorService> {
 pub(crate) async fn build_directory(
     mut builder: SnapshotBuilder,
     set: Arc<ValidatorSet>,
-) -> anyhow::Result<(SnapshotBuilder, Arc<RegistrySnapshot>)> {
+) -> Result<(SnapshotBuilder, Arc<RegistrySnapshot>)> {
     let work = move || {
         let directory = builder.build(&set);
         (builder, directory)

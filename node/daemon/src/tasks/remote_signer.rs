@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::Context;
+use anyhow::{Context, Result};
 use common::text;
 use crypto::rsa::OperatorPrivateKey;
 use operator::OperatorKey;
@@ -22,10 +22,7 @@ use crate::setup::stated_public_key;
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Reads authority, certificate and key, each given with the setting that names it.
-pub fn tls<T>(
-    files: [(&str, &Path); 3],
-    build: impl Fn(&Tls<'_>) -> Result<T, TlsError>,
-) -> anyhow::Result<T> {
+pub fn tls<T>(files: [(&str, &Path); 3], build: impl Fn(&Tls<'_>) -> Result<T, TlsError>) -> Result<T> {
     let unusable = |(name, path): (&str, &Path), why: &dyn std::fmt::Display| {
         usage(format!("{name} {}: {why}", path.display()))
     };
@@ -51,7 +48,7 @@ pub enum ConfiguredSigner {
 
 impl ConfiguredSigner {
     /// `None` if the node signs by itself. Nothing is sent yet.
-    pub fn read(config: &NodeConfig, rules: &NetworkRules) -> anyhow::Result<Option<Self>> {
+    pub fn read(config: &NodeConfig, rules: &NetworkRules) -> Result<Option<Self>> {
         let section = &config.signer;
         let timeout = Duration::from_millis(section.timeout_ms);
         let tls = match (&section.ca_file, &section.cert_file, &section.key_file) {
@@ -76,7 +73,7 @@ impl ConfiguredSigner {
     }
 
     /// Asks once and changes nothing: what it is, and the time of a round trip.
-    pub async fn probe(self) -> anyhow::Result<(String, Duration)> {
+    pub async fn probe(self) -> Result<(String, Duration)> {
         let address = self.address();
         let found = match self {
             Self::Capstan(target) => {
@@ -105,7 +102,7 @@ impl ConfiguredSigner {
         self,
         key: Option<Arc<OperatorPrivateKey>>,
         chain: Arc<ChainRules>,
-    ) -> anyhow::Result<(Arc<dyn RemoteSigner>, OperatorKey)> {
+    ) -> Result<(Arc<dyn RemoteSigner>, OperatorKey)> {
         let (signer, key): (Arc<dyn RemoteSigner>, _) = match self {
             Self::Capstan(target) => {
                 let client = Arc::new(Client::new(target, chain));
@@ -130,7 +127,7 @@ impl ConfiguredSigner {
 }
 
 /// Watches the signer and keeps its shares up to date, until `stop`.
-pub(crate) async fn maintain(signer: Arc<dyn RemoteSigner>, stop: CancellationToken) -> anyhow::Result<()> {
+pub(crate) async fn maintain(signer: Arc<dyn RemoteSigner>, stop: CancellationToken) -> Result<()> {
     while let Some(has_more) = stop.run_until_cancelled(maintain_once(&signer)).await {
         if !has_more? {
             stop.run_until_cancelled(tokio::time::sleep(CHECK_INTERVAL)).await;
@@ -140,7 +137,7 @@ pub(crate) async fn maintain(signer: Arc<dyn RemoteSigner>, stop: CancellationTo
     Ok(())
 }
 
-async fn maintain_once(signer: &Arc<dyn RemoteSigner>) -> anyhow::Result<bool> {
+async fn maintain_once(signer: &Arc<dyn RemoteSigner>) -> Result<bool> {
     let signer = Arc::clone(signer);
     Ok(spawn_blocking(move || signer.maintain()).await?)
 }

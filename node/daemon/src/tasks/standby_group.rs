@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::Result;
 use common::text;
 use crypto::rsa::OperatorPublicKey;
 use health::Reason;
@@ -47,7 +48,7 @@ fn lease_length(section: &StandbySection, rules: &NetworkRules) -> Duration {
     Duration::from_secs(section.lease_s.unwrap_or(rules.slot_millis() / 2_000).max(SHORTEST_LEASE_S))
 }
 
-fn pem(key: &str, path: Option<&Path>) -> anyhow::Result<Option<Zeroizing<String>>> {
+fn pem(key: &str, path: Option<&Path>) -> Result<Option<Zeroizing<String>>> {
     path.map(|path| {
         text::read_pem(path).map_err(|error| usage(format!("standby.{key} {}: {error}", path.display())))
     })
@@ -55,11 +56,7 @@ fn pem(key: &str, path: Option<&Path>) -> anyhow::Result<Option<Zeroizing<String
 }
 
 /// The group of this operator. Nothing is sent yet.
-pub fn group(
-    section: &StandbySection,
-    rules: &NetworkRules,
-    key: &OperatorPublicKey,
-) -> anyhow::Result<Group> {
+pub fn group(section: &StandbySection, rules: &NetworkRules, key: &OperatorPublicKey) -> Result<Group> {
     let urls = section.etcd_urls.iter().map(|url| Url::parse(url)).collect::<Result<Vec<_>, _>>()?;
     if urls.iter().any(|url| !url.username().is_empty() || url.password().is_some()) {
         return Err(usage(
@@ -81,7 +78,7 @@ pub fn group(
 }
 
 /// This node in its group; `None` if it runs alone.
-pub fn member(setup: &Setup) -> anyhow::Result<Option<Arc<Member>>> {
+pub fn member(setup: &Setup) -> Result<Option<Arc<Member>>> {
     let (section, rules) = (&setup.config.standby, &setup.rules);
     let Some(key) = setup.public_key.as_ref().filter(|_| section.is_on()) else { return Ok(None) };
     let (name, slot) = (section.name.clone().unwrap_or_default(), Duration::from_millis(rules.slot_millis()));
@@ -93,7 +90,7 @@ pub async fn probe(
     section: &StandbySection,
     rules: &NetworkRules,
     key: &OperatorPublicKey,
-) -> anyhow::Result<String> {
+) -> Result<String> {
     let state = group(section, rules, key)?.state().await?;
     let term = state.term().ok_or(StandbyError::NoGroup)?;
     Ok(format!("fencing token {term}, {} machines running", state.machines.len()))

@@ -13,7 +13,7 @@ use common::Backoff;
 use contracts_abi::{RegistryEvent, operator_key};
 use execution::reading::{self, ReadError};
 use execution::{BlockRef, CallError, Client, Header, Query};
-use tokio::task::JoinHandle;
+use tokio::task::{JoinHandle, spawn_blocking};
 use types::{OperatorId, Root};
 
 use super::branches::Second;
@@ -238,9 +238,7 @@ impl Follower {
             self.checkpoints.source.clone().ok_or(Failure::None("no source".to_owned()))?;
         let digest = source.fetch(newer_than, file).await.map_err(Failure::None)?;
         let (path, setup) = (file.to_owned(), self.setup.clone());
-        let loaded = tokio::task::spawn_blocking(move || {
-            Candidate::load(&path, digest, &setup.rules, &setup.own_text)
-        });
+        let loaded = spawn_blocking(move || Candidate::load(&path, digest, &setup.rules, &setup.own_text));
         let loaded = loaded.await.map_err(|_| Failure::Other(Trouble::Fatal(RegistryError::Worker)))?;
         let (candidate, book) = loaded.map_err(Failure::Refused)?;
         let block = candidate.head.block;
@@ -436,7 +434,7 @@ impl Follower {
             }
         }
         if !blocks.is_empty() {
-            self.checkpoints.tidying = Some(tokio::task::spawn_blocking(move || {
+            self.checkpoints.tidying = Some(spawn_blocking(move || {
                 let noted = blocks.iter().try_for_each(|block| archive.note_hash(block.number, block.hash));
                 archiving::tell(noted.and_then(|()| archive.tidy()));
             }));

@@ -4,7 +4,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::{fmt, fs};
 
-use anyhow::Context;
+use anyhow::{Context, Result};
 use clap::Args;
 use common::files;
 use common::text;
@@ -68,7 +68,7 @@ struct Restored {
 ///
 /// # Errors
 /// The backup cannot be used, or does not fit what is here.
-pub fn run(args: &RestoreArgs, out: Output) -> anyhow::Result<()> {
+pub fn run(args: &RestoreArgs, out: Output) -> Result<()> {
     let archive = Archive::open(&args.file)?;
     let mut done = Restored::default();
     if let Some(path) = &args.node.config {
@@ -91,7 +91,7 @@ pub fn run(args: &RestoreArgs, out: Output) -> anyhow::Result<()> {
 }
 
 /// Key files that do not state their public key pass; the registry refuses a wrong one at the start.
-fn refuse_other_operator(archive: &Archive, path: &Path) -> anyhow::Result<()> {
+fn refuse_other_operator(archive: &Archive, path: &Path) -> Result<()> {
     let Some(saved) = archive.read(OPERATOR_KEY)? else { return Ok(()) };
     if !exists(path)? {
         return Ok(());
@@ -107,7 +107,7 @@ fn refuse_other_operator(archive: &Archive, path: &Path) -> anyhow::Result<()> {
 }
 
 /// Keeps another restore out of the folder while the handle lives. A file system without locks keeps nobody out.
-fn claim(folder: &Path) -> anyhow::Result<fs::File> {
+fn claim(folder: &Path) -> Result<fs::File> {
     let shown = folder.display();
     let handle =
         fs::File::open(folder).with_context(|| format!("cannot open {shown}: check its permissions"))?;
@@ -118,7 +118,7 @@ fn claim(folder: &Path) -> anyhow::Result<fs::File> {
 }
 
 /// Removes the work folders of restores that were killed: each may hold a whole journal.
-fn remove_old_work(folder: &Path, own: &Path) -> anyhow::Result<()> {
+fn remove_old_work(folder: &Path, own: &Path) -> Result<()> {
     for entry in fs::read_dir(folder)? {
         let (name, path) = entry.map(|entry| (entry.file_name(), entry.path()))?;
         if name.to_string_lossy().starts_with(WORK_PREFIX) && own.file_name() != Some(&name) && path.is_dir()
@@ -130,7 +130,7 @@ fn remove_old_work(folder: &Path, own: &Path) -> anyhow::Result<()> {
 }
 
 impl Restored {
-    fn file(&mut self, archive: &Archive, name: &str, path: &Path) -> anyhow::Result<()> {
+    fn file(&mut self, archive: &Archive, name: &str, path: &Path) -> Result<()> {
         let list = match archive.read(name)? {
             _ if exists(path)? => &mut self.kept,
             None => &mut self.missing,
@@ -145,7 +145,7 @@ impl Restored {
     }
 
     /// Restores the data folder if the backup fits the node, and returns the node's configuration.
-    fn data(&mut self, archive: &Archive, node: &NodeArgs, out: Output) -> anyhow::Result<Option<Loaded>> {
+    fn data(&mut self, archive: &Archive, node: &NodeArgs, out: Output) -> Result<Option<Loaded>> {
         let (folder, config) = node.resolve()?;
         if let Some(path) = config.as_ref().and_then(|loaded| loaded.config.operator.key_file.as_ref()) {
             refuse_other_operator(archive, path)?;
@@ -155,7 +155,7 @@ impl Restored {
     }
 
     /// Safe to interrupt: the history becomes provisional first, and only then is the unbound registry moved in.
-    fn databases(&mut self, archive: &Archive, folder: &Path, out: Output) -> anyhow::Result<()> {
+    fn databases(&mut self, archive: &Archive, folder: &Path, out: Output) -> Result<()> {
         let shown = folder.display();
         files::create_folder(folder)?;
         let _claimed = claim(folder)?;
@@ -211,12 +211,7 @@ impl Restored {
         Ok(fs::File::open(folder)?.sync_all()?)
     }
 
-    fn history(
-        &mut self,
-        archive: &Archive,
-        folder: &Path,
-        out: Output,
-    ) -> anyhow::Result<Option<HistoryDb>> {
+    fn history(&mut self, archive: &Archive, folder: &Path, out: Output) -> Result<Option<HistoryDb>> {
         let path = folder.join("history.redb");
         let shown = path.display();
         let saved: HistoryBackup = match archive.read(HISTORY)? {

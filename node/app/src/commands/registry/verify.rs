@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use clap::Args;
-use common::networks;
 use common::words::{by_count, plural};
+use common::{networks, urls};
 use daemon::setup;
 use registry::{Difference, Differences, Snapshot};
 use serde::Serialize;
@@ -67,15 +67,11 @@ pub(super) async fn run(args: &VerifyArgs, out: Output) -> anyhow::Result<()> {
     };
     let rules = rules(args, &ours)?;
     let parse = |text: &str| {
-        Url::parse(&common::urls::with_scheme(text))
+        Url::parse(&urls::with_scheme(text))
             .map_err(|error| usage(format!("--execution-url is not a valid URL: {error}")))
     };
-    let urls: Vec<Url> = args
-        .execution_url
-        .iter()
-        .flat_map(|text| common::urls::split(text))
-        .map(parse)
-        .collect::<Result<_, _>>()?;
+    let urls: Vec<Url> =
+        args.execution_url.iter().flat_map(|text| urls::split(text)).map(parse).collect::<Result<_, _>>()?;
     let first = rules.deploy_block;
     let mut progress = out.progress("reading the contract's history", ours.block.saturating_sub(first));
     let read = |block: u64| progress.reach(block.saturating_sub(first));

@@ -5,7 +5,7 @@ use std::io::{self, IsTerminal, Write};
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use common::files;
 use serde::Serialize;
 use store::JournalDb;
@@ -40,7 +40,7 @@ struct Written<'a> {
 
 impl Destination {
     /// Refuses what it can before anything is collected.
-    pub(super) fn new(path: Option<&Path>, out: Output) -> anyhow::Result<Self> {
+    pub(super) fn new(path: Option<&Path>, out: Output) -> Result<Self> {
         match path {
             None => Ok(Self::Anywhere),
             Some(path) if path != Path::new("-") => {
@@ -57,13 +57,7 @@ impl Destination {
         }
     }
 
-    pub(super) fn write(
-        &self,
-        disks: &Disks,
-        summary: &Summary,
-        tar: &[u8],
-        out: Output,
-    ) -> anyhow::Result<()> {
+    pub(super) fn write(&self, disks: &Disks, summary: &Summary, tar: &[u8], out: Output) -> Result<()> {
         let write = |path: PathBuf| {
             disks.require_room(&files::folder_of(&path), u64::try_from(tar.len())?)?;
             files::write_new_secret(&path, tar)?;
@@ -117,7 +111,7 @@ impl Disks {
     }
 
     /// A private folder for the copy of a database of this size, removed on drop.
-    pub(super) fn scratch(&self, bytes: u64) -> anyhow::Result<TempDir> {
+    pub(super) fn scratch(&self, bytes: u64) -> Result<TempDir> {
         let make = |folder: &Path| {
             // Opening a database writes to it.
             self.require_room(folder, bytes.saturating_add(bytes / 4).saturating_add(4 * MIB))?;
@@ -130,11 +124,7 @@ impl Disks {
     }
 
     /// Tries each folder that is outside the data directory.
-    fn first_of<T>(
-        &self,
-        folders: &[PathBuf],
-        attempt: impl Fn(&Path) -> anyhow::Result<T>,
-    ) -> anyhow::Result<T> {
+    fn first_of<T>(&self, folders: &[PathBuf], attempt: impl Fn(&Path) -> Result<T>) -> Result<T> {
         let mut failures = Vec::new();
         for folder in folders {
             let real = Path::new(".").join(folder).canonicalize().ok();
@@ -149,7 +139,7 @@ impl Disks {
         bail!(failures.join("; "))
     }
 
-    fn require_room(&self, folder: &Path, bytes: u64) -> anyhow::Result<()> {
+    fn require_room(&self, folder: &Path, bytes: u64) -> Result<()> {
         let shown = folder.display();
         let (free, _) = space(folder).with_context(|| format!("cannot use {shown}"))?;
         let device = |path: &Path| path.metadata().ok().map(|found| found.dev());

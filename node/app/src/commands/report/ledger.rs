@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, bail};
+use anyhow::{Context, Result, bail};
 use api_client::Method;
 use common::words::plural;
 use events::{EventLog, Page, Start};
@@ -37,7 +37,7 @@ pub(super) struct Slots {
 }
 
 impl Slots {
-    pub(super) fn new(from: Option<u64>, to: Option<u64>) -> anyhow::Result<Self> {
+    pub(super) fn new(from: Option<u64>, to: Option<u64>) -> Result<Self> {
         match from.zip(to) {
             Some((from, to)) if from > to => {
                 Err(usage(format!("--from-slot {from} is after the last slot, {to}")))
@@ -50,7 +50,7 @@ impl Slots {
     }
 
     /// The first and the last one.
-    fn ends(self, newest: Option<u64>) -> anyhow::Result<(u64, u64)> {
+    fn ends(self, newest: Option<u64>) -> Result<(u64, u64)> {
         let farthest = self.from.map_or(u64::MAX, |from| from.saturating_add(MAX_SLOTS - 1));
         let to = self.to.or(newest).context("no slot with duties is known")?.min(farthest);
         let from = self.from.unwrap_or(to.saturating_sub(DEFAULT_SLOTS - 1));
@@ -111,10 +111,7 @@ fn same(error: &anyhow::Error) -> anyhow::Error {
 }
 
 /// Opening a journal writes to it, and keeps a node from starting. So a copy is opened.
-async fn read_journal(
-    subject: &Subject,
-    slots: Slots,
-) -> anyhow::Result<(anyhow::Result<Duties>, anyhow::Result<Part>)> {
+async fn read_journal(subject: &Subject, slots: Slots) -> Result<(Result<Duties>, Result<Part>)> {
     let (folder, timeout) = (subject.folder()?, subject.database_timeout());
     let bytes = disks::size(&folder.join(DatabaseFile::Journal.name()), Some("duties"));
     let scratch = subject.disks.scratch(bytes)?;
@@ -148,13 +145,13 @@ async fn open_copy(
     from: &Path,
     to: &Path,
     timeout: Duration,
-) -> anyhow::Result<JournalDb> {
+) -> Result<JournalDb> {
     let (from, to) = (from.to_owned(), to.to_owned());
     std::fs::create_dir(&to)?;
     within(timeout, "copying the journal", move || Ok(open(&from, &to)?)).await
 }
 
-async fn read_copy(db: JournalDb, folder: &Path, slots: Slots, timeout: Duration) -> anyhow::Result<Duties> {
+async fn read_copy(db: JournalDb, folder: &Path, slots: Slots, timeout: Duration) -> Result<Duties> {
     let (archive, log) = (db.archive(), DutyLog::new(Arc::new(db)));
     // The search for the newest record may meet a damaged file.
     let end_of_archive =
@@ -169,7 +166,7 @@ async fn read_duties(
     slots: Slots,
     newest: Option<u64>,
     patience: Duration,
-) -> anyhow::Result<Duties> {
+) -> Result<Duties> {
     let ((from, to), began) = (slots.ends(newest)?, Instant::now());
     let (name, step) = match source {
         Source::Node { .. } => ("the running node", SLOTS_AT_ONCE),
@@ -213,7 +210,7 @@ async fn read_duties(
     })
 }
 
-async fn read_events(page: impl AsyncFn(Start) -> anyhow::Result<Page>) -> anyhow::Result<Part> {
+async fn read_events(page: impl AsyncFn(Start) -> Result<Page>) -> Result<Part> {
     let (mut events, mut start) = (Vec::new(), Start::Last(EVENTS));
     // One page more, for those that are written meanwhile.
     for _ in 0..=EVENTS / u64::try_from(EVENTS_AT_ONCE)? {
