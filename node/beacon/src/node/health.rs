@@ -19,9 +19,10 @@ pub(crate) const FAR_BEHIND: u64 = 4;
 const STALLED: u64 = 32;
 
 /// Whether the node is on our chain.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub enum Identity {
     /// Not reached yet, or not since it was lost.
+    #[default]
     Unverified,
     /// Genesis and configuration are ours.
     Verified,
@@ -63,7 +64,7 @@ impl SyncState {
 }
 
 /// The condition of one node.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub struct Health {
     /// Whether it is on our chain.
     pub identity: Identity,
@@ -109,35 +110,6 @@ pub struct Health {
     pub failed_permille: u64,
     /// The last of them, as text.
     pub last_failure: Option<String>,
-}
-
-impl Default for Health {
-    fn default() -> Self {
-        Self {
-            identity: Identity::Unverified,
-            forks: None,
-            sync: None,
-            head_slot: None,
-            told_at: None,
-            optimistic_at: None,
-            offline_head: None,
-            sightings: Sightings::default(),
-            lookup: Lookup::default(),
-            justified: None,
-            finality_fails_since: None,
-            resting: BTreeMap::new(),
-            relay: Relay::default(),
-            untold: Untold::default(),
-            deaf_streams: 0,
-            behind_at: None,
-            first_probed_at: None,
-            version: None,
-            latency_micros: None,
-            failures: 0,
-            failed_permille: 0,
-            last_failure: None,
-        }
-    }
 }
 
 impl Health {
