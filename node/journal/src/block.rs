@@ -23,24 +23,15 @@ impl TryFrom<String> for Wei {
     }
 }
 
-/// Who built the execution payload of a block.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum Origin {
-    /// A builder.
-    Builder,
-    /// The execution client of an operator.
-    Local,
-}
-
-impl Origin {
-    /// The name used in records and metrics.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Builder => "builder",
-            Self::Local => "local",
-        }
+types::named_enum! {
+    /// Who built the execution payload of a block.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+    #[serde(rename_all = "snake_case")]
+    pub enum Origin {
+        /// A builder.
+        Builder => "builder",
+        /// The execution client of an operator.
+        Local => "local",
     }
 }
 

@@ -27,13 +27,15 @@ pub enum AddressError {
     Record,
 }
 
-/// IPv4 or IPv6.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Family {
-    /// IPv4.
-    V4,
-    /// IPv6.
-    V6,
+types::named_enum! {
+    /// IPv4 or IPv6.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+    pub enum Family {
+        /// IPv4.
+        V4 => "IPv4",
+        /// IPv6.
+        V6 => "IPv6",
+    }
 }
 
 impl Family {
@@ -41,15 +43,6 @@ impl Family {
     #[must_use]
     pub const fn of(ip: IpAddr) -> Self {
         if ip.is_ipv4() { Self::V4 } else { Self::V6 }
-    }
-}
-
-impl fmt::Display for Family {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::V4 => "IPv4",
-            Self::V6 => "IPv6",
-        })
     }
 }
 

@@ -43,26 +43,16 @@ const OWN: [(&str, &str); 6] = [
     ("log.level", "warn"),
 ];
 
-/// Which program it is.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Client {
-    /// The Go node `ssv`.
-    Go,
-    /// Anchor.
-    Anchor,
-    /// Another Capstan.
-    Capstan,
-}
-
-impl Client {
-    /// Its name in reports.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Go => "ssv",
-            Self::Anchor => "anchor",
-            Self::Capstan => "capstan",
-        }
+types::named_enum! {
+    /// Which program it is.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+    pub enum Client {
+        /// The Go node `ssv`.
+        Go => "ssv",
+        /// Anchor.
+        Anchor => "anchor",
+        /// Another Capstan.
+        Capstan => "capstan",
     }
 }
 
