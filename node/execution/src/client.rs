@@ -122,14 +122,20 @@ impl Client {
         let secrets = Secrets::of_url(url);
         // The library would send the login percent-encoded, and none that lacks a password.
         let (mut url, mut headers) = (url.clone(), HeaderMap::new());
-        if let Some(mut login) =
-            urls::take_login(&mut url).and_then(|login| HeaderValue::from_str(&login).ok())
+        let is_plain =
+            url.password().is_some_and(|word| !word.contains('%')) && !url.username().contains('%');
+        if !is_plain
+            && let Some(mut login) =
+                urls::take_login(&mut url).and_then(|login| HeaderValue::from_str(&login).ok())
         {
             login.set_sensitive(true);
             headers.insert("authorization", login);
         }
         let (transport, bounded) = if matches!(url.scheme(), "ws" | "wss") {
-            let builder = WsClientBuilder::default()
+            // Unlike a login in the address, a header would follow a redirect to any server. The first request counts as one.
+            let builder = WsClientBuilder::default();
+            let builder = if headers.is_empty() { builder } else { builder.max_redirections(1) };
+            let builder = builder
                 .with_custom_cert_store(tls)
                 .set_headers(headers)
                 .request_timeout(timeout)

@@ -27,6 +27,10 @@ pub(crate) fn refusal(error: &RpcError) -> Option<String> {
         let is_locked = TOKEN.iter().any(|words| message.contains(words));
         return is_locked.then(|| format!("error response {:?}: {LOCKED}", answer.message()));
     }
+    // The library's words when a WebSocket has no redirect left. It has others for a name that does not resolve.
+    if matches!(error, RpcError::Transport(cause) if cause.to_string().starts_with("No IP address found")) {
+        return Some(MOVED.replace("https://", "wss://"));
+    }
     let (status, is_handshake) = status(error)?;
     let meaning = match status {
         401 => LOCKED,

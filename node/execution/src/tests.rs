@@ -257,3 +257,39 @@ async fn a_login_is_sent_as_the_server_knows_it() {
         }
     }
 }
+
+#[tokio::test]
+async fn a_login_follows_no_redirect_to_another_server() {
+    use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+    use tokio::net::TcpListener;
+
+    /// Answers one request, and tells whether it had a login.
+    async fn answer(listener: &TcpListener, head: &str) -> bool {
+        let (mut lines, mut has_login) = (BufReader::new(listener.accept().await.unwrap().0).lines(), false);
+        while let Some(line) = lines.next_line().await.unwrap().filter(|line| !line.is_empty()) {
+            has_login |= line.to_lowercase().starts_with("authorization");
+        }
+        lines.into_inner().write_all(format!("HTTP/1.1 {head}\r\n\r\n").as_bytes()).await.unwrap();
+        has_login
+    }
+
+    for (login, told) in [("me:word", "401"), ("me:a%40b", "redirects"), ("key", "redirects")] {
+        let own = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let other = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url: Url = format!("ws://{login}@{}", own.local_addr().unwrap()).parse().unwrap();
+        let servers = async {
+            let moved = format!("302 Found\r\nLocation: ws://{}/", other.local_addr().unwrap());
+            assert!(answer(&own, &moved).await, "{login}");
+            assert!(!answer(&other, "401 Unauthorized").await, "{login} went to another server");
+            std::future::pending::<()>().await;
+        };
+        let limits = Arc::new(crate::Limits::for_few_logs());
+        let asking = Box::pin(Client::connect(&url, "a".into(), limits, Default::default(), TIMEOUT));
+        let error = tokio::select! {
+            () = servers => None,
+            client = asking => client.err(),
+        };
+        let error = error.unwrap().to_string();
+        assert!(error.contains(told), "{login}: {error}");
+    }
+}
