@@ -94,14 +94,17 @@ fn is_boundary(before: &str, after: &str) -> bool {
         if ends_password && !before.contains('@') && !has_host(before) {
             return false;
         }
-        return !(is_in_query && after.starts_with(&format!(",{next}")) && !next.contains('?'));
+        return !(is_in_query && after.starts_with(&format!(",{next}")) && !next.contains(['?', '@']));
     }
     let has_port = with_scheme(next) != next;
     let is_login_ahead = after.split("://").next().is_some_and(|own| own.contains('@'));
     if is_login_ahead {
         // Half a login is the end of a password.
         let is_whole = next.split_once('@').is_none_or(|(login, _)| login.contains(':'));
-        return has_port && is_whole && has_host(&with_escaped_login(before));
+        // But after a path, or after a login and a port, it is the key of the next server.
+        let has_ended = parse_bare(before)
+            .is_some_and(|url| !url.path().is_empty() || before.contains('@') && url.port().is_some());
+        return has_port && (is_whole || has_ended) && has_host(&with_escaped_login(before));
     }
     // No host has a separator in its name.
     has_port || !before.contains(ENDS_HOST)
@@ -158,6 +161,9 @@ mod tests {
         for list in [
             ["http://a:1", "u:p@b:2"],
             ["u:p@a:1", "u:p@b:2"],
+            ["http://u:p@a:1", "key@b:2"],
+            ["http://a/key", "key@b:2"],
+            ["http://a/?to=http://c", "http://u:p@b"],
             ["http://a", "b"],
             ["http://a/?k=1", "http://b"],
         ] {
@@ -167,6 +173,8 @@ mod tests {
         for one in [
             "https://a/?to=http://b,http://c",
             "http://me:1;b@a:1",
+            "http://me:p@ss;b@a:1",
+            "http://me:a/b;c@a:1",
             "http://me:a,http://b@a",
             "http://me:a;b:1;c@a:1",
         ] {

@@ -69,6 +69,8 @@ fn of_url(url: &str) -> Option<&'static str> {
         Some("has a space, a quote, a backslash or an invisible character: type it again")
     } else if place.contains(",http") {
         Some("is taken as one address with a list in its query: put a space after a comma that ends it")
+    } else if place.split([',', ';']).skip(1).any(|next| next.contains(['.', '/']) && !next.contains('=')) {
+        Some("is taken as one address, but seems to be several: begin each with its scheme")
     } else {
         None
     }

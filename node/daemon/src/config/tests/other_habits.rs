@@ -252,6 +252,7 @@ fn what_was_hardly_meant_is_warned_of() {
         ("CAPSTAN__BEACON__URLS", "https://b/<API-KEY>", "unexpanded"),
         ("CAPSTAN__BEACON__URLS", "https://me:12/secret@b", "%2F"),
         ("CAPSTAN__BEACON__URLS", "https://b/secret\u{200b}", "invisible"),
+        ("CAPSTAN__BEACON__URLS", "https://a/secret,b.example/secret", "seems to be several"),
         ("CAPSTAN__PROPOSALS__GAS_LIMIT", "60", "in gas"),
         ("CAPSTAN__PROPOSALS__MIN_BID_GWEI", "50000000000000000", "not in wei"),
         ("CAPSTAN__PROPOSALS__GRAFFITI", "ours # 32 bytes", "a comment"),
