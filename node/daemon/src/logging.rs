@@ -9,7 +9,8 @@ use crate::config::{LogFormat, LogSection};
 use crate::errors::usage;
 
 /// What strangers can make the libraries say, line by line, is counted instead (`dropped` in the status), and the store tells of its engine's failures once. The configured filter may ask for more.
-const QUIET: &str = "discv5=error,async_nats=off,sled=off";
+/// At debug level, the WebSocket client prints its address with key and login.
+const QUIET: &str = "discv5=error,async_nats=off,sled=off,jsonrpsee-client=warn";
 
 /// Changes what the process logs.
 pub struct LogFilter(reload::Handle<EnvFilter, Registry>);
@@ -70,6 +71,15 @@ pub fn start(section: &LogSection) -> anyhow::Result<LogFilter> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn debug_level_does_not_print_a_websockets_address() {
+        let subscriber = tracing_subscriber::registry().with(filter("debug").unwrap());
+        tracing::subscriber::with_default(subscriber, || {
+            assert!(tracing::enabled!(target: "execution", tracing::Level::DEBUG));
+            assert!(!tracing::enabled!(target: "jsonrpsee-client", tracing::Level::DEBUG));
+        });
+    }
 
     #[test]
     fn a_filter_still_covers_what_was_split_off_its_part() {
