@@ -184,6 +184,11 @@ impl QuorumMonitor {
         self.0.lock().get(&committee).is_some_and(|activity| activity.skipped_together > last_sent(activity))
     }
 
+    /// Returns `true` if `operator` sent a message for a duty of `slot` or a later one.
+    pub(crate) fn has_sent_since(&self, committee: CommitteeId, operator: OperatorId, slot: Slot) -> bool {
+        self.0.lock().get(&committee).is_some_and(|activity| activity.last_sent.get(&operator) >= Some(&slot))
+    }
+
     /// Returns the operators that sent no message while the committee decided its latest duties.
     pub(crate) fn silent_operators(&self, committee: &Committee, now: Slot) -> Vec<OperatorId> {
         let all = self.0.lock();

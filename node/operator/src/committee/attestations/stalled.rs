@@ -19,7 +19,7 @@ impl EffectExecutor {
         let (context, forks) = (&self.context, self.context.clock.rules().forks_at(id.slot));
         let head = AnyBeaconVote::decode(&message.full_data, forks.beacon.is_gloas())?.beacon.block_root;
         let QbftMessage { msg_type, round, .. } = QbftMessage::from_ssz_bytes(&message.message.data).ok()?;
-        let (_, attested) = self.decided.decided_head_roots().pop()?;
+        let (last_duty, attested) = self.decided.decided_head_roots().pop()?;
         let directory = context.directory.load();
         let members = &directory.committee(self.committee)?.members;
         let next_leader = types::leader(forks.ssv, members, id.slot, Round::FIRST.next())?;
@@ -27,7 +27,8 @@ impl EffectExecutor {
             // If our beacon nodes know the block that was attested to last, it is the others that are behind.
             && context.beacon.slot_of(attested).is_none()
             && context.is_head_stuck_at(head, members, &self.decided)
-            && !context.silent_operators(self.committee).contains(&next_leader);
+            // Not being silent is too little, since that takes many slots to show.
+            && context.guards.quorums.has_sent_since(self.committee, next_leader, last_duty);
         is_withheld.then_some(head)
     }
 }

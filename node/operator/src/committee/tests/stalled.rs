@@ -9,8 +9,8 @@ use crate::safety::clock_check::BeaconTimes;
 use crate::state::duty_fetcher::tests::beacon_node;
 
 /// Whether this operator proposes in its first round, after `unknown_heads` slots in which the committee
-/// attested to blocks that its beacon node lacks.
-async fn proposes(unknown_heads: u8, is_next_leader_dead: bool) -> bool {
+/// attested to blocks that its beacon node lacks. The next leader last spoke so many slots ago.
+async fn proposes(unknown_heads: u8, next_leader_heard: Option<u64>) -> bool {
     let node = beacon_node(public(50)).await;
     let mut world = World::beside(&node.url, DoppelgangerHandle::default()).await;
     let mut peer = Witness::of(&mut world).await;
@@ -23,8 +23,10 @@ async fn proposes(unknown_heads: u8, is_next_leader_dead: bool) -> bool {
         let slot = world.slot.saturating_sub(age.into());
         world.committee.interpreter.decided.record(&SignRequest { slot, tasks });
     }
-    if is_next_leader_dead {
-        world.decide_without(types::leader(SsvFork::Alan, &members(), world.slot, Round(2)).unwrap());
+    let next_leader = types::leader(SsvFork::Alan, &members(), world.slot, Round(2)).unwrap();
+    world.decide_without(next_leader);
+    if let Some(age) = next_leader_heard {
+        world.context.guards.quorums.mark_seen(id(), &[next_leader], world.slot.saturating_sub(age));
     }
     let events = [
         world.assignment(),
@@ -42,15 +44,21 @@ async fn proposes(unknown_heads: u8, is_next_leader_dead: bool) -> bool {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_with_a_stalled_beacon_node_proposes_no_old_head() {
-    assert!(!proposes(2, false).await);
+    assert!(!proposes(2, Some(1)).await);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_leader_cannot_make_a_beacon_node_look_stalled() {
-    assert!(proposes(1, false).await);
+    assert!(proposes(1, Some(1)).await);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_old_head_is_proposed_if_the_next_leader_is_dead() {
-    assert!(proposes(2, true).await);
+    assert!(proposes(2, None).await);
+}
+
+/// It does not count as silent yet, but the third round would come after the aggregates.
+#[tokio::test(flavor = "multi_thread")]
+async fn an_old_head_is_proposed_if_the_next_leader_missed_the_last_duty() {
+    assert!(proposes(2, Some(2)).await);
 }
