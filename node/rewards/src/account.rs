@@ -19,6 +19,8 @@ use crate::roster::Subject;
 use crate::{BlockRewards, Payloads, State};
 
 const NOT_ASKED: &str = "the execution client has not answered yet";
+/// Why the figures of a validator that the registry found late are unknown.
+pub(crate) const CHANGED: &str = "validators changed while the registry was behind";
 
 impl Account {
     /// What its blocks paid is unknown until it is [settled](Self::settle).
@@ -29,6 +31,30 @@ impl Account {
     ) -> Self {
         let entries = subjects.iter().filter_map(|(index, subject)| entry(*index, subject, findings, ledger));
         Self { closing: findings.closing, entries: entries.collect(), claims: Vec::new() }
+    }
+
+    /// Fits it to the validators that the epoch turns out to have had. Those that it lacked are unknown.
+    pub(crate) fn correct(&mut self, subjects: &BTreeMap<ValidatorIndex, Subject>, ledger: &Ledger) {
+        let mut before: BTreeMap<_, _> = self.entries.drain(..).map(|entry| (entry.index, entry)).collect();
+        for (index, subject) in subjects {
+            let (owner, operators) = (subject.row.owner, sorted_operators(subject));
+            match before.remove(&index.get()) {
+                Some(entry) if is_elsewhere(*index, subject, ledger, entry.attestations.value()) => {}
+                Some(entry) => self.entries.push(Entry { owner, operators, ..entry }),
+                None if subject.votes && subject.gone_for == 0 => self.entries.push(Entry {
+                    index: index.get(),
+                    owner,
+                    operators,
+                    attestations: Figure::Unknown(CHANGED.into()),
+                    sync_committee: Figure::Unknown(CHANGED.into()),
+                    blocks: Figure::Unknown(CHANGED.into()),
+                    received: Figure::Unknown(CHANGED.into()),
+                    estimates: Estimates::default(),
+                    block_rows: Vec::new(),
+                }),
+                None => {}
+            }
+        }
     }
 
     /// Notes that the payment for one of its blocks is to be looked up.
@@ -107,11 +133,7 @@ fn entry(index: ValidatorIndex, subject: &Subject, findings: &Findings, ledger: 
     let missed: Vec<_> =
         findings.blocks.missed.iter().filter(|(_, proposer, _)| *proposer == index).collect();
     let is_idle = !subject.votes && sync.is_none() && proposed.is_empty() && missed.is_empty();
-    // Operators learn of a removal some blocks late, and sign until then.
-    let is_elsewhere = subject.gone_for > 0
-        && !ledger.has_served(index)
-        && vote.and_then(Figure::value).is_some_and(|paid| paid.earned >= 0);
-    if is_idle || is_elsewhere {
+    if is_idle || is_elsewhere(index, subject, ledger, vote.and_then(Figure::value).map(|paid| paid.earned)) {
         return None;
     }
     let mut estimates = Estimates::default();
@@ -145,8 +167,7 @@ fn entry(index: ValidatorIndex, subject: &Subject, findings: &Findings, ledger: 
         estimates.note_payload(row.value_wei, cause);
         block_rows.push(row);
     }
-    let mut operators: Vec<_> = subject.row.committee.iter().map(|member| member.operator.get()).collect();
-    operators.sort_unstable();
+    let operators = sorted_operators(subject);
     let received = if proposed.is_empty() { Figure::Known(0) } else { Figure::Unknown(NOT_ASKED.into()) };
     let (index, owner) = (index.get(), subject.row.owner);
     Some(Entry {
@@ -160,6 +181,17 @@ fn entry(index: ValidatorIndex, subject: &Subject, findings: &Findings, ledger: 
         estimates,
         block_rows,
     })
+}
+
+/// Whether a removed validator has attested without this node, which learns of a removal some blocks late and signs until then.
+fn is_elsewhere(index: ValidatorIndex, subject: &Subject, ledger: &Ledger, earned: Option<i64>) -> bool {
+    subject.gone_for > 0 && !ledger.has_served(index) && earned.is_some_and(|gwei| gwei >= 0)
+}
+
+fn sorted_operators(subject: &Subject) -> Vec<u64> {
+    let mut operators: Vec<_> = subject.row.committee.iter().map(|member| member.operator.get()).collect();
+    operators.sort_unstable();
+    operators
 }
 
 /// The amount of a finding for the books, which is as certain as the finding.

@@ -210,7 +210,7 @@ impl Books {
         self.store(epoch, false, &summary, &bytes)
     }
 
-    /// Changes the payments and claims of an epoch, be it final. Blocks.
+    /// Changes the account of an epoch; of a final one, only the payments and claims may change. Blocks.
     pub(crate) fn amend(&self, epoch: Epoch, change: impl FnOnce(&mut Account)) -> anyhow::Result<()> {
         let _writing = self.writing.lock();
         let (summary, validators, is_final) = self.load(epoch, true).inspect_err(|error| {

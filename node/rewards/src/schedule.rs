@@ -14,7 +14,7 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use types::{Epoch, Slot, ValidatorIndex};
 
-use crate::account::claims;
+use crate::account::{CHANGED, claims};
 use crate::branch::{self, Branch};
 use crate::entry::Account;
 use crate::findings::{Blocks, Findings, FirstBlocks, reason};
@@ -71,7 +71,7 @@ async fn keep(host: &Arc<dyn Host>, books: &Books) {
         if !host.is_ready() {
             continue;
         }
-        if let Err(error) = keeper.drop_outdated(&mut work).await {
+        if let Err(error) = Box::pin(keeper.correct_outdated(&mut work)).await {
             tracing::debug!(%error, "cannot check stored rewards against the registry");
         }
         let now = epoch_now();
@@ -248,9 +248,9 @@ impl Keeper<'_> {
         Ok(())
     }
 
-    /// Drops the accounts whose validators turn out to have been others, so that they are made again. Waiting for the registry instead would
-    /// lose the epochs of every outage of the execution client.
-    async fn drop_outdated(&mut self, work: &mut BTreeMap<Epoch, Work>) -> anyhow::Result<()> {
+    /// Corrects an account whose validators turn out to have been others; only one that can be made again is dropped. Waiting for the
+    /// registry instead would lose the epochs of every outage of the execution client.
+    async fn correct_outdated(&mut self, work: &mut BTreeMap<Epoch, Work>) -> anyhow::Result<()> {
         let Some(end) = self.unread.values().next().map(|slots| slots.end) else { return Ok(()) };
         let (host, times, history) = (Arc::clone(self.host), self.host.times(), self.host.history()?);
         let reached = history.first_unread(times);
@@ -260,14 +260,25 @@ impl Keeper<'_> {
         let changes =
             spawn_blocking(move || history.change_slots(times, |row| host.is_selected(&history.set, row)))
                 .await?;
-        while let Some(oldest) = self.unread.first_entry().filter(|oldest| oldest.get().end <= reached) {
-            let epoch = *oldest.key();
-            if changes.iter().any(|slot| oldest.get().contains(slot)) {
-                blocking(self.books, move |books| books.remove(epoch)).await?;
-                self.books.lacks(epoch, "validators changed while the registry was behind".to_owned());
-                work.remove(&epoch);
+        let now = self.host.network().epoch_of(self.host.slot());
+        while let Some((&epoch, slots)) = self.unread.first_key_value().filter(|(_, it)| it.end <= reached) {
+            if !self.books.has(epoch) || !changes.iter().any(|slot| slots.contains(slot)) {
+                self.unread.remove(&epoch);
+                continue;
             }
-            oldest.remove();
+            if now < epoch.saturating_add(REWARDS_DELAY + NEEDED_LOOK_BACK) {
+                blocking(self.books, move |books| books.remove(epoch)).await?;
+                self.books.lacks(epoch, CHANGED.to_owned());
+            } else {
+                let (mut found, books) = (Work::default(), self.books.clone());
+                let (_, ledger) = self.gather(epoch, &mut found).await?;
+                let correct = move |account: &mut Account| account.correct(&found.subjects, &ledger);
+                spawn_blocking(move || books.amend(epoch, correct)).await??;
+            }
+            work.remove(&epoch);
+            self.unread.remove(&epoch);
+            // One at a time, so that a long outage does not hold up the next epoch.
+            break;
         }
         Ok(())
     }
