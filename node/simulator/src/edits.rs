@@ -31,8 +31,13 @@ pub struct Switch {
     pub go: &'static str,
 }
 
-/// The Go node's rounds of a block last 2 s, and it takes no part in them before it has its own block.
+/// The Go node's rounds of a block last 2 s, and it takes no part in them before it has its own block. It proposes a stalled head.
 pub const GO_SWITCHES: &[Switch] = &[
+    Switch {
+        file: "operator/src/committee/effects.rs",
+        capstan: "self.stalled_head(id, &message)",
+        go: "None",
+    },
     Switch {
         file: "operator/src/committee/consensus/timers.rs",
         capstan: "self.context.clock.rules().round_end(id.slot, id.role(), round)",
