@@ -72,8 +72,12 @@ impl Configuration {
     /// The file of a setting that is in force. The node's path may start at a directory that is not ours. One that
     /// leads nowhere is left empty: it may be the secret itself, and errors repeat it.
     pub(super) fn file(&self, key: &str) -> Option<PathBuf> {
-        let mut paths =
-            [self.in_force.get(key), self.values.get(key)].into_iter().flatten().map(PathBuf::from);
+        // From here, a relative one may lead to another node's token.
+        let of_node = self
+            .in_force
+            .get(key)
+            .filter(|path| Path::new(path).is_absolute() || !self.values.contains_key(key));
+        let mut paths = [of_node, self.values.get(key)].into_iter().flatten().map(PathBuf::from);
         self.is_set(key).then(|| paths.find(|path| path.is_file()).unwrap_or_default())
     }
 
@@ -211,6 +215,15 @@ mod tests {
             without_values(error, raw),
             "api.port is \"***\"; it must be a number\n  api.*** and api.prot; signer.web3signer_url"
         );
+    }
+
+    #[test]
+    fn a_namesake_in_the_working_directory_is_not_the_nodes_file() {
+        let own = tempfile::NamedTempFile::new().unwrap();
+        let (key, mut configuration) = ("api.token_file", Configuration::read(None));
+        configuration.values.insert(key.to_owned(), own.path().display().to_string());
+        configuration.in_force.insert(key.to_owned(), "Cargo.toml".to_owned());
+        assert_eq!(configuration.file(key).as_deref(), Some(own.path()));
     }
 
     #[test]
