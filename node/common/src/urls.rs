@@ -9,7 +9,7 @@ use zeroize::Zeroizing;
 const ENDS_HOST: [char; 4] = ['/', '?', '#', '\\'];
 const ESCAPED_IN_LOGIN: &AsciiSet = &CONTROLS.add(b'/').add(b'?').add(b'#').add(b'\\');
 
-/// An address as it is asked for: `host:port` alone means http, or https at port 443, and a password is escaped where it must be.
+/// An address as it is asked for: `host:port` alone means http, and a password is escaped where it must be.
 #[must_use]
 pub fn with_scheme(text: &str) -> String {
     let text = text.trim();
@@ -18,7 +18,6 @@ pub fn with_scheme(text: &str) -> String {
     }
     let rest = with_escaped_login(text);
     match parse_bare(&rest).and_then(|url| url.port()) {
-        Some(443) => format!("https://{rest}"),
         Some(_) => format!("http://{rest}"),
         None => text.to_owned(),
     }
@@ -185,12 +184,12 @@ mod tests {
     #[test]
     fn a_password_may_hold_any_letter() {
         for password in ["a/b+c=", "/a", "a?b", "12#b", "a\\b", "a@b", "a:b", "100%ab", "5%", "a b", "ä"] {
-            for scheme in ["https://", ""] {
+            for scheme in ["http://", ""] {
                 let mut url: Url =
-                    only(&format!("{scheme}me:{password}@node:443/key")).unwrap().parse().unwrap();
+                    only(&format!("{scheme}me:{password}@node:80/key")).unwrap().parse().unwrap();
                 let expected = format!("Basic {}", BASE64_STANDARD.encode(format!("me:{password}")));
                 assert_eq!(*take_login(&mut url).unwrap(), expected, "{password}");
-                assert_eq!((take_login(&mut url), url.as_str()), (None, "https://node/key"));
+                assert_eq!((take_login(&mut url), url.as_str()), (None, "http://node/key"));
             }
         }
         for same in ["http://node:1/a@b", "http://me:a%2Fb@node/?mail=a@b", "http://[::1]:1/a@b"] {

@@ -71,6 +71,8 @@ fn of_url(url: &str) -> Option<&'static str> {
         Some("is taken as one address with a list in its query: put a space after a comma that ends it")
     } else if place.split([',', ';']).skip(1).any(|next| next.contains(['.', '/']) && !next.contains('=')) {
         Some("is taken as one address, but seems to be several: begin each with its scheme")
+    } else if url::Url::parse(url).is_ok_and(|url| url.scheme() == "http" && url.port() == Some(443)) {
+        Some("is plain HTTP at the port of HTTPS: begin it with https://")
     } else {
         None
     }

@@ -116,11 +116,12 @@ impl Entry {
     fn subscriber(&self, target: Target) -> anyhow::Result<Subscriber> {
         ensure!(is_name(&self.name), "invalid name: use 1 to 64 ASCII letters, digits, '-' or '_'");
         ensure!(self.attempts != Some(0), "attempts must be at least 1");
-        for owner in self.owners.iter().flat_map(|text| text.split(',')) {
-            // The filter names what is no address at all, but knows no checksum.
-            if let (Ok(_), Err(why)) = (address::parse(&owner.to_lowercase()), address::parse(owner)) {
-                bail!("owners has {owner}: {why}");
-            }
+        for owner in self.owners.iter().flat_map(|text| text.split(',')).filter(|owner| is_mistyped(owner)) {
+            tracing::warn!(
+                subscriber = self.name,
+                owner,
+                "owner with a wrong checksum: copy it again, or its events may be missed"
+            );
         }
         let filter = FilterText {
             types: self.types.join(","),
@@ -237,6 +238,11 @@ impl Entry {
     }
 }
 
+/// Whether only the checksum of an address is wrong. The filter refuses what is no address at all.
+fn is_mistyped(owner: &str) -> bool {
+    address::parse(&owner.to_lowercase()).is_ok() && address::parse(owner).is_err()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -286,6 +292,14 @@ mod tests {
     }
 
     #[test]
+    fn a_mistyped_owner_is_noticed_and_stops_no_start() {
+        let owner = "0x5aAeb6053F3E94C9b9A09f33669435E7Ef1BeAed";
+        let mistyped = owner.replace("Aed", "Aeb");
+        assert!(is_mistyped(&mistyped) && !is_mistyped(owner) && !is_mistyped(&mistyped.to_lowercase()));
+        assert!(changed("start", &format!("owners = ['{mistyped}'] #")).is_ok());
+    }
+
+    #[test]
     fn addresses_are_taken_as_other_tools_hand_them_out_or_the_remedy_is_named() {
         let bare = changed("nats://", "").unwrap();
         assert!(
@@ -295,7 +309,6 @@ mod tests {
         for (from, to, expected) in [
             ("nats://", "nats://localhost,nats://", "several servers"),
             ("\"bus\"", "\"bus\"\ntoken_file = 'file' # -----BEGIN NATS USER JWT-----", ".creds"),
-            ("start", "owners = ['0x5aAeb6053F3E94C9b9A09f33669435E7Ef1BeAeb'] #", "checksum"),
         ] {
             let error = changed(from, to).err().unwrap().to_string();
             assert!(error.contains(expected), "{error}");

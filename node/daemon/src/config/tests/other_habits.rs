@@ -180,7 +180,7 @@ fn of_a_go_setting_that_is_given_twice_the_last_counts_with_a_warning() {
 fn values_are_read_as_other_tools_hand_them_out() {
     for (key, clean, other) in [
         ("beacon.urls", "http://a:1 http://u:p@b:2", "http://a:1;u:p@b:2"),
-        ("beacon.urls", "https://me:a%2Fb%23c,d@a:443/?ids=1,2", "me:a/b#c,d@a:443/?ids=1,2"),
+        ("beacon.urls", "http://me:a%2Fb%23c,d@a:5052/?ids=1,2", "me:a/b#c,d@a:5052/?ids=1,2"),
         ("proposals.builders", "https://a https://b", "https://a,https://b"),
         ("proposals.gas_limit", "36000000", "3.6e+07"),
         ("signer.web3signer_url", "http://localhost:9000", "localhost:9000"),
@@ -253,6 +253,7 @@ fn what_was_hardly_meant_is_warned_of() {
         ("CAPSTAN__BEACON__URLS", "https://me:12/secret@b", "%2F"),
         ("CAPSTAN__BEACON__URLS", "https://b/secret\u{200b}", "invisible"),
         ("CAPSTAN__BEACON__URLS", "https://a/secret,b.example/secret", "seems to be several"),
+        ("CAPSTAN__BEACON__URLS", "b:443/secret", "begin it with https://"),
         ("CAPSTAN__PROPOSALS__GAS_LIMIT", "60", "in gas"),
         ("CAPSTAN__PROPOSALS__MIN_BID_GWEI", "50000000000000000", "not in wei"),
         ("CAPSTAN__PROPOSALS__GRAFFITI", "ours # 32 bytes", "a comment"),
