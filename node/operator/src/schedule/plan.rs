@@ -212,7 +212,7 @@ pub(crate) fn plan_recipient_changes(
     }
     for (own, index) in inputs.validators_to_register(now) {
         let Some(slot) = changes.get(&own.owner).copied() else { continue };
-        let turn_came = inputs.slots_since_registration(index, now) <= now.checked_since(slot);
+        let turn_came = inputs.slots_since_registration_due(index, now) <= now.checked_since(slot);
         if !turn_came {
             inputs.add_registration(own, index, slot, now, &mut plans);
         }
@@ -341,7 +341,7 @@ impl PlanInputs<'_> {
     /// do so (`operator/duties/validator_registration.go`).
     fn add_registrations(&self, slot: Slot, plans: &mut PlansByCommittee) {
         for (own, index) in self.validators_to_register(slot) {
-            if self.slots_since_registration(index, slot) == Some(0) {
+            if self.slots_since_registration_due(index, slot) == Some(0) {
                 self.add_registration(own, index, slot, slot, plans);
             }
         }
@@ -363,7 +363,7 @@ impl PlanInputs<'_> {
     }
 
     /// Returns the number of slots since the validator's periodic registration with builders was last due.
-    fn slots_since_registration(&self, index: ValidatorIndex, now: Slot) -> Option<u64> {
+    fn slots_since_registration_due(&self, index: ValidatorIndex, now: Slot) -> Option<u64> {
         let cycle = self.rules.network.slots_per_epoch().saturating_mul(REGISTRATION_EPOCHS);
         let turn = index.get().checked_rem(cycle)?;
         now.get().saturating_add(cycle).saturating_sub(turn).checked_rem(cycle)

@@ -202,7 +202,7 @@ impl EffectExecutor {
             }
         }
         if run.try_mark_reported(end) {
-            self.context.precedence.mark_attested(slot, self.committee);
+            self.context.precedence.mark_attesting_ended(slot, self.committee);
             self.context.report_duty_health(run, end);
         }
     }

@@ -65,7 +65,7 @@ impl SigningThrottle {
 
     /// Records that a committee's attestations were submitted or have failed, so that low-priority signing
     /// jobs stop waiting for them.
-    pub(crate) fn mark_attested(&self, slot: Slot, committee: CommitteeId) {
+    pub(crate) fn mark_attesting_ended(&self, slot: Slot, committee: CommitteeId) {
         self.attesting.send_if_modified(|attesting| {
             let attesting = attesting.as_mut().filter(|attesting| attesting.slot == slot);
             attesting.is_some_and(|attesting| {
@@ -139,7 +139,7 @@ mod tests {
         assert!(precedence.acquire_permit(PriorityTier::Established).now_or_never().is_some());
         for (slot, number) in [(5, 1), (4, 2), (5, 2)] {
             assert!(futures::poll!(&mut waiting).is_pending());
-            precedence.mark_attested(Slot(slot), committee(number));
+            precedence.mark_attesting_ended(Slot(slot), committee(number));
         }
         assert!(futures::poll!(&mut waiting).is_ready());
     }

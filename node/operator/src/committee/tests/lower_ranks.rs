@@ -275,7 +275,7 @@ async fn a_lower_ranked_duty_begins_when_the_established_one_is_through() {
     let mut beginning = Box::pin(schedule.begin_by_priority(slot, votes, StartTrigger::CLOCK));
     assert!((&mut beginning).now_or_never().is_none());
     assert_eq!(letters(), [1, 0]);
-    context.precedence.mark_attested(slot, id());
+    context.precedence.mark_attesting_ended(slot, id());
     assert!(beginning.now_or_never().is_some());
     assert_eq!(letters(), [0, 1]);
 }
