@@ -59,7 +59,7 @@ impl SlashingPause {
     }
 
     /// Encodes this pause as a row of the etcd database that an operator's active and standby nodes share.
-    pub(crate) fn to_etcd_row(&self) -> ReplicatedRow {
+    pub(crate) fn to_etcd_row(self) -> ReplicatedRow {
         ReplicatedRow { key: self.db_key(&[SHARED]), value: vec![self.is_released.into()] }
     }
 }

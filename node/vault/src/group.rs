@@ -212,7 +212,7 @@ pub fn replicated_rows(db: &HistoryDb) -> Result<Vec<ReplicatedRow>> {
     db.visit(HistoryTable::Started, &[], |key, value| {
         decode_last_slot(value).map(|slot| rows.push(ReplicatedRow::from_consensus_start(key, slot)))
     })?;
-    rows.extend(brake::read_pauses(db)?.iter().map(SlashingPause::to_etcd_row));
+    rows.extend(brake::read_pauses(db)?.into_iter().map(SlashingPause::to_etcd_row));
     Ok(rows)
 }
 

@@ -133,7 +133,7 @@ impl Source {
             match self.ask(redirects).await {
                 Err(Failure::Passing(_)) => sleep(PAUSE).await,
                 Err(Failure::Postponed(_, asked)) if asked <= ASK_TIMEOUT / 2 => {
-                    sleep(asked.max(PAUSE)).await
+                    sleep(asked.max(PAUSE)).await;
                 }
                 answer => return answer,
             }

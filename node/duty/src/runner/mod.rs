@@ -301,10 +301,10 @@ impl Runner {
             }
             Input::SkipFirstRound => self.skip_first_round(out)?,
             Input::Recombined { stage: Stage::Pre, results } => {
-                self.on_pre_consensus_recombined(results, out)?
+                self.on_pre_consensus_recombined(results, out)?;
             }
             Input::Recombined { stage: Stage::Post, results } => {
-                self.on_post_consensus_recombined(results, out)?
+                self.on_post_consensus_recombined(results, out)?;
             }
             Input::Submitted { ids, result } => self.on_submitted(&ids, result, out),
             Input::GiveUp => self.fail_pending_duties(out),

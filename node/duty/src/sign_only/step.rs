@@ -120,7 +120,7 @@ impl SignOnlyRunner {
             };
             match signature {
                 Ok(signature) => {
-                    entries.push((asked.kind, bundle::new_partial(signer, asked.id, *signature)))
+                    entries.push((asked.kind, bundle::new_partial(signer, asked.id, *signature)));
                 }
                 Err(withheld) => self.parts.withheld = Some(*withheld),
             }

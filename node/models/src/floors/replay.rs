@@ -247,7 +247,7 @@ impl Group {
             Step::Crash(_) => self.restart(name, |_| ()),
             Step::Restore(_) => {
                 self.restart(name, |history| {
-                    HistoryBackup::from_db(history).unwrap().restore(history).unwrap()
+                    HistoryBackup::from_db(history).unwrap().restore(history).unwrap();
                 });
             }
             Step::Replace(_) => {

@@ -106,7 +106,7 @@ impl EffectExecutor {
             Effect::FetchAttestationData => self.fetch_attestation_data(run, origin.head_source),
             Effect::FetchPayloadAttestationData => self.fetch_payload_attestation_data(run),
             Effect::Fetch(FetchRequest::Block { slot, randao_reveal }) => {
-                self.fetch_block(run, slot, randao_reveal)
+                self.fetch_block(run, slot, randao_reveal);
             }
             Effect::Fetch(FetchRequest::Aggregates { slot, committees, subcommittees }) => {
                 self.fetch_aggregates(run, AggregatesToFetch { slot, committees, subcommittees });

@@ -308,7 +308,7 @@ mod tests {
         let watch = watch((400..408).map(|slot| (slot, None)));
         assert_eq!(watch.summarise(Slot(100), 32).judged, 0);
         [100, 101].into_iter().for_each(|slot| {
-            watch.record(Slot(slot), COMMITTEE, Some(DutyFailure::own_fault(OwnValueRefused)))
+            watch.record(Slot(slot), COMMITTEE, Some(DutyFailure::own_fault(OwnValueRefused)));
         });
         assert!(watch.summarise(Slot(102), 32).is_failing());
     }

@@ -193,7 +193,7 @@ async fn the_floor_after_a_pause_is_not_raised_again_for_a_share_that_has_it() {
     let server = Server::start().await;
     let epoch = SlotClock::new(chain()).epoch();
     let raise = |vault: &Vault| {
-        vault.raise_all_watermarks(WatermarkFloor::new_final(epoch, epoch.next(), Slot(0))).unwrap()
+        vault.raise_all_watermarks(WatermarkFloor::new_final(epoch, epoch.next(), Slot(0))).unwrap();
     };
     let founder = founder_after_a_pause(&server, raise).await;
     assert_eq!(

@@ -19,7 +19,7 @@ const URL: &str = "https://node.test:26000";
 fn tool(place: &Place, line: &str) -> String {
     let words: Vec<_> = line.split_whitespace().collect();
     let output = Command::new(words[0]).args(&words[1..]).current_dir(place.path("")).output();
-    let ended = Ended::of(output.expect("curl and openssl are needed: apt install curl openssl"));
+    let ended = Ended::of(output.unwrap_or_else(|_| panic!("{} is missing: run scripts/setup", words[0])));
     assert_eq!(ended.code, 0, "{line}: {}", ended.stderr);
     ended.stdout
 }

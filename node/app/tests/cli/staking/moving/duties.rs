@@ -95,7 +95,7 @@ fn no_logs_are_read_between_the_last_look_at_proposers_and_the_removal() {
     for words in [OUT, "move --keyshares new --days 30"] {
         let mut world = World::registered().with_long_slots();
         world.split("new", OWNER, 1, OTHER);
-        let (node, (tell, told)) = (world.beacon.node.clone(), std::sync::mpsc::channel());
+        let (node, (tell, told)) = (world.beacon.node.clone(), std::sync::mpsc::sync_channel(100_000));
         (world.chain.url, _) = test_support::execution::proxy::before(world.chain.rpc, move |method, _| {
             let _ended = tell.send((method.to_owned(), node.seen(PATH_PROPOSERS).len()));
             None

@@ -100,7 +100,7 @@ impl DutySigner {
             match why {
                 None => tasks.push(task),
                 Some(why) => {
-                    withheld.push(SigningResult { validator: task.validator, role, signature: Err(why) })
+                    withheld.push(SigningResult { validator: task.validator, role, signature: Err(why) });
                 }
             }
         }
