@@ -66,7 +66,8 @@ fn hold(crate_name: &str, floors: Floors) {
     for file in files {
         let inside = file.strip_prefix(&src).unwrap().with_extension("");
         let own = inside.iter().next().unwrap().to_str().unwrap().to_owned();
-        if own == "lib" {
+        // The crate's root, and the aliases of what it exports. No room may use either.
+        if own == "lib" || own == "earlier_names" {
             continue;
         }
         let Some(own_floor) = floor(&own) else {
