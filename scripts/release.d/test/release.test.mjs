@@ -65,8 +65,8 @@ test("a release is verified by the manual's commands, and not with a changed byt
 test("one downloaded file is enough, but none, or one that the release lacks, is not verified", (t) => {
   const { out, shell, release } = project(t);
   release(SIGNED);
-  const after = (commands) => shell(commands, "out") && isVerified(out, key.fingerprint);
-  assert.deepEqual([`rm ${BILL} ${DEBS[1]}`, "echo other > capstan_9_amd64.deb", `rm ${DEBS[0]}`, "rm capstan*"].map(after), [true, false, false, false]);
+  const isVerifiedAfter = (commands) => shell(commands, "out") && isVerified(out, key.fingerprint);
+  assert.deepEqual([`rm ${BILL} ${DEBS[1]}`, "echo other > capstan_9_amd64.deb", `rm ${DEBS[0]}`, "rm capstan*"].map(isVerifiedAfter), [true, false, false, false]);
 });
 
 test("a directory that the manual would install from is not verified", (t) => {

@@ -6,7 +6,7 @@
 //! honest, and the first honest operator to sign a value cannot have adopted it. So the value is an honest
 //! operator's own choice. Signatures from other duties never count.
 //!
-//! A registration is signed only once, so there an offline operator counts towards the f + 1. It is one of the
+//! A registration is signed once, so there an offline operator counts towards the f + 1. It is one of the
 //! f faulty ones, so a signer is still honest, and the remaining operators are too few for any other value.
 //!
 //! **Bound**: at most [`MAX_PREFERENCES`] roots are counted for each operator.
