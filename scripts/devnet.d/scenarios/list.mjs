@@ -52,7 +52,7 @@ import { SIGNER, runSigner } from "./signer/run.mjs";
 import { runSlow } from "./slow/run.mjs";
 import { SSV_DKG, needsSsvDkg, runSsvDkg } from "./ssv-dkg/run.mjs";
 import { startServers } from "./ssv-dkg/servers.mjs";
-import { startEtcd } from "./standby/etcd.mjs";
+import { startEtcd } from "../network/etcd.mjs";
 import { STANDBY } from "./standby/plan.mjs";
 import { runStandby } from "./standby/run.mjs";
 import { runStatuses } from "./statuses/run.mjs";

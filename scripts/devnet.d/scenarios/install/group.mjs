@@ -6,10 +6,10 @@ import { request } from "../../lib/http.mjs";
 import { adapt, blocks } from "../../lib/pages.mjs";
 import { waitFor } from "../../lib/wait.mjs";
 import { startOperator } from "../../network/setup/operators.mjs";
-import { MEMBERS, clientPort } from "../standby/etcd.mjs";
-import { newFolder } from "../standby/machine.mjs";
+import { MEMBERS, clientPort } from "../../network/etcd.mjs";
+import { newFolder } from "../../network/second-machine.mjs";
 /** @import { Network } from "../../network/network.mjs" */
-/** @import { Standby } from "../standby/machine.mjs" */
+/** @import { Standby } from "../../network/second-machine.mjs" */
 
 /** The operator's own place, and one that no operator has. */
 export const PLACES = [3, 6];

@@ -7,7 +7,7 @@ import { messageOf } from "../../lib/errors.mjs";
 import { blocks } from "../../lib/pages.mjs";
 import { startOperator } from "../../network/setup/operators.mjs";
 import { SignerMachine } from "../../network/signer-machine.mjs";
-import { startEtcd } from "../standby/etcd.mjs";
+import { startEtcd } from "../../network/etcd.mjs";
 import { MOVER, claimAtWork } from "./claims.mjs";
 import { CONFIG, INSTALL, capstan, configure } from "./debian.mjs";
 import { Group, PLACES } from "./group.mjs";

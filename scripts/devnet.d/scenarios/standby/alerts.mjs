@@ -3,7 +3,7 @@ import path from "node:path";
 import { repository } from "../../lib/layout.mjs";
 import { sleep, waitFor } from "../../lib/wait.mjs";
 import { Prometheus } from "../../network/prometheus.mjs";
-import { MEMBERS, killMember, startMember } from "./etcd.mjs";
+import { MEMBERS, killMember, startMember } from "../../network/etcd.mjs";
 /** @import { Group } from "./group.mjs" */
 /** @import { Machine } from "./machine.mjs" */
 /** @import { Wire } from "./wire.mjs" */

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { countBy } from "../../lib/maps.mjs";
 import { span } from "../../lib/report.mjs";
 import { sleep } from "../../lib/wait.mjs";
-import { MEMBERS, killMember, startMember } from "./etcd.mjs";
+import { MEMBERS, killMember, startMember } from "../../network/etcd.mjs";
 /** @import { Network } from "../../network/network.mjs" */
 /** @import { Group } from "./group.mjs" */
 /** @import { Machine } from "./machine.mjs" */

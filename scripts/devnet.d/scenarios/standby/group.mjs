@@ -3,7 +3,8 @@ import { randomInt } from "node:crypto";
 import { ledgerRows } from "../../lib/ledger.mjs";
 import { sleep, waitFor } from "../../lib/wait.mjs";
 import { slotsOf } from "../../lib/window.mjs";
-import { Machine, newFolder } from "./machine.mjs";
+import { newFolder } from "../../network/second-machine.mjs";
+import { Machine } from "./machine.mjs";
 import { placesOf } from "./plan.mjs";
 /** @import { Window } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */

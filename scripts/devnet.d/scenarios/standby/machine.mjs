@@ -1,29 +1,14 @@
 // One machine of a standby group, with a clock of its own, and lines to etcd and to its peers that can be cut.
-import { appendFileSync, copyFileSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { appendFileSync, renameSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { request } from "../../lib/http.mjs";
 import { packageDir, range } from "../../lib/layout.mjs";
 import { clockFromFile } from "../../network/faketime.mjs";
 import { operatorName } from "../../network/setup/operators.mjs";
-import { MEMBERS, clientPort } from "./etcd.mjs";
+import { MEMBERS, clientPort } from "../../network/etcd.mjs";
 import { PLACES } from "./plan.mjs";
 /** @import { Network } from "../../network/network.mjs" */
-
-/** @typedef {{ is_active: boolean, is_eligible: boolean, fencing_number: number | null, fenced: number, machines: { name: string, not_eligible_codes: string[] }[] }} Standby */
-
-/**
- * A folder with the operator's key and configuration, and nothing else.
- * @param {Network} net
- * @param {number} operator
- * @param {number} place
- */
-export function newFolder({ layout }, operator, place) {
-  const [from, to] = [layout.operatorDir(operator), layout.operatorDir(place)];
-  mkdirSync(to, { mode: 0o700 });
-  for (const file of ["operator.json", "operator.pass"]) copyFileSync(path.join(from, file), path.join(to, file));
-  const moved = readFileSync(path.join(from, "capstan.toml"), "utf8").replace(/(?<=port = )\d+/g, (port) => String(Number(port) + place - operator));
-  writeFileSync(path.join(to, "capstan.toml"), moved);
-}
+/** @import { Standby } from "../../network/second-machine.mjs" */
 
 export class Machine {
   /**

@@ -15,7 +15,7 @@ import { strikeEtcd, strikeMachines } from "./faults.mjs";
 import { strikeWithFork } from "./forks.mjs";
 import { Group } from "./group.mjs";
 import { claimHistories } from "./histories.mjs";
-import { newFolder } from "./machine.mjs";
+import { newFolder } from "../../network/second-machine.mjs";
 import { GROUPS, STRANGER } from "./plan.mjs";
 import { Wire } from "./wire.mjs";
 /** @import { Network } from "../../network/network.mjs" */

@@ -1,10 +1,10 @@
 // An etcd of three members that asks its clients for certificates.
 import { mkdirSync, rmSync } from "node:fs";
 import path from "node:path";
-import { outputOf } from "../../lib/command.mjs";
-import { repository } from "../../lib/layout.mjs";
-/** @import { Layout } from "../../lib/layout.mjs" */
-/** @import { Network } from "../../network/network.mjs" */
+import { outputOf } from "../lib/command.mjs";
+import { repository } from "../lib/layout.mjs";
+/** @import { Layout } from "../lib/layout.mjs" */
+/** @import { Network } from "./network.mjs" */
 
 export const MEMBERS = [1, 2, 3];
 const ETCD = path.join(repository, "scripts", "etcd");
