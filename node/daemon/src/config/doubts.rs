@@ -1,6 +1,7 @@
 //! Values that can be used, but were hardly meant. They are warned of: a node that has run with one must start again.
 
 use super::NodeConfig;
+use super::relations::url_lists;
 use super::spelling::{has_placeholder, is_stray};
 
 /// Gas limits outside it have lost or gained digits.
@@ -15,14 +16,8 @@ pub(super) fn of(config: &NodeConfig) -> Vec<String> {
     let builders = || proposals.builders.iter().map(|builder| &builder.0);
     let mut lines = Vec::new();
     let mut doubt = |key: &str, why: Option<&str>| lines.extend(why.map(|why| format!("{key} {why}")));
-    for (key, urls) in [
-        ("execution.urls", &config.execution.urls),
-        ("execution.history_urls", &config.execution.history_urls),
-        ("beacon.urls", &config.beacon.urls),
-        ("standby.etcd_urls", &config.standby.etcd_urls),
-        ("traces.urls", &config.traces.urls),
-        ("proposals.builders", &builders().map(|builder| builder.url.clone()).collect()),
-    ] {
+    let builder_urls: Vec<String> = builders().map(|builder| builder.url.clone()).collect();
+    for (key, urls) in url_lists(config).into_iter().chain([("proposals.builders", &builder_urls)]) {
         urls.iter().enumerate().for_each(|(position, url)| doubt(&format!("{key}[{position}]"), of_url(url)));
     }
     doubt(

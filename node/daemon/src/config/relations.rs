@@ -81,13 +81,7 @@ pub(super) fn check(config: &NodeConfig, rows: &[Row]) -> Result<(), Vec<Problem
             problems.push(Problem::TwoNetworks { name, file });
         }
     }
-    for (key, urls) in [
-        ("execution.urls", &config.execution.urls),
-        ("execution.history_urls", &config.execution.history_urls),
-        ("beacon.urls", &config.beacon.urls),
-        ("standby.etcd_urls", &config.standby.etcd_urls),
-        ("traces.urls", &config.traces.urls),
-    ] {
+    for (key, urls) in url_lists(config) {
         if urls.len() > MAX_URLS {
             problems.push(value(key, Fault::TooMany { given: urls.len(), limit: MAX_URLS }));
         }
@@ -152,4 +146,15 @@ pub(super) fn check(config: &NodeConfig, rows: &[Row]) -> Result<(), Vec<Problem
         problems.push(value("log.level", Fault::Level { text, word: word.to_owned() }));
     }
     if problems.is_empty() { Ok(()) } else { Err(problems) }
+}
+
+/// The settings that list the URLs of a service, each with its key.
+pub(super) fn url_lists(config: &NodeConfig) -> [(&'static str, &Vec<String>); 5] {
+    [
+        ("execution.urls", &config.execution.urls),
+        ("execution.history_urls", &config.execution.history_urls),
+        ("beacon.urls", &config.beacon.urls),
+        ("standby.etcd_urls", &config.standby.etcd_urls),
+        ("traces.urls", &config.traces.urls),
+    ]
 }
