@@ -6,6 +6,7 @@
 //! | `state/holder` | the head of the takeover, for as long as the lease of that machine lasts |
 //! | `state/machines/ID` | [`MachineReport`], for as long as the lease of that machine lasts |
 //! | `rows/GROUP/KEY` | the shared history |
+//! | `preferences` | the signed proposer preferences of upcoming proposals |
 //! | `dissolved` | which history took over the last group, until a new one is founded |
 
 use health::Fitness;
@@ -26,6 +27,7 @@ const MAX_ROWS: usize = 1 << 20;
 const HEAD: &str = "state/head";
 const HOLDER: &str = "state/holder";
 const MACHINES: &str = "state/machines/";
+pub(crate) const PREFERENCES: &str = "preferences";
 const DISSOLVED: &str = "dissolved";
 
 /// The last write to a group.
@@ -269,6 +271,7 @@ impl Group {
         let changes = [
             delete_prefix(&self.key("state/")),
             delete_prefix(&self.key("rows/")),
+            delete_prefix(&self.key(PREFERENCES)),
             put(&self.key(DISSOLVED), &receipt(heir, position)?, None),
         ];
         Ok(self.etcd.transact(&[equals(&self.key(HEAD), &last.bytes)], &changes).await?

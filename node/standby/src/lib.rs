@@ -11,6 +11,7 @@ mod founding;
 mod group;
 mod machine;
 mod member;
+mod preferences;
 mod replica;
 mod term;
 

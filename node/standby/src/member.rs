@@ -9,6 +9,7 @@ use health::{Fitness, Reason};
 use operator::{Lease, SlotClaim};
 use tokio::runtime::Handle;
 use types::Slot;
+use types::beacon::gloas::preferences::SignedProposerPreferences;
 use vault::group::{FencedWriter, Position, ReplicatedRow};
 
 use crate::clock_jumps::ClockJumps;
@@ -208,5 +209,14 @@ impl Lease for Member {
 
     fn on_duplicate_instance(&self) {
         self.shared().on_duplicate_instance = true;
+    }
+
+    fn exchange_preferences(
+        &self,
+        now: Slot,
+        own: Vec<SignedProposerPreferences>,
+    ) -> Pin<Box<dyn Future<Output = Vec<SignedProposerPreferences>> + Send + '_>> {
+        // The election reports an etcd that cannot be read.
+        Box::pin(async move { self.group.exchange_preferences(now, &own).await.unwrap_or_default() })
     }
 }

@@ -9,6 +9,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use common::sync::Mutex;
+use types::beacon::gloas::preferences::SignedProposerPreferences;
 use types::{CommitteeId, OperatorId, Root, RunnerRole, Slot, Thresholds};
 
 /// Number of claimed slots to remember. A node claims a slot when it performs that slot's duties for its
@@ -54,6 +55,16 @@ pub trait Lease: Send + Sync {
     /// Reports to the lease that this node detected a duplicate instance of this operator outside the standby
     /// group. The next lease holder must search for it before it starts duties.
     fn on_duplicate_instance(&self);
+
+    /// Gives this node's signed proposer preferences to its standby group, and resolves to the group's
+    /// preferences for proposals from slot `now` on. Resolves to none if the group cannot be reached.
+    fn exchange_preferences(
+        &self,
+        _now: Slot,
+        _own: Vec<SignedProposerPreferences>,
+    ) -> Pin<Box<dyn Future<Output = Vec<SignedProposerPreferences>> + Send + '_>> {
+        Box::pin(async { Vec::new() })
+    }
 
     /// Deprecated alias of [`Self::on_duplicate_instance`], for callers only.
     #[doc(hidden)]

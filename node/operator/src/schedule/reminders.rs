@@ -5,8 +5,10 @@
 //!   beacon node prepares the payload.
 //! * The proposer preferences of all upcoming proposals are resent when a beacon node may have restarted, or
 //!   when no beacon node accepted them.
+//! * In a standby group, every node also sends the preferences that were signed while another was active.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use types::beacon::gloas::preferences::SignedProposerPreferences;
 use types::{Address, Slot, ValidatorIndex};
@@ -27,8 +29,32 @@ pub(crate) struct ProposerPrepResender {
 }
 
 impl ProposerPrepResender {
-    /// Runs forever, checking twice per slot whether fee recipients or proposer preferences must be resent.
+    /// Runs forever. A standby group that does not answer delays no resend.
     pub(crate) async fn run(self) {
+        tokio::join!(self.resend_when_due(), self.exchange_with_standby_group());
+    }
+
+    /// Exchanges signed proposer preferences with the standby group, if there is one: four times per slot,
+    /// and as soon as new ones are signed.
+    async fn exchange_with_standby_group(&self) {
+        let Context { identity, clock, preferences, .. } = &*self.context;
+        let Some(group) = identity.claimed_slots() else { return };
+        let interval = Duration::from_millis(clock.slot_millis() / 4);
+        loop {
+            let now = clock.slot();
+            let mut has_new = false;
+            for signed in group.lease.exchange_preferences(now, preferences.upcoming_preferences(now)).await {
+                has_new |= preferences.insert(signed);
+            }
+            if has_new {
+                self.spawn_resend(clock.slot(), true);
+            }
+            let _ = tokio::time::timeout(interval, preferences.inserted.notified()).await;
+        }
+    }
+
+    /// Checks twice per slot whether fee recipients or proposer preferences must be resent.
+    async fn resend_when_due(&self) {
         let (clock, uninformed) = (&self.context.clock, self.context.beacon.uninformed());
         let (mut known, mut reminded) = (*uninformed.borrow(), None);
         loop {

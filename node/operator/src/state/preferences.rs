@@ -1,7 +1,7 @@
 //! Keeps signed proposer preferences until their proposal's slot. From Gloas on they are a beacon node's only
 //! source of the fee recipient, and it loses them on restart. The committee signs them only once, so they are
 //! kept here for [`crate::schedule::reminders`] to resend. The duty records preserve them across a restart of
-//! this node.
+//! this node, and a standby group passes them to its other nodes.
 //!
 //! **Bound**: the proposals of two epochs. Peers accept only a few versions of the preferences for each.
 
@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use common::sync::Mutex;
 use journal::DutyRecord;
+use tokio::sync::Notify;
 use types::Slot;
 use types::beacon::gloas::preferences::SignedProposerPreferences;
 
@@ -18,6 +19,8 @@ pub(crate) struct PreferencesCache {
     held: Mutex<Vec<SignedProposerPreferences>>,
     /// Set when preferences were submitted and no beacon node accepted them.
     needs_resubmit: AtomicBool,
+    /// Notified when new preferences are stored.
+    pub inserted: Notify,
 }
 
 impl PreferencesCache {
@@ -26,7 +29,7 @@ impl PreferencesCache {
     pub(crate) fn from_records(records: &[DutyRecord]) -> Self {
         let held: Vec<_> =
             records.iter().flat_map(|record| record.signed_preferences.iter().copied()).collect();
-        Self { needs_resubmit: AtomicBool::new(!held.is_empty()), held: Mutex::new(held) }
+        Self { needs_resubmit: AtomicBool::new(!held.is_empty()), held: Mutex::new(held), ..Self::default() }
     }
 
     /// Stores signed proposer preferences, and returns `true` if they are new. Preferences signed earlier for
@@ -34,9 +37,10 @@ impl PreferencesCache {
     /// nodes know which root is canonical.
     pub(crate) fn insert(&self, preferences: SignedProposerPreferences) -> bool {
         let mut held = self.held.lock();
-        let is_new = held.iter().all(|known| known.message != preferences.message);
+        let is_new = !held.contains(&preferences);
         if is_new {
             held.push(preferences);
+            self.inserted.notify_one();
         }
         is_new
     }

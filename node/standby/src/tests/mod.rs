@@ -4,6 +4,7 @@ mod brake;
 mod election;
 mod fencing;
 mod founding;
+mod preferences;
 mod servers;
 
 use std::collections::BTreeMap;

@@ -2,6 +2,7 @@
 //! node did not make itself is recognised, and from then on nothing more is said.
 
 use beacon::{Validator, ValidatorStatus};
+use types::beacon::gloas::preferences::SignedProposerPreferences;
 use types::{
     Decode, PartialSignatureMessage, PartialSignatureMessages, PartialSignatureType, SignatureBytes, Wire,
 };
@@ -365,7 +366,8 @@ async fn a_newcomer_ends_at_an_answer() {
 
 /// The lease of an instance that has not heard of a takeover. It remembers what it is told.
 #[derive(Default)]
-struct Believed {
+pub(super) struct Believed {
+    preferences: std::sync::Mutex<Vec<SignedProposerPreferences>>,
     duplicate_instance: std::sync::OnceLock<()>,
     heard: std::sync::OnceLock<Slot>,
 }
@@ -391,6 +393,16 @@ impl Lease for Believed {
 
     fn on_duplicate_instance(&self) {
         self.duplicate_instance.set(()).unwrap();
+    }
+
+    fn exchange_preferences(
+        &self,
+        _: Slot,
+        own: Vec<SignedProposerPreferences>,
+    ) -> std::pin::Pin<Box<dyn Future<Output = Vec<SignedProposerPreferences>> + Send + '_>> {
+        let mut all = self.preferences.lock().unwrap();
+        all.extend(own);
+        Box::pin(std::future::ready(all.clone()))
     }
 }
 

@@ -3,9 +3,10 @@
 use duty::collector::SignatureId;
 use duty::runner::{Signable, SignedDutyMessage, Submission};
 use test_support::beacon_node::Answer;
-use types::beacon::gloas::preferences::ProposerPreferences;
+use types::beacon::gloas::preferences::{ProposerPreferences, SignedProposerPreferences};
 use types::{Address, SignatureBytes};
 
+use super::duplicate_instance::Believed;
 use super::*;
 use crate::committee::submit::submit;
 use crate::ledger::scope::DutyScope;
@@ -15,6 +16,16 @@ use crate::state::preferences::PreferencesCache;
 
 const PREFERENCES: &str = "/eth/v1/validator/proposer_preferences";
 
+fn preferences_for(slot: Slot) -> ProposerPreferences {
+    ProposerPreferences {
+        dependent_root: Root::repeat_byte(1),
+        proposal_slot: slot,
+        validator_index: VALIDATOR,
+        fee_recipient: Address::repeat_byte(1),
+        target_gas_limit: 36_000_000,
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn preferences_are_offered_until_they_are_taken_and_again_to_a_node_that_may_have_forgotten() {
     let node = beacon_node(public(50)).await;
@@ -22,13 +33,7 @@ async fn preferences_are_offered_until_they_are_taken_and_again_to_a_node_that_m
     let world = World::on(chain_of(&TO_GLOAS), &node.url, DoppelgangerHandle::default()).await;
     world.context.beacon.chain().await.unwrap();
     let slot = world.slot.saturating_add(1_000);
-    let object = Signable::Preferences(ProposerPreferences {
-        dependent_root: Root::repeat_byte(1),
-        proposal_slot: slot,
-        validator_index: VALIDATOR,
-        fee_recipient: Address::repeat_byte(1),
-        target_gas_limit: 36_000_000,
-    });
+    let object = Signable::Preferences(preferences_for(slot));
     let scope = DutyScope {
         slot,
         committee: id(),
@@ -64,4 +69,28 @@ async fn preferences_are_offered_until_they_are_taken_and_again_to_a_node_that_m
         (restarted.upcoming_preferences(slot).len(), restarted.upcoming_preferences(slot)),
         (1, world.context.preferences.upcoming_preferences(slot))
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_standby_tells_its_beacon_node_the_preferences_that_the_active_machine_signed() {
+    let (node, group) = (beacon_node(public(50)).await, Arc::<Believed>::default());
+    node.on(PREFERENCES, Answer::ok(""));
+    let (mut machines, mut reminders) = (Vec::new(), tokio::task::JoinSet::new());
+    for url in [&nobody(), &node.url] {
+        let world =
+            World::with_lease(chain_of(&TO_GLOAS), url, DoppelgangerHandle::default(), Some(group.clone()))
+                .await;
+        reminders.spawn(
+            ProposerPrepResender { context: Arc::clone(&world.context), duty_cache: Arc::default() }.run(),
+        );
+        machines.push(world);
+    }
+    let (active, standby) = (&machines[0], &machines[1]);
+    standby.context.beacon.chain().await.unwrap();
+    let message = preferences_for(active.slot.saturating_add(1_000));
+    let signed = SignedProposerPreferences { message, signature: SignatureBytes([1; 96]) };
+    active.context.preferences.insert(signed);
+
+    test_support::until("the beacon node is told", async || !node.seen(PREFERENCES).is_empty()).await;
+    assert_eq!(standby.context.preferences.upcoming_preferences(standby.slot), [signed]);
 }
