@@ -8,7 +8,7 @@ use common::time::unix_millis;
 use execution::IsBusy;
 use health::Reason;
 use operator::{Overview, SlotClock};
-use registry::{Audit, Completeness};
+use registry::{Audit, AuditState, Completeness};
 use types::NetworkRules;
 use url::Url;
 
@@ -65,6 +65,26 @@ pub(crate) fn reason(known: &Completeness, is_proven: bool) -> Option<Reason> {
     Some(Reason::AuditNotRunning { detail: format!("{open}, since the audit {}", status(&audit)) })
 }
 
+/// Why the registry in use may lack events, if there is a sign of it. An operator that `is_idle` cannot tell that it has nothing to do.
+pub(crate) fn doubt(known: &Completeness, is_idle: bool) -> Option<Reason> {
+    let detail = if known.lacks_logs {
+        "an execution client's log index lacks contract events"
+    } else if known.doubts_registration {
+        "a registration with this operator was skipped, for its owner's mistake or because the execution client left out an earlier log"
+    } else {
+        return None;
+    };
+    let detail = detail.to_owned();
+    // Anybody can make an invalid registration, and without a proof that would keep the node unready for ever.
+    let is_stuck = |audit: Audit| audit.state.is_withheld() || audit.state == AuditState::NoHistory;
+    let is_obstacle = is_idle && (known.lacks_logs || !known.audit.is_some_and(is_stuck));
+    Some(if is_obstacle {
+        Reason::RegistrationsInDoubt { detail }
+    } else {
+        Reason::RegistryInDoubt { detail }
+    })
+}
+
 /// What a node with this configuration would do about a whole history, and what that would take. It asks for about 600 headers and the receipts of
 /// 16 blocks, and reads nothing of the data directory.
 ///
@@ -83,8 +103,6 @@ pub async fn forecast(config: &NodeConfig, rules: &NetworkRules) -> anyhow::Resu
 
 #[cfg(test)]
 mod tests {
-    use registry::AuditState;
-
     use super::*;
 
     #[test]
@@ -94,6 +112,25 @@ mod tests {
         assert_eq!((busy(false, false).len(), busy(false, true).len()), (0, 100));
         assert_eq!(busy(true, false), (0..42).collect::<Vec<_>>());
         assert_eq!(busy(true, true), (0..42).chain(75..100).collect::<Vec<_>>());
+    }
+
+    #[test]
+    fn a_doubt_makes_only_an_operator_without_validators_unready() {
+        let is_ready = |known: Completeness| {
+            [true, false].map(|is_idle| {
+                doubt(&known, is_idle)
+                    .map(|reason| health::judge(vec![reason], health::Role::Operator).is_ready())
+            })
+        };
+        let unproven = Completeness { audit: Some(Audit::default()), ..Completeness::default() };
+        let audit = Some(Audit { state: AuditState::Unasked, ..Audit::default() });
+        assert_eq!(is_ready(Completeness { doubts_registration: true, audit, ..unproven }), [Some(true); 2]);
+        assert_eq!(is_ready(unproven), [None, None]);
+        assert_eq!(
+            is_ready(Completeness { doubts_registration: true, ..unproven }),
+            [Some(false), Some(true)]
+        );
+        assert_eq!(is_ready(Completeness { lacks_logs: true, ..unproven }), [Some(false), Some(true)]);
     }
 
     #[test]

@@ -259,7 +259,7 @@ reasons! {
     /// The contract is not read to its head yet.
     "registry_syncing" RegistrySyncing { detail: String } => {
         is: Obstacle, fault: Nobody, stops: Signing, urgency: Page, fitness: Impaired,
-        explains: [&[C::RegistryTooOld, C::StandbyStarting]],
+        explains: [&[C::RegistrationsInDoubt, C::RegistryTooOld, C::StandbyStarting]],
         says: ("{detail}"),
         remedy: "Wait: `capstan status` shows the progress. A checkpoint shortens a first start (CHECKPOINTS.md).",
     }
@@ -272,6 +272,13 @@ reasons! {
              execution.history_urls (CHECKPOINTS.md)"
         ),
         remedy: "Add a source with proofs to checkpoint.sources, or a client with old receipts to execution.history_urls. See CHECKPOINTS.md.",
+    }
+    /// The operator has no validator, and the registry may lack their registrations.
+    "registrations_in_doubt" RegistrationsInDoubt { detail: String } => {
+        is: Obstacle, fault: NotKnown, stops: AllDuties, urgency: Page, fitness: Unable,
+        explains: [&[C::NoValidators]],
+        says: ("this operator's validators may be missing from the registry: {detail}"),
+        remedy: "Let the background proof finish: it may need execution.audit_requests_per_s or execution.history_urls. `capstan registry verify` with another client tells sooner. See REGISTRY.md.",
     }
     /// The registry is too old to sign by.
     "registry_too_old" RegistryTooOld { age: RegistryAge } => {
@@ -823,6 +830,13 @@ reasons! {
         explains: [],
         says: ("{detail}"),
         remedy: "Check that entry of checkpoint.sources. See CHECKPOINTS.md.",
+    }
+    /// The registry may lack contract events, while the duties of the known validators go on.
+    "registry_in_doubt" RegistryInDoubt { detail: String } => {
+        is: Note, fault: NotKnown, stops: SomeDuties, urgency: Ticket, fitness: Eligible,
+        explains: [],
+        says: ("the registry may be incomplete: {detail}"),
+        remedy: "Let the background proof finish: it may need execution.audit_requests_per_s or execution.history_urls. `capstan registry verify` with another client tells sooner. See REGISTRY.md.",
     }
     /// The registry's background proof is off, or would need a hosted execution client.
     "audit_not_running" AuditNotRunning { detail: String } => {

@@ -417,6 +417,10 @@ impl Follower {
         if let Some(block) = proven {
             self.senders.completeness.send_modify(|known| known.proven = Some(block.number));
         }
+        let doubts = self.keeper.as_ref().is_some_and(Keeper::doubts_registration);
+        self.senders
+            .completeness
+            .send_if_modified(|known| std::mem::replace(&mut known.doubts_registration, doubts) != doubts);
         self.senders.status.send_modify(|status| {
             status.skipped = skipped;
             // At the head, block and digest change together when the target is reached.

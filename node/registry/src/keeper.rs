@@ -100,6 +100,8 @@ pub(crate) struct Keeper {
     proven: bool,
     /// Our operator was removed once.
     was_removed: bool,
+    /// See [`Self::doubts_registration`].
+    skipped_own_registration: bool,
     /// The snapshot that it began from.
     origin: Option<Origin>,
     milestone: Option<Milestone>,
@@ -134,6 +136,7 @@ impl Keeper {
             first_reading: db::load_first_reading(&db)?,
             proven: db::load_proven(&db)?,
             was_removed: binding::was_removed(&db)?,
+            skipped_own_registration: binding::skipped_own_registration(&db)?,
             origin: origin::load_origin(&db)?,
             milestone: origin::load_milestone(&db)?,
             taken: Taken::load(&db)?,
@@ -192,6 +195,12 @@ impl Keeper {
     /// history.
     pub(crate) const fn is_proven(&self) -> bool {
         self.proven
+    }
+
+    /// Whether a registration that names our operator was skipped for its nonce or an unknown operator, while the history rests on a
+    /// client's log index. One log that the index lacks can do that to all later registrations.
+    pub(crate) fn doubts_registration(&self) -> bool {
+        self.skipped_own_registration && !self.proven && !self.is_from_checkpoint()
     }
 
     /// Whether the chain is read for the first time: there were no duties yet.
@@ -330,6 +339,12 @@ impl Keeper {
                 tracing::warn!(block = number, log = at.index, %reason, "a registry event was skipped");
                 if reason == Malformed::OwnShare {
                     self.log_unusable_share(at);
+                }
+                if let (Malformed::Signature | Malformed::CommitteeUnknown, Some((_, operators, _))) =
+                    (reason, at.event.as_ref().and_then(RegistryEvent::cluster))
+                {
+                    let own = self.state.operator_with(&self.setup.own_text);
+                    work.skipped_own_registration |= own.is_some_and(|own| operators.contains(&own.get()));
                 }
                 work.skipped.push((LogPlace { block: number, index: at.index }, reason, at.topic));
                 work.report.skipped = work.report.skipped.saturating_add(1);

@@ -23,6 +23,8 @@ impl Known {
         let known = *self.registry.completeness().borrow();
         reasons
             .extend(crate::audit::reason(&known, known.proven >= registry.block.map(|block| block.number)));
+        let is_idle = !is_observer && !self.registry.set().has_own_share();
+        reasons.extend(crate::audit::doubt(&known, is_idle));
         reasons.extend(reach::reasons(&self.network.reach().borrow()));
         reasons.extend(self.deafness.reasons());
         reasons

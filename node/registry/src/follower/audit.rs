@@ -51,7 +51,9 @@ impl Task {
         loop {
             self.clients.update();
             let changed = self.pace.changed(&self.clients);
-            let terms = self.pace.terms(&self.clients, has_hole && self.is_from_index);
+            let lacks_logs = has_hole && self.is_from_index;
+            self.completeness.send_modify(|known| known.lacks_logs = lacks_logs);
+            let terms = self.pace.terms(&self.clients, lacks_logs);
             self.show(|audit| (audit.state, audit.per_second) = (terms.state, terms.per_second));
             if terms.state.is_withheld() {
                 // Its state is as large as the one in use.

@@ -133,7 +133,10 @@ impl Follower {
     }
 
     fn publish_no_audit(&self) {
-        self.senders.completeness.send_if_modified(|known| known.audit.take().is_some());
+        self.senders.completeness.send_if_modified(|known| {
+            known.lacks_logs = false;
+            known.audit.take().is_some()
+        });
     }
 
     /// Whether no second reading ends before the operator changes something.

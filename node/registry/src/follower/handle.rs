@@ -127,6 +127,7 @@ impl Registry {
             proven: keeper.cursor().filter(|_| keeper.is_proven()).map(|block| block.number),
             origin: keeper.origin(),
             checkpoint: keeper.basis(),
+            doubts_registration: keeper.doubts_registration(),
             ..Completeness::default()
         });
         let (exits, _) = broadcast::channel(EXITS_WAITING);

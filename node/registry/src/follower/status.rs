@@ -107,6 +107,10 @@ pub struct Completeness {
     pub checkpoint: Option<Basis>,
     /// The second reading of the history, while one is needed.
     pub audit: Option<Audit>,
+    /// That reading has found a hole in a log index, and the registry in use was read from such an index.
+    pub lacks_logs: bool,
+    /// A registration that names our operator was skipped for its nonce or an unknown operator, and it is not proven yet that no log is missing.
+    pub doubts_registration: bool,
 }
 
 types::named_enum! {

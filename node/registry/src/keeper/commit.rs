@@ -163,6 +163,9 @@ impl Keeper {
         let oldest_first = self.skipped.iter().chain(work.skipped.iter().map(|(place, _, _)| place));
         let surplus = oldest_first.take(kept.saturating_sub(SKIPPED_KEPT));
         surplus.for_each(|place| db::remove_skipped(&mut batch, *place));
+        if work.skipped_own_registration {
+            binding::note_skipped_registration(&mut batch);
+        }
         if let Some(is_removed) = work.removal {
             binding::note_removal(&mut batch, is_removed);
         }
@@ -181,6 +184,7 @@ impl Keeper {
     /// Brings memory to where the database is now.
     fn committed(&mut self, work: &mut Work, end: BlockRef) {
         self.cursor = Some(end);
+        self.skipped_own_registration |= work.skipped_own_registration;
         self.was_removed = work.removal.unwrap_or(self.was_removed);
         self.origin = work.origin.or(self.origin);
         self.milestone = work.milestone.or(self.milestone);

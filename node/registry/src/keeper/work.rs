@@ -31,6 +31,8 @@ pub(super) struct Work {
     pub again: BTreeSet<PublicKeyBytes>,
     /// Our operator was removed (true), or is there (false); none if nothing changed about that.
     pub removal: Option<bool>,
+    /// A registration that names our operator was skipped for its nonce or an unknown operator.
+    pub skipped_own_registration: bool,
     /// What was found out about the snapshot that the registry began from.
     pub origin: Option<Origin>,
     /// The block that is to be remembered is reached.

@@ -124,6 +124,12 @@ impl ValidatorSet {
         self.own.get(validator).copied()
     }
 
+    /// Whether any validator is registered with our operator, also a liquidated one or one with an unusable share.
+    #[must_use]
+    pub fn has_own_share(&self) -> bool {
+        !self.own.is_empty()
+    }
+
     /// Why our share of a validator cannot be used; `None` if it can, or if there is none.
     #[must_use]
     pub fn share_fault(&self, validator: &PublicKeyBytes) -> Option<ShareFault> {

@@ -13,6 +13,7 @@ pub(crate) const CONTRACT: &[u8] = b"contract";
 const HISTORY: &[u8] = b"history";
 const OPERATOR: &[u8] = b"operator_key";
 const REMOVED: &[u8] = b"operator_removed";
+const SKIPPED_REGISTRATION: &[u8] = b"skipped_registration";
 
 /// Compares the folder with what the node is told to follow; a new folder is bound to it.
 pub(crate) fn check(db: &RegistryDb, rules: &NetworkRules, own_text: &[u8]) -> Result<(), RegistryError> {
@@ -81,6 +82,16 @@ pub fn unbind_history(folder: &std::path::Path) -> Result<(), RegistryError> {
 /// Whether our operator was removed from the contract, as far as this folder was there to read it.
 pub(crate) fn was_removed(db: &RegistryDb) -> Result<bool, RegistryError> {
     Ok(db.get(RegistryTable::Binding, REMOVED)?.is_some())
+}
+
+/// Whether a registration that names our operator was ever skipped for its nonce or an unknown operator.
+pub(crate) fn skipped_own_registration(db: &RegistryDb) -> Result<bool, RegistryError> {
+    Ok(db.get(RegistryTable::Binding, SKIPPED_REGISTRATION)?.is_some())
+}
+
+/// Notes such a registration.
+pub(crate) fn note_skipped_registration(batch: &mut Batch<RegistryTable>) {
+    batch.put(RegistryTable::Binding, SKIPPED_REGISTRATION, []);
 }
 
 /// Notes that our operator was removed from the contract, or that the block which did it was taken back.

@@ -156,3 +156,54 @@ async fn after_a_deep_reorg_the_history_is_read_though_the_proof_is_off() {
     node.at_head(&backend).await;
     assert_eq!(node.registry.set().own_active().count(), 1);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_skipped_registration_of_ours_is_doubted_until_the_proof_ends() {
+    // A lost registration, a lost operator, an owner's mistake, and that among other operators.
+    for (omitted, nonce, ids, is_doubted, validators) in [
+        (Some(3), 1, FOUR, true, 2),
+        (Some(2), 1, [1, 2, 3, 5], true, 2),
+        (None, 7, FOUR, true, 1),
+        (None, 7, [2, 3, 4, 5], false, 1),
+    ] {
+        let mut chain = Chain::new();
+        chain.mine(&operators(4));
+        chain.mine(&operators(5)[4..]);
+        chain.mine(&[registration(owner(1), 0, &FOUR, 50)]);
+        chain.mine(&[registration(owner(1), nonce, &ids, 51)]);
+        chain.mine_empty(200);
+        let (backend, server, folder) = served(chain).await;
+        (backend.script().omitted, backend.script().receipts) = (omitted, true);
+        let setting = Setting::new(Some(0));
+        for _start in 0..2 {
+            let node = start(folder.path(), vec![server.http()], &[], &setting, never());
+            audit(&node, AuditState::Off).await;
+            assert_eq!(node.registry.completeness().borrow().doubts_registration, is_doubted);
+            node.kill().await;
+        }
+        let node = start(folder.path(), vec![server.http()], &[], &Setting::new(QUICK), never());
+        node.proven().await;
+        test_support::until("the doubt ends", async || {
+            let known = *node.registry.completeness().borrow();
+            !known.doubts_registration
+                && !known.lacks_logs
+                && node.registry.set().own_active().count() == validators
+        })
+        .await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_hole_that_was_found_is_told_after_a_restart() {
+    let (_backend, server, folder) = served(chain()).await;
+    let setting = Setting::new(None);
+    for lacks_logs in [false, true] {
+        let node = start(folder.path(), vec![hosted(&server)], &[], &setting, never());
+        audit(&node, AuditState::Unasked).await;
+        assert_eq!(node.registry.completeness().borrow().lacks_logs, lacks_logs);
+        node.kill().await;
+        let check = folder.path().join("registry.check");
+        std::fs::create_dir_all(&check).unwrap();
+        std::fs::write(check.join("plan.json"), r#"{"confirmed":null,"has_hole":true}"#).unwrap();
+    }
+}
