@@ -770,7 +770,7 @@ reasons! {
         is: Note, fault: BeaconNode, stops: Nothing, urgency: Ticket, fitness: Eligible,
         explains: [],
         says: ("{detail}"),
-        remedy: "Let /eth/v1/validator/prepare_beacon_proposer pass every proxy.",
+        remedy: "Let /eth/v1/validator/prepare_beacon_proposer pass every proxy. From Gloas on, also proposer_preferences.",
     }
     /// An execution client that is not in use could not take over.
     "spare_execution_client_down" SpareExecutionClientDown { name: String, why: String } => {
