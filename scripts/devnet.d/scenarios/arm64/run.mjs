@@ -42,7 +42,8 @@ export function arm64Program() {
 export async function runArm64(net) {
   const emulator = process.arch === "arm64" ? undefined : "qemu-aarch64";
   net.report.section(`operator ${ON_ARM64} runs on ${emulator ?? "arm64"}, and operator ${STOPPED} is stopped`);
-  await net.reach(1);
+  // Nobody attests in the first epoch, and every database must hold records that this processor wrote.
+  await net.reach(windowOf(1, 1).from + 2);
   await net.stopOperator(ON_ARM64);
   startOperator(net.layout, net.processes, arm64Program(), ON_ARM64, { emulator });
   await waitFor("the operator on arm64", async () => (await net.status(ON_ARM64))?.ready === true, { deadlineMillis: READY_DEADLINE_MILLIS });
