@@ -2,7 +2,7 @@
 
 use std::io::{self, BufReader, BufWriter, Read, Write};
 
-use sha2::{Digest as _, Sha256};
+use aws_lc_rs::digest::{Context, SHA256};
 use ssz::Encode;
 use ssz_derive::{Decode, Encode};
 use types::receipts::ReceiptProof;
@@ -98,12 +98,14 @@ impl Head {
 /// Length and digest of the rows so far.
 pub(crate) struct Sum {
     head: Head,
-    hasher: Sha256,
+    /// Not `sha2`, which is much slower on a processor without SHA extensions.
+    hasher: Context,
 }
 
 impl Sum {
     pub(crate) fn new(head: Head) -> Self {
-        let hasher = Sha256::new_with_prefix(&head.to_bytes()[..NAMED]);
+        let mut hasher = Context::new(&SHA256);
+        hasher.update(&head.to_bytes()[..NAMED]);
         Self { head: Head { length: Head::LEN as u64, ..head }, hasher }
     }
 
@@ -123,7 +125,7 @@ impl Sum {
     }
 
     pub(crate) fn head(&self) -> Head {
-        Head { digest: Root::from(<[u8; 32]>::from(self.hasher.clone().finalize())), ..self.head }
+        Head { digest: Root::from_slice(self.hasher.clone().finish().as_ref()), ..self.head }
     }
 }
 

@@ -18,6 +18,7 @@
 //! speak for themselves: a checkpoint has one digest with any of them and with none.
 
 mod archive;
+mod byte_list;
 mod error;
 mod file;
 mod proofs;

@@ -7,6 +7,7 @@ use ssz::{Decode, Encode};
 use ssz_derive::{Decode, Encode};
 use types::{Address, COMMITTEE_SIZES, PublicKeyBytes};
 
+use crate::byte_list;
 use crate::error::CheckpointError;
 
 const OPERATOR: u8 = 1;
@@ -36,6 +37,7 @@ pub struct Operator {
     /// The account that registered it.
     pub owner: Address,
     /// Its key, as registered.
+    #[ssz(with = "byte_list")]
     pub public_text: Vec<u8>,
 }
 
@@ -104,6 +106,7 @@ pub struct Registration {
     /// Its operators, in the order of the event.
     pub operators: Vec<u64>,
     /// Signature, share keys and encrypted shares. A removed one has lost the last; an ignored one has nothing if it was too long for any committee.
+    #[ssz(with = "byte_list")]
     pub shares: Vec<u8>,
 }
 

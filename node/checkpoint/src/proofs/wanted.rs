@@ -5,8 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
 
+use alloy_primitives::Bytes;
+use aws_lc_rs::digest::{SHA256, digest};
 use contracts_abi::RegistryEvent;
-use sha2::{Digest as _, Sha256};
 use ssz::Encode;
 use types::Address;
 use types::receipts::ReceiptProof;
@@ -21,9 +22,8 @@ use crate::rows::{Registration, Row, Standing};
 type Mark = [u8; 16];
 
 fn mark(owner: Address, key: &[u8], operators: &[u64], shares: &[u8]) -> Mark {
-    let fields = (owner, key.to_vec(), operators.to_vec(), shares.to_vec());
-    let hash: [u8; 32] = Sha256::digest(fields.as_ssz_bytes()).into();
-    hash.first_chunk().copied().unwrap_or_default()
+    let fields = (owner, key.to_vec(), operators.to_vec(), Bytes::copy_from_slice(shares));
+    digest(&SHA256, &fields.as_ssz_bytes()).as_ref().first_chunk().copied().unwrap_or_default()
 }
 
 /// How much of a checkpoint has a proof.
