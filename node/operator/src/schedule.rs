@@ -437,7 +437,7 @@ impl DutyScheduler {
         slot: Slot,
         snapshot: &SlotSnapshot,
     ) -> BTreeMap<CommitteeId, DutyPlan> {
-        let due = self.changes.take_due(self.context.clock.rules(), snapshot.directory.block, slot);
+        let due = self.changes.take_due_clusters(self.context.clock.rules(), &snapshot.directory, slot);
         plan::plan_recipient_changes(&self.plan_inputs(snapshot), &due, slot)
     }
 

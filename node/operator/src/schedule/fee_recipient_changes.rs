@@ -9,11 +9,12 @@
 //! * Peers accept a validator's registrations only in slot order. If several changes of one owner are due
 //!   together, only the newest is registered. A change is dropped if the owner's registration has already
 //!   started for the same or a later slot.
+//! * For a liquidated cluster the change waits until [`REACTIVATION_WAIT_SLOTS`] after its reactivation.
 //! * If a change's registration duty has expired, builders learn the new fee recipient from the validators'
 //!   next periodic registration.
 //!
 //! **Bounds**: [`MAX_PENDING_CHANGES`] changes; beyond that the oldest is dropped with a warning. Started
-//! duties are remembered until they expire.
+//! duties, and one change for each of our liquidated clusters, are remembered until they expire.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +24,9 @@ use types::rules::ChainRules;
 use types::{Address, RunnerRole, Slot};
 
 use crate::clock::duty_slot_of_event;
-use crate::committee::duties::deadlines;
+use crate::committee::duties::deadlines::{self, REACTIVATION_WAIT_SLOTS};
+use crate::state::directory::RegistrySnapshot;
+use crate::state::ranks::Cluster;
 
 /// Maximum number of queued fee recipient changes.
 const MAX_PENDING_CHANGES: usize = 1024;
@@ -38,23 +41,70 @@ struct PendingChange {
     owner: Address,
 }
 
+/// A fee recipient change, as it applies to one of the owner's clusters.
+#[derive(Debug, Default)]
+pub(crate) struct ClusterChange {
+    /// The slot of the registration duty.
+    pub slot: Slot,
+    /// The slots in which the change waited because the cluster was liquidated.
+    pub liquidated_in: BTreeSet<Slot>,
+}
+
 /// The fee recipient changes that the registry has reported, queued until their registrations are due.
 pub(crate) struct FeeRecipientChanges {
     events: broadcast::Receiver<RecipientChange>,
     waiting: BTreeSet<PendingChange>,
     /// For each owner, the slot of the newest registration duty that was started.
     begun: BTreeMap<Address, Slot>,
+    /// The changes that are due, but wait for their cluster's reactivation.
+    postponed: BTreeMap<Cluster, ClusterChange>,
 }
 
 impl FeeRecipientChanges {
     pub(crate) const fn new(events: broadcast::Receiver<RecipientChange>) -> Self {
-        Self { events, waiting: BTreeSet::new(), begun: BTreeMap::new() }
+        Self { events, waiting: BTreeSet::new(), begun: BTreeMap::new(), postponed: BTreeMap::new() }
+    }
+
+    /// Returns the clusters whose new fee recipient must be registered with builders now. Call it once per
+    /// slot.
+    pub(crate) fn take_due_clusters(
+        &mut self,
+        rules: &ChainRules,
+        directory: &RegistrySnapshot,
+        now: Slot,
+    ) -> BTreeMap<Cluster, ClusterChange> {
+        let owners = self.take_due(rules, directory.block, now);
+        if owners.is_empty() && self.postponed.is_empty() {
+            return BTreeMap::new();
+        }
+        for own in directory.own_validators() {
+            let cluster = (own.committee, own.owner);
+            if let Some(slot) = owners.get(&own.owner) {
+                self.postponed.entry(cluster).or_default().slot = *slot;
+            }
+            if let Some(change) = self.postponed.get_mut(&cluster).filter(|_| own.liquidated) {
+                change.liquidated_in.insert(now);
+            }
+        }
+        let is_over =
+            |slot| deadlines::is_expired(&rules.network, RunnerRole::ValidatorRegistration, slot, now);
+        self.postponed.retain(|(committee, owner), change| {
+            if is_over(change.slot) {
+                tracing::warn!(%committee, %owner, "fee recipient change of a liquidated cluster: deferred to the next validator registration");
+            }
+            change.liquidated_in.retain(|slot| !is_over(*slot));
+            !is_over(change.slot)
+        });
+        let has_waited = |last: &Slot| last.saturating_add(REACTIVATION_WAIT_SLOTS.into()) < now;
+        self.postponed
+            .extract_if(.., |_, change| change.liquidated_in.last().is_none_or(has_waited))
+            .collect()
     }
 
     /// Returns the owners whose new fee recipient must be registered with builders now, each with the slot of
     /// the registration duty. Records these duties as started. `block` is the last execution block applied to
     /// the registry snapshot.
-    pub(crate) fn take_due(&mut self, rules: &ChainRules, block: u64, now: Slot) -> BTreeMap<Address, Slot> {
+    fn take_due(&mut self, rules: &ChainRules, block: u64, now: Slot) -> BTreeMap<Address, Slot> {
         self.drain_events(rules);
         let is_over =
             |slot| deadlines::is_expired(&rules.network, RunnerRole::ValidatorRegistration, slot, now);
@@ -108,9 +158,10 @@ impl FeeRecipientChanges {
 mod tests {
     use super::*;
     use registry::BlockRef;
-    use types::Root;
+    use types::{CommitteeId, PublicKeyBytes, Root};
 
     use crate::schedule::plan::tests::chain;
+    use crate::state::directory::OwnValidator;
 
     const OWNER: Address = Address::repeat_byte(1);
 
@@ -165,6 +216,22 @@ mod tests {
         assert!(changes.take_due(&rules, 71, Slot(509)).is_empty(), "a chain that went back and came again");
         tell.send(change(&rules, OWNER, 502, 72)).unwrap();
         assert_eq!(changes.take_due(&rules, 72, Slot(509)), BTreeMap::from([(OWNER, Slot(506))]));
+    }
+
+    #[test]
+    fn a_liquidated_cluster_holds_back_no_other_and_its_change_expires() {
+        let (rules, tell, mut changes) = changes();
+        let mut directory = RegistrySnapshot::with_fee_recipient(Address::ZERO);
+        let active = OwnValidator::clone(directory.own_validators().next().unwrap());
+        let cluster = (active.committee, active.owner);
+        let liquidated = OwnValidator { committee: CommitteeId([4; 32]), liquidated: true, ..active };
+        directory.own.insert(PublicKeyBytes([4; 48]), liquidated.into());
+        tell.send(change(&rules, RegistrySnapshot::PAYING_OWNER, 500, 0)).unwrap();
+        let mut due =
+            |now| Vec::from_iter(changes.take_due_clusters(&rules, &directory, Slot(now)).into_keys());
+        assert_eq!(due(504), [cluster]);
+        assert!((505..=537).all(|now| due(now).is_empty()));
+        assert!(changes.postponed.is_empty());
     }
 
     #[test]

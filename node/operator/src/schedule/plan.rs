@@ -18,14 +18,15 @@ use types::beacon::gloas::preferences::ProposerPreferences;
 use types::beacon::{ValidatorRegistration, VoluntaryExit};
 use types::rules::ChainRules;
 use types::{
-    Address, BeaconRole, CommitteeId, Epoch, PublicKeyBytes, Root, RunnerRole, Slot, ValidatorDuty,
-    ValidatorIndex,
+    BeaconRole, CommitteeId, Epoch, PublicKeyBytes, Root, RunnerRole, Slot, ValidatorDuty, ValidatorIndex,
 };
 use vault::PendingExit;
 
 use crate::committee::blocks::settings::{AuthData, ProposalConfig, REGISTRATION_EPOCHS};
+use crate::schedule::fee_recipient_changes::ClusterChange;
 use crate::state::directory::{OwnValidator, RegistrySnapshot};
 use crate::state::duty_cache::DutyCache;
+use crate::state::ranks::Cluster;
 use crate::state::validator_statuses::Statuses;
 
 /// The cached data from which a slot's duties are planned.
@@ -196,13 +197,13 @@ pub(crate) fn plan_exits(
     exits.iter().map(|exit| (*exit, plan(exit))).collect()
 }
 
-/// Plans the validator registrations caused by fee recipient changes. `changes` maps each owner to the slot
-/// of its registration duty, which may be before the current slot `now`. A validator is skipped if its
-/// periodic registration was due in or after that slot: peers accept a validator's registrations only in
-/// increasing slot order, and would drop this one.
+/// Plans the validator registrations caused by fee recipient changes. A change's duty slot may be before
+/// the current slot `now`. A validator is skipped if its periodic registration was due in or after that slot,
+/// unless a liquidation prevented it: peers accept a validator's registrations only in increasing slot order,
+/// and would drop this one.
 pub(crate) fn plan_recipient_changes(
     inputs: &PlanInputs<'_>,
-    changes: &BTreeMap<Address, Slot>,
+    changes: &BTreeMap<Cluster, ClusterChange>,
     now: Slot,
 ) -> BTreeMap<CommitteeId, DutyPlan> {
     let mut plans = PlansByCommittee::default();
@@ -211,10 +212,13 @@ pub(crate) fn plan_recipient_changes(
         return plans.0;
     }
     for (own, index) in inputs.validators_to_register(now) {
-        let Some(slot) = changes.get(&own.owner).copied() else { continue };
-        let turn_came = inputs.slots_since_registration_due(index, now) <= now.checked_since(slot);
-        if !turn_came {
-            inputs.add_registration(own, index, slot, now, &mut plans);
+        let Some(change) = changes.get(&(own.committee, own.owner)) else { continue };
+        let since_turn = inputs.slots_since_registration_due(index, now);
+        let turn_came = since_turn <= now.checked_since(change.slot);
+        let missed_turn =
+            since_turn.is_some_and(|ago| change.liquidated_in.contains(&now.saturating_sub(ago)));
+        if !turn_came || missed_turn {
+            inputs.add_registration(own, index, change.slot, now, &mut plans);
         }
     }
     plans.0

@@ -9,6 +9,7 @@ use duty::{DutyEnd, Input, SignRequest, WithholdReason};
 use tokio::time::Instant;
 use types::{BeaconRole, RunnerRole, Slot, ValidatorIndex};
 
+use crate::committee::duties::deadlines::REACTIVATION_WAIT_SLOTS;
 use crate::committee::duties::deferrable::is_deferrable;
 use crate::committee::duties::record::add_warning;
 use crate::committee::signing::signer::{SignJob, SignResult};
@@ -101,6 +102,8 @@ fn record_refusal(context: &Context, slot: Slot, duty: (ValidatorIndex, BeaconRo
 /// Signs a voluntary exit, and retries once per epoch while the exit is still requested and the committee's
 /// task runs. An exit never expires, and the reasons for a refusal are temporary: a share that may not sign
 /// yet, a failed database write, or an outage of the remote signer.
+///
+/// While the cluster is liquidated, peers would ignore the signature, so it waits for the reactivation.
 async fn sign_exit(
     context: &Context,
     mailbox: &WeakMailbox,
@@ -111,10 +114,22 @@ async fn sign_exit(
     let exit = vault::PendingExit { slot: id.slot, validator: id.message_id.validator_key() };
     let network = &context.clock.rules().network;
     let epoch = Duration::from_millis(network.slot_millis().saturating_mul(network.slots_per_epoch()));
+    let slot = Duration::from_millis(network.slot_millis());
+    let is_wanted = || context.exits.is_pending(exit) && mailbox.is_open();
+    let is_liquidated =
+        || context.directory.load().own_validator(&exit.validator).is_some_and(|own| own.liquidated);
     loop {
+        if is_liquidated() {
+            tracing::warn!(validator = %exit.validator, "voluntary exit postponed: the owner must reactivate the liquidated cluster");
+        }
+        while is_liquidated() && is_wanted() {
+            tokio::time::sleep(slot).await;
+            if !is_liquidated() {
+                tokio::time::sleep(slot * REACTIVATION_WAIT_SLOTS).await;
+            }
+        }
         let signatures = context.sign_partials(job.clone(), false, rank).await;
-        let is_wanted = context.exits.is_pending(exit) && mailbox.is_open();
-        if !is_wanted || signatures.iter().all(Result::is_ok) {
+        if !is_wanted() || signatures.iter().all(Result::is_ok) {
             return signatures;
         }
         tokio::time::sleep(epoch).await;

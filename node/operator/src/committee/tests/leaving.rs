@@ -7,7 +7,7 @@ use duty::runner::{Signable, SignedDutyMessage, Submission};
 use registry::{BlockRef, ExitRequest};
 use types::beacon::VoluntaryExit;
 
-use super::registered::own_validator;
+use super::registered::{own_validator, set_liquidated};
 use super::*;
 use crate::committee::routes::Mailboxes;
 use crate::committee::submit::submit;
@@ -100,6 +100,27 @@ async fn a_validator_that_leaves_already_is_not_asked_to_leave_once_more() {
     schedule.prepare_slot_duties(world.slot).await;
     assert!(world.context.exits.pending_exits().is_empty());
     assert_eq!(world.context.ledger.duty_counts().scheduled, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_exit_of_a_liquidated_cluster_is_signed_two_slots_after_its_reactivation() {
+    let (mut world, mut schedule) = asked().await;
+    let slot = Duration::from_millis(world.context.clock.slot_millis());
+    says(&world, ValidatorStatus::ActiveOngoing, Epoch::FAR_FUTURE);
+    set_liquidated(&world, true);
+    schedule.prepare_slot_duties(world.slot).await;
+    open_all(&mut world).await;
+    assert_eq!(world.committee.runs.len(), 1, "it takes the signatures of operators that are ahead");
+    assert!(tokio::time::timeout(slot / 2, world.inbox.recv()).await.is_err(), "peers would ignore it");
+
+    let reactivated = tokio::time::Instant::now();
+    set_liquidated(&world, false);
+    let answer = tokio::time::timeout(slot * 20, world.inbox.recv()).await.unwrap();
+    let Some(CommitteeEvent::Answer { input: Input::Signed { signatures, .. }, .. }) = answer else {
+        panic!("no signature")
+    };
+    assert!(matches!(signatures[..], [Ok(_)]));
+    assert!(reactivated.elapsed() >= slot * 2);
 }
 
 /// Submits the signed exit while `meanwhile` runs; whether a beacon node took it.

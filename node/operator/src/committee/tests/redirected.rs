@@ -5,7 +5,7 @@ use beacon::{Validator, ValidatorStatus};
 use registry::{BlockRef, RecipientChange};
 use tokio::sync::broadcast;
 
-use super::registered::own_validator;
+use super::registered::{own_validator, set_liquidated};
 use super::*;
 use crate::committee::routes::Mailboxes;
 use crate::schedule::DutyScheduler;
@@ -23,9 +23,8 @@ fn read(world: &World, block: u64) {
     world.context.directory.store(Arc::new(directory));
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_new_recipient_is_registered_once_the_directory_has_it() {
-    let mut world = World::new().await;
+/// A scheduler that has heard of a change, whose duty is four slots before the world's.
+fn told_of_a_change(world: &World) -> DutyScheduler {
     let context = Arc::clone(&world.context);
     context.statuses.add(&[Validator {
         public_key: public(50),
@@ -37,7 +36,7 @@ async fn a_new_recipient_is_registered_once_the_directory_has_it() {
     let routes = Arc::new(Mailboxes::default());
     routes.insert_mailbox(id(), world.mailbox.clone());
     let (tell, told) = broadcast::channel(1);
-    let mut schedule = DutyScheduler {
+    let schedule = DutyScheduler {
         context: Arc::clone(&context),
         duty_cache: Arc::new(DutyCache::default()),
         routes,
@@ -48,8 +47,14 @@ async fn a_new_recipient_is_registered_once_the_directory_has_it() {
         used: Default::default(),
     };
     let timestamp = context.clock.slot_start_ms(world.slot.saturating_sub(8)) / 1_000;
-    tell.send(RecipientChange { owner: own_validator(&world).owner, block: EVENT, timestamp }).unwrap();
+    tell.send(RecipientChange { owner: own_validator(world).owner, block: EVENT, timestamp }).unwrap();
+    schedule
+}
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_recipient_is_registered_once_the_directory_has_it() {
+    let mut world = World::new().await;
+    let (context, mut schedule) = (Arc::clone(&world.context), told_of_a_change(&world));
     read(&world, EVENT.number - 1);
     schedule.prepare_slot_duties(world.slot.saturating_sub(1)).await;
     assert_eq!(context.ledger.duty_counts().scheduled, 0);
@@ -62,4 +67,19 @@ async fn a_new_recipient_is_registered_once_the_directory_has_it() {
     let [run] = world.committee.runs.keys().collect::<Vec<_>>()[..] else { panic!("one registration") };
     assert_eq!((run.slot, run.role()), (world.slot.saturating_sub(4), RunnerRole::ValidatorRegistration));
     assert_eq!((context.ledger.duty_counts().scheduled, context.ledger.duty_counts().running), (1, 1));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_recipient_of_a_liquidated_cluster_is_registered_two_slots_after_its_reactivation() {
+    let world = World::new().await;
+    let mut schedule = told_of_a_change(&world);
+    read(&world, EVENT.number);
+    let mut scheduled = Vec::new();
+    for slots_ago in (0..4).rev() {
+        set_liquidated(&world, slots_ago == 3);
+        schedule.prepare_slot_duties(world.slot.saturating_sub(slots_ago)).await;
+        scheduled.push(world.context.ledger.duty_counts().scheduled);
+    }
+    assert_eq!(scheduled, [0, 0, 0, 1]);
+    assert_eq!(world.context.ledger.slot_records(world.slot.saturating_sub(4)).unwrap().len(), 1);
 }

@@ -33,6 +33,13 @@ pub(super) fn own_validator(world: &World) -> OwnValidator {
     }
 }
 
+/// Liquidates or reactivates the cluster of the world's validator. Its share stays in the vault.
+pub(super) fn set_liquidated(world: &World, liquidated: bool) {
+    let mut directory = RegistrySnapshot::clone(&world.context.directory.load());
+    directory.own.insert(public(50), Arc::new(OwnValidator { liquidated, ..own_validator(world) }));
+    world.context.directory.store(Arc::new(directory));
+}
+
 /// Begins a duty of the world's validator that is signed without consensus, as the schedule does. `plan` puts
 /// it among its kind.
 pub(super) async fn begin_signing(

@@ -283,6 +283,11 @@ fn without_builders_nobody_registers() {
     assert!((0..CYCLE).all(|slot| world.plan(Slot(slot)).registrations.is_empty()));
 }
 
+fn recipient_change(owner: u8, slot: u64, liquidated_in: &[u64]) -> BTreeMap<Cluster, ClusterChange> {
+    let liquidated_in = liquidated_in.iter().copied().map(Slot).collect();
+    [((COMMITTEE, Address::repeat_byte(owner)), ClusterChange { slot: Slot(slot), liquidated_in })].into()
+}
+
 #[test]
 fn a_new_recipient_is_registered_with_the_slot_that_all_operators_know() {
     let mut world = World::new(Slot(0), &[7, 8]);
@@ -293,7 +298,7 @@ fn a_new_recipient_is_registered_with_the_slot_that_all_operators_know() {
     };
     world.directory.own.insert(key(7), Arc::new(own));
     let planned = |world: &World, owner, slot, now| {
-        let changes = BTreeMap::from([(Address::repeat_byte(owner), Slot(slot))]);
+        let changes = recipient_change(owner, slot, &[]);
         plan_recipient_changes(&world.plan_inputs(), &changes, Slot(now))
     };
     // The epoch after the duty's has begun.
@@ -320,7 +325,7 @@ fn a_new_recipient_is_registered_with_the_slot_that_all_operators_know() {
 fn who_registers_in_its_turn_is_not_registered_for_an_earlier_slot_after_it() {
     let world = World::new(Slot(0), &[7]);
     let is_planned = |slot, now| {
-        let changes = BTreeMap::from([(Address::repeat_byte(1), Slot(slot))]);
+        let changes = recipient_change(1, slot, &[]);
         !plan_recipient_changes(&world.plan_inputs(), &changes, Slot(now)).is_empty()
     };
     let turn = CYCLE + 7;
@@ -328,6 +333,16 @@ fn who_registers_in_its_turn_is_not_registered_for_an_earlier_slot_after_it() {
     assert!(!is_planned(turn - 3, turn), "both are of this slot");
     assert!(!is_planned(turn, turn) && !is_planned(turn, turn + 3) && !is_planned(turn - 3, turn + 3));
     assert!(is_planned(turn + 1, turn + 1) && is_planned(turn + 1, turn + 9));
+}
+
+#[test]
+fn a_turn_that_fell_into_a_liquidation_does_not_replace_the_new_recipients_registration() {
+    let (world, turn) = (World::new(Slot(0), &[7]), CYCLE + 7);
+    let is_planned = |liquidated_in| {
+        let changes = recipient_change(1, turn - 3, &[liquidated_in]);
+        !plan_recipient_changes(&world.plan_inputs(), &changes, Slot(turn + 4)).is_empty()
+    };
+    assert_eq!([turn - 1, turn, turn + 1].map(is_planned), [false, true, false]);
 }
 
 #[test]
