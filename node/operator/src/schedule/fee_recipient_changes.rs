@@ -9,7 +9,7 @@
 //! * Peers accept a validator's registrations only in slot order. If several changes of one owner are due
 //!   together, only the newest is registered. A change is dropped if the owner's registration has already
 //!   started for the same or a later slot.
-//! * For a liquidated cluster the change waits until [`REACTIVATION_WAIT_SLOTS`] after its reactivation.
+//! * For a liquidated cluster the change waits until peers have had time to apply its reactivation.
 //! * If a change's registration duty has expired, builders learn the new fee recipient from the validators'
 //!   next periodic registration.
 //!
@@ -24,7 +24,7 @@ use types::rules::ChainRules;
 use types::{Address, RunnerRole, Slot};
 
 use crate::clock::duty_slot_of_event;
-use crate::committee::duties::deadlines::{self, REACTIVATION_WAIT_SLOTS};
+use crate::committee::duties::deadlines;
 use crate::state::directory::RegistrySnapshot;
 use crate::state::ranks::Cluster;
 
@@ -77,6 +77,7 @@ impl FeeRecipientChanges {
         if owners.is_empty() && self.postponed.is_empty() {
             return BTreeMap::new();
         }
+        let mut must_wait = BTreeSet::new();
         for own in directory.own_validators() {
             let cluster = (own.committee, own.owner);
             if let Some(slot) = owners.get(&own.owner) {
@@ -84,6 +85,9 @@ impl FeeRecipientChanges {
             }
             if let Some(change) = self.postponed.get_mut(&cluster).filter(|_| own.liquidated) {
                 change.liquidated_in.insert(now);
+            }
+            if directory.may_seem_liquidated(own, rules.slot_start_millis(now), rules.network.slot_millis()) {
+                must_wait.insert(cluster);
             }
         }
         let is_over =
@@ -95,10 +99,7 @@ impl FeeRecipientChanges {
             change.liquidated_in.retain(|slot| !is_over(*slot));
             !is_over(change.slot)
         });
-        let has_waited = |last: &Slot| last.saturating_add(REACTIVATION_WAIT_SLOTS.into()) < now;
-        self.postponed
-            .extract_if(.., |_, change| change.liquidated_in.last().is_none_or(has_waited))
-            .collect()
+        self.postponed.extract_if(.., |cluster, _| !must_wait.contains(cluster)).collect()
     }
 
     /// Returns the owners whose new fee recipient must be registered with builders now, each with the slot of

@@ -11,6 +11,11 @@ use registry::SharedMap;
 use types::{Address, CommitteeId, MessageId, OperatorId, PublicKeyBytes, SsvFork, SubnetId};
 
 use crate::state::condition::UnusableShare;
+use crate::state::ranks::Cluster;
+
+/// Number of slots by which the other operators may apply a reactivation later than this node. With thousands
+/// of shares to decrypt, applying one can take more than a slot.
+const REACTIVATION_WAIT_SLOTS: u64 = 2;
 
 /// An SSV committee (a set of operators), whether or not this operator is a member.
 #[derive(Debug, Clone)]
@@ -78,6 +83,8 @@ pub struct RegistrySnapshot {
     pub(crate) validators: SharedMap<PublicKeyBytes, RegistryEntry>,
     /// Every operator on the network.
     pub(crate) operators: HashSet<OperatorId>,
+    /// When this process last saw each of our clusters reactivated, in Unix milliseconds.
+    pub(crate) reactivated_ms: HashMap<Cluster, u64>,
 }
 
 impl RegistrySnapshot {
@@ -101,6 +108,25 @@ impl RegistrySnapshot {
     /// Returns `true` if we hold a share of the validator and its cluster is not liquidated.
     pub(crate) fn operates_validator(&self, key: &PublicKeyBytes) -> bool {
         self.operated_validator(key).is_some()
+    }
+
+    /// Records `now_ms` for the clusters that were reactivated since the previous snapshot, `before`, and
+    /// keeps the earlier times of those that we still have.
+    pub(crate) fn record_reactivations(&mut self, before: &Self, now_ms: u64) {
+        let reactivation = |own: &Arc<OwnValidator>| {
+            let cluster = (own.committee, own.owner);
+            let was_liquidated = before.own_validator(&own.public_key)?.liquidated;
+            Some((cluster, if was_liquidated { now_ms } else { *before.reactivated_ms.get(&cluster)? }))
+        };
+        self.reactivated_ms = self.operated_validators().filter_map(reactivation).collect();
+    }
+
+    /// Returns `true` if peers may ignore the validator's messages: its cluster is liquidated, or they may
+    /// not have applied its reactivation yet.
+    pub(crate) fn may_seem_liquidated(&self, own: &OwnValidator, now_ms: u64, slot_ms: u64) -> bool {
+        // The absolute difference, so that a clock that is set back does not prolong the wait.
+        let is_recent = |at: &u64| now_ms.abs_diff(*at) < slot_ms.saturating_mul(REACTIVATION_WAIT_SLOTS);
+        own.liquidated || self.reactivated_ms.get(&(own.committee, own.owner)).is_some_and(is_recent)
     }
 
     /// Iterates over our validators whose clusters are not liquidated.

@@ -75,6 +75,7 @@ impl SnapshotBuilder {
             };
             directory.committees.insert(*id, committee);
         }
+        directory.record_reactivations(&self.last, unix_millis());
         self.last = Arc::new(directory);
         Arc::clone(&self.last)
     }

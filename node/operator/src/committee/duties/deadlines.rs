@@ -4,11 +4,6 @@
 use types::rules::{ChainRules, NetworkRules, RoundBase};
 use types::{Round, RunnerRole, Slot};
 
-/// Number of slots for which exits and fee recipient changes still wait after their cluster is reactivated.
-/// A peer ignores their messages until it has applied the reactivation too, and with thousands of shares to
-/// decrypt that can take more than a slot.
-pub(crate) const REACTIVATION_WAIT_SLOTS: u32 = 2;
-
 /// Returns the number of slots that a duty stays useful after its scheduled slot, or `None` if it never
 /// expires.
 ///

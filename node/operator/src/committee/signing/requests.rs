@@ -9,7 +9,7 @@ use duty::{DutyEnd, Input, SignRequest, WithholdReason};
 use tokio::time::Instant;
 use types::{BeaconRole, RunnerRole, Slot, ValidatorIndex};
 
-use crate::committee::duties::deadlines::REACTIVATION_WAIT_SLOTS;
+use crate::clock::unix_millis;
 use crate::committee::duties::deferrable::is_deferrable;
 use crate::committee::duties::record::add_warning;
 use crate::committee::signing::signer::{SignJob, SignResult};
@@ -103,7 +103,7 @@ fn record_refusal(context: &Context, slot: Slot, duty: (ValidatorIndex, BeaconRo
 /// task runs. An exit never expires, and the reasons for a refusal are temporary: a share that may not sign
 /// yet, a failed database write, or an outage of the remote signer.
 ///
-/// While the cluster is liquidated, peers would ignore the signature, so it waits for the reactivation.
+/// It waits while peers may take the cluster for liquidated, because they would ignore the signature.
 async fn sign_exit(
     context: &Context,
     mailbox: &WeakMailbox,
@@ -116,17 +116,17 @@ async fn sign_exit(
     let epoch = Duration::from_millis(network.slot_millis().saturating_mul(network.slots_per_epoch()));
     let slot = Duration::from_millis(network.slot_millis());
     let is_wanted = || context.exits.is_pending(exit) && mailbox.is_open();
-    let is_liquidated =
-        || context.directory.load().own_validator(&exit.validator).is_some_and(|own| own.liquidated);
+    let must_wait = || {
+        let directory = context.directory.load();
+        let own = directory.own_validator(&exit.validator);
+        own.is_some_and(|own| directory.may_seem_liquidated(own, unix_millis(), network.slot_millis()))
+    };
     loop {
-        if is_liquidated() {
-            tracing::warn!(validator = %exit.validator, "voluntary exit postponed: the owner must reactivate the liquidated cluster");
+        if must_wait() {
+            tracing::warn!(validator = %exit.validator, "voluntary exit postponed: it is signed shortly after the owner reactivates the cluster");
         }
-        while is_liquidated() && is_wanted() {
+        while must_wait() && is_wanted() {
             tokio::time::sleep(slot).await;
-            if !is_liquidated() {
-                tokio::time::sleep(slot * REACTIVATION_WAIT_SLOTS).await;
-            }
         }
         let signatures = context.sign_partials(job.clone(), false, rank).await;
         if !is_wanted() || signatures.iter().all(Result::is_ok) {

@@ -107,20 +107,20 @@ async fn an_exit_of_a_liquidated_cluster_is_signed_two_slots_after_its_reactivat
     let (mut world, mut schedule) = asked().await;
     let slot = Duration::from_millis(world.context.clock.slot_millis());
     says(&world, ValidatorStatus::ActiveOngoing, Epoch::FAR_FUTURE);
-    set_liquidated(&world, true);
+    set_liquidated(&world, true, unix_millis());
     schedule.prepare_slot_duties(world.slot).await;
     open_all(&mut world).await;
     assert_eq!(world.committee.runs.len(), 1, "it takes the signatures of operators that are ahead");
     assert!(tokio::time::timeout(slot / 2, world.inbox.recv()).await.is_err(), "peers would ignore it");
 
-    let reactivated = tokio::time::Instant::now();
-    set_liquidated(&world, false);
+    let reactivated_ms = unix_millis();
+    set_liquidated(&world, false, reactivated_ms);
     let answer = tokio::time::timeout(slot * 20, world.inbox.recv()).await.unwrap();
     let Some(CommitteeEvent::Answer { input: Input::Signed { signatures, .. }, .. }) = answer else {
         panic!("no signature")
     };
     assert!(matches!(signatures[..], [Ok(_)]));
-    assert!(reactivated.elapsed() >= slot * 2);
+    assert!(Duration::from_millis(unix_millis() - reactivated_ms) >= slot * 2);
 }
 
 /// Submits the signed exit while `meanwhile` runs; whether a beacon node took it.

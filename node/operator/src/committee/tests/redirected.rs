@@ -76,10 +76,26 @@ async fn a_new_recipient_of_a_liquidated_cluster_is_registered_two_slots_after_i
     read(&world, EVENT.number);
     let mut scheduled = Vec::new();
     for slots_ago in (0..4).rev() {
-        set_liquidated(&world, slots_ago == 3);
-        schedule.prepare_slot_duties(world.slot.saturating_sub(slots_ago)).await;
+        let slot = world.slot.saturating_sub(slots_ago);
+        set_liquidated(&world, slots_ago == 3, world.context.clock.slot_start_ms(slot));
+        schedule.prepare_slot_duties(slot).await;
         scheduled.push(world.context.ledger.duty_counts().scheduled);
     }
     assert_eq!(scheduled, [0, 0, 0, 1]);
     assert_eq!(world.context.ledger.slot_records(world.slot.saturating_sub(4)).unwrap().len(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_recipient_also_waits_if_the_reactivation_came_just_before_its_slot() {
+    let world = World::new().await;
+    let mut schedule = told_of_a_change(&world);
+    read(&world, EVENT.number);
+    let duty_slot = world.slot.saturating_sub(4);
+    for liquidated in [true, false] {
+        set_liquidated(&world, liquidated, world.context.clock.slot_start_ms(duty_slot) - 1);
+    }
+    for (slots_later, scheduled) in [(0, 0), (1, 0), (2, 1)] {
+        schedule.prepare_slot_duties(duty_slot.saturating_add(slots_later)).await;
+        assert_eq!(world.context.ledger.duty_counts().scheduled, scheduled);
+    }
 }

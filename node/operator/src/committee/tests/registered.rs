@@ -34,9 +34,11 @@ pub(super) fn own_validator(world: &World) -> OwnValidator {
 }
 
 /// Liquidates or reactivates the cluster of the world's validator. Its share stays in the vault.
-pub(super) fn set_liquidated(world: &World, liquidated: bool) {
-    let mut directory = RegistrySnapshot::clone(&world.context.directory.load());
+pub(super) fn set_liquidated(world: &World, liquidated: bool, now_ms: u64) {
+    let before = world.context.directory.load_full();
+    let mut directory = RegistrySnapshot::clone(&before);
     directory.own.insert(public(50), Arc::new(OwnValidator { liquidated, ..own_validator(world) }));
+    directory.record_reactivations(&before, now_ms);
     world.context.directory.store(Arc::new(directory));
 }
 
