@@ -16,18 +16,28 @@ use types::SsvFork;
 const OWN_OF_A_VOTE: u32 = 4;
 /// The other operators, each of whose messages is verified once.
 const OTHERS: u32 = 3;
-/// Repetitions of each part of a slot's work.
-const RUNS: usize = 40;
+/// Consecutive repetitions of each part of a slot's work.
+const RUNS: usize = 10;
+/// How long the parts take turns, so that one slow spell of the machine does not cover all samples of a part.
+const SAMPLING_TIME: Duration = Duration::from_secs(15);
 
-/// The [`undisturbed`] time of `work`.
-fn time(runs: usize, mut work: impl FnMut() -> Result<()>) -> Result<Duration> {
-    let mut seconds = Vec::new();
-    for _ in 0..runs {
-        let start = Instant::now();
-        work()?;
-        seconds.push(start.elapsed().as_secs_f64());
+/// The times of repeated work, in seconds.
+#[derive(Default)]
+struct Samples(Vec<f64>);
+
+impl Samples {
+    fn add(&mut self, runs: usize, mut work: impl FnMut() -> Result<()>) -> Result<()> {
+        for _ in 0..runs {
+            let start = Instant::now();
+            work()?;
+            self.0.push(start.elapsed().as_secs_f64());
+        }
+        Ok(())
     }
-    Ok(Duration::try_from_secs_f64(undisturbed(&seconds))?)
+
+    fn undisturbed(&self) -> Result<Duration> {
+        Ok(Duration::try_from_secs_f64(undisturbed(&self.0))?)
+    }
 }
 
 /// Of one RSA signature, hashing aside.
@@ -36,10 +46,12 @@ pub fn of_an_rsa_check() -> Result<Duration> {
     const CHECKS: usize = 200_000;
     let (key, digest) = (OperatorPrivateKey::generate()?, [7; 32]);
     let signature = key.sign_digest(&digest)?;
-    time(CHECKS, || {
+    let mut samples = Samples::default();
+    samples.add(CHECKS, || {
         ensure!(key.public_key().verify_digest(&digest, &signature), "a signature does not verify");
         Ok(())
-    })
+    })?;
+    samples.undisturbed()
 }
 
 /// Of a slot in which so many validators attest, in so many committees of four, each with a selection proof
@@ -48,18 +60,24 @@ pub fn of_an_rsa_check() -> Result<Duration> {
 pub fn of_a_slot(attesters: u32, committees: u32, fork: SsvFork) -> Result<Duration> {
     let mut load = Load::new(&[1, 2, 3], attesters.max(1))?;
     let fast = FastArithmetic::self_test(&mut rand::rng())?;
-    let signed = time(RUNS, || {
-        ensure!(!load.sign(fast).is_empty(), "nothing was signed");
-        Ok(())
-    })?;
-    let recombined = time(RUNS, || load.reconstruct())?;
     let key = OperatorPrivateKey::generate()?;
     let signature = key.sign(b"a message")?;
-    let rsa_sign = time(RUNS, || Ok(key.sign(b"a message").map(drop)?))?;
-    let rsa_verify = time(RUNS, || {
-        ensure!(key.public_key().verify(b"a message", &signature), "a signature does not verify");
-        Ok(())
-    })?;
+    let [mut signed, mut recombined, mut rsa_sign, mut rsa_verify]: [Samples; 4] = Default::default();
+    let start = Instant::now();
+    while start.elapsed() < SAMPLING_TIME {
+        signed.add(RUNS, || {
+            ensure!(!load.sign(fast).is_empty(), "nothing was signed");
+            Ok(())
+        })?;
+        recombined.add(RUNS, || load.reconstruct())?;
+        rsa_sign.add(RUNS, || Ok(key.sign(b"a message").map(drop)?))?;
+        rsa_verify.add(RUNS, || {
+            ensure!(key.public_key().verify(b"a message", &signature), "a signature does not verify");
+            Ok(())
+        })?;
+    }
+    let (signed, recombined) = (signed.undisturbed()?, recombined.undisturbed()?);
+    let (rsa_sign, rsa_verify) = (rsa_sign.undisturbed()?, rsa_verify.undisturbed()?);
     let messages_with_proofs = match fork {
         SsvFork::Alan => attesters,
         SsvFork::Boole => committees,
