@@ -128,6 +128,15 @@ impl Verdict {
         Self(Outcome::NoGoal(figure))
     }
 
+    /// Turns `met` into `no goal` unless the benchmark ran at the size that its goals are for. A miss stays.
+    #[must_use]
+    pub fn at_size(self, is_standard: bool) -> Self {
+        if is_standard || self.is_missed() {
+            return self;
+        }
+        Self::no_goal("nothing was missed, but the goals are for the default size".to_owned())
+    }
+
     fn is_missed(&self) -> bool {
         matches!(&self.0, Outcome::Judged(all) if !all.iter().all(Judged::is_met))
     }

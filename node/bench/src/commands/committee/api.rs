@@ -12,7 +12,7 @@ use bench::yardstick::SignatureTimer;
 use types::Slot;
 
 use super::cluster::Cluster;
-use super::node::Node;
+use super::node::{API_TIMEOUT, Node};
 use super::running::Running;
 
 const VALIDATORS: usize = 3_000;
@@ -90,7 +90,7 @@ struct Answer {
 
 async fn ask(client: &reqwest::Client, node: &Node, path: &str) -> Result<Answer> {
     let began = Instant::now();
-    let response = client.get(node.api.join(path)?).send().await?.error_for_status()?;
+    let response = client.get(node.api.join(path)?).timeout(API_TIMEOUT).send().await?.error_for_status()?;
     let (first_byte, is_streamed) = (began.elapsed(), response.content_length().is_none());
     let bytes = response.bytes().await?.len();
     Ok(Answer { took: if is_streamed { first_byte } else { began.elapsed() }, is_streamed, bytes })

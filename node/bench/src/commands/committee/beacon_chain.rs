@@ -121,11 +121,6 @@ impl BeaconChain {
         self.memory().voted.entry(slot).or_default().insert(index);
     }
 
-    /// How many of the cluster voted in a slot.
-    pub fn voted(&self, slot: Slot) -> usize {
-        self.memory().voted.get(&slot).map_or(0, HashSet::len)
-    }
-
     /// Adds the block of a slot; returns its root.
     pub fn propose(&self, slot: Slot) -> Result<Root> {
         let attestations: Vec<_> = (1..=SLOTS_IN_A_BLOCK)

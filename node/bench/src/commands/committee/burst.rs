@@ -3,8 +3,8 @@
 //!
 //! In three execution blocks after each other: a new fee recipient and the exit of 500 validators, the
 //! liquidation of the cluster, its reactivation. Each of the three nodes has to submit a registration with
-//! the new fee recipient for every validator and all exits, must lose no message of its own, and has to tell
-//! the outcome of every duty.
+//! the new fee recipient for every validator and all exits, and must lose no message of its own. No duty that
+//! has ended by then may have failed; those that the liquidation interrupts are still running.
 
 use std::collections::BTreeSet;
 use std::io::Write;
@@ -36,7 +36,7 @@ const SLOTS: u64 = SLOTS_PER_EPOCH + 16;
 pub fn run(out: &mut impl Write) -> Result<Verdict> {
     let count = count_argument(VALIDATORS)?;
     let cluster = Cluster::new(count)?;
-    tokio::runtime::Runtime::new()?.block_on(burst(cluster, out))
+    Ok(tokio::runtime::Runtime::new()?.block_on(burst(cluster, out))?.at_size(count == VALIDATORS))
 }
 
 async fn burst(cluster: Cluster, out: &mut impl Write) -> Result<Verdict> {

@@ -16,6 +16,7 @@ mod judge;
 pub mod node;
 pub mod running;
 
+use std::collections::HashMap;
 use std::io::Write;
 use std::num::NonZeroU64;
 use std::time::Duration;
@@ -119,7 +120,7 @@ struct Measured {
     memory: Figure,
     sent: Figure,
     delay: Figure,
-    /// Duties of the window for which no vote came.
+    /// Attestations that a node did not submit, summed over the nodes.
     silent: usize,
     /// The time of a raw `blst` signature during these slots.
     signature_ms: f64,
@@ -157,7 +158,10 @@ async fn watch(world: &World, nodes: &[Node], first: Slot, slots: u64) -> Result
     let mean = |sum: u64| Ok::<_, std::num::TryFromIntError>(f64::from(u32::try_from(sum)?) / count);
     let differences = before.iter().zip(&after);
     let processor = differences.clone().map(|(before, after)| mean(after.0.saturating_sub(before.0)));
-    let sent = differences.map(|(before, after)| Ok(mean(after.1.saturating_sub(before.1))? / 1_024.0));
+    let sent = differences.map(|(before, after)| {
+        let bytes = after.1.checked_sub(before.1).context("a connection between the nodes was lost")?;
+        Ok(mean(bytes)? / 1_024.0)
+    });
     let window = first..Slot(first.0 + slots);
     let delays = world
         .records()
@@ -166,9 +170,11 @@ async fn watch(world: &World, nodes: &[Node], first: Slot, slots: u64) -> Result
         .filter(|((_, slot), _)| window.contains(slot))
         .filter_map(|(_, delays)| Some(delays.values().min()?.as_secs_f64() * 1e3))
         .collect();
-    let silent = (window.start.0..window.end.0)
-        .map(Slot)
-        .map(|slot| world.chain.seats(slot).count().saturating_sub(world.chain.voted(slot)));
+    let submitted = |node, slot| world.records().votes.get(&(node, slot)).map_or(0, HashMap::len);
+    let silent = (window.start.0..window.end.0).map(Slot).map(|slot| -> usize {
+        let due = world.chain.seats(slot).count();
+        (0..nodes.len()).map(|node| due.saturating_sub(submitted(node, slot))).sum()
+    });
     Ok(Measured {
         processor: Figure::of(processor.collect::<Result<_, _>>()?),
         memory: Figure::of(memory.into_iter().map(|sum| Ok(mean(sum)? / 1_024.0)).collect::<Result<_>>()?),

@@ -4,6 +4,7 @@ use std::fs;
 use std::net::{Ipv4Addr, TcpListener, UdpSocket};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use bench::memory::resident_kib;
@@ -17,6 +18,8 @@ use super::beacon_chain::SECONDS_PER_SLOT;
 use crate::commands::support::capstan;
 
 const HOST: Ipv4Addr = Ipv4Addr::LOCALHOST;
+/// Timeout of a request to a node, so that a frozen node does not hang the benchmark.
+pub const API_TIMEOUT: Duration = Duration::from_mins(1);
 /// Of the times in `/proc`: `USER_HZ`, the same on all systems that this runs on.
 const MILLIS_PER_TICK: u64 = 10;
 
@@ -166,7 +169,13 @@ impl Node {
 
     /// What its interface answers.
     pub async fn get(&self, path: &str) -> Result<Value> {
-        Ok(reqwest::get(self.api.join(path)?).await?.json().await?)
+        let request = reqwest::Client::builder().timeout(API_TIMEOUT).build()?.get(self.api.join(path)?);
+        Ok(request.send().await?.json().await?)
+    }
+
+    /// Returns `true` if the process has exited.
+    pub fn has_ended(&self) -> bool {
+        fs::read_link(format!("/proc/{}/exe", self.pid())).is_err()
     }
 
     /// Milliseconds of processor time since its start.

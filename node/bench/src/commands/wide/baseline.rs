@@ -5,11 +5,12 @@
 
 use std::fmt;
 use std::io::Write;
+use std::process::Command;
 
 use anyhow::{Context, Result};
 use bench::goals;
 use bench::measure::{number, percentile};
-use bench::verdict::Judged;
+use bench::verdict::{Goal, Judged};
 
 use super::options::Options;
 use super::relay::{self, Measured, Size};
@@ -60,10 +61,14 @@ impl fmt::Display for Cost {
     }
 }
 
+const GOALS: [Goal; 3] =
+    [goals::RELAY_PEER_PROCESSOR, goals::RELAY_PEER_HOLD_MEDIAN, goals::RELAY_PEER_HOLD_P99];
+
 /// Measures the program that `--against` names, if any.
 pub fn measure(size: Size, options: &Options, out: &mut impl Write) -> Result<Option<Measured>> {
     let Some(program) = &options.against else { return Ok(None) };
-    writeln!(out, "the baseline")?;
+    let version = Command::new(program).arg("--version").output().context("the baseline does not run")?;
+    writeln!(out, "the baseline: {}", String::from_utf8_lossy(&version.stdout).trim())?;
     let options = Options { program: Some(program.clone()), ..options.clone() };
     let size = Size { loud: size.loud.min(COMPARED_SLOTS), ..size };
     let measured = relay::measure(size, &options, out).context("the baseline")?;
@@ -74,7 +79,7 @@ pub fn measure(size: Size, options: &Options, out: &mut impl Write) -> Result<Op
 /// Without a baseline, prints that its goals were not measured.
 pub fn judge(measured: &Measured, baseline: Option<&Measured>, out: &mut impl Write) -> Result<Vec<Judged>> {
     let Some(baseline) = baseline else {
-        for goal in [goals::RELAY_PEER_PROCESSOR, goals::RELAY_PEER_HOLD_MEDIAN, goals::RELAY_PEER_HOLD_P99] {
+        for goal in GOALS {
             writeln!(out, "not measured without --against: {}", goal.what)?;
         }
         return Ok(Vec::new());
@@ -83,6 +88,15 @@ pub fn judge(measured: &Measured, baseline: Option<&Measured>, out: &mut impl Wr
     let ours = Cost::of(measured, slots);
     let theirs = Cost::of(baseline, slots);
     writeln!(out, "in the first {slots}: {ours}\nwith the baseline: {theirs}")?;
+    let (attestations, messages) = (baseline.votes_missing(), baseline.gossip.missed);
+    if attestations + messages > 0 {
+        // An overloaded baseline holds messages longer, which would flatter the program under test.
+        writeln!(
+            out,
+            "no comparison: the baseline lost {attestations} attestations and {messages} messages"
+        )?;
+        return Ok(GOALS.map(|goal| goal.judge(f64::NAN)).into());
+    }
     Ok(vec![
         goals::RELAY_PEER_PROCESSOR.judge(ours.processor_ms_per_message / theirs.processor_ms_per_message),
         goals::RELAY_PEER_HOLD_MEDIAN.judge(ours.hold_against(&theirs, 50)),
@@ -123,6 +137,14 @@ mod tests {
         assert_eq!(met([901.0, 10.0, 50.0]), [false, true, true]);
         assert_eq!(met([900.0, 10.1, 50.0]), [true, false, true]);
         assert_eq!(met([900.0, 10.0, 50.1]), [true, true, false]);
+    }
+
+    #[test]
+    fn no_goal_is_met_against_a_baseline_that_lost_messages() {
+        let mut baseline = measured(&[[1_100.0, 10.0, 50.0]]);
+        baseline.gossip.missed = 1;
+        let judged = judge(&measured(&[[900.0, 10.0, 50.0]]), Some(&baseline), &mut Vec::new()).unwrap();
+        assert_eq!(judged.iter().map(Judged::is_met).collect::<Vec<_>>(), [false; 3]);
     }
 
     #[test]

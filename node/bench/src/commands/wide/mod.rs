@@ -47,5 +47,5 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
         all.extend(judged);
     }
     let (first, others) = all.split_first().context("nothing was judged")?;
-    Ok(Verdict::of(*first, others.iter().copied()))
+    Ok(Verdict::of(*first, others.iter().copied()).at_size(options.has_default_size()))
 }

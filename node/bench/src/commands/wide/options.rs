@@ -36,6 +36,10 @@ impl Part {
     }
 }
 
+const STRANGERS: usize = 130_000;
+const SUBNETS: usize = 88;
+const PEERS: usize = 60;
+
 /// Where a number is `None`, each part has its own.
 #[derive(Clone)]
 pub struct Options {
@@ -73,9 +77,9 @@ impl Options {
             warm_up: None,
             slot_seconds: None,
             validators: None,
-            strangers: 130_000,
-            subnets: 88,
-            peers: 60,
+            strangers: STRANGERS,
+            subnets: SUBNETS,
+            peers: PEERS,
             program: None,
             against: None,
             folder: None,
@@ -111,6 +115,11 @@ impl Options {
         ensure!(options.against.is_none() || options.parts.contains(&Part::Relay), "--against is for relay");
         Ok(options)
     }
+
+    /// Returns `true` if no option changes the size of the network, for which the goals are set.
+    pub fn has_default_size(&self) -> bool {
+        (self.validators, self.strangers, self.subnets, self.peers) == (None, STRANGERS, SUBNETS, PEERS)
+    }
 }
 
 #[cfg(test)]
@@ -126,6 +135,21 @@ mod tests {
         assert_eq!(read("--boole").unwrap().parts, Part::ALL);
         let options = read("large --slots 3 relay").unwrap();
         assert_eq!((options.parts, options.slots), (vec![Part::Large, Part::Relay], Some(3)));
+    }
+
+    #[test]
+    fn no_goal_is_met_at_another_size() {
+        let verdict = |line, missing: usize| {
+            let judged = bench::goals::RELAY_VOTES_MISSING.judge_count(missing);
+            bench::verdict::Verdict::of(judged, [])
+                .at_size(read(line).unwrap().has_default_size())
+                .to_string()
+        };
+        assert!(verdict("--warm-up 9", 0).starts_with("met"));
+        for line in ["--validators 10", "--strangers 10", "--subnets 1", "--peers 8"] {
+            assert!(verdict(line, 0).starts_with("no goal"), "{line}");
+            assert!(verdict(line, 1).starts_with("MISSED"), "{line}");
+        }
     }
 
     #[test]

@@ -126,6 +126,7 @@ impl<'a> Watch<'a> {
 
 async fn sample_before(stage: &Stage, slot: Slot) -> Result<Sample> {
     tokio::time::sleep_until((stage.start_of(slot)? - EARLY).into()).await;
+    stage.ensure_others_run()?;
     Sample::of(stage)
 }
 

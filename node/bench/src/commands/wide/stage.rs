@@ -125,11 +125,19 @@ impl Stage {
 
     /// Operator 1's status; `None` while it does not answer.
     pub async fn status(&self) -> Result<Option<Value>> {
-        if std::fs::read_link(format!("/proc/{}/exe", self.node.pid())).is_err() {
+        if self.node.has_ended() {
             let log = std::fs::read_to_string(&self.log)?;
             bail!("operator 1 has ended: {}", log.lines().last().unwrap_or_default());
         }
         Ok(self.node.get("/v1/status").await.ok())
+    }
+
+    /// Fails if another node has exited: operator 1 would have less to do than the yardstick counts.
+    pub fn ensure_others_run(&self) -> Result<()> {
+        for (operator, node) in (2..).zip(&self.others) {
+            ensure!(!node.has_ended(), "operator {operator} has ended: --folder keeps its log");
+        }
+        Ok(())
     }
 
     /// Whether every registration is in the registry of which this is the status.
