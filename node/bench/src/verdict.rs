@@ -129,7 +129,6 @@ impl Verdict {
     }
 
     /// Turns `met` into `no goal` unless the benchmark ran at the size that its goals are for. A miss stays.
-    #[must_use]
     pub fn at_size(self, is_standard: bool) -> Self {
         if is_standard || self.is_missed() {
             return self;
