@@ -14,7 +14,8 @@
 //!   next periodic registration.
 //!
 //! **Bounds**: [`MAX_PENDING_CHANGES`] changes; beyond that the oldest is dropped with a warning. Started
-//! duties, and one change for each of our liquidated clusters, are remembered until they expire.
+//! duties, and for each of our liquidated clusters one change and an epoch of slots, are kept until they
+//! expire.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -42,11 +43,11 @@ struct PendingChange {
 }
 
 /// A fee recipient change, as it applies to one of the owner's clusters.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct ClusterChange {
     /// The slot of the registration duty.
     pub slot: Slot,
-    /// The slots in which the change waited because the cluster was liquidated.
+    /// The slots of the last epoch in which the cluster was liquidated.
     pub liquidated_in: BTreeSet<Slot>,
 }
 
@@ -56,13 +57,22 @@ pub(crate) struct FeeRecipientChanges {
     waiting: BTreeSet<PendingChange>,
     /// For each owner, the slot of the newest registration duty that was started.
     begun: BTreeMap<Address, Slot>,
-    /// The changes that are due, but wait for their cluster's reactivation.
-    postponed: BTreeMap<Cluster, ClusterChange>,
+    /// The duty slots of changes that are due, but wait for their cluster's reactivation.
+    postponed: BTreeMap<Cluster, Slot>,
+    /// The slots of the last epoch in which each cluster was liquidated. They are recorded before a change is
+    /// known, because the follow distance delays the news until after the change's duty slot.
+    liquidated_in: BTreeMap<Cluster, BTreeSet<Slot>>,
 }
 
 impl FeeRecipientChanges {
     pub(crate) const fn new(events: broadcast::Receiver<RecipientChange>) -> Self {
-        Self { events, waiting: BTreeSet::new(), begun: BTreeMap::new(), postponed: BTreeMap::new() }
+        Self {
+            events,
+            waiting: BTreeSet::new(),
+            begun: BTreeMap::new(),
+            postponed: BTreeMap::new(),
+            liquidated_in: BTreeMap::new(),
+        }
     }
 
     /// Returns the clusters whose new fee recipient must be registered with builders now. Call it once per
@@ -74,32 +84,33 @@ impl FeeRecipientChanges {
         now: Slot,
     ) -> BTreeMap<Cluster, ClusterChange> {
         let owners = self.take_due(rules, directory.block, now);
-        if owners.is_empty() && self.postponed.is_empty() {
-            return BTreeMap::new();
-        }
         let mut must_wait = BTreeSet::new();
         for own in directory.own_validators() {
             let cluster = (own.committee, own.owner);
             if let Some(slot) = owners.get(&own.owner) {
-                self.postponed.entry(cluster).or_default().slot = *slot;
+                self.postponed.insert(cluster, *slot);
             }
-            if let Some(change) = self.postponed.get_mut(&cluster).filter(|_| own.liquidated) {
-                change.liquidated_in.insert(now);
+            if own.liquidated {
+                self.liquidated_in.entry(cluster).or_default().insert(now);
             }
             if directory.may_seem_liquidated(own, rules.slot_start_millis(now), rules.network.slot_millis()) {
                 must_wait.insert(cluster);
             }
         }
-        let is_over =
-            |slot| deadlines::is_expired(&rules.network, RunnerRole::ValidatorRegistration, slot, now);
-        self.postponed.retain(|(committee, owner), change| {
-            if is_over(change.slot) {
-                tracing::warn!(%committee, %owner, "fee recipient change of a liquidated cluster: deferred to the next validator registration");
-            }
-            change.liquidated_in.retain(|slot| !is_over(*slot));
-            !is_over(change.slot)
+        self.liquidated_in.retain(|_, slots| {
+            slots.retain(|slot| !is_expired(rules, *slot, now));
+            !slots.is_empty()
         });
-        self.postponed.extract_if(.., |cluster, _| !must_wait.contains(cluster)).collect()
+        for ((committee, owner), _) in self.postponed.extract_if(.., |_, slot| is_expired(rules, *slot, now))
+        {
+            tracing::warn!(%committee, %owner, "fee recipient change of a liquidated cluster: deferred to the next validator registration");
+        }
+        let due = self.postponed.extract_if(.., |cluster, _| !must_wait.contains(cluster));
+        due.map(|(cluster, slot)| {
+            let liquidated_in = self.liquidated_in.get(&cluster).cloned().unwrap_or_default();
+            (cluster, ClusterChange { slot, liquidated_in })
+        })
+        .collect()
     }
 
     /// Returns the owners whose new fee recipient must be registered with builders now, each with the slot of
@@ -107,14 +118,12 @@ impl FeeRecipientChanges {
     /// the registry snapshot.
     fn take_due(&mut self, rules: &ChainRules, block: u64, now: Slot) -> BTreeMap<Address, Slot> {
         self.drain_events(rules);
-        let is_over =
-            |slot| deadlines::is_expired(&rules.network, RunnerRole::ValidatorRegistration, slot, now);
-        self.begun.retain(|_, slot| !is_over(*slot));
+        self.begun.retain(|_, slot| !is_expired(rules, *slot, now));
         let waiting = std::mem::take(&mut self.waiting);
         let mut due = BTreeMap::new();
         for change in waiting {
             let PendingChange { slot, block: changed_in, owner } = change;
-            if is_over(slot) {
+            if is_expired(rules, slot, now) {
                 tracing::warn!(%slot, %owner, block = changed_in, "late fee recipient change: deferred to the next validator registration");
             } else if slot > now || changed_in > block {
                 self.waiting.insert(change);
@@ -153,6 +162,11 @@ impl FeeRecipientChanges {
             tracing::warn!(%slot, %owner, "too many fee recipient changes: deferred to the next validator registration");
         }
     }
+}
+
+/// Returns `true` if the registration duty of `slot` has expired.
+fn is_expired(rules: &ChainRules, slot: Slot, now: Slot) -> bool {
+    deadlines::is_expired(&rules.network, RunnerRole::ValidatorRegistration, slot, now)
 }
 
 #[cfg(test)]

@@ -370,3 +370,40 @@ fn a_share_that_waits_has_no_proposal_and_one_with_a_wrong_watermark_fails_it() 
     );
     assert!(!is_planned(0, 0));
 }
+
+/// Counts the registrations of validator 7, whose liquidated cluster gets a new fee recipient in slot `event`
+/// and is reactivated in slot `reactivation`. The registry applies each block at the follow distance.
+fn registrations_after(event: u64, reactivation: u64) -> usize {
+    let mut world = World::new(Slot(0), &[7]);
+    let distance = world.rules.network.follow_distance;
+    let (tell, told) = tokio::sync::broadcast::channel(1);
+    let mut changes = crate::schedule::fee_recipient_changes::FeeRecipientChanges::new(told);
+    let block = registry::BlockRef { number: event, hash: Root::ZERO };
+    let timestamp = world.rules.slot_start_millis(Slot(event)) / 1_000;
+    tell.send(registry::RecipientChange { owner: Address::repeat_byte(1), block, timestamp }).unwrap();
+    let mut count = 0;
+    for now in event..event + 64 {
+        let before = world.directory.clone();
+        world.directory.block = now - 1 - distance;
+        let liquidated = world.directory.block < reactivation;
+        let own = OwnValidator { liquidated, ..(*before.own[&key(7)]).clone() };
+        world.directory.own.insert(key(7), Arc::new(own));
+        world.directory.record_reactivations(&before, world.rules.slot_start_millis(Slot(now)) - 6_000);
+        let due = changes.take_due_clusters(&world.rules, &world.directory, Slot(now));
+        count += plan_recipient_changes(&world.plan_inputs(), &due, Slot(now)).len();
+    }
+    count
+}
+
+#[test]
+fn a_turn_missed_within_the_follow_distance_does_not_replace_the_registration() {
+    let turn = CYCLE + 7;
+    assert_eq!(registrations_after(turn - 10, turn + 5), 1, "the change is known by its turn");
+    assert_eq!(registrations_after(turn - 5, turn + 5), 1);
+}
+
+#[test]
+fn a_new_recipient_waits_25_slots_for_a_reactivation_at_the_follow_distance() {
+    assert_eq!(registrations_after(400, 425), 1);
+    assert_eq!(registrations_after(400, 426), 0, "the duty has expired");
+}
