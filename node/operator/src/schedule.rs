@@ -511,10 +511,11 @@ impl DutyScheduler {
         let network = &context.clock.rules().network;
         let ahead = self.epoch_of(slot).saturating_add(REGISTRATION_EPOCHS);
         let directory = context.directory.load_full();
-        let due = context.registrations.due_for_resend(slot, network.slots_per_epoch(), |message| {
+        let mut due = context.registrations.due_for_resend(slot, network.slots_per_epoch(), |message| {
             is_current(&directory, message)
                 && known.get(&message.pubkey).is_some_and(|validator| validator.attests_in(ahead))
         });
+        due.retain(|registration| directory.operates_validator(&registration.message.pubkey));
         if !due.is_empty() {
             tokio::spawn(async move {
                 let failure = match context.beacon.register_validators(&due).await {

@@ -44,11 +44,11 @@ impl RegistrationCache {
     }
 }
 
-/// Returns `true` if the builder registration is up to date: its validator is ours, is not liquidated, and
-/// still has the same fee recipient.
+/// Returns `true` if the builder registration is up to date: its validator is ours and still has the same fee
+/// recipient. That holds during a liquidation too, so that it can be resent right after the reactivation.
 pub(crate) fn is_current(directory: &RegistrySnapshot, registration: &ValidatorRegistration) -> bool {
     directory
-        .operated_validator(&registration.pubkey)
+        .own_validator(&registration.pubkey)
         .is_some_and(|own| own.fee_recipient == registration.fee_recipient)
 }
 
@@ -103,6 +103,12 @@ mod tests {
             (0..8).flat_map(|slot| held.due_for_resend(Slot(slot), 8, wanted)).count()
         };
         assert_eq!(sent(&paying(Address::ZERO)), 1);
+        let mut liquidated = paying(Address::ZERO);
+        let own =
+            crate::state::directory::OwnValidator { liquidated: true, ..(*liquidated.own[&key]).clone() };
+        liquidated.own.insert(key, own.into());
+        sent(&liquidated);
+        assert_eq!(sent(&paying(Address::ZERO)), 1, "it outlasts a liquidation");
         assert_eq!(sent(&paying(Address::repeat_byte(9))), 0, "the owner has changed the recipient");
         assert_eq!(sent(&paying(Address::ZERO)), 0, "the old one is gone");
     }
