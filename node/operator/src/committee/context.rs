@@ -9,7 +9,7 @@ use duty::FailureReason;
 use network::{NetworkHandle, Topic};
 use types::beacon::gloas::payload_attestation::PayloadAttestationData;
 use types::beacon::{AnyContribution, SignedAggregate, SignedContribution, SignedValidatorRegistration};
-use types::{CommitteeId, CommitteeIndex, Root, Slot, SubnetId};
+use types::{CommitteeId, CommitteeIndex, PublicKeyBytes, Root, Slot, SubnetId};
 
 use crate::batching::batcher::Batcher;
 use crate::batching::single_flight::SingleFlight;
@@ -86,6 +86,13 @@ pub(crate) struct Context {
 }
 
 impl Context {
+    /// Returns `true` if peers may ignore this validator's messages now, because of a liquidation.
+    pub(crate) fn may_seem_liquidated(&self, validator: &PublicKeyBytes) -> bool {
+        let directory = self.directory.load();
+        let own = directory.own_validator(validator);
+        own.is_some_and(|own| directory.may_seem_liquidated(own, unix_millis(), self.clock.slot_millis()))
+    }
+
     /// Returns the gossip topic of a committee's messages in `slot`, or `None` if the committee is unknown.
     pub(crate) fn topic(&self, slot: Slot, committee: CommitteeId) -> Option<Topic> {
         let fork = self.clock.rules().network.fork_at(slot);

@@ -74,16 +74,18 @@ impl UnfinishedExits {
     }
 
     /// Returns our partial signature message for the voluntary exit that is next due for resending, if any.
-    /// Also removes the exits that are complete, or for which `is_wanted` returns `false`.
+    /// Also removes the exits that are complete, or for which `is_wanted` returns `false`. An exit that
+    /// `must_wait` is kept, and holds back no other.
     pub(crate) fn next_due_for_resend(
         &mut self,
         is_wanted: impl Fn(&DutyId) -> bool,
+        must_wait: impl Fn(&DutyId) -> bool,
     ) -> Option<(DutyId, UnsignedMessage)> {
         self.waiting.retain(|id, _| is_wanted(id) && !self.complete.contains(id));
         self.complete.retain(is_wanted);
         let due_at = |exit: &UnfinishedExit| Instant::min(exit.last + PAUSE, exit.sent + OVERDUE);
-        let (id, exit) =
-            self.waiting.iter().min_by_key(|(_, exit)| (!exit.is_silence_broken, due_at(exit)))?;
+        let candidates = self.waiting.iter().filter(|(id, _)| !must_wait(id));
+        let (id, exit) = candidates.min_by_key(|(_, exit)| (!exit.is_silence_broken, due_at(exit)))?;
         (exit.is_silence_broken || due_at(exit) <= Instant::now()).then(|| (*id, exit.message.clone()))
     }
 }
@@ -96,7 +98,8 @@ impl CommitteeTask {
             let request = vault::PendingExit { slot: id.slot, validator: id.message_id.validator_key() };
             self.runs.contains_key(id) && self.context.exits.is_pending(request)
         };
-        if let Some((id, message)) = self.interpreter.exits.next_due_for_resend(is_wanted)
+        let must_wait = |id: &DutyId| self.context.may_seem_liquidated(&id.message_id.validator_key());
+        if let Some((id, message)) = self.interpreter.exits.next_due_for_resend(is_wanted, must_wait)
             && self.context.exits.try_take_resend_permit()
         {
             self.interpreter.exits.on_partial_sent(id, message.clone());

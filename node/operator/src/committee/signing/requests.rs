@@ -9,7 +9,6 @@ use duty::{DutyEnd, Input, SignRequest, WithholdReason};
 use tokio::time::Instant;
 use types::{BeaconRole, RunnerRole, Slot, ValidatorIndex};
 
-use crate::clock::unix_millis;
 use crate::committee::duties::deferrable::is_deferrable;
 use crate::committee::duties::record::add_warning;
 use crate::committee::signing::signer::{SignJob, SignResult};
@@ -113,14 +112,9 @@ async fn sign_exit(
 ) -> Vec<SignResult> {
     let exit = vault::PendingExit { slot: id.slot, validator: id.message_id.validator_key() };
     let network = &context.clock.rules().network;
-    let epoch = Duration::from_millis(network.slot_millis().saturating_mul(network.slots_per_epoch()));
     let slot = Duration::from_millis(network.slot_millis());
     let is_wanted = || context.exits.is_pending(exit) && mailbox.is_open();
-    let must_wait = || {
-        let directory = context.directory.load();
-        let own = directory.own_validator(&exit.validator);
-        own.is_some_and(|own| directory.may_seem_liquidated(own, unix_millis(), network.slot_millis()))
-    };
+    let must_wait = || context.may_seem_liquidated(&exit.validator);
     loop {
         if must_wait() {
             tracing::warn!(validator = %exit.validator, "voluntary exit postponed: it is signed shortly after the owner reactivates the cluster");
@@ -132,6 +126,9 @@ async fn sign_exit(
         if !is_wanted() || signatures.iter().all(Result::is_ok) {
             return signatures;
         }
-        tokio::time::sleep(epoch).await;
+        // If a liquidation caused the refusal, retry once it ends: peers relay an exit for one epoch only.
+        for _ in (0..network.slots_per_epoch()).take_while(|_| !must_wait()) {
+            tokio::time::sleep(slot).await;
+        }
     }
 }

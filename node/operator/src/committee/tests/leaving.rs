@@ -115,12 +115,60 @@ async fn an_exit_of_a_liquidated_cluster_is_signed_two_slots_after_its_reactivat
 
     let reactivated_ms = unix_millis();
     set_liquidated(&world, false, reactivated_ms);
-    let answer = tokio::time::timeout(slot * 20, world.inbox.recv()).await.unwrap();
-    let Some(CommitteeEvent::Answer { input: Input::Signed { signatures, .. }, .. }) = answer else {
+    assert_is_signed(&mut world, slot * 20).await;
+    assert!(Duration::from_millis(unix_millis() - reactivated_ms) >= slot * 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_exit_that_a_liquidation_overtakes_does_not_wait_for_an_epoch() {
+    // Epochs of 32 slots, which outlast the wait below.
+    let network = NetworkRules::from_toml(&LOCAL.replace("minimal", "mainnet")).unwrap();
+    let rules = chain_rules(network, unix_millis() / 1_000 - 3_000, Root::ZERO, &TO_GLOAS[..5], &[]);
+    let (mut world, mut schedule) =
+        asked_in(World::on(rules.into(), &nobody(), DoppelgangerHandle::default()).await).await;
+    let slot = Duration::from_millis(world.context.clock.slot_millis());
+    says(&world, ValidatorStatus::ActiveOngoing, Epoch::FAR_FUTURE);
+    // A liquidation unloads the share before the registry snapshot shows it.
+    let signer = share(world.own);
+    world.vault.unload_shares(&[signer]).unwrap();
+    schedule.prepare_slot_duties(world.slot).await;
+    open_all(&mut world).await;
+    assert!(tokio::time::timeout(slot / 2, world.inbox.recv()).await.is_err());
+    set_liquidated(&world, true, unix_millis());
+    tokio::time::sleep(slot).await;
+
+    let secret = secret(u8::try_from(world.own.get()).unwrap());
+    let share = SecretShare { validator: signer.validator, share: signer.share, secret };
+    let floor = WatermarkFloor::new_final(Epoch(1), Epoch(2), world.slot);
+    world.vault.load_shares(vec![share], floor, vault::LoadReason::Anew).unwrap();
+    set_liquidated(&world, false, unix_millis());
+    assert_is_signed(&mut world, slot * 20).await;
+}
+
+async fn assert_is_signed(world: &mut World, within: Duration) {
+    let answer = tokio::time::timeout(within, world.inbox.recv()).await.unwrap().unwrap();
+    let CommitteeEvent::Answer { input: Input::Signed { signatures, .. }, .. } = &answer else {
         panic!("no signature")
     };
     assert!(matches!(signatures[..], [Ok(_)]));
-    assert!(Duration::from_millis(unix_millis() - reactivated_ms) >= slot * 2);
+    world.committee.open(answer).await;
+}
+
+#[tokio::test]
+async fn an_exit_is_not_resent_while_its_cluster_is_liquidated() {
+    let (mut world, mut schedule) = asked().await;
+    says(&world, ValidatorStatus::ActiveOngoing, Epoch::FAR_FUTURE);
+    schedule.prepare_slot_duties(world.slot).await;
+    open_all(&mut world).await;
+    assert_is_signed(&mut world, Duration::from_mins(1)).await;
+    tokio::time::pause();
+    for is_liquidated in [true, false] {
+        set_liquidated(&world, is_liquidated, 0);
+        tokio::time::advance(Duration::from_hours(1)).await;
+        world.committee.resend_due_exit();
+        let was_resent = !world.context.exits.try_take_resend_permit();
+        assert_eq!(was_resent, !is_liquidated);
+    }
 }
 
 /// Submits the signed exit while `meanwhile` runs; whether a beacon node took it.
