@@ -173,6 +173,7 @@ impl Discovery {
                 Some(answer) = self.query.join_next() => self.finish_query(answer.unwrap_or_default()),
                 Some(Ok(one_answers)) = self.bootnodes.check.join_next() => self.bootnodes.checked(one_answers),
                 () = tokio::time::sleep_until(self.next_query), if self.begun && self.query.is_empty() => self.start_query(),
+                else => std::future::pending().await,
             }
         }
     }
@@ -384,6 +385,15 @@ mod tests {
         let mut discovery = Discovery::start(options).await.unwrap();
         discovery.begin();
         discovery
+    }
+
+    #[tokio::test]
+    async fn discovery_that_stops_while_it_rests_does_not_panic() {
+        let mut discovery = start(Vec::new()).await;
+        discovery.rest();
+        discovery.events.close();
+        assert!(tokio::time::timeout(SOCKET_POLL, discovery.next()).await.is_err());
+        assert!(discovery.ended);
     }
 
     #[tokio::test(flavor = "multi_thread")]
