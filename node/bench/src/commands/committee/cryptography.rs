@@ -18,7 +18,7 @@ const OWN_OF_A_VOTE: u32 = 4;
 const OTHERS: u32 = 3;
 /// Consecutive repetitions of each part of a slot's work.
 const RUNS: usize = 10;
-/// How long the parts take turns, so that one slow spell of the machine does not cover all samples of a part.
+/// How long the parts are sampled in turns. A slowdown of the machine that lasts longer still skews them.
 const SAMPLING_TIME: Duration = Duration::from_secs(15);
 
 /// The times of repeated work, in seconds.
