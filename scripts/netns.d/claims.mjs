@@ -2,7 +2,7 @@
 import { waitFor } from "../devnet.d/lib/wait.mjs";
 import { accountBlocks, describeBlocks, describeTally, isDone, isIncluded, tally } from "./duties.mjs";
 import { allPeers, conduct, describeConduct, describeMeshes, isFair, meshing } from "./meshes.mjs";
-import { describePartings, describePenalties, isBlameless, readLogs, sumPartings, sumPenalties } from "./penalties.mjs";
+import { countInvalid, describePartings, isBlameless, readLogs, sumPartings } from "./penalties.mjs";
 import { OPERATORS } from "./plan.mjs";
 /** @import { Window } from "../devnet.d/lib/types.mjs" */
 /** @import { NetnsNetwork } from "./network.mjs" */
@@ -65,11 +65,14 @@ async function conductOf(net) {
   const held = conduct(await allPeers(net.layout));
   /** @type {Map<string, number>} */
   const refused = new Map();
+  /** @type {Map<string, number>} */
+  const dropped = new Map();
   for (const operator of OPERATORS) {
     const status = await net.status(operator);
     for (const [rule, count] of Object.entries(status?.refused ?? {})) refused.set(rule, (refused.get(rule) ?? 0) + count);
+    for (const [reason, count] of Object.entries(status?.dropped ?? {})) dropped.set(reason, (dropped.get(reason) ?? 0) + count);
   }
-  return { held, text: describeConduct(held, refused) };
+  return { held, dropped, text: describeConduct(held, refused) };
 }
 
 /**
@@ -84,21 +87,21 @@ export async function claimConduct(net, claim) {
 
 /**
  * After a cut. Messages that were announced and asked for when the line went, or when connections of before it ended, are
- * not delivered, and the library counts each as a promise not kept (node/decisions/0015-gossip-wire.md). An honest peer may be
+ * not delivered, and the router may count each as a promise not kept (node/decisions/0015-gossip-wire.md). An honest peer may be
  * below zero for that, and out of meshes for a minute; `claimEnd` demands that it passes. Nobody may be treated worse.
  * @param {NetnsNetwork} net
  * @param {string} claim
- * @param {{ since: number, healed: number }} input
+ * @param {number} since
  */
-export async function claimConductAfterCut(net, claim, { since, healed }) {
-  const { held, text } = await conductOf(net);
+export async function claimConductAfterCut(net, claim, since) {
+  const { held, dropped, text } = await conductOf(net);
   const logs = readLogs(net.layout, OPERATORS);
-  const [penalties, partings] = [sumPenalties(logs.penalties, since), sumPartings(logs.partings, since)];
+  const [invalid, partings] = [countInvalid({ rejections: logs.rejections, dropped }, since), sumPartings(logs.partings, since)];
   const { whole } = meshing(await allPeers(net.layout));
   net.report.check(
     claim,
-    isFair(held, GOSSIP_THRESHOLD) && penalties.other === 0 && isBlameless(partings),
-    `${text}; ${describePenalties(penalties, healed, "the heal")}; ${describePartings(partings)}; all meshes whole at ${whole.length} operators`,
+    isFair(held, GOSSIP_THRESHOLD) && invalid === 0 && isBlameless(partings),
+    `${text}; ${invalid} invalid messages; ${describePartings(partings)}; all meshes whole at ${whole.length} operators`,
   );
 }
 
@@ -110,6 +113,4 @@ export async function claimEnd(net) {
   await claimConduct(net, "no honest node is punished: no score is below 0");
   const all = await allPeers(net.layout);
   net.report.check("every mesh is whole", meshing(all).whole.length === OPERATORS.length, describeMeshes(all));
-  const { behaviour, promise, queue, other } = sumPenalties(readLogs(net.layout, OPERATORS).penalties, 0);
-  net.note(`penalties of the whole run: ${behaviour} for behaviour, of them ${promise} messages announced and not delivered; ${other} of another kind; ${queue} messages too old for a full queue, which cost nothing`);
 }

@@ -1,76 +1,24 @@
-// Penalties and disconnections, read from the operators' logs. `/v1/peers` has only the current score and state; the gossip library's log lines
-// say what a score is made of, and the node's say why a peer that is back had left.
+// Penalties and disconnections. `/v1/peers` has only the current score and state; the operators' logs also tell of a peer that has left, or is back.
 import { existsSync, readFileSync } from "node:fs";
 import { countBy } from "../devnet.d/lib/maps.mjs";
 import { operatorName } from "../devnet.d/network/setup/operators.mjs";
 /** @import { Layout } from "../devnet.d/lib/layout.mjs" */
 
-/** What to add to the log level to have these words. */
-export const PENALTY_LOG = "libp2p_gossipsub::peer_score=debug,libp2p_gossipsub::gossip_promises=debug";
-
-/** @typedef {"promise" | "behaviour" | "queue" | "other"} Kind */
+const REJECTION = /^(\S+) .* a message was rejected /gm;
 
 /**
- * Kinds of penalty. `behaviour` counts all of its component (P7 of the score): promises, which are messages that a peer announced
- * and did not deliver in time, and meshes joined too early. A full send queue is logged, and has no weight in this network.
- * @type {[Kind, RegExp][]}
- */
-const KINDS = [
-  ["promise", /\[Penalty\] The peer broke the promise/],
-  ["behaviour", /\[Penalty\] Behavioral penalty for peer .*\bcount=(\d+)/],
-  ["queue", /\[Penalty\] Expired message penalty/],
-  ["other", /\[Penalty\]/],
-];
-
-/**
- * A line that tells a penalty.
- * @typedef {{ millis: number, kind: Kind, count: number }} Penalty
- */
-
-/**
+ * When messages were rejected, in Unix milliseconds.
  * @param {string} text
- * @returns {Penalty[]}
  */
-export function penaltiesIn(text) {
-  return text.split("\n").flatMap((line) => {
-    for (const [kind, pattern] of KINDS) {
-      const told = pattern.exec(line);
-      if (told) return [{ millis: Date.parse(line.slice(0, line.indexOf(" "))), kind, count: Number(told[1] ?? 1) }];
-    }
-    return [];
-  });
-}
+export const rejectionsIn = (text) => [...text.matchAll(REJECTION)].map(([, time]) => Date.parse(time));
 
 /**
- * How many of each kind there were from `since` on, and when the behaviour was found wanting: first and last, in Unix milliseconds.
- * @param {Penalty[]} penalties
+ * How many messages cost their forwarders score: those rejected from `since` on, and all with a gossipsub signature, which are counted but not logged.
+ * The router's only other penalties are for behaviour, such as broken promises, and for a shared address, which no operator has here.
+ * @param {{ rejections: number[], dropped: Map<string, number> }} seen
  * @param {number} since
  */
-export function sumPenalties(penalties, since) {
-  /** @type {Record<Kind, number> & { first: number | null, last: number | null }} */
-  const sum = { promise: 0, behaviour: 0, queue: 0, other: 0, first: null, last: null };
-  for (const { millis, kind, count } of penalties) {
-    if (millis < since) continue;
-    sum[kind] += count;
-    if (kind !== "behaviour") continue;
-    sum.first = Math.min(sum.first ?? millis, millis);
-    sum.last = Math.max(sum.last ?? millis, millis);
-  }
-  return sum;
-}
-
-/**
- * `zero` is the moment from which the times are told.
- * @param {ReturnType<typeof sumPenalties>} sum
- * @param {number} zero
- * @param {string} name
- */
-export function describePenalties({ promise, behaviour, other, first, last }, zero, name) {
-  /** @param {number} millis */
-  const seconds = (millis) => `${((millis - zero) / 1000).toFixed(1)} s`;
-  const when = first === null || last === null ? "" : `, ${seconds(first)} to ${seconds(last)} after ${name}`;
-  return `penalties: ${behaviour} for behaviour (${promise} of them messages announced and not delivered)${when}, ${other} of another kind`;
-}
+export const countInvalid = ({ rejections, dropped }, since) => rejections.filter((millis) => millis >= since).length + (dropped.get("network_signature_present") ?? 0);
 
 const PARTING = /^(\S+) .* peer disconnected .*\breason=(\w+)/;
 /** Ends of a connection that are nobody's judgement of a peer: the line or the other side, no answer, a stop. */
@@ -110,5 +58,5 @@ export const describePartings = (partings) => `connections ended since: ${[...pa
 export function readLogs(layout, operators) {
   const files = operators.map((operator) => layout.log(operatorName(operator))).filter((file) => existsSync(file));
   const texts = files.map((file) => readFileSync(file, "utf8"));
-  return { penalties: texts.flatMap(penaltiesIn), partings: texts.flatMap(partingsIn) };
+  return { rejections: texts.flatMap(rejectionsIn), partings: texts.flatMap(partingsIn) };
 }

@@ -80,7 +80,7 @@ async function cut(net, title, { slots, healedSlots, isLong }) {
   await claimDuties(net, "then 95 % of the duties are submitted again", after);
   const whole = { from: healedIn, to: after.to };
   net.note(`healed in slot ${healedIn}; the first slot with every duty submitted by every operator is ${firstWholeSlot(await net.readLedgers(whole), whole)}`);
-  await claimConductAfterCut(net, "the cut costs an honest node some score at most, for what did not arrive: no rejection, no parting, no other penalty", { since, healed });
+  await claimConductAfterCut(net, "the cut costs an honest node some score at most, for what did not arrive: no rejection, no parting, no other penalty", since);
   return after;
 }
 

@@ -149,6 +149,7 @@
  * @property {{ known: number, mine: number, ready: number }} validators
  * @property {Totals} duties
  * @property {Record<string, number>} refused
+ * @property {Record<string, number>} dropped
  * @property {Safety} safety
  */
 

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { accountBlocks, describeBlocks, describeTally, firstWholeSlot, isDone, isIdle, isIncluded, tally } from "../duties.mjs";
 import { conduct, describeConduct, isFair, meshing } from "../meshes.mjs";
-import { describePartings, describePenalties, isBlameless, partingsIn, penaltiesIn, sumPartings, sumPenalties } from "../penalties.mjs";
+import { countInvalid, describePartings, isBlameless, partingsIn, rejectionsIn, sumPartings } from "../penalties.mjs";
 import { OPERATORS, SUBNETS } from "../plan.mjs";
 import { faults, judgementsIn, rounds } from "../returns.mjs";
 
@@ -75,25 +76,19 @@ test("meshes are whole with all members of the committee or six, and nobody is t
 });
 
 const at = (second) => Date.parse("2026-11-20T13:10:00Z") + second * 1000;
-const LOG = `2026-11-20T13:10:01.000000Z DEBUG libp2p_gossipsub::gossip_promises: [Penalty] The peer broke the promise to deliver message in time! peer=16Uiu message=aa
-2026-11-20T13:10:01.000001Z DEBUG libp2p_gossipsub::peer_score: [Penalty] Behavioral penalty for peer peer=16Uiu count=13
-2026-11-20T13:10:02.500000Z DEBUG run: libp2p_gossipsub::peer_score: [Penalty] Behavioral penalty for peer peer=16Uiv count=1
-2026-11-20T13:10:03.000000Z DEBUG libp2p_gossipsub::peer_score: [Penalty] Peer delivered an invalid message in topic and gets penalized for it peer=16Uiu topic=t
-2026-11-20T13:10:03.000000Z DEBUG libp2p_gossipsub::peer_score: [Penalty] The peer gets penalized because of too many peers with the same ip peer=16Uiu surplus_ip=10.77.1.1 surplus=1
-2026-11-20T13:10:04.000000Z DEBUG libp2p_gossipsub::peer_score: [Penalty] Expired message penalty. peer=16Uiu peer_stats.slow_peer_penalty=1
+const LOG = `2026-11-20T13:10:01.000000Z DEBUG network::service::commands: a message was rejected peer=16Uiu topic=t rule="r"
+2026-11-20T13:10:03.000000Z DEBUG network::service::commands: a message was rejected peer=16Uiv topic=t rule="r"
 2026-11-20T13:10:04.000000Z  INFO operator::intake: peer disconnected peer=16Uiu reason=Remote
 `;
 
-test("the log tells what a score is made of", () => {
-  const penalties = penaltiesIn(LOG);
-  assert.deepEqual(sumPenalties(penalties, at(0)), { promise: 1, behaviour: 14, queue: 1, other: 2, first: at(1), last: at(2.5) });
-  const later = sumPenalties(penalties, at(2));
-  assert.deepEqual(later, { promise: 0, behaviour: 1, queue: 1, other: 2, first: at(2.5), last: at(2.5) });
-  assert.equal(
-    describePenalties(later, at(0), "the heal"),
-    "penalties: 1 for behaviour (0 of them messages announced and not delivered), 2.5 s to 2.5 s after the heal, 2 of another kind",
-  );
-  assert.equal(sumPenalties([], 0).first, null);
+test("invalid messages are the rejected ones and those with a signature", () => {
+  const count = (since, dropped = {}) => countInvalid({ rejections: rejectionsIn(LOG), dropped: new Map(Object.entries(dropped)) }, at(since));
+  assert.deepEqual([count(0), count(2), count(4, { network_stale_announcement: 5 }), count(4, { network_signature_present: 3 })], [2, 1, 0, 3]);
+});
+
+test("the node still has the words whose absence is claimed", () => {
+  const sources = { "a message was rejected": "network/src/service/commands.rs", signature_present: "network/src/drops.rs", "peer disconnected": "operator/src/intake.rs" };
+  for (const [words, file] of Object.entries(sources)) assert.ok(readFileSync(new URL(`../../../node/${file}`, import.meta.url), "utf8").includes(`"${words}"`), `${file} lacks "${words}"`);
 });
 
 test("the log tells why peers parted, also those that are back", () => {
