@@ -13,7 +13,7 @@ const AWAY_MILLIS = 40_000;
 /** Everybody has to be back in this time. */
 const BACK_MILLIS = 60_000;
 /** Endings that are a judgement of the peer. */
-const JUDGEMENTS = /left: (BadScore|Trimmed|Flooding|HandshakeFailed|NoSharedSubnet|OtherNetwork)/g;
+const JUDGEMENTS = /left: (BadScore|Trimmed|Flooding|Silent|HandshakeFailed|NoSharedSubnet|OtherNetwork)/g;
 
 /**
  * Who suffers what.
