@@ -13,7 +13,7 @@ const PARTIES = {
   clock: { fault: "this_machine", codes: /^(clock|silent_until|shares_waiting)/ },
   processor: { fault: "this_machine", codes: /^(overloaded|processor|lag)/ },
   version: { fault: "this_machine", codes: /^fork/ },
-  registration: { fault: "this_machine", codes: /^(operator_removed|operator_unregistered|registration)/ },
+  registration: { fault: "this_machine", codes: /^(operator_removed|operator_unregistered|registration check)/ },
   network: { fault: "network", codes: /^(no_peers|peers|committee peers|committee_not_heard|subnet_deaf|subnet_no_mesh|duplicate_check_inconclusive)/ },
   owner: { fault: "owner", codes: /^(share_unusable|cluster_liquidated)/ },
   operators: { fault: "other_operators", codes: /^(committee_(no_quorum|needs_everyone)|others_hold_up_duties|subnet_silent)/ },
