@@ -30,7 +30,7 @@ pub(crate) enum GasLimitEvent {
 #[derive(Default)]
 pub(crate) struct GasLimitFollower {
     search: GasLimitSearch,
-    /// The gas limit that f + 1 other operators signed in the last duty, if it was not the default.
+    /// The gas limit that f + 1 other operators signed last, if it was not the default.
     last: Option<u64>,
 }
 
@@ -59,7 +59,7 @@ impl CommitteeTask {
     /// waits up to half an epoch if the other operators signed a non-default gas limit last time. A change of
     /// fee recipient triggers a registration, and they may see that change later than we do. Proposer
     /// preferences wait at most until the building of the proposal's payload begins.
-    fn max_gas_limit_wait(&self, id: DutyId) -> Duration {
+    pub(crate) fn max_gas_limit_wait(&self, id: DutyId) -> Duration {
         let (network, now) = (&self.context.clock.rules().network, self.context.clock.slot());
         let is_long = self.gas.last.is_some() && id.role() == RunnerRole::ValidatorRegistration;
         let last = id.slot.saturating_add(network.slots_per_epoch() / 2);
@@ -77,13 +77,20 @@ impl CommitteeTask {
     /// preferences root. If their signing root equals ours, this node signs with its default gas limit.
     /// Otherwise it starts a search for the gas limit that produces their root.
     pub(crate) async fn act_on_gas_limit_votes(&mut self, id: DutyId) {
+        // A wait that expires shows nothing: other clients take no part in a repeated registration.
+        if let Some(before) = self.gas.last
+            && self.gas_limit_votes(id).is_some_and(|poll| poll.is_own_limit_confirmed())
+        {
+            self.gas.last = None;
+            tracing::info!(committee = %self.id, before, "reverting to the default gas limit: too few operators sign another value");
+        }
         let silent = self.context.silent_operators(self.id);
         while let Some((action, draft)) = self
             .gas_limit_votes(id)
             .and_then(|poll| Some((poll.take_next_action(&silent)?, poll.unsigned_message())))
         {
             let GasVoteAction::Search(root) = action else {
-                self.sign_default_gas_limit(id).await;
+                self.feed_input(id, Input::Begin).await;
                 continue;
             };
             let (context, mailbox) = (Arc::clone(&self.context), self.interpreter.mailbox.clone());
@@ -105,7 +112,7 @@ impl CommitteeTask {
         match event {
             GasLimitEvent::WaitExpired => {
                 if self.gas_limit_votes(id).is_some_and(GasLimitVotes::stop_waiting) {
-                    self.sign_default_gas_limit(id).await;
+                    self.feed_input(id, Input::Begin).await;
                 }
             }
             GasLimitEvent::Found(gas_limit) => {
@@ -120,14 +127,5 @@ impl CommitteeTask {
                 }
             }
         }
-    }
-
-    /// Starts a duty that was waiting for the other operators' gas limit, and lets it sign the default gas
-    /// limit.
-    async fn sign_default_gas_limit(&mut self, id: DutyId) {
-        if let Some(before) = self.gas.last.take() {
-            tracing::info!(committee = %self.id, before, "reverting to the default gas limit: too few operators sign another value");
-        }
-        self.feed_input(id, Input::Begin).await;
     }
 }

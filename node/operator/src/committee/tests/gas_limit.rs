@@ -162,3 +162,21 @@ async fn a_registration_follows_one_operator_while_another_is_dead() {
     hear(&mut world, run, &others[..1], 60_000_000).await;
     assert_eq!(signed(&mut world, run).await, 60_000_000);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_registration_that_nobody_joins_does_not_shorten_the_next_wait() {
+    let mut world = World::new().await;
+    let others = others(&world);
+    let run = register(&mut world, 0).await;
+    hear(&mut world, run, &others[..2], 60_000_000).await;
+    signed(&mut world, run).await;
+    let next = DutyId { slot: run.slot.saturating_add(100), ..run };
+    let slot = Duration::from_millis(world.context.clock.slot_millis());
+
+    let half = world.context.clock.slots_per_epoch() / 2;
+    let alone = register(&mut world, half).await;
+    signed(&mut world, alone).await;
+    assert!(world.committee.max_gas_limit_wait(next) > slot);
+    hear(&mut world, alone, &others[..2], DEFAULT_GAS_LIMIT).await;
+    assert!(world.committee.max_gas_limit_wait(next) < slot);
+}
