@@ -14,6 +14,7 @@ mod in_group;
 pub(crate) mod plan;
 pub(crate) mod ranking;
 pub(crate) mod reminders;
+pub(crate) mod repeated_registrations;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -325,7 +326,11 @@ impl DutyScheduler {
         let mut plans = self.plan_duties(slot, &snapshot, &watermarks);
         self.shed_load(slot, &mut plans);
         let changes = self.plan_recipient_changes(slot, &snapshot);
-        for (committee, plan) in changes.into_iter().chain(self.plan_preferences(slot, &snapshot)) {
+        let repeats =
+            plan::plan_repeated_registrations(&self.plan_inputs(&snapshot), &self.changes.repeats, slot);
+        for (committee, plan) in
+            changes.into_iter().chain(repeats).chain(self.plan_preferences(slot, &snapshot))
+        {
             plans.entry(committee).or_default().merge(plan);
         }
         exits::end_finished_exits(&self.context, &self.routes).await;

@@ -26,6 +26,7 @@ use types::{Address, RunnerRole, Slot};
 
 use crate::clock::duty_slot_of_event;
 use crate::committee::duties::deadlines;
+use crate::schedule::repeated_registrations::RepeatedRegistrations;
 use crate::state::directory::RegistrySnapshot;
 use crate::state::ranks::Cluster;
 
@@ -62,16 +63,18 @@ pub(crate) struct FeeRecipientChanges {
     /// The slots of the last epoch in which each cluster was liquidated. They are recorded before a change is
     /// known, because the follow distance delays the news until after the change's duty slot.
     liquidated_in: BTreeMap<Cluster, BTreeSet<Slot>>,
+    pub repeats: RepeatedRegistrations,
 }
 
 impl FeeRecipientChanges {
-    pub(crate) const fn new(events: broadcast::Receiver<RecipientChange>) -> Self {
+    pub(crate) fn new(events: broadcast::Receiver<RecipientChange>) -> Self {
         Self {
             events,
             waiting: BTreeSet::new(),
             begun: BTreeMap::new(),
             postponed: BTreeMap::new(),
             liquidated_in: BTreeMap::new(),
+            repeats: RepeatedRegistrations::default(),
         }
     }
 
@@ -84,6 +87,7 @@ impl FeeRecipientChanges {
         now: Slot,
     ) -> BTreeMap<Cluster, ClusterChange> {
         let owners = self.take_due(rules, directory.block, now);
+        self.repeats.schedule(&rules.network, &owners, now);
         let mut must_wait = BTreeSet::new();
         for own in directory.own_validators() {
             let cluster = (own.committee, own.owner);

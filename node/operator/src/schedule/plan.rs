@@ -24,6 +24,7 @@ use vault::PendingExit;
 
 use crate::committee::blocks::settings::{AuthData, ProposalConfig, REGISTRATION_EPOCHS};
 use crate::schedule::fee_recipient_changes::ClusterChange;
+use crate::schedule::repeated_registrations::RepeatedRegistrations;
 use crate::state::directory::{OwnValidator, RegistrySnapshot};
 use crate::state::duty_cache::DutyCache;
 use crate::state::ranks::Cluster;
@@ -219,6 +220,24 @@ pub(crate) fn plan_recipient_changes(
             since_turn.is_some_and(|ago| change.liquidated_in.contains(&now.saturating_sub(ago)));
         if !turn_came || missed_turn {
             inputs.add_registration(own, index, change.slot, now, &mut plans);
+        }
+    }
+    plans.0
+}
+
+/// Plans the registrations that repeat a fee recipient change in slot `now`.
+pub(crate) fn plan_repeated_registrations(
+    inputs: &PlanInputs<'_>,
+    repeats: &RepeatedRegistrations,
+    now: Slot,
+) -> BTreeMap<CommitteeId, DutyPlan> {
+    let mut plans = PlansByCommittee::default();
+    if repeats.is_any_due(now) {
+        for (own, index) in inputs.validators_to_register(now) {
+            let since_turn = inputs.slots_since_registration_due(index, now);
+            if since_turn.is_some_and(|ago| repeats.is_due(own.owner, now.saturating_sub(ago), now)) {
+                inputs.add_registration(own, index, now, now, &mut plans);
+            }
         }
     }
     plans.0

@@ -407,3 +407,54 @@ fn a_new_recipient_waits_25_slots_for_a_reactivation_at_the_follow_distance() {
     assert_eq!(registrations_after(400, 425), 1);
     assert_eq!(registrations_after(400, 426), 0, "the duty has expired");
 }
+
+/// Plays the owner's changes in the slots `events` against a relay, which takes only a later timestamp.
+/// Returns how many of them the relay has for validator 7 two epochs later, and the registrations made.
+fn changes_at_relay(events: &[u64]) -> (usize, usize) {
+    let mut world = World::new(Slot(0), &[7]);
+    let (tell, told) = tokio::sync::broadcast::channel(events.len());
+    let mut changes = crate::schedule::fee_recipient_changes::FeeRecipientChanges::new(told);
+    for event in events {
+        let block = registry::BlockRef { number: *event, hash: Root::ZERO };
+        let timestamp = world.rules.slot_start_millis(Slot(*event)) / 1_000;
+        tell.send(registry::RecipientChange { owner: Address::repeat_byte(1), block, timestamp }).unwrap();
+    }
+    let (mut newest_slot, mut newest_time, mut at_relay, mut count) = (Slot(0), 0, 0, 0);
+    for now in (events[0] - 64..events[events.len() - 1] + 64).map(Slot) {
+        world.directory.block = now.get() - 1 - world.rules.network.follow_distance;
+        let due = changes.take_due_clusters(&world.rules, &world.directory, now);
+        let inputs = world.plan_inputs();
+        let plans = [
+            plan_recipient_changes(&inputs, &due, now),
+            plan_repeated_registrations(&inputs, &changes.repeats, now),
+            plan_slot(&inputs, now),
+        ];
+        for (duty, registration) in
+            plans.iter().flat_map(BTreeMap::values).flat_map(|plan| &plan.registrations)
+        {
+            count += 1;
+            if duty.slot > newest_slot && registration.timestamp > newest_time {
+                newest_time = registration.timestamp;
+                at_relay = events.iter().filter(|event| **event <= world.directory.block).count();
+            }
+            newest_slot = newest_slot.max(duty.slot);
+        }
+    }
+    (at_relay, count)
+}
+
+#[test]
+fn a_relay_has_the_new_recipient_within_two_epochs_whenever_it_is_set() {
+    let stale = Vec::from_iter((CYCLE..2 * CYCLE).filter(|event| changes_at_relay(&[*event]).0 != 1));
+    assert_eq!(stale, [0; 0]);
+    assert_eq!(changes_at_relay(&[CYCLE + 160]), (1, 1), "far from its turn, a validator registers once");
+}
+
+#[test]
+fn a_relay_has_the_last_of_two_recipients() {
+    for first in CYCLE - 50..CYCLE + 50 {
+        for gap in 1..100 {
+            assert_eq!(changes_at_relay(&[first, first + gap]).0, 2, "slot {first}, and {gap} later");
+        }
+    }
+}

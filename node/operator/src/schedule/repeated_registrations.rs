@@ -1,0 +1,63 @@
+//! Repeats the registrations of a fee recipient change that cannot have taken effect.
+//!
+//! A relay replaces a registration only by one with a later timestamp, and the timestamp is the start of the
+//! duty's epoch. Peers accept registrations only in slot order. So a validator keeps its old recipient if its
+//! periodic registration fell between the start of the change's epoch and the time that nodes applied the
+//! change. All Capstan nodes derive these validators, and the slot of the repeat, from the change's slot.
+//!
+//! **Bound**: the newest change of each owner, until an epoch after its repeat.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+
+use types::rules::NetworkRules;
+use types::{Address, Slot};
+
+/// The second round of registrations after one fee recipient change.
+#[derive(Debug)]
+struct Repeat {
+    /// The slot of the change's own registrations.
+    changed: Slot,
+    slot: Slot,
+    /// Validators whose latest periodic registration was due in these slots register again.
+    turns: RangeInclusive<Slot>,
+}
+
+/// The repeats of recent fee recipient changes, by owner.
+#[derive(Debug, Default)]
+pub(crate) struct RepeatedRegistrations(BTreeMap<Address, Repeat>);
+
+impl RepeatedRegistrations {
+    /// Schedules the repeats of `changes`, each an owner with the slot of its registration duty, and forgets
+    /// those that are long past.
+    pub(crate) fn schedule(&mut self, network: &NetworkRules, changes: &BTreeMap<Address, Slot>, now: Slot) {
+        let epoch = network.slots_per_epoch();
+        for (owner, changed) in changes {
+            let applied = changed.saturating_add(network.follow_distance);
+            let slot = applied.saturating_add(epoch);
+            let epoch_start = network.first_slot(network.epoch_of(*changed));
+            let earlier = self.0.get(owner).filter(|earlier| earlier.slot >= epoch_start);
+            let turns = match earlier {
+                None => epoch_start..=applied,
+                // Both changes have one timestamp, so relays take the second for no validator.
+                Some(earlier) if earlier.changed >= epoch_start => Slot(0)..=slot.saturating_sub(1),
+                // The repeat of the earlier change can be in the way, too.
+                Some(earlier) => *earlier.turns.start()..=applied.max(*earlier.turns.end()),
+            };
+            self.0.insert(*owner, Repeat { changed: *changed, slot, turns });
+        }
+        let kept = epoch.saturating_add(network.follow_distance);
+        self.0.retain(|_, repeat| now <= repeat.slot.saturating_add(kept));
+    }
+
+    /// Returns `true` if a validator of `owner`, whose periodic registration was last due in slot `turn`,
+    /// registers again in slot `now`.
+    pub(crate) fn is_due(&self, owner: Address, turn: Slot, now: Slot) -> bool {
+        self.0.get(&owner).is_some_and(|repeat| repeat.slot == now && repeat.turns.contains(&turn))
+    }
+
+    /// Returns `true` if any owner's validators register again in slot `now`.
+    pub(crate) fn is_any_due(&self, now: Slot) -> bool {
+        self.0.values().any(|repeat| repeat.slot == now)
+    }
+}
