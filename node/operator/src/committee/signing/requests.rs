@@ -98,9 +98,9 @@ fn record_refusal(context: &Context, slot: Slot, duty: (ValidatorIndex, BeaconRo
     }
 }
 
-/// Signs a voluntary exit, and retries once per epoch while the exit is still requested and the committee's
-/// task runs. An exit never expires, and the reasons for a refusal are temporary: a share that may not sign
-/// yet, a failed database write, or an outage of the remote signer.
+/// Signs a voluntary exit, and retries while the exit is still requested and the committee's task runs. An
+/// exit never expires, and the reasons for a refusal are temporary: a share that may not sign yet, a
+/// failed database write, or an outage of the remote signer.
 ///
 /// It waits while peers may take the cluster for liquidated, because they would ignore the signature.
 async fn sign_exit(
@@ -115,6 +115,7 @@ async fn sign_exit(
     let slot = Duration::from_millis(network.slot_millis());
     let is_wanted = || context.exits.is_pending(exit) && mailbox.is_open();
     let must_wait = || context.may_seem_liquidated(&exit.validator);
+    let mut pause_slots = 1;
     loop {
         if must_wait() {
             tracing::warn!(validator = %exit.validator, "voluntary exit postponed: it is signed shortly after the owner reactivates the cluster");
@@ -126,9 +127,10 @@ async fn sign_exit(
         if !is_wanted() || signatures.iter().all(Result::is_ok) {
             return signatures;
         }
-        // If a liquidation caused the refusal, retry once it ends: peers relay an exit for one epoch only.
-        for _ in (0..network.slots_per_epoch()).take_while(|_| !must_wait()) {
+        // Peers relay an exit for one epoch only, so retry soon at first, and as soon as a liquidation ends.
+        for _ in (0..pause_slots).take_while(|_| !must_wait()) {
             tokio::time::sleep(slot).await;
         }
+        pause_slots = network.slots_per_epoch().min(u64::saturating_mul(pause_slots, 2));
     }
 }

@@ -121,6 +121,15 @@ async fn an_exit_of_a_liquidated_cluster_is_signed_two_slots_after_its_reactivat
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_exit_that_a_liquidation_overtakes_does_not_wait_for_an_epoch() {
+    assert_refused_exit_is_signed_soon(true).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_exit_that_the_signer_refused_is_signed_while_peers_still_relay_it() {
+    assert_refused_exit_is_signed_soon(false).await;
+}
+
+async fn assert_refused_exit_is_signed_soon(is_liquidated: bool) {
     // Epochs of 32 slots, which outlast the wait below.
     let network = NetworkRules::from_toml(&LOCAL.replace("minimal", "mainnet")).unwrap();
     let rules = chain_rules(network, unix_millis() / 1_000 - 3_000, Root::ZERO, &TO_GLOAS[..5], &[]);
@@ -134,7 +143,7 @@ async fn an_exit_that_a_liquidation_overtakes_does_not_wait_for_an_epoch() {
     schedule.prepare_slot_duties(world.slot).await;
     open_all(&mut world).await;
     assert!(tokio::time::timeout(slot / 2, world.inbox.recv()).await.is_err());
-    set_liquidated(&world, true, unix_millis());
+    set_liquidated(&world, is_liquidated, unix_millis());
     tokio::time::sleep(slot).await;
 
     let secret = secret(u8::try_from(world.own.get()).unwrap());
