@@ -161,7 +161,7 @@ impl CommitteeTask {
                 self.quotas.lock().release(&message);
                 self.receive_message(id, message).await;
             }
-            CommitteeEvent::Timeout { id, round } => self.handle_timeout(id, round).await,
+            CommitteeEvent::Timeout { id, round } => self.handle_round_timer(id, round).await,
             CommitteeEvent::MaySkip { id, round } => {
                 let skip = self.runs.get(&id).and_then(|run| self.interpreter.skippable_round(run));
                 if skip.is_some_and(|skip| skip.round == round) {

@@ -22,6 +22,7 @@ use crate::committee::attestations::batches::{AttestationBatchers, BatchDelays};
 use crate::committee::attestations::data::AttestationDataCache;
 use crate::committee::blocks::direct_builders::BuilderAuthorisations;
 use crate::committee::blocks::settings::ProposalConfig;
+use crate::committee::consensus::congestion::Congestion;
 use crate::committee::consensus::starts::ConsensusStartRecorder;
 use crate::committee::context::{Context, start_signing_batcher, start_submission_batchers};
 use crate::committee::duties::deferrable::batching_delay;
@@ -324,6 +325,7 @@ fn build_shared_context(
         directory,
         ranks: ClusterPriorities::default(),
         precedence: SigningThrottle::default(),
+        congestion: Congestion::default(),
         costs: ClusterCosts::default(),
         recombiner,
         batches,

@@ -31,12 +31,18 @@ pub struct Switch {
     pub go: &'static str,
 }
 
-/// The Go node's rounds of a block last 2 s, and it takes no part in them before it has its own block. It proposes a stalled head.
+/// The Go node's rounds of a block last 2 s, and it takes no part in them before it has its own block. It proposes a stalled head,
+/// and changes rounds however slow it is.
 pub const GO_SWITCHES: &[Switch] = &[
     Switch {
         file: "operator/src/committee/effects.rs",
         capstan: "self.stalled_head(id, &message)",
         go: "None",
+    },
+    Switch {
+        file: "operator/src/committee/effects.rs",
+        capstan: "self.context.record_send_time(run, began.elapsed())",
+        go: "()",
     },
     Switch {
         file: "operator/src/committee/consensus/timers.rs",

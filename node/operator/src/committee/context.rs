@@ -19,6 +19,7 @@ use crate::committee::attestations::batches::AttestationBatchers;
 use crate::committee::attestations::data::AttestationDataCache;
 use crate::committee::blocks::direct_builders::BuilderAuthorisations;
 use crate::committee::blocks::settings::ProposalConfig;
+use crate::committee::consensus::congestion::Congestion;
 use crate::committee::consensus::starts::ConsensusStartRecorder;
 use crate::committee::duties::precedence::SigningThrottle;
 use crate::committee::signing::recombiner::Recombiner;
@@ -59,6 +60,7 @@ pub(crate) struct Context {
     pub directory: Arc<ArcSwap<RegistrySnapshot>>,
     pub ranks: ClusterPriorities,
     pub precedence: SigningThrottle,
+    pub congestion: Congestion,
     pub costs: ClusterCosts,
     pub recombiner: Recombiner,
     pub drops: DropCounters,

@@ -13,7 +13,8 @@ use std::sync::atomic::Ordering;
 
 use beacon::NodeId;
 use duty::runner::FetchRequest;
-use duty::{Effect, Input, Milestone};
+use duty::{Effect, Input, Milestone, Warning};
+use tokio::time::Instant;
 use types::{CommitteeId, RunnerRole, Slot};
 
 use crate::batching::slot_batcher::Reservation;
@@ -25,6 +26,7 @@ use crate::committee::messages::broadcast::{Broadcaster, OutgoingMsg};
 use crate::committee::messages::outbox::Outbox;
 use crate::committee::messages::unfinished_exits::UnfinishedExits;
 use crate::committee::{Context, DutyId, DutyRun, WeakMailbox};
+use crate::drops::DropReason;
 use crate::pool::Priority;
 
 /// Executes one committee's effects: performs the I/O (sign, publish, set a timer, submit) that the duty
@@ -115,26 +117,7 @@ impl EffectExecutor {
                 self.outbox.drop_rounds_before(id, round);
                 self.start_round_timer(run, round);
             }
-            Effect::Broadcast(message) => {
-                if let Some(head) = self.stalled_head(id, &message) {
-                    if self.context.may_log_warning(self.committee) {
-                        tracing::warn!(slot = %id.slot, %head, "beacon node stalled: leaving the attestations to the next leader; check its peers, or add another to beacon.urls");
-                    }
-                    return EffectResult::Nothing;
-                }
-                if id.role() == RunnerRole::VoluntaryExit {
-                    self.exits.on_partial_sent(id, message.clone());
-                }
-                let message = OutgoingMsg::new(run, message, origin.is_deferrable);
-                if origin.is_deferrable || Priority::for_role(id.role()) == Priority::Later {
-                    self.outbox.push(message);
-                } else {
-                    let sent = self.broadcaster.broadcast(vec![message], Priority::First).await.pop();
-                    return sent.map_or(EffectResult::Nothing, |(_, sent)| {
-                        EffectResult::Input(Input::Message(sent))
-                    });
-                }
-            }
+            Effect::Broadcast(message) => return self.send_message(run, message, origin.is_deferrable).await,
             Effect::PublishDecided(message) => {
                 // Ignore a failure to publish the QBFT decided message. The other operators do not depend on
                 // it, because each builds its own from the commit messages.
@@ -168,6 +151,40 @@ impl EffectExecutor {
             }
         }
         EffectResult::Nothing
+    }
+
+    /// Publishes a message of `run` and returns it as the runner's next input, or queues or withholds it.
+    async fn send_message(
+        &mut self,
+        run: &mut DutyRun,
+        message: qbft::UnsignedMessage,
+        is_deferrable: bool,
+    ) -> EffectResult {
+        let id = run.id;
+        if let Some(head) = self.stalled_head(id, &message) {
+            if self.context.may_log_warning(self.committee) {
+                tracing::warn!(slot = %id.slot, %head, "beacon node stalled: leaving the attestations to the next leader; check its peers, or add another to beacon.urls");
+            }
+            return EffectResult::Nothing;
+        }
+        if let Some(round) = self.context.missed_round(run, &message) {
+            run.missed_round = round;
+            self.context.record_warning(run.scope, Warning::NotPublished);
+            self.context.drops.add(DropReason::OutboxLate, 1);
+            return EffectResult::Nothing;
+        }
+        if id.role() == RunnerRole::VoluntaryExit {
+            self.exits.on_partial_sent(id, message.clone());
+        }
+        let message = OutgoingMsg::new(run, message, is_deferrable);
+        if is_deferrable || Priority::for_role(id.role()) == Priority::Later {
+            self.outbox.push(message);
+            return EffectResult::Nothing;
+        }
+        let began = Instant::now();
+        let sent = self.broadcaster.broadcast(vec![message], Priority::First).await.pop();
+        self.context.record_send_time(run, began.elapsed());
+        sent.map_or(EffectResult::Nothing, |(_, sent)| EffectResult::Input(Input::Message(sent)))
     }
 
     /// Spawns a background task that runs `work`, and sends its result, if any, as an input to the runner of

@@ -65,6 +65,16 @@ impl EffectExecutor {
 }
 
 impl CommitteeTask {
+    /// Ends the round whose timer has fired, or looks again later if this node is
+    /// [congested](super::congestion).
+    pub(crate) async fn handle_round_timer(&mut self, id: DutyId, round: Round) {
+        if let Some(delay) = self.runs.get(&id).and_then(|run| self.context.timeout_delay(run, round)) {
+            self.interpreter.send_after(delay, CommitteeEvent::Timeout { id, round });
+        } else {
+            self.handle_timeout(id, round).await;
+        }
+    }
+
     /// Handles the timeout of a QBFT round, normally by telling the duty's runner to change rounds.
     ///
     /// The timeout of a duty's last round is ignored, because peers accept no later round and the missing

@@ -17,7 +17,7 @@ use crate::state::ranks::PriorityTier;
 /// Low-priority validators wait at most 1/12 of a slot (1 s of 12 s) for other committees' attestations. The
 /// first QBFT round lasts 2 s from the time that attestations are due, so a duty that starts at that time
 /// still has 1 s of it left.
-const YIELD_SLOT_DIVISOR: u32 = 12;
+pub(crate) const YIELD_SLOT_DIVISOR: u32 = 12;
 /// Maximum number of concurrent signing jobs for each of the two low priority levels
 /// (`PriorityTier::Unproven` and `PriorityTier::Last`).
 const MAX_CONCURRENT_JOBS: usize = 2;

@@ -115,6 +115,8 @@ pub(crate) struct DutyRun {
     pub block_watch: Option<Box<ProposalMonitor>>,
     /// Whether a [`crate::committee::CommitteeEvent::RecheckBlock`] is already scheduled.
     pub is_recheck_pending: bool,
+    /// The last round that had ended when this node reached it, so that it sent no round change for it.
+    pub missed_round: Round,
     /// Whether the runner has received [`Input::ConsensusPermitted`], which either allows or forbids it to
     /// join consensus.
     pub has_consensus_answer: bool,
@@ -177,6 +179,7 @@ impl DutyRun {
             skipped: Round::NONE,
             block_watch: None,
             is_recheck_pending: false,
+            missed_round: Round::NONE,
             has_consensus_answer: false,
             is_decided: Arc::default(),
             is_data_late: Arc::default(),

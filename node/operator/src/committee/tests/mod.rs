@@ -5,6 +5,7 @@ mod aggregated;
 mod blamed;
 mod bounds;
 mod braked;
+mod congested;
 mod duplicate_instance;
 mod gas_limit;
 mod heard;
@@ -260,6 +261,7 @@ impl World {
             directory,
             ranks: Default::default(),
             precedence: Default::default(),
+            congestion: Default::default(),
             costs: Default::default(),
             drops: DropCounters::default(),
             registrations: RegistrationCache::default(),

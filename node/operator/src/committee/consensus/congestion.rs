@@ -1,0 +1,96 @@
+//! Keeps an overloaded node from changing QBFT rounds in vain
+//! (`decisions/0163-no-round-changes-in-vain.md`).
+//!
+//! A node is *congested* while it sends its messages too slowly to finish a quick round. It then postpones
+//! its timeouts and skips rounds that are over. To QBFT these are late timers and lost messages, which do
+//! not affect safety.
+//!
+//! **Bound**: one time for each [`PriorityTier`].
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use common::sync::Mutex;
+use tokio::time::Instant;
+use types::rules::RoundEnd;
+use types::{Decode, MsgType, QbftMessage, QbftMessageType, Round, RunnerRole};
+
+use crate::clock::unix_millis;
+use crate::committee::duties::precedence::YIELD_SLOT_DIVISOR;
+use crate::committee::{Context, DutyId, DutyRun};
+use crate::state::ranks::PriorityTier;
+
+/// Messages that follow each other within a round: round change, proposal, prepare and commit.
+const STEPS_PER_ROUND: u32 = 4;
+/// Congestion ends after this many quick rounds without a slow message.
+const CALM_ROUNDS: u32 = 2;
+
+/// When a message was last sent slowly. Tiers are kept apart, so that strangers' clusters cannot delay the
+/// round changes of working ones.
+#[derive(Default)]
+pub(crate) struct Congestion(Mutex<BTreeMap<PriorityTier, Instant>>);
+
+impl Context {
+    /// Records how long it took to sign and publish a message of `run`.
+    pub(crate) fn record_send_time(&self, run: &DutyRun, took: Duration) {
+        let mut limit = self.quick_round() / STEPS_PER_ROUND;
+        if run.duty.rank != PriorityTier::Established {
+            // These wait for the working clusters on purpose, also on an idle machine.
+            limit += Duration::from_millis(self.clock.slot_millis()) / YIELD_SLOT_DIVISOR;
+        }
+        if run.id.role() != RunnerRole::Committee || took <= limit {
+            return;
+        }
+        let before = self.congestion.0.lock().insert(run.duty.rank, Instant::now());
+        let is_new = before.is_none_or(|at| at.elapsed() > self.all_quick_rounds());
+        if is_new && self.may_log_warning(run.scope.committee) {
+            tracing::warn!(slot = %run.id.slot, ?took, "consensus messages are sent slowly: rounds last longer meanwhile; add cores, or check the remote signer");
+        }
+    }
+
+    /// Returns when to look again at a round's timeout that has to wait, or `None` if the round ends now.
+    pub(crate) fn timeout_delay(&self, run: &DutyRun, round: Round) -> Option<Duration> {
+        let timeouts = &self.clock.rules().network.timeouts;
+        // Faster operators wait in the first slow round. If they need this node, half of it is still left.
+        let left = self.time_left(run.id, Round(timeouts.quick_rounds).next())?;
+        let may_wait = round > run.missed_round && left > Duration::from_millis(timeouts.slow_ms / 2);
+        let is_congested = self.was_slow(run, self.quick_round() * CALM_ROUNDS);
+        (may_wait && is_congested).then(|| self.quick_round() / STEPS_PER_ROUND)
+    }
+
+    /// Returns the quick round that `message` asks for, if it has ended while this node was slow. The second
+    /// round is tried all the same, because other slow operators wait in it when the first leader is dead.
+    pub(crate) fn missed_round(&self, run: &DutyRun, message: &qbft::UnsignedMessage) -> Option<Round> {
+        if message.message.msg_type != MsgType::Consensus || !self.was_slow(run, self.all_quick_rounds()) {
+            return None;
+        }
+        let QbftMessage { msg_type, round, .. } = QbftMessage::from_ssz_bytes(&message.message.data).ok()?;
+        let later_quick_rounds = 3..=self.clock.rules().network.timeouts.quick_rounds;
+        let is_missed = msg_type == QbftMessageType::RoundChange
+            && later_quick_rounds.contains(&round.get())
+            && self.time_left(run.id, round)?.is_zero();
+        is_missed.then_some(round)
+    }
+
+    fn was_slow(&self, run: &DutyRun, within: Duration) -> bool {
+        self.congestion.0.lock().get(&run.duty.rank).is_some_and(|at| at.elapsed() <= within)
+    }
+
+    /// Returns `None` for a block, whose rounds are not timed from the start of the slot.
+    fn time_left(&self, id: DutyId, round: Round) -> Option<Duration> {
+        let RoundEnd::SinceSlotStart(end) = self.clock.rules().round_end(id.slot, id.role(), round)? else {
+            return None;
+        };
+        let end = self.clock.slot_start_ms(id.slot).saturating_add(end);
+        Some(Duration::from_millis(end.saturating_sub(unix_millis())))
+    }
+
+    fn quick_round(&self) -> Duration {
+        Duration::from_millis(self.clock.rules().network.timeouts.quick_ms)
+    }
+
+    fn all_quick_rounds(&self) -> Duration {
+        let timeouts = &self.clock.rules().network.timeouts;
+        Duration::from_millis(timeouts.total_millis(Round(timeouts.quick_rounds)))
+    }
+}
