@@ -95,10 +95,10 @@ pub async fn inspect(
         || Nobody.history_version(),
         |db| HistoryVersion { id: db.id(), generation: db.generation() },
     );
-    let brakes = match history {
-        Some(history) => check_history(history, config, &rules, patience).await?,
-        None => Vec::new(),
-    };
+    let brakes = history.as_ref().map(vault::read_pauses).transpose()?.unwrap_or_default();
+    if let Some(history) = history {
+        check_history(history, config, &rules, patience).await?;
+    }
     if !has_registry {
         return Ok(None);
     }
@@ -132,28 +132,28 @@ fn copy(from: &Path, to: &Path, signs: bool) -> anyhow::Result<(bool, Option<His
     }
 }
 
-/// Returns its brakes, if it can be opened.
+/// Fails if a start could not open it.
 async fn check_history(
     history: HistoryDb,
     config: &NodeConfig,
     rules: &Arc<NetworkRules>,
     patience: Duration,
-) -> anyhow::Result<Vec<SlashingPause>> {
+) -> anyhow::Result<()> {
     let is_in_group = vault::group::replication_position(&history)?.is_some();
     if is_in_group && !config.standby.is_on() {
         return Err(HistoryError::InGroup.into());
     }
     let expected = Expectations::of(rules, interchange::stored_genesis_root(&history)?);
     let nodes = BeaconNodes::start(&beacon_settings(config, rules), expected)?;
-    let Ok(spec) = timeout(patience, nodes.chain()).await else { return Ok(Vec::new()) };
+    let Ok(spec) = timeout(patience, nodes.chain()).await else { return Ok(()) };
     let chain = Arc::new(ChainRules::new(Arc::clone(rules), spec?)?);
     // That of a group opens only with the group's lease.
     if is_in_group {
-        return Ok(Vec::new());
+        return Ok(());
     }
     let vault = Arc::new(spawn_blocking(move || Vault::open(history, chain)).await??);
     takeover::prepare(&vault).await?;
-    Ok(vault.slashing_pauses())
+    Ok(())
 }
 
 fn stored(registry: &Registry, brakes: &[SlashingPause]) -> Option<Stored> {

@@ -95,7 +95,10 @@ impl SlashingPauses {
 }
 
 /// Reads all signing pauses after slashings from the database, including released ones.
-pub(crate) fn read_pauses(db: &HistoryDb) -> Result<Vec<SlashingPause>> {
+///
+/// # Errors
+/// The database cannot be read, or has a malformed row.
+pub fn read_pauses(db: &HistoryDb) -> Result<Vec<SlashingPause>> {
     read_rows(db, HistoryTable::Binding, PREFIX, |key, value| {
         let brake = key.strip_prefix(PREFIX).and_then(|name| SlashingPause::decode(name, value));
         brake.ok_or(HistoryError::Layout { table: "binding" })

@@ -85,7 +85,7 @@ mod vault;
 
 pub use arming::LoadReason;
 pub use backup::HistoryBackup;
-pub use brake::SlashingPause;
+pub use brake::{SlashingPause, read_pauses};
 pub use error::{HistoryError, LoadError, SignRefusal};
 pub use exits::{ExitError, MAX_PENDING, PendingExit};
 pub use floor::{FloorStatus, WatermarkFloor};

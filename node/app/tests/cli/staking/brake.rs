@@ -123,6 +123,8 @@ fn a_slashing_stops_one_owner_through_a_kill_until_a_person_releases_it() {
     let check = command(&node, &["run", "--check"]).stdout;
     has(&check, "1 of 3 shares would sign");
     has(&check, "2 would not: the slashing brake");
+    let without_beacon = command(&node, &["run", "--check", "--beacon-url", crate::support::nowhere()]);
+    has(without_beacon.stdout, "2 would not: the slashing brake");
 
     assert_eq!(stopped(&restart(&mut node, false)), engaged, "the setting releases nothing");
     assert_eq!(command(&node, &["release-brake", &NEIGHBOUR.to_string()]).code, 1);
