@@ -47,8 +47,9 @@ fn inherited<'a>(level: &'a str) -> String {
     directives.flat_map(heirs).collect()
 }
 
+/// Parts that `level` does not name still warn, so that a mistyped name does not silence the node.
 fn filter(level: &str) -> anyhow::Result<EnvFilter> {
-    EnvFilter::try_new(format!("{QUIET},{}{level}", inherited(level)))
+    EnvFilter::try_new(format!("warn,{QUIET},{}{level}", inherited(level)))
         .map_err(|error| usage(format!("log.level is not a valid log filter: {error}")))
 }
 
@@ -79,6 +80,18 @@ mod tests {
             assert!(tracing::enabled!(target: "execution", tracing::Level::DEBUG));
             assert!(!tracing::enabled!(target: "jsonrpsee-client", tracing::Level::DEBUG));
         });
+    }
+
+    #[test]
+    fn only_a_level_silences_warnings() {
+        for (level, warns) in
+            [("capstan=debug", true), ("inf0", true), ("error", false), ("off,api=info", false)]
+        {
+            let subscriber = tracing_subscriber::registry().with(filter(level).unwrap());
+            tracing::subscriber::with_default(subscriber, || {
+                assert_eq!(tracing::enabled!(target: "beacon", tracing::Level::WARN), warns, "{level}");
+            });
+        }
     }
 
     #[test]

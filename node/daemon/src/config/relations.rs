@@ -46,7 +46,7 @@ pub(super) const PARTS: [&str; 28] = [
 /// Names that parts had once, and that people have in their filters.
 const FORMER_PARTS: [&str; 1] = ["outbox"];
 
-/// The word that was meant for a level and is none. A filter takes it for the name of a part, and the node then says nothing at all.
+/// The word that was meant for a level and is none. A filter takes it for the name of a part, and the node then logs only warnings.
 fn mistaken_level(filter: &str) -> Option<&str> {
     let words = || filter.split(',').map(str::trim).filter(|word| !word.is_empty());
     let is_level = |word: &str| word.parse::<LevelFilter>().is_ok();
