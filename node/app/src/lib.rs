@@ -39,7 +39,9 @@ pub fn main() -> ExitCode {
     let cli = Cli::try_parse().unwrap_or_else(|error| cli::usage_error(error).exit());
     let out = Output::new(cli.json);
     // For commands without a configuration.
-    if let Some(path) = std::env::var_os("CAPSTAN__CA_FILE").filter(|path| !path.is_empty()) {
+    if let Some(path) = std::env::var_os("CAPSTAN__CA_FILE")
+        && config::Layers::of_process(None, Vec::new()).has_variable("ca_file")
+    {
         let path = PathBuf::from(path);
         common::tls::set_ca_file(&config::path_argument(path.clone()).unwrap_or(path));
     }

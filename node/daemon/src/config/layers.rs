@@ -20,6 +20,8 @@ use crate::errors::usage;
 
 /// No configuration file is longer, in bytes.
 const MAX_FILE: u64 = 1024 * 1024;
+/// Stands for the bytes of a variable that are not UTF-8. No variable can hold it itself.
+const NOT_UTF8: &str = "\0";
 
 /// A value given by a flag.
 #[derive(Debug, Clone)]
@@ -42,12 +44,20 @@ pub struct Layers {
 }
 
 impl Layers {
-    /// The file and the flags, and the environment of this process between them. What is not Unicode there is none of ours.
+    /// The file and the flags, and the environment of this process between them.
     #[must_use]
     pub fn of_process(file: Option<PathBuf>, flags: Vec<Flag>) -> Self {
-        let unicode =
-            |(name, value): (OsString, OsString)| Some((name.into_string().ok()?, value.into_string().ok()?));
+        let marked = |value: OsString| value.to_string_lossy().replace(char::REPLACEMENT_CHARACTER, NOT_UTF8);
+        let unicode = |(name, value): (OsString, OsString)| {
+            Some((name.into_string().ok()?, value.into_string().unwrap_or_else(marked)))
+        };
         Self { file, environment: std::env::vars_os().filter_map(unicode).collect(), flags }
+    }
+
+    /// Returns `true` if the environment gives `key` a value, and not only quotes or blanks.
+    #[must_use]
+    pub fn has_variable(&self, key: &str) -> bool {
+        Given::environment(&self.environment).0.iter().any(|(path, _)| path == key)
     }
 
     /// A warning for each variable that is not read, but looks like a setting for which nothing else was given, and for each
@@ -56,7 +66,17 @@ impl Layers {
     pub fn warnings(&self, loaded: &Loaded) -> Vec<String> {
         let unread =
             self.unread(|key| loaded.rows.iter().all(|row| row.key != key || row.source == "default"));
-        [unread, doubts::of(&loaded.config)].concat()
+        let garbled = self.environment.iter().filter(|(name, text)| {
+            name.starts_with(PREFIX)
+                && text.contains(NOT_UTF8)
+                && loaded.rows.iter().all(|row| row.source != *name)
+        });
+        let garbled = garbled.map(|(name, _)| {
+            format!(
+                "environment variable {name} is ignored: it is not UTF-8; save the file that sets it as UTF-8"
+            )
+        });
+        [unread, garbled.collect(), doubts::of(&loaded.config)].concat()
     }
 
     /// What to say of the Go node's variables, and of ours with single underscores or small letters, whose keys `is_unset` names.
@@ -200,7 +220,7 @@ impl Given {
                 },
                 None => Value::new(Some(name), ValueKind::String(text.clone())),
             };
-            Some((path, value))
+            (!value.to_string().contains(NOT_UTF8)).then_some((path, value))
         };
         Self(variables.iter().filter_map(value).collect())
     }
