@@ -1,4 +1,4 @@
-//! The node that a trial runs beside, as its configuration describes it. No file that the configuration names is opened, but that of a network.
+//! The node that a trial runs beside, as its configuration describes it. No file that the configuration names is opened, but those of its network and its CA.
 
 use std::path::{Path, PathBuf};
 
@@ -15,7 +15,8 @@ use crate::errors::usage;
 const MAX_FILE: u64 = 1024 * 1024;
 
 /// All that a trial takes over. Keys, folders, ports, subscribers and signers are the running node's alone.
-const TAKEN: [&str; 15] = [
+const TAKEN: [&str; 16] = [
+    "ca_file",
     "network.name",
     "network.file",
     "execution.urls",
@@ -222,8 +223,10 @@ fn of_go_node(text: &str) -> anyhow::Result<(Table, Vec<PathBuf>)> {
 }
 
 fn of_capstan(mut settings: Table, near: &Path) -> (Table, Vec<PathBuf>) {
-    if let Some(file) = values(&settings, "network.file").pop() {
-        set(&mut settings, "network.file", near.join(file).display().to_string());
+    for key in ["network.file", "ca_file"] {
+        if let Some(file) = values(&settings, key).pop().filter(|file| !file.starts_with("~/")) {
+            set(&mut settings, key, near.join(file).display().to_string());
+        }
     }
     if values(&settings, "api.port").is_empty() {
         set(&mut settings, "api.port", Key::find("api.port").and_then(|key| key.default).unwrap_or_default());

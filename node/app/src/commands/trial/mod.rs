@@ -139,6 +139,7 @@ pub fn run(args: &TrialArgs, out: Output) -> anyhow::Result<()> {
     }
     let layers = node.layers(operator, args.flags())?;
     let loaded = load(&layers)
+        .inspect(super::node_args::trust)
         .with_context(|| format!("settings not given as flags are read from {}", args.file.display()))?;
     let config = loaded.config.clone();
     let rules = rules(&config)?;
