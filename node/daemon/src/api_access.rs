@@ -8,6 +8,7 @@ use common::tls;
 use rustls::ServerConfig;
 
 use crate::config::{ApiSection, NodeConfig};
+use crate::errors::usage;
 use crate::events;
 
 /// Token and certificate of the API, with their files read.
@@ -24,10 +25,25 @@ impl ApiAccess {
     /// One cannot be used.
     pub fn read(api: &ApiSection) -> anyhow::Result<Self> {
         let token = api.token_file.as_deref().filter(|_| api.require_token).map(events::token).transpose()?;
+        if token.as_ref().is_some_and(|token| is_placeholder(token)) {
+            return Err(usage(
+                "api.token_file holds an unexpanded variable, which anyone can guess: generate a token with `openssl rand -hex 32`",
+            ));
+        }
         let files = api.tls_cert_file.as_deref().zip(api.tls_key_file.as_deref());
         let tls = files.map(|(chain, key)| tls::server::config(chain, key, "the API")).transpose()?;
         Ok(Self { token: token.map(|text| Token::new(&text)), tls })
     }
+}
+
+/// Whether the whole token is what a shell, a template or a reader was to fill in. A random one may hold any of these signs.
+fn is_placeholder(token: &str) -> bool {
+    let is_name = |name: &str| {
+        name.bytes().all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit() || byte == b'_')
+    };
+    let brackets = [("${", "}"), ("$(", ")"), ("{{", "}}"), ("<", ">")];
+    token.strip_prefix('$').is_some_and(is_name)
+        || brackets.iter().any(|(open, close)| token.starts_with(open) && token.ends_with(close))
 }
 
 /// What other machines can read or overhear. No start is refused for it: a firewall or a proxy may see to it.
