@@ -195,7 +195,13 @@ impl Client {
             let mut secrets = Secrets::of_url(self.url.expose());
             self.bearer.iter().flat_map(HeaderValue::to_str).for_each(|value| secrets.add_header(value));
             let advice = self.advice.clone().filter(|_| code == StatusCode::UNAUTHORIZED);
-            let why = advice.unwrap_or_else(|| secrets.hide(&printable(&why, "", MAX_REFUSAL)));
+            let mut why = advice.unwrap_or_else(|| secrets.hide(&printable(&why, "", MAX_REFUSAL)));
+            // Commit-Boost has the address in this form. It is not cut off, since it may be a proxy's prefix.
+            if code == StatusCode::NOT_FOUND
+                && self.url.expose().path().trim_end_matches('/').ends_with("/v1")
+            {
+                why.push_str("; try the address without its final /v1");
+            }
             return Err(Error::Refused { node: node(), code, why });
         }
         serde_json::from_slice(&body).map_err(|source| Error::Unreadable { node: node(), source })

@@ -15,9 +15,12 @@ impl SafeUrl {
         &self.0
     }
 
-    /// All of it with a path appended, to connect to.
+    /// All of it with a route appended, to connect to. Both may have a query.
     pub fn expose_with(&self, path: &str) -> String {
-        format!("{}/{}", self.0.as_str().trim_end_matches('/'), path.trim_start_matches('/'))
+        let base = self.0[..url::Position::AfterPath].trim_end_matches('/');
+        let joint = if path.contains('?') { '&' } else { '?' };
+        let query = self.0.query().map(|query| format!("{joint}{query}")).unwrap_or_default();
+        format!("{base}/{}{query}", path.trim_start_matches('/'))
     }
 }
 
