@@ -268,3 +268,60 @@ fn the_ca_file_holds_for_beacon_nodes_and_execution_clients() {
         "{report:#}"
     );
 }
+
+#[test]
+fn an_unexpanded_variable_is_no_token() {
+    let place = secured();
+    for token in
+        ["${CAPSTAN_API_TOKEN}", "$CAPSTAN_API_TOKEN", "{{.Values.apiToken}}", "<your-token-goes-here>"]
+    {
+        place.write("api.token", token, 0o600);
+        let report = check(&place, &["--beacon-url", &node::start()]).1.to_string();
+        assert!(report.contains("unexpanded variable") && !report.contains(token), "{report}");
+    }
+    place.write("api.token", "$Xk3<9fQ>${a7Lm2Zp}4", 0o600);
+    assert!(!check(&place, &["--beacon-url", &node::start()]).1.to_string().contains("unexpanded"));
+}
+
+#[test]
+fn an_api_address_is_taken_as_other_tools_have_it() {
+    let told = |uri: axum::http::Uri| async move { (axum::http::StatusCode::NOT_FOUND, format!("[{uri}]")) };
+    let (place, node) = (Place::new(), background(serve(axum::Router::new().fallback(told))));
+    for (end, asked) in
+        [("/v1/", "without its final /v1"), ("/#duties", "[/v1/status]"), ("/?a=b", "[/v1/status?")]
+    {
+        ends(&capstan(&place, &format!("status --api-url {}{end}", node.trim_end_matches('/'))), 1, asked);
+    }
+}
+
+fn check_with_variable(name: &str, value: &[u8]) -> String {
+    let place = place(&node::start());
+    let value: &std::ffi::OsStr = std::os::unix::ffi::OsStrExt::from_bytes(value);
+    let mut command = place.command(&["run", "--config", "capstan.toml", "--check"]);
+    let ended = Ended::of(command.env(name, value).output().unwrap());
+    ended.stdout + &ended.stderr
+}
+
+#[test]
+fn a_variable_in_latin_1_is_not_dropped_in_silence() {
+    let said = check_with_variable("CAPSTAN__API__REQUIRE_TOKEN", b"true # f\xfcr alle");
+    assert!(said.contains("requires api.token_file"), "{said}");
+    let said = check_with_variable("CAPSTAN__DATA_DIR", b"d\xe4ta");
+    assert!(said.contains("CAPSTAN__DATA_DIR is ignored: it is not UTF-8"), "{said}");
+}
+
+#[test]
+fn empty_quotes_name_no_ca_file() {
+    let said = check_with_variable("CAPSTAN__CA_FILE", b"\"\"");
+    assert!(said.contains("beacon node") && !said.contains("cannot be used"), "{said}");
+}
+
+#[test]
+fn a_trial_trusts_the_ca_file_of_the_running_node() {
+    let place = place(&node::start_secured());
+    fs::copy(test_support::certificate("authority.pem"), place.path("ca.pem")).unwrap();
+    edit(&place, "capstan.toml", |text| format!("ca_file = 'ca.pem'\n{text}"));
+    let line = format!("trial {} --operator 1 --data-dir trial", place.path("capstan.toml").display());
+    let said = capstan(&Place::new(), &line).stdout;
+    assert!(said.contains("beacon node") && !said.contains("UnknownIssuer"), "{said}");
+}
