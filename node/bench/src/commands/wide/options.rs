@@ -116,9 +116,10 @@ impl Options {
         Ok(options)
     }
 
-    /// Returns `true` if no option changes the size of the network, for which the goals are set.
+    /// Returns `true` if no option changes the size of the network or the slots, for which the goals are set.
     pub fn has_default_size(&self) -> bool {
         (self.validators, self.strangers, self.subnets, self.peers) == (None, STRANGERS, SUBNETS, PEERS)
+            && [self.slots, self.quiet, self.slot_seconds] == [None; 3]
     }
 }
 
@@ -146,7 +147,14 @@ mod tests {
                 .to_string()
         };
         assert!(verdict("--warm-up 9", 0).starts_with("met"));
-        for line in ["--validators 10", "--strangers 10", "--subnets 1", "--peers 8"] {
+        for line in [
+            "--validators 10",
+            "--strangers 10",
+            "--subnets 1",
+            "--peers 8",
+            "--slots 1",
+            "--slot-seconds 60",
+        ] {
             assert!(verdict(line, 0).starts_with("no goal"), "{line}");
             assert!(verdict(line, 1).starts_with("MISSED"), "{line}");
         }
