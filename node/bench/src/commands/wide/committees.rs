@@ -80,7 +80,7 @@ fn judge(slots: &Slots, cryptography: f64, syncs: u64) -> Vec<Judged> {
 /// Three times the validators, in committees of all sizes: every vote is made.
 pub fn run_large(options: &Options, out: &mut impl Write) -> Result<Vec<Judged>> {
     let committees = own::committees(options.validators.unwrap_or(3_000), COMMITTEES, &SIZES, NODES.into())?;
-    let cast = cast(&committees, NICENESS, 9, out)?;
+    let cast = cast(&committees, NICENESS, 14, out)?;
     let slots = tokio::runtime::Runtime::new()?.block_on(async {
         let stage = Stage::start(cast, options, out).await?;
         stage.ready(out).await?;

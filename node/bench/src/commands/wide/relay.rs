@@ -77,7 +77,7 @@ pub struct Measured {
 
 pub fn run(options: &Options, out: &mut impl Write) -> Result<Vec<Judged>> {
     let (quiet, loud) = (options.quiet.unwrap_or(QUIET), options.slots.unwrap_or(LOUD));
-    let size = Size { strangers: options.strangers, times: 1, quiet, loud, warm_up: 4 };
+    let size = Size { strangers: options.strangers, times: 1, quiet, loud, warm_up: 6 };
     let baseline = baseline::measure(size, options, out)?;
     let measured = measure(size, options, out)?;
     // The nodes have ended, so nothing disturbs this.

@@ -17,8 +17,8 @@ const LOUD: u64 = 5;
 
 pub fn run(options: &Options, out: &mut impl Write) -> Result<Vec<Judged>> {
     let (quiet, loud) = (options.quiet.unwrap_or(QUIET), options.slots.unwrap_or(LOUD));
-    let usual = Size { strangers: options.strangers, times: 1, quiet, loud, warm_up: 4 };
-    let large = Size { strangers: options.strangers * REGISTRY, times: GOSSIP, warm_up: 8, ..usual };
+    let usual = Size { strangers: options.strangers, times: 1, quiet, loud, warm_up: 6 };
+    let large = Size { strangers: options.strangers * REGISTRY, times: GOSSIP, warm_up: 14, ..usual };
     let usual = relay::measure(usual, options, out)?;
     writeln!(out)?;
     let large = relay::measure(large, options, out)?;
