@@ -87,7 +87,6 @@ impl FeeRecipientChanges {
         now: Slot,
     ) -> BTreeMap<Cluster, ClusterChange> {
         let owners = self.take_due(rules, directory.block, now);
-        self.repeats.schedule(&rules.network, &owners, now);
         let mut must_wait = BTreeSet::new();
         for own in directory.own_validators() {
             let cluster = (own.committee, own.owner);
@@ -123,6 +122,7 @@ impl FeeRecipientChanges {
     fn take_due(&mut self, rules: &ChainRules, block: u64, now: Slot) -> BTreeMap<Address, Slot> {
         self.drain_events(rules);
         self.begun.retain(|_, slot| !is_expired(rules, *slot, now));
+        self.repeats.prune(&rules.network, now);
         let waiting = std::mem::take(&mut self.waiting);
         let mut due = BTreeMap::new();
         for change in waiting {
@@ -135,6 +135,7 @@ impl FeeRecipientChanges {
                 tracing::info!(%slot, %owner, block = changed_in, "new fee recipient: registering it with builders");
                 due.insert(owner, slot);
                 self.begun.insert(owner, slot);
+                self.repeats.schedule(&rules.network, owner, slot, now);
             }
         }
         due

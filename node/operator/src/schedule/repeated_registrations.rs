@@ -3,9 +3,9 @@
 //! A relay replaces a registration only by one with a later timestamp, and the timestamp is the start of the
 //! duty's epoch. Peers accept registrations only in slot order. So a validator keeps its old recipient if its
 //! periodic registration fell between the start of the change's epoch and the time that nodes applied the
-//! change. All Capstan nodes derive these validators, and the slot of the repeat, from the change's slot.
+//! change. All Capstan nodes derive the slot of the repeat from the change's slot.
 //!
-//! **Bound**: the newest change of each owner, until an epoch after its repeat.
+//! **Bound**: the newest change of each owner, until two epochs after its repeat.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -28,26 +28,25 @@ struct Repeat {
 pub(crate) struct RepeatedRegistrations(BTreeMap<Address, Repeat>);
 
 impl RepeatedRegistrations {
-    /// Schedules the repeats of `changes`, each an owner with the slot of its registration duty, and forgets
-    /// those that are long past.
-    pub(crate) fn schedule(&mut self, network: &NetworkRules, changes: &BTreeMap<Address, Slot>, now: Slot) {
-        let epoch = network.slots_per_epoch();
-        for (owner, changed) in changes {
-            let applied = changed.saturating_add(network.follow_distance);
-            let slot = applied.saturating_add(epoch);
-            let epoch_start = network.first_slot(network.epoch_of(*changed));
-            let earlier = self.0.get(owner).filter(|earlier| earlier.slot >= epoch_start);
-            let turns = match earlier {
-                None => epoch_start..=applied,
-                // Both changes have one timestamp, so relays take the second for no validator.
-                Some(earlier) if earlier.changed >= epoch_start => Slot(0)..=slot.saturating_sub(1),
-                // The repeat of the earlier change can be in the way, too.
-                Some(earlier) => *earlier.turns.start()..=applied.max(*earlier.turns.end()),
-            };
-            self.0.insert(*owner, Repeat { changed: *changed, slot, turns });
-        }
-        let kept = epoch.saturating_add(network.follow_distance);
-        self.0.retain(|_, repeat| now <= repeat.slot.saturating_add(kept));
+    /// Schedules the repeat of a change whose registration duty has the slot `changed`, and begins in `now`.
+    pub(crate) fn schedule(&mut self, network: &NetworkRules, owner: Address, changed: Slot, now: Slot) {
+        // Empty slots and slow execution clients can delay a change by more than the follow distance.
+        let applied = changed.saturating_add(network.follow_distance).max(now.next());
+        let slot = changed.saturating_add(delay_slots(network));
+        let epoch_start = network.first_slot(network.epoch_of(changed));
+        let turns = match self.0.get(&owner).filter(|earlier| earlier.slot >= epoch_start) {
+            None => epoch_start..=applied,
+            // Both changes have one timestamp, so relays take the second for no validator.
+            Some(earlier) if earlier.changed >= epoch_start => Slot(0)..=slot.saturating_sub(1),
+            // The repeat of the earlier change can be in the way, too.
+            Some(earlier) => *earlier.turns.start()..=applied.max(*earlier.turns.end()),
+        };
+        self.0.insert(owner, Repeat { changed, slot, turns });
+    }
+
+    /// Forgets the repeats that no new change can collide with.
+    pub(crate) fn prune(&mut self, network: &NetworkRules, now: Slot) {
+        self.0.retain(|_, repeat| now <= repeat.slot.saturating_add(delay_slots(network)));
     }
 
     /// Returns `true` if a validator of `owner`, whose periodic registration was last due in slot `turn`,
@@ -60,4 +59,10 @@ impl RepeatedRegistrations {
     pub(crate) fn is_any_due(&self, now: Slot) -> bool {
         self.0.values().any(|repeat| repeat.slot == now)
     }
+}
+
+/// Returns the slots from a change to its repeat: an epoch in which the change can be applied, and another
+/// for a later timestamp.
+const fn delay_slots(network: &NetworkRules) -> u64 {
+    network.slots_per_epoch().saturating_mul(2)
 }

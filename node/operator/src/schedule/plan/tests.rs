@@ -409,9 +409,9 @@ fn a_new_recipient_waits_25_slots_for_a_reactivation_at_the_follow_distance() {
 }
 
 /// Plays the owner's changes in the slots `events` against a relay, which takes only a later timestamp.
-/// Returns how many of them the relay has for validator 7 two epochs later, and the registrations made.
-fn changes_at_relay(events: &[u64]) -> (usize, usize) {
-    let mut world = World::new(Slot(0), &[7]);
+/// The registry is `lag` slots later than the follow distance. Returns how many of the changes the relay has
+/// for validator 7 three epochs later, and the registrations made.
+fn changes_at_relay(world: &mut World, events: &[u64], lag: u64) -> (usize, usize) {
     let (tell, told) = tokio::sync::broadcast::channel(events.len());
     let mut changes = crate::schedule::fee_recipient_changes::FeeRecipientChanges::new(told);
     for event in events {
@@ -420,8 +420,8 @@ fn changes_at_relay(events: &[u64]) -> (usize, usize) {
         tell.send(registry::RecipientChange { owner: Address::repeat_byte(1), block, timestamp }).unwrap();
     }
     let (mut newest_slot, mut newest_time, mut at_relay, mut count) = (Slot(0), 0, 0, 0);
-    for now in (events[0] - 64..events[events.len() - 1] + 64).map(Slot) {
-        world.directory.block = now.get() - 1 - world.rules.network.follow_distance;
+    for now in (events[0] - 64..events[events.len() - 1] + 96).map(Slot) {
+        world.directory.block = now.get() - 1 - lag - world.rules.network.follow_distance;
         let due = changes.take_due_clusters(&world.rules, &world.directory, now);
         let inputs = world.plan_inputs();
         let plans = [
@@ -444,17 +444,30 @@ fn changes_at_relay(events: &[u64]) -> (usize, usize) {
 }
 
 #[test]
-fn a_relay_has_the_new_recipient_within_two_epochs_whenever_it_is_set() {
-    let stale = Vec::from_iter((CYCLE..2 * CYCLE).filter(|event| changes_at_relay(&[*event]).0 != 1));
-    assert_eq!(stale, [0; 0]);
-    assert_eq!(changes_at_relay(&[CYCLE + 160]), (1, 1), "far from its turn, a validator registers once");
+fn a_relay_has_the_new_recipient_within_three_epochs_whenever_it_is_set() {
+    let world = &mut World::new(Slot(0), &[7]);
+    for lag in [0, 6, 27] {
+        let stale =
+            Vec::from_iter((CYCLE..2 * CYCLE).filter(|event| changes_at_relay(world, &[*event], lag).0 != 1));
+        assert_eq!(stale, [0; 0], "{lag} slots late");
+    }
+    assert_eq!(
+        changes_at_relay(world, &[CYCLE + 160], 0),
+        (1, 1),
+        "far from its turn, a validator registers once"
+    );
 }
 
 #[test]
 fn a_relay_has_the_last_of_two_recipients() {
+    let world = &mut World::new(Slot(0), &[7]);
     for first in CYCLE - 50..CYCLE + 50 {
         for gap in 1..100 {
-            assert_eq!(changes_at_relay(&[first, first + gap]).0, 2, "slot {first}, and {gap} later");
+            assert_eq!(
+                changes_at_relay(world, &[first, first + gap], 0).0,
+                2,
+                "slot {first}, and {gap} later"
+            );
         }
     }
 }
