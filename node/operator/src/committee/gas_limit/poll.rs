@@ -160,11 +160,11 @@ impl GasLimitVotes {
         }
     }
 
-    /// Returns `true` if f + 1 other operators have signed our own gas limit, and no other is adopted.
+    /// Returns `true` if our own gas limit has a quorum with this node, and no other is adopted.
     pub(crate) fn is_own_limit_confirmed(&self) -> bool {
         let ours = self.draft.signing_root();
         let signers = self.roots.values().filter(|roots| roots.contains(&ours)).count();
-        self.stage != GasLimitStage::Closed && self.thresholds.has_partial_quorum(signers)
+        self.stage != GasLimitStage::Closed && self.thresholds.has_quorum(signers.saturating_add(1))
     }
 
     /// Marks the duty as started. Returns `true` if it must now wait to learn which gas limit the other
