@@ -9,7 +9,7 @@ use url::Url;
 
 use super::anchor;
 use crate::config::go_node::{self, GoSettings, set};
-use crate::config::{Flag, Key, Layers};
+use crate::config::{Flag, Key, Layers, path_argument};
 use crate::errors::usage;
 
 const MAX_FILE: u64 = 1024 * 1024;
@@ -227,6 +227,12 @@ fn of_capstan(mut settings: Table, near: &Path) -> (Table, Vec<PathBuf>) {
         if let Some(file) = values(&settings, key).pop().filter(|file| !file.starts_with("~/")) {
             set(&mut settings, key, near.join(file).display().to_string());
         }
+    }
+    // It may be a path in a container, or only for the node's user. A client that needs it then says so.
+    let is_unreadable =
+        |file: &String| !path_argument(file.into()).is_ok_and(|path| std::fs::File::open(path).is_ok());
+    if values(&settings, "ca_file").iter().any(is_unreadable) {
+        settings.remove("ca_file");
     }
     if values(&settings, "api.port").is_empty() {
         set(&mut settings, "api.port", Key::find("api.port").and_then(|key| key.default).unwrap_or_default());

@@ -324,4 +324,7 @@ fn a_trial_trusts_the_ca_file_of_the_running_node() {
     let line = format!("trial {} --operator 1 --data-dir trial", place.path("capstan.toml").display());
     let said = capstan(&Place::new(), &line).stdout;
     assert!(said.contains("beacon node") && !said.contains("UnknownIssuer"), "{said}");
+    fs::remove_file(place.path("ca.pem")).unwrap();
+    let said = capstan(&Place::new(), &line).stdout;
+    assert!(said.contains("SSL_CERT_FILE"), "{said}");
 }
