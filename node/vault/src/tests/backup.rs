@@ -81,3 +81,21 @@ fn a_backup_carries_the_shares_the_last_consensus_and_the_pending_exits() {
     assert_eq!(new.last_consensus_slot_of(committee, RunnerRole::Committee).unwrap(), Some(Slot(352)));
     assert_eq!(new.pending_exits().unwrap(), [exit]);
 }
+
+#[test]
+fn a_restore_flags_even_a_loaded_share_as_not_loaded() {
+    let folder = tempfile::tempdir().unwrap();
+    let (vault, shares) = (armed(folder.path(), 1), [signer(1).share]);
+    assert!(vault.are_shares_loaded(&shares).unwrap());
+    HistoryBackup::from_db(vault.slashing_db()).unwrap().restore(vault.slashing_db()).unwrap();
+    assert!(!vault.are_shares_loaded(&shares).unwrap());
+}
+
+#[test]
+fn a_backup_exports_the_same_interchange_document_as_its_database() {
+    let folder = tempfile::tempdir().unwrap();
+    let vault = armed(folder.path(), 2);
+    assert!(signs(&vault, 19, 20));
+    let backup = HistoryBackup::from_db(vault.slashing_db()).unwrap();
+    assert_eq!(backup.to_interchange(), Some(interchange::export(vault.slashing_db()).unwrap()));
+}

@@ -83,7 +83,7 @@ fn contribution() -> NonSlashable {
 }
 
 /// The example of builder-specs, on a chain whose genesis version is 00000000.
-fn registration() -> NonSlashable {
+pub(super) fn registration() -> NonSlashable {
     NonSlashable::Registration(ValidatorRegistration {
         fee_recipient: "535953b5a6040074948cf185eaa7d2abbd66808f".parse().unwrap(),
         gas_limit: 30_000_000,

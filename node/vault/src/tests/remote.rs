@@ -8,7 +8,10 @@ use types::SignatureBytes;
 use types::beacon::BeaconBlockHeader;
 
 use super::*;
-use crate::{EncryptedShare, Message, PendingSignatures, RemoteSigning, Request, SignRefusal, Watermarks};
+use crate::{
+    EncryptedShare, Message, NonSlashableRequest, PendingSignatures, RemoteSigning, Request, SignRefusal,
+    SigningIo, SigningIoTimer, Watermarks,
+};
 
 /// Signs whatever it is asked, with the number of the validator.
 #[derive(Default)]
@@ -115,4 +118,31 @@ fn a_signed_message_raises_its_own_watermarks_and_lowers_none() {
     for message in [Message::Attestation(data(3, 4, 1)), block(5), Message::Sync(LATE, Root::ZERO)] {
         assert_eq!(message.watermarks_after_signing(before), before);
     }
+}
+
+#[derive(Default)]
+struct RecordingTimer(Mutex<Vec<SigningIo>>);
+
+impl SigningIoTimer for RecordingTimer {
+    fn start(&self, awaited: SigningIo) -> Box<dyn Send> {
+        self.0.lock().unwrap().push(awaited);
+        Box::new(())
+    }
+}
+
+#[test]
+fn waits_for_the_disk_and_the_signer_are_timed_except_for_registrations() {
+    let folder = tempfile::tempdir().unwrap();
+    let (vault, _) = with_signer(open(folder.path()), false);
+    let timer = Arc::new(RecordingTimer::default());
+    vault.set_io_timer(Arc::clone(&timer) as _);
+    let waits = || std::mem::take(&mut *timer.0.lock().unwrap());
+
+    assert!(grants(&vault, attestation(1, 9, 11, 1)));
+    assert_eq!(waits(), [SigningIo::History, SigningIo::Remote]);
+    assert!(vault.sign_sync_messages(LATE, Root::ZERO, &[signer(1)])[0].is_ok());
+    assert_eq!(waits(), [SigningIo::Remote]);
+    let request = NonSlashableRequest { signer: signer(1), slot: LATE, object: objects::registration() };
+    assert!(vault.sign_non_slashable(&[request])[0].is_ok());
+    assert_eq!(waits(), []);
 }

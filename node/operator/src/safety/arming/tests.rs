@@ -296,3 +296,13 @@ async fn the_armory_outlasts_a_failing_disk() {
 fn a_row_that_cannot_be_read_ends_the_armory() {
     assert!(permanent_failure(HistoryError::Layout { table: "marks" }).is_some());
 }
+
+#[test]
+fn a_rebound_share_belongs_to_its_new_validator_alone() {
+    let world = World::new();
+    world.arm(1, None, Arming::Resume).unwrap();
+    world.armer.disarm(&[place(1)]).unwrap();
+    let other = SharePlace { validator: PublicKeyBytes([9; 48]), ..place(1) };
+    world.armer.rebind(&[other]).unwrap();
+    assert_eq!(world.armer.claim(&[place(1), other]).unwrap(), [place(1)]);
+}

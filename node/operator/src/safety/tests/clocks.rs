@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use beacon::ClockOffset;
+use health::Reason;
 use types::Slot;
 
 use super::log::Log;
@@ -92,4 +93,14 @@ fn a_slot_in_which_a_search_has_spoken_is_used() {
     let used = SentSlots::at_startup(&chain(), now(), &head(1_023), None);
     used.mark_sent(Slot(1_030));
     assert!(used.may_have_sent_in(Slot(1_030)) && !used.may_have_sent_in(Slot(1_031)));
+}
+
+#[test]
+fn readiness_tells_a_drifting_clock_from_one_that_gossip_does_not_tolerate() {
+    let problem =
+        |ahead| ClockState::default().with_measurements(&offset(ahead, 5)).readiness_problem(12_000);
+    let told = |ahead_millis| health::ClockOffset { ahead_millis, error_millis: 5 };
+    assert_eq!(problem(105), None);
+    assert_eq!(problem(500), Some(Reason::ClockDrifting { offset: told(500) }));
+    assert_eq!(problem(501), Some(Reason::ClockOff { offset: told(501), slot_millis: 12_000 }));
 }

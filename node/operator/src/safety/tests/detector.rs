@@ -93,3 +93,13 @@ fn the_state_of_a_search_is_seen_by_all_who_share_the_voice() {
         assert_eq!((*other.subscribe_to_stage().borrow(), other.is_search_overdue()), (presence, is_overdue));
     }
 }
+
+#[test]
+fn a_search_has_finished_once_the_node_has_been_active() {
+    let (detector, hidden) = (DuplicateDetector::default(), SearchStage::Hidden { peers: 3 });
+    let finished = [hidden, SearchStage::Silent, SearchStage::Active, hidden].map(|stage| {
+        detector.set_stage(stage);
+        detector.has_finished_search()
+    });
+    assert_eq!(finished, [false, false, true, true]);
+}

@@ -2,9 +2,11 @@
 //! `safety` alone.
 
 mod clocks;
+mod committees;
 mod detector;
 mod handovers;
 mod lag;
 mod lease;
 pub(super) mod log;
+mod slowness;
 pub(super) mod watches;
