@@ -182,13 +182,14 @@ const evenSplit = {
 /**
  * The causes of a round are there at the same time. Validators that are reactivated have no duties for two epochs, so the next cause of
  * their operator needs none. A node judges by its last eight slots, so a committee that names nobody does not follow one that names two.
+ * Nobody restarts beside the operator without peers: the duplicate instance check listens on a random port, which is not cut off.
  * @type {Injection[][]}
  */
 export const ROUNDS = [
   [stranger(4, 1), acknowledged(5, 2), pair(diskLow(6), acknowledged(6, 3)), relayDead(7), liquidated(REMOTE)],
   [beaconGone(4), executionGone(5), diskFull(6), clockAhead(7), signerDown(REMOTE)],
-  [beaconSyncing(4), executionStalled(5), beaconOptimistic(6), beaconSlow(7), starved(8)],
-  [dutiesRefused(4), validatorsRefused(5), unknownFork(6), diskBroken(7), noPeers(8)],
+  [beaconSyncing(4), executionStalled(5), beaconOptimistic(6), beaconSlow(7), noPeers(8)],
+  [dutiesRefused(4), validatorsRefused(5), unknownFork(6), diskBroken(7), starved(8)],
   [pair(beaconGone(4), executionGone(4)), pair(clockAhead(5), executionGone(5)), pair(beaconGone(6), diskLow(6)), sharedExecutionGone(7), pair(signerDown(REMOTE), spareGone(REMOTE))],
   [evenSplit],
   [twoDead],
