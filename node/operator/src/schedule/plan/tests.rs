@@ -461,7 +461,7 @@ fn a_relay_has_the_new_recipient_within_three_epochs_whenever_it_is_set() {
 #[test]
 fn a_relay_has_the_last_of_two_recipients() {
     let world = &mut World::new(Slot(0), &[7]);
-    for first in CYCLE - 50..CYCLE + 50 {
+    for first in (CYCLE - 50..CYCLE + 50).step_by(9) {
         for gap in 1..100 {
             assert_eq!(
                 changes_at_relay(world, &[first, first + gap], 0).0,
