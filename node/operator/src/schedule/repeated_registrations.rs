@@ -1,4 +1,4 @@
-//! Repeats the registrations of a fee recipient change that cannot have taken effect.
+//! Registers validators again if relays cannot have taken their new fee recipient.
 //!
 //! A relay replaces a registration only by one with a later timestamp, and the timestamp is the start of the
 //! duty's epoch. Peers accept registrations only in slot order. So a validator keeps its old recipient if its

@@ -77,7 +77,8 @@ impl CommitteeTask {
     /// preferences root. If their signing root equals ours, this node signs with its default gas limit.
     /// Otherwise it starts a search for the gas limit that produces their root.
     pub(crate) async fn act_on_gas_limit_votes(&mut self, id: DutyId) {
-        // A wait that expires shows nothing: other clients take no part in a repeated registration.
+        // Forget the adopted limit only once the default has a quorum. An expired wait is not enough, because
+        // other clients take no part in a repeated registration.
         if let Some(before) = self.gas.last
             && self.gas_limit_votes(id).is_some_and(|poll| poll.is_own_limit_confirmed())
         {

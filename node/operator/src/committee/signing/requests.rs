@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use common::Backoff;
 use duty::runner::ShareSignRequest;
 use duty::{DutyEnd, Input, SignRequest, WithholdReason};
 use tokio::time::Instant;
@@ -115,7 +116,8 @@ async fn sign_exit(
     let slot = Duration::from_millis(network.slot_millis());
     let is_wanted = || context.exits.is_pending(exit) && mailbox.is_open();
     let must_wait = || context.may_seem_liquidated(&exit.validator);
-    let mut pause_slots = 1;
+    let epoch = Duration::from_millis(network.slot_millis().saturating_mul(network.slots_per_epoch()));
+    let mut backoff = Backoff::new(slot, epoch);
     loop {
         if must_wait() {
             tracing::warn!(validator = %exit.validator, "voluntary exit postponed: it is signed shortly after the owner reactivates the cluster");
@@ -128,9 +130,9 @@ async fn sign_exit(
             return signatures;
         }
         // Peers relay an exit for one epoch only, so retry soon at first, and as soon as a liquidation ends.
+        let pause_slots = backoff.failed().as_millis() / slot.as_millis();
         for _ in (0..pause_slots).take_while(|_| !must_wait()) {
             tokio::time::sleep(slot).await;
         }
-        pause_slots = network.slots_per_epoch().min(u64::saturating_mul(pause_slots, 2));
     }
 }
