@@ -39,11 +39,12 @@ pub fn main() -> ExitCode {
     let cli = Cli::try_parse().unwrap_or_else(|error| cli::usage_error(error).exit());
     let out = Output::new(cli.json);
     // For commands without a configuration.
-    if let Some(path) = std::env::var_os("CAPSTAN__CA_FILE")
-        && config::Layers::of_process(None, Vec::new()).has_variable("ca_file")
-    {
-        let path = PathBuf::from(path);
-        common::tls::set_ca_file(&config::path_argument(path.clone()).unwrap_or(path));
+    if let Some(path) = std::env::var_os("CAPSTAN__CA_FILE").map(PathBuf::from) {
+        if config::Layers::of_process(None, Vec::new()).has_variable("ca_file") {
+            common::tls::set_ca_file(&config::path_argument(path.clone()).unwrap_or(path));
+        } else if path.to_str().is_none() {
+            out.note(format_args!("warning: CAPSTAN__CA_FILE is ignored: it is not UTF-8; rename the file"));
+        }
     }
     let stays_down = matches!(&cli.command, Command::Run(args) if args.stay_down);
     let result = match installed {

@@ -311,6 +311,15 @@ fn a_variable_in_latin_1_is_not_dropped_in_silence() {
 }
 
 #[test]
+fn a_command_without_a_configuration_warns_of_a_ca_file_in_latin_1() {
+    let place = Place::new();
+    let path: &std::ffi::OsStr = std::os::unix::ffi::OsStrExt::from_bytes(b"b\xfcro.pem");
+    let mut command = place.command(&["status", "--api-url", &background(serve(axum::Router::new()))]);
+    let said = Ended::of(command.env("CAPSTAN__CA_FILE", path).output().unwrap()).stderr;
+    assert!(said.contains("CAPSTAN__CA_FILE is ignored: it is not UTF-8"), "{said}");
+}
+
+#[test]
 fn empty_quotes_name_no_ca_file() {
     let said = check_with_variable("CAPSTAN__CA_FILE", b"\"\"");
     assert!(said.contains("beacon node") && !said.contains("cannot be used"), "{said}");
