@@ -310,6 +310,15 @@ mod tests {
     }
 
     #[test]
+    fn four_of_seven_do_not_confirm_the_default() {
+        let mut poll = begun(registration(), 7);
+        sign(&mut poll, 2..=4, registration().signing_root());
+        assert!(!poll.is_own_limit_confirmed());
+        sign(&mut poll, [5], registration().signing_root());
+        assert!(poll.is_own_limit_confirmed());
+    }
+
+    #[test]
     fn after_the_default_only_preferences_are_signed_anew_and_only_once() {
         for (draft, is_signed_anew) in [(registration(), false), (preferences(1), true)] {
             let mut poll = begun(draft, 7);

@@ -99,3 +99,23 @@ async fn a_new_recipient_also_waits_if_the_reactivation_came_just_before_its_slo
         assert_eq!(world.context.ledger.duty_counts().scheduled, scheduled);
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_that_catches_up_on_two_changes_of_one_epoch_joins_their_repeat() {
+    let world = World::new().await;
+    let (context, mut schedule) = (&world.context, told_of_a_change(&world));
+    let (tell, told) = broadcast::channel(2);
+    schedule.changes = FeeRecipientChanges::new(told);
+    let network = &context.clock.rules().network;
+    let repeat = network.first_slot(network.epoch_of(world.slot)).saturating_sub(1);
+    let second = repeat.saturating_sub(2 * network.slots_per_epoch());
+    for duty_slot in [second.saturating_sub(1), second] {
+        let timestamp = context.clock.slot_start_ms(duty_slot.saturating_sub(4)) / 1_000;
+        tell.send(RecipientChange { owner: own_validator(&world).owner, block: EVENT, timestamp }).unwrap();
+    }
+    read(&world, EVENT.number);
+    for (slot, scheduled) in [(second, 1), (repeat.saturating_sub(1), 1), (repeat, 2)] {
+        schedule.prepare_slot_duties(slot).await;
+        assert_eq!(context.ledger.duty_counts().scheduled, scheduled, "slot {slot}");
+    }
+}
