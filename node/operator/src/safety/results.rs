@@ -232,6 +232,20 @@ mod tests {
     }
 
     #[test]
+    fn the_party_that_was_slow_most_often_is_named_and_not_the_latest() {
+        let watch = watch([]);
+        for (slot, party) in (100..).zip([Party::Disk, Party::Disk, Party::Disk, Party::Cpu]) {
+            let slow = Some(SlowDependency { party, millis: 1_500 });
+            watch.record(
+                Slot(slot),
+                COMMITTEE,
+                Some(DutyFailure { slow, ..DutyFailure::own_fault(NotDecided) }),
+            );
+        }
+        assert_eq!(watch.summarise(Slot(103), 32).slow.unwrap().party, Party::Disk);
+    }
+
+    #[test]
     fn duties_that_go_well_end_it() {
         let watch = watch((100..112).map(|slot| (slot, (slot < 108).then_some(OwnValueRefused))));
         assert!(watch.summarise(Slot(111), 32).is_failing());
