@@ -7,6 +7,8 @@ import { waitFor } from "../lib/wait.mjs";
 /** @import { Network } from "./network.mjs" */
 
 const PORT = 5;
+/** The ranges and offsets of shortened rules. */
+export const LOOKBACK_SECONDS = 30;
 
 /**
  * Rules with the same conditions, and times that fit a run of minutes. The waits keep their order: one `step` for the pages of causes, three
@@ -28,7 +30,7 @@ export function shortenWaits(rules, { step, keepsRanges, keepsOrder }) {
   // This gauge has 64 slots, which on a public network are fewer than the ranges of the rules that hold its alert back.
   const scaled = keepsOrder ? rules.replace("capstan_recent_proposals_failed > 0 or ", "") : rules;
   const text = scaled.split(/(?=- alert: )/).map(shorten).join("").replace(/keep_firing_for: \d+m/g, `keep_firing_for: ${step}s`);
-  return keepsRanges ? text : text.replace(/\[\d+[mhd]\]/g, "[30s]").replace(/offset \d+m/g, "offset 30s").replaceAll("[1h:1m]", keepsOrder ? "[60s:1s]" : "[30s:500ms]");
+  return keepsRanges ? text : text.replace(/\[\d+[mhd]\]/g, `[${LOOKBACK_SECONDS}s]`).replace(/offset \d+m/g, `offset ${LOOKBACK_SECONDS}s`).replaceAll("[1h:1m]", keepsOrder ? "[60s:1s]" : "[30s:500ms]");
 }
 
 /** @typedef {{ name: string, instance: string, severity: string, state: string, codes: string[], labels: Record<string, string>, annotations: Record<string, string> }} Alert */

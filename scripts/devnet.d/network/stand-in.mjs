@@ -14,7 +14,7 @@ import { sleep } from "../lib/wait.mjs";
 
 /**
  * With those that no bad day has. `slow` delays attestations by `amount` milliseconds, `unknown-fork` announces one for the epoch `amount`, `swallows`
- * passes no attestation and no block on, `publishing-refused` refuses blocks, aggregates and contributions and knows no block by its root, and `old-source` has justified one epoch fewer.
+ * passes no attestation and no block on, `publishing-refused` refuses blocks, aggregates and contributions and knows no block by its root, and `old-source` has justified one epoch fewer, but at least epoch `amount`.
  * @typedef {Kind | "gone" | "spare-gone" | "syncing" | "slow" | "duties-refused" | "unknown-fork" | "relay-dead" | "recipients-refused" | "swallows" | "publishing-refused" | "old-source"} AnyKind
  */
 
@@ -207,10 +207,11 @@ export class StandIn {
     if (/\/beacon\/(blinded_)?blocks\/0x/.test(path) && this.#strike("publishing-refused")) return refusal(404, "unknown block");
     const unknown = path === "/eth/v1/config/spec" ? this.#strike("unknown-fork") : undefined;
     if (unknown) return answerOf({ ...(await this.#ask(path)), UNHEARD_FORK_EPOCH: String(unknown.amount), UNHEARD_FORK_VERSION: "0x7f000001" });
-    if (path.startsWith(VOTE_DATA) && this.#strike("old-source")) {
+    const behind = path.startsWith(VOTE_DATA) ? this.#strike("old-source") : undefined;
+    if (behind) {
       /** @type {AttestationData} */
       const data = await this.#ask(path);
-      return answerOf({ ...data, source: { ...data.source, epoch: String(Math.max(0, Number(data.source.epoch) - 1)) } });
+      return answerOf({ ...data, source: { ...data.source, epoch: String(Math.max(behind.amount ?? 0, Number(data.source.epoch) - 1)) } });
     }
     const missed = this.#firstMissed();
     if (missed !== undefined) {

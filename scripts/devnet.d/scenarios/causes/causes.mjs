@@ -5,6 +5,7 @@ import { clustersOf } from "../../lib/plans.mjs";
 import { liquidate, removeOperatorCalldata, send } from "../../network/calls.mjs";
 import { reactivate } from "../../network/emitter.mjs";
 import { registerGarbled } from "../../network/garbled.mjs";
+import { LOOKBACK_SECONDS } from "../../network/prometheus.mjs";
 import { fillDisk, freeDisk, leaveFree } from "./disk.mjs";
 import { CAUSES, CORE, GHOSTS, OPERATORS, REMOTE, validatorsOfStranger } from "./plan.mjs";
 /** @import { AnyKind } from "../../network/stand-in.mjs" */
@@ -164,25 +165,33 @@ const oneDead = (operator) => ({
 const twoDead = {
   ...{ name: "two operators dead", watched: [4, 1], isReady: false, guilty: [], absent: [2, 3], paged: OPERATORS },
   expected: [{ code: "committee_no_quorum", party: "operators", operators: [2, 3], alert: "page" }],
+  // Any sooner, the alert rules would take it for a relapse of the same committees' last outage.
+  prepare: async ({ net }) => net.slot + Math.ceil((1000 * LOOKBACK_SECONDS) / net.slotMillis),
   ...switched((lab, isPresent) => setDead(lab, [2, 3], isPresent)),
 };
 
 const BEHIND = [1, 2];
-/** The beacon nodes of half of each committee have justified an epoch fewer. Nobody can tell which half is right. @type {Injection} */
-const evenSplit = {
-  ...{ name: "a committee that never decides", watched: [4], isReady: false, absent: BEHIND, paged: OPERATORS },
-  expected: [{ code: "committee_never_decides", party: "committee", alert: "page" }],
-  guilty: [{ party: "committee", at: OPERATORS }, { party: "beacon node", at: BEHIND }],
-  faults: BEHIND.map((operator) => ({ kind: "old-source", operator })),
-  // Within an epoch the source would go back, which slashing protection refuses.
-  prepare: async ({ net }) => firstSlotOf(net.epoch + 1),
-  ...switched((lab, isPresent) => BEHIND.forEach((operator) => lab.setFault({ kind: "old-source", operator }, isPresent))),
-};
+/** The beacon nodes of half of each committee have justified an epoch fewer. Nobody can tell which half is right. @type {() => Injection} */
+function evenSplit() {
+  let justified = 0;
+  return {
+    ...{ name: "a committee that never decides", watched: [4], isReady: false, absent: BEHIND, paged: OPERATORS },
+    expected: [{ code: "committee_never_decides", party: "committee", alert: "page" }],
+    guilty: [{ party: "committee", at: OPERATORS }, { party: "beacon node", at: BEHIND }],
+    faults: BEHIND.map((operator) => ({ kind: "old-source", operator })),
+    // A source that goes back is another cause, since slashing protection refuses it. Not every epoch brings a new one.
+    prepare: async ({ net }) => {
+      ({ justified } = await net.beacon.finality());
+      return firstSlotOf(net.epoch + 1);
+    },
+    ...switched((lab, isPresent) => BEHIND.forEach((operator) => lab.setFault({ kind: "old-source", operator, amount: justified }, isPresent))),
+  };
+}
 
 /**
  * The causes of a round are there at the same time. Validators that are reactivated have no duties for two epochs, so the next cause of
  * their operator needs none. A node judges by its last eight slots, so a committee that names nobody does not follow one that names two.
- * Nobody restarts beside the operator without peers: the duplicate instance check listens on a random port, which is not cut off.
+ * Nobody restarts beside the operator without peers: it could dial the random port of their duplicate instance check.
  * @type {Injection[][]}
  */
 export const ROUNDS = [
@@ -191,7 +200,7 @@ export const ROUNDS = [
   [beaconSyncing(4), executionStalled(5), beaconOptimistic(6), beaconSlow(7), noPeers(8)],
   [dutiesRefused(4), validatorsRefused(5), unknownFork(6), diskBroken(7), starved(8)],
   [pair(beaconGone(4), executionGone(4)), pair(clockAhead(5), executionGone(5)), pair(beaconGone(6), diskLow(6)), sharedExecutionGone(7), pair(signerDown(REMOTE), spareGone(REMOTE))],
-  [evenSplit],
+  [evenSplit()],
   [twoDead],
   [oneDead(4), spareGone(5), garbled(6), diskLow(7), removed(8)],
 ];

@@ -118,7 +118,7 @@ export class Lab {
    * @param {boolean} isCutOff
    */
   async setCutOff(operator, isCutOff) {
-    await valueAt(this.hosts, operator).restart(isCutOff ? await farEnvironment(this.net) : {});
+    await valueAt(this.hosts, operator).restart(isCutOff ? { ...(await farEnvironment(this.net)), FAR_HIDDEN: "1" } : {});
   }
 
   /**
