@@ -7,7 +7,7 @@ import { waitFor } from "../lib/wait.mjs";
 /** @import { Network } from "./network.mjs" */
 
 const PORT = 5;
-/** The ranges and offsets of shortened rules. */
+/** The ranges and offsets of shortened rules, except those of subqueries. */
 export const LOOKBACK_SECONDS = 30;
 
 /**
