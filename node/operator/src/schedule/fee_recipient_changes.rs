@@ -129,13 +129,15 @@ impl FeeRecipientChanges {
             let PendingChange { slot, block: changed_in, owner } = change;
             if is_expired(rules, slot, now) {
                 tracing::warn!(%slot, %owner, block = changed_in, "late fee recipient change: deferred to the next validator registration");
+                // Operators that were in time may need this one for the quorum of their repeat.
+                self.repeats.schedule(&rules.network, owner, slot);
             } else if slot > now || changed_in > block {
                 self.waiting.insert(change);
             } else if self.begun.get(&owner) < Some(&slot) {
                 tracing::info!(%slot, %owner, block = changed_in, "new fee recipient: registering it with builders");
                 due.insert(owner, slot);
                 self.begun.insert(owner, slot);
-                self.repeats.schedule(&rules.network, owner, slot, now);
+                self.repeats.schedule(&rules.network, owner, slot);
             }
         }
         due

@@ -3,7 +3,8 @@
 //! A relay replaces a registration only by one with a later timestamp, and the timestamp is the start of the
 //! duty's epoch. Peers accept registrations only in slot order. So a validator keeps its old recipient if its
 //! periodic registration fell between the start of the change's epoch and the time that nodes applied the
-//! change. All Capstan nodes derive the slot of the repeat from the change's slot.
+//! change. A repeat needs a quorum, so its slot and validators depend on the changes' slots alone, never on
+//! when this node learned of them.
 //!
 //! **Bound**: the newest change of each owner, until two epochs after its repeat.
 
@@ -28,10 +29,14 @@ struct Repeat {
 pub(crate) struct RepeatedRegistrations(BTreeMap<Address, Repeat>);
 
 impl RepeatedRegistrations {
-    /// Schedules the repeat of a change whose registration duty has the slot `changed`, and begins in `now`.
-    pub(crate) fn schedule(&mut self, network: &NetworkRules, owner: Address, changed: Slot, now: Slot) {
-        // Empty slots and slow execution clients can delay a change by more than the follow distance.
-        let applied = changed.saturating_add(network.follow_distance).max(now.next());
+    /// Schedules the repeat of a change whose registration duty has the slot `changed`.
+    pub(crate) fn schedule(&mut self, network: &NetworkRules, owner: Address, changed: Slot) {
+        // A reorg reports changes again.
+        if self.0.get(&owner).is_some_and(|known| known.changed >= changed) {
+            return;
+        }
+        // Empty slots and slow execution clients can delay a change until its duty expires.
+        let applied = changed.saturating_add(network.slots_per_epoch()).next();
         let slot = changed.saturating_add(delay_slots(network));
         let epoch_start = network.first_slot(network.epoch_of(changed));
         let turns = match self.0.get(&owner).filter(|earlier| earlier.slot >= epoch_start) {
@@ -39,7 +44,7 @@ impl RepeatedRegistrations {
             // Both changes have one timestamp, so relays take the second for no validator.
             Some(earlier) if earlier.changed >= epoch_start => Slot(0)..=slot.saturating_sub(1),
             // The repeat of the earlier change can be in the way, too.
-            Some(earlier) => *earlier.turns.start()..=applied.max(*earlier.turns.end()),
+            Some(earlier) => *earlier.turns.start()..=slot.saturating_sub(1),
         };
         self.0.insert(owner, Repeat { changed, slot, turns });
     }

@@ -410,8 +410,8 @@ fn a_new_recipient_waits_25_slots_for_a_reactivation_at_the_follow_distance() {
 
 /// Plays the owner's changes in the slots `events` against a relay, which takes only a later timestamp.
 /// The registry is `lag` slots later than the follow distance. Returns how many of the changes the relay has
-/// for validator 7 three epochs later, and the registrations made.
-fn changes_at_relay(world: &mut World, events: &[u64], lag: u64) -> (usize, usize) {
+/// for the validator three epochs later, and the duty slots of the registrations made.
+fn changes_at_relay(world: &mut World, events: &[u64], lag: u64) -> (usize, Vec<u64>) {
     let (tell, told) = tokio::sync::broadcast::channel(events.len());
     let mut changes = crate::schedule::fee_recipient_changes::FeeRecipientChanges::new(told);
     for event in events {
@@ -419,7 +419,7 @@ fn changes_at_relay(world: &mut World, events: &[u64], lag: u64) -> (usize, usiz
         let timestamp = world.rules.slot_start_millis(Slot(*event)) / 1_000;
         tell.send(registry::RecipientChange { owner: Address::repeat_byte(1), block, timestamp }).unwrap();
     }
-    let (mut newest_slot, mut newest_time, mut at_relay, mut count) = (Slot(0), 0, 0, 0);
+    let (mut newest_slot, mut newest_time, mut at_relay, mut slots) = (Slot(0), 0, 0, Vec::new());
     for now in (events[0] - 64..events[events.len() - 1] + 96).map(Slot) {
         world.directory.block = now.get() - 1 - lag - world.rules.network.follow_distance;
         let due = changes.take_due_clusters(&world.rules, &world.directory, now);
@@ -432,7 +432,7 @@ fn changes_at_relay(world: &mut World, events: &[u64], lag: u64) -> (usize, usiz
         for (duty, registration) in
             plans.iter().flat_map(BTreeMap::values).flat_map(|plan| &plan.registrations)
         {
-            count += 1;
+            slots.push(duty.slot.get());
             if duty.slot > newest_slot && registration.timestamp > newest_time {
                 newest_time = registration.timestamp;
                 at_relay = events.iter().filter(|event| **event <= world.directory.block).count();
@@ -440,7 +440,7 @@ fn changes_at_relay(world: &mut World, events: &[u64], lag: u64) -> (usize, usiz
             newest_slot = newest_slot.max(duty.slot);
         }
     }
-    (at_relay, count)
+    (at_relay, slots)
 }
 
 #[test]
@@ -453,7 +453,7 @@ fn a_relay_has_the_new_recipient_within_three_epochs_whenever_it_is_set() {
     }
     assert_eq!(
         changes_at_relay(world, &[CYCLE + 160], 0),
-        (1, 1),
+        (1, vec![CYCLE + 164]),
         "far from its turn, a validator registers once"
     );
 }
@@ -470,4 +470,30 @@ fn a_relay_has_the_last_of_two_recipients() {
             );
         }
     }
+}
+
+#[test]
+fn a_relay_has_the_last_of_three_recipients() {
+    let world = &mut World::new(Slot(0), &[31]);
+    for first in (CYCLE - 104..CYCLE).step_by(12) {
+        for (gap, lag) in (2..100).step_by(3).flat_map(|gap| [(gap, 0), (gap, 27)]) {
+            let events = [first, first + 1, first + gap];
+            assert_eq!(changes_at_relay(world, &events, lag).0, 3, "{events:?}, {lag} slots late");
+        }
+    }
+}
+
+#[test]
+fn slow_and_fast_nodes_repeat_the_same_registrations() {
+    let world = &mut World::new(Slot(0), &[7]);
+    let mut repeats = 0;
+    for last in CYCLE - 50..CYCLE + 50 {
+        for events in [&[last][..], &[last - 10, last]] {
+            let is_repeated =
+                [0, 12, 27, 50].map(|lag| changes_at_relay(world, events, lag).1.contains(&(last + 68)));
+            assert_eq!(is_repeated, [is_repeated[0]; 4], "{events:?}");
+            repeats += usize::from(is_repeated[0]);
+        }
+    }
+    assert!(repeats > 0);
 }
