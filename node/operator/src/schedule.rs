@@ -326,11 +326,7 @@ impl DutyScheduler {
         let mut plans = self.plan_duties(slot, &snapshot, &watermarks);
         self.shed_load(slot, &mut plans);
         let changes = self.plan_recipient_changes(slot, &snapshot);
-        let repeats =
-            plan::plan_repeated_registrations(&self.plan_inputs(&snapshot), &self.changes.repeats, slot);
-        for (committee, plan) in
-            changes.into_iter().chain(repeats).chain(self.plan_preferences(slot, &snapshot))
-        {
+        for (committee, plan) in changes.into_iter().chain(self.plan_preferences(slot, &snapshot)) {
             plans.entry(committee).or_default().merge(plan);
         }
         exits::end_finished_exits(&self.context, &self.routes).await;
@@ -442,7 +438,8 @@ impl DutyScheduler {
         slot: Slot,
         snapshot: &SlotSnapshot,
     ) -> BTreeMap<CommitteeId, DutyPlan> {
-        let due = self.changes.take_due_clusters(self.context.clock.rules(), &snapshot.directory, slot);
+        let (rules, applied_secs) = (self.context.clock.rules(), self.context.freshness.applied_block_time());
+        let due = self.changes.take_due_clusters(rules, &snapshot.directory, applied_secs, slot);
         plan::plan_recipient_changes(&self.plan_inputs(snapshot), &due, slot)
     }
 

@@ -103,6 +103,11 @@ impl RegistryFreshness {
         self.age_at_slot(slot).seconds.is_some_and(|seconds| seconds <= self.slots_to_secs(distance))
     }
 
+    /// Returns the timestamp (Unix seconds) of the last execution block that the registry has applied.
+    pub(crate) fn applied_block_time(&self) -> Option<u64> {
+        self.registry.borrow().block_time
+    }
+
     /// Returns the fee recipient changes, as (owner, fee recipient), in execution blocks that the registry
     /// has read but not applied yet.
     pub(crate) fn pending_fee_recipients(&self) -> Vec<(Address, Address)> {

@@ -9,6 +9,8 @@
 //! * Peers accept a validator's registrations only in slot order. If several changes of one owner are due
 //!   together, only the newest is registered. A change is dropped if the owner's registration has already
 //!   started for the same or a later slot.
+//! * After a standby takeover, duties up to the previous member's last slot are dropped. It may have signed them
+//!   with another gas limit, and Go peers penalise a second signature.
 //! * For a liquidated cluster the change waits until peers have had time to apply its reactivation.
 //! * If a change's registration duty has expired, builders learn the new fee recipient from the validators'
 //!   next periodic registration.
@@ -26,7 +28,7 @@ use types::{Address, RunnerRole, Slot};
 
 use crate::clock::duty_slot_of_event;
 use crate::committee::duties::deadlines;
-use crate::schedule::repeated_registrations::RepeatedRegistrations;
+use crate::schedule::repeated_registrations::{RegistrationBatch, RepeatedRegistrations};
 use crate::state::directory::RegistrySnapshot;
 use crate::state::ranks::Cluster;
 
@@ -43,11 +45,10 @@ struct PendingChange {
     owner: Address,
 }
 
-/// A fee recipient change, as it applies to one of the owner's clusters.
+/// A fee recipient change or its repeat, as it applies to one of the owner's clusters.
 #[derive(Debug)]
 pub(crate) struct ClusterChange {
-    /// The slot of the registration duty.
-    pub slot: Slot,
+    pub batch: RegistrationBatch,
     /// The slots of the last epoch in which the cluster was liquidated.
     pub liquidated_in: BTreeSet<Slot>,
 }
@@ -58,12 +59,14 @@ pub(crate) struct FeeRecipientChanges {
     waiting: BTreeSet<PendingChange>,
     /// For each owner, the slot of the newest registration duty that was started.
     begun: BTreeMap<Address, Slot>,
-    /// The duty slots of changes that are due, but wait for their cluster's reactivation.
-    postponed: BTreeMap<Cluster, Slot>,
+    /// The registrations that are due, but wait for their cluster's reactivation.
+    postponed: BTreeMap<Cluster, RegistrationBatch>,
     /// The slots of the last epoch in which each cluster was liquidated. They are recorded before a change is
     /// known, because the follow distance delays the news until after the change's duty slot.
     liquidated_in: BTreeMap<Cluster, BTreeSet<Slot>>,
-    pub repeats: RepeatedRegistrations,
+    repeats: RepeatedRegistrations,
+    /// The latest slot that another member of our standby group has claimed.
+    other_claim: Option<Slot>,
 }
 
 impl FeeRecipientChanges {
@@ -75,23 +78,32 @@ impl FeeRecipientChanges {
             postponed: BTreeMap::new(),
             liquidated_in: BTreeMap::new(),
             repeats: RepeatedRegistrations::default(),
+            other_claim: None,
         }
     }
 
+    /// Records that another member of our standby group has claimed `slot`.
+    pub(crate) const fn record_other_claim(&mut self, slot: Slot) {
+        self.other_claim = Some(slot);
+    }
+
     /// Returns the clusters whose new fee recipient must be registered with builders now. Call it once per
-    /// slot.
+    /// slot. `applied_secs` is the timestamp of the last execution block that the registry has applied.
     pub(crate) fn take_due_clusters(
         &mut self,
         rules: &ChainRules,
         directory: &RegistrySnapshot,
+        applied_secs: Option<u64>,
         now: Slot,
     ) -> BTreeMap<Cluster, ClusterChange> {
-        let owners = self.take_due(rules, directory.block, now);
+        let changes = self.take_due(rules, directory.block, now).into_iter();
+        let mut owners = self.take_due_repeats(rules, directory.block, applied_secs, now);
+        owners.extend(changes.map(|(owner, slot)| (owner, RegistrationBatch { slot, turns: None })));
         let mut must_wait = BTreeSet::new();
         for own in directory.own_validators() {
             let cluster = (own.committee, own.owner);
-            if let Some(slot) = owners.get(&own.owner) {
-                self.postponed.insert(cluster, *slot);
+            if let Some(batch) = owners.get(&own.owner) {
+                self.postponed.insert(cluster, batch.clone());
             }
             if own.liquidated {
                 self.liquidated_in.entry(cluster).or_default().insert(now);
@@ -104,14 +116,20 @@ impl FeeRecipientChanges {
             slots.retain(|slot| !is_expired(rules, *slot, now));
             !slots.is_empty()
         });
-        for ((committee, owner), _) in self.postponed.extract_if(.., |_, slot| is_expired(rules, *slot, now))
+        for ((committee, owner), _) in
+            self.postponed.extract_if(.., |_, batch| is_expired(rules, batch.slot, now))
         {
             tracing::warn!(%committee, %owner, "fee recipient change of a liquidated cluster: deferred to the next validator registration");
         }
+        for ((committee, owner), _) in
+            self.postponed.extract_if(.., |_, batch| Some(batch.slot) <= self.other_claim)
+        {
+            tracing::info!(%committee, %owner, "fee recipient registrations left to another standby group member");
+        }
         let due = self.postponed.extract_if(.., |cluster, _| !must_wait.contains(cluster));
-        due.map(|(cluster, slot)| {
+        due.map(|(cluster, batch)| {
             let liquidated_in = self.liquidated_in.get(&cluster).cloned().unwrap_or_default();
-            (cluster, ClusterChange { slot, liquidated_in })
+            (cluster, ClusterChange { batch, liquidated_in })
         })
         .collect()
     }
@@ -122,22 +140,42 @@ impl FeeRecipientChanges {
     fn take_due(&mut self, rules: &ChainRules, block: u64, now: Slot) -> BTreeMap<Address, Slot> {
         self.drain_events(rules);
         self.begun.retain(|_, slot| !is_expired(rules, *slot, now));
-        self.repeats.prune(&rules.network, now);
         let waiting = std::mem::take(&mut self.waiting);
         let mut due = BTreeMap::new();
         for change in waiting {
             let PendingChange { slot, block: changed_in, owner } = change;
             if is_expired(rules, slot, now) {
                 tracing::warn!(%slot, %owner, block = changed_in, "late fee recipient change: deferred to the next validator registration");
-                // Operators that were in time may need this one for the quorum of their repeat.
-                self.repeats.schedule(&rules.network, owner, slot);
             } else if slot > now || changed_in > block {
                 self.waiting.insert(change);
             } else if self.begun.get(&owner) < Some(&slot) {
                 tracing::info!(%slot, %owner, block = changed_in, "new fee recipient: registering it with builders");
                 due.insert(owner, slot);
                 self.begun.insert(owner, slot);
-                self.repeats.schedule(&rules.network, owner, slot);
+            }
+        }
+        due
+    }
+
+    /// Returns the repeats that are due, by owner, and records them as started. Call it after
+    /// [`Self::drain_events`]: the registry reports a block's changes before it publishes the block's timestamp.
+    fn take_due_repeats(
+        &mut self,
+        rules: &ChainRules,
+        block: u64,
+        applied_secs: Option<u64>,
+        now: Slot,
+    ) -> BTreeMap<Address, RegistrationBatch> {
+        let reported = applied_secs.map_or(Slot(0), |time| duty_slot_of_event(rules, time));
+        let mut due = BTreeMap::new();
+        for (owner, repeat) in self.repeats.take_up_to(reported.min(now), block) {
+            let slot = repeat.slot;
+            if is_expired(rules, slot, now) {
+                tracing::warn!(%slot, %owner, "late fee recipient repeat: deferred to the next validator registration");
+            } else if self.begun.get(&owner) < Some(&slot) {
+                tracing::info!(%slot, %owner, "repeating registrations that relays may have ignored");
+                self.begun.insert(owner, slot);
+                due.insert(owner, repeat);
             }
         }
         due
@@ -162,6 +200,8 @@ impl FeeRecipientChanges {
     /// Queues a fee recipient change. If the queue is full, drops the change with the earliest duty slot.
     fn enqueue(&mut self, rules: &ChainRules, change: &RecipientChange) {
         let slot = duty_slot_of_event(rules, change.timestamp);
+        // Even if the change has expired here, other operators may need this node for their repeat's quorum.
+        self.repeats.schedule(&rules.network, change.owner, slot, change.block.number);
         self.waiting.insert(PendingChange { slot, block: change.block.number, owner: change.owner });
         if self.waiting.len() > MAX_PENDING_CHANGES
             && let Some(PendingChange { slot, owner, .. }) = self.waiting.pop_first()
@@ -250,10 +290,67 @@ mod tests {
         directory.own.insert(PublicKeyBytes([4; 48]), liquidated.into());
         tell.send(change(&rules, RegistrySnapshot::PAYING_OWNER, 500, 0)).unwrap();
         let mut due =
-            |now| Vec::from_iter(changes.take_due_clusters(&rules, &directory, Slot(now)).into_keys());
+            |now| Vec::from_iter(changes.take_due_clusters(&rules, &directory, None, Slot(now)).into_keys());
         assert_eq!(due(504), [cluster]);
         assert!((505..=537).all(|now| due(now).is_empty()));
         assert!(changes.postponed.is_empty());
+    }
+
+    /// Reports the changes of the slots `events`, and returns the repeat that is due once the registry has
+    /// applied the block of slot `applied`.
+    fn repeat_after(events: &[u64], applied: u64, now: u64) -> Option<RegistrationBatch> {
+        let (rules, tell, mut changes) = changes();
+        let applied = change(&rules, OWNER, applied, 0).timestamp;
+        let mut report = || {
+            for slot in events {
+                tell.send(change(&rules, OWNER, *slot, *slot)).unwrap();
+            }
+            changes.take_due(&rules, 500, Slot(now));
+            changes.take_due_repeats(&rules, 500, Some(applied), Slot(now)).remove(&OWNER)
+        };
+        let repeat = report();
+        assert_eq!(report(), None, "a reorg starts no repeat twice");
+        repeat
+    }
+
+    #[test]
+    fn a_repeat_waits_for_its_slot_and_for_the_registry_until_it_expires() {
+        let is_due = |(applied, now)| repeat_after(&[500], applied, now).is_some();
+        assert_eq!([(571, 575), (571, 607)].map(is_due), [true; 2]);
+        assert_eq!([(570, 590), (574, 574), (571, 608)].map(is_due), [false; 3]);
+        assert_eq!(repeat_after(&[500, 571], 571, 580), None, "a change that the snapshot lacks replaces it");
+    }
+
+    #[test]
+    fn a_change_that_a_reorg_reports_again_is_no_second_change() {
+        let turns = |events| repeat_after(events, 571, 580).unwrap().turns;
+        assert_eq!(turns(&[470, 500, 470, 500]), Some(Slot(480)..=Slot(537)));
+        assert_eq!(turns(&[499, 500]), None);
+    }
+
+    #[test]
+    fn a_repeat_waits_for_a_snapshot_with_its_change() {
+        let (rules, tell, mut changes) = changes();
+        let mut directory = RegistrySnapshot::with_fee_recipient(Address::ZERO);
+        tell.send(change(&rules, RegistrySnapshot::PAYING_OWNER, 500, 70)).unwrap();
+        let applied = Some(change(&rules, OWNER, 571, 0).timestamp);
+        assert!(changes.take_due_clusters(&rules, &directory, applied, Slot(580)).is_empty());
+        directory.block = 70;
+        assert_eq!(changes.take_due_clusters(&rules, &directory, applied, Slot(581)).len(), 1);
+    }
+
+    #[test]
+    fn a_takeover_starts_nothing_that_the_previous_member_may_have_signed() {
+        let is_due = |(claimed, now)| {
+            let (rules, tell, mut changes) = changes();
+            let directory = RegistrySnapshot::with_fee_recipient(Address::ZERO);
+            tell.send(change(&rules, RegistrySnapshot::PAYING_OWNER, 500, 0)).unwrap();
+            changes.record_other_claim(Slot(claimed));
+            let applied = Some(change(&rules, OWNER, now - 9, 0).timestamp);
+            !changes.take_due_clusters(&rules, &directory, applied, Slot(now)).is_empty()
+        };
+        assert_eq!([(503, 510), (504, 510)].map(is_due), [true, false], "the change");
+        assert_eq!([(574, 581), (575, 581)].map(is_due), [true, false], "its repeat");
     }
 
     #[test]

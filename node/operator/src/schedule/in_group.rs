@@ -41,7 +41,12 @@ impl DutyScheduler {
             last = Some(slot);
             own.lease.tick();
             let is_held = self.wait_for_lease(own, slot).await;
-            let recent = own.lease.last_claim().filter(|claim| is_claim_recent(claim, slot));
+            let last_claim = own.lease.last_claim();
+            if let Some(claim) = last_claim.filter(|claim| !own.contains(claim.slot)) {
+                // A member with a fast clock claims future slots.
+                self.changes.record_other_claim(claim.slot.min(slot));
+            }
+            let recent = last_claim.filter(|claim| is_claim_recent(claim, slot));
             if let Some(digest) = recent.and_then(|claim| claim.cleared) {
                 self.context.guards.watch.inherit_safe_validators(digest);
             }

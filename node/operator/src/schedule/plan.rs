@@ -24,7 +24,7 @@ use vault::PendingExit;
 
 use crate::committee::blocks::settings::{AuthData, ProposalConfig, REGISTRATION_EPOCHS};
 use crate::schedule::fee_recipient_changes::ClusterChange;
-use crate::schedule::repeated_registrations::RepeatedRegistrations;
+use crate::schedule::repeated_registrations::RegistrationBatch;
 use crate::state::directory::{OwnValidator, RegistrySnapshot};
 use crate::state::duty_cache::DutyCache;
 use crate::state::ranks::Cluster;
@@ -198,7 +198,7 @@ pub(crate) fn plan_exits(
     exits.iter().map(|exit| (*exit, plan(exit))).collect()
 }
 
-/// Plans the validator registrations caused by fee recipient changes. A change's duty slot may be before
+/// Plans the validator registrations of fee recipient changes and repeats. Their duty slot may be before
 /// the current slot `now`. A validator is skipped if its periodic registration was due in or after that slot,
 /// unless a liquidation prevented it: peers accept a validator's registrations only in increasing slot order,
 /// and would drop this one.
@@ -214,30 +214,12 @@ pub(crate) fn plan_recipient_changes(
     }
     for (own, index) in inputs.validators_to_register(now) {
         let Some(change) = changes.get(&(own.committee, own.owner)) else { continue };
-        let since_turn = inputs.slots_since_registration_due(index, now);
-        let turn_came = since_turn <= now.checked_since(change.slot);
-        let missed_turn =
-            since_turn.is_some_and(|ago| change.liquidated_in.contains(&now.saturating_sub(ago)));
-        if !turn_came || missed_turn {
-            inputs.add_registration(own, index, change.slot, now, &mut plans);
-        }
-    }
-    plans.0
-}
-
-/// Plans the registrations that repeat a fee recipient change in slot `now`.
-pub(crate) fn plan_repeated_registrations(
-    inputs: &PlanInputs<'_>,
-    repeats: &RepeatedRegistrations,
-    now: Slot,
-) -> BTreeMap<CommitteeId, DutyPlan> {
-    let mut plans = PlansByCommittee::default();
-    if repeats.is_any_due(now) {
-        for (own, index) in inputs.validators_to_register(now) {
-            let since_turn = inputs.slots_since_registration_due(index, now);
-            if since_turn.is_some_and(|ago| repeats.is_due(own.owner, now.saturating_sub(ago), now)) {
-                inputs.add_registration(own, index, now, now, &mut plans);
-            }
+        let RegistrationBatch { slot, turns } = &change.batch;
+        let Some(since_turn) = inputs.slots_since_registration_due(index, now) else { continue };
+        let turn = now.saturating_sub(since_turn);
+        let turn_came = turn >= *slot && !change.liquidated_in.contains(&turn);
+        if !turn_came && turns.as_ref().is_none_or(|turns| turns.contains(&turn)) {
+            inputs.add_registration(own, index, *slot, now, &mut plans);
         }
     }
     plans.0

@@ -285,7 +285,8 @@ fn without_builders_nobody_registers() {
 
 fn recipient_change(owner: u8, slot: u64, liquidated_in: &[u64]) -> BTreeMap<Cluster, ClusterChange> {
     let liquidated_in = liquidated_in.iter().copied().map(Slot).collect();
-    [((COMMITTEE, Address::repeat_byte(owner)), ClusterChange { slot: Slot(slot), liquidated_in })].into()
+    let batch = RegistrationBatch { slot: Slot(slot), turns: None };
+    [((COMMITTEE, Address::repeat_byte(owner)), ClusterChange { batch, liquidated_in })].into()
 }
 
 #[test]
@@ -389,7 +390,7 @@ fn registrations_after(event: u64, reactivation: u64) -> usize {
         let own = OwnValidator { liquidated, ..(*before.own[&key(7)]).clone() };
         world.directory.own.insert(key(7), Arc::new(own));
         world.directory.record_reactivations(&before, world.rules.slot_start_millis(Slot(now)) - 6_000);
-        let due = changes.take_due_clusters(&world.rules, &world.directory, Slot(now));
+        let due = changes.take_due_clusters(&world.rules, &world.directory, None, Slot(now));
         count += plan_recipient_changes(&world.plan_inputs(), &due, Slot(now)).len();
     }
     count
@@ -409,8 +410,9 @@ fn a_new_recipient_waits_25_slots_for_a_reactivation_at_the_follow_distance() {
 }
 
 /// Plays the owner's changes in the slots `events` against a relay, which takes only a later timestamp.
-/// The registry is `lag` slots later than the follow distance. Returns how many of the changes the relay has
-/// for the validator three epochs later, and the duty slots of the registrations made.
+/// The registry is `lag` slots later than the follow distance; after the last change, at most 27 slots. Returns
+/// how many of the changes the relay has for the validator three epochs after the last one was applied, and the
+/// duty slots of the registrations made.
 fn changes_at_relay(world: &mut World, events: &[u64], lag: u64) -> (usize, Vec<u64>) {
     let (tell, told) = tokio::sync::broadcast::channel(events.len());
     let mut changes = crate::schedule::fee_recipient_changes::FeeRecipientChanges::new(told);
@@ -420,15 +422,14 @@ fn changes_at_relay(world: &mut World, events: &[u64], lag: u64) -> (usize, Vec<
         tell.send(registry::RecipientChange { owner: Address::repeat_byte(1), block, timestamp }).unwrap();
     }
     let (mut newest_slot, mut newest_time, mut at_relay, mut slots) = (Slot(0), 0, 0, Vec::new());
-    for now in (events[0] - 64..events[events.len() - 1] + 96).map(Slot) {
+    let applied = events[events.len() - 1] + 1 + lag + world.rules.network.follow_distance;
+    for now in (events[0] - 64..applied + 96).map(Slot) {
+        let lag = if now.get() > applied { lag.min(27) } else { lag };
         world.directory.block = now.get() - 1 - lag - world.rules.network.follow_distance;
-        let due = changes.take_due_clusters(&world.rules, &world.directory, now);
+        let time = world.rules.slot_start_millis(Slot(world.directory.block)) / 1_000;
+        let due = changes.take_due_clusters(&world.rules, &world.directory, Some(time), now);
         let inputs = world.plan_inputs();
-        let plans = [
-            plan_recipient_changes(&inputs, &due, now),
-            plan_repeated_registrations(&inputs, &changes.repeats, now),
-            plan_slot(&inputs, now),
-        ];
+        let plans = [plan_recipient_changes(&inputs, &due, now), plan_slot(&inputs, now)];
         for (duty, registration) in
             plans.iter().flat_map(BTreeMap::values).flat_map(|plan| &plan.registrations)
         {
@@ -489,11 +490,33 @@ fn slow_and_fast_nodes_repeat_the_same_registrations() {
     let mut repeats = 0;
     for last in CYCLE - 50..CYCLE + 50 {
         for events in [&[last][..], &[last - 10, last]] {
+            let repeat = (last + 4) / 32 * 32 + 95;
             let is_repeated =
-                [0, 12, 27, 50].map(|lag| changes_at_relay(world, events, lag).1.contains(&(last + 68)));
+                [0, 12, 27, 50].map(|lag| changes_at_relay(world, events, lag).1.contains(&repeat));
             assert_eq!(is_repeated, [is_repeated[0]; 4], "{events:?}");
             repeats += usize::from(is_repeated[0]);
         }
     }
     assert!(repeats > 0);
+}
+
+/// Go peers reject a second partial signature for one validator and slot, and disconnect its sender.
+#[test]
+fn a_validator_registers_once_per_slot_and_in_slot_order() {
+    let world = &mut World::new(Slot(0), &[7]);
+    for (gap, lag) in (1..140).flat_map(|gap| [(gap, 0), (gap, 27)]) {
+        let (_, slots) = changes_at_relay(world, &[CYCLE, CYCLE + gap], lag);
+        assert!(slots.is_sorted_by(|a, b| a < b), "{gap} slots apart, {lag} late: {slots:?}");
+    }
+}
+
+/// The next change's own repeat cannot be relied on: other clients and restarted nodes do not join it.
+#[test]
+fn a_repeat_leaves_the_next_change_a_later_timestamp() {
+    let world = &mut World::new(Slot(0), &[7]);
+    for (next, lag) in (CYCLE + 32..CYCLE + 140).flat_map(|next| [(next, 0), (next, 27)]) {
+        let (_, slots) = changes_at_relay(world, &[CYCLE, next], lag);
+        let first = slots.iter().find(|slot| **slot / 32 >= (next + 4) / 32);
+        assert_eq!(first, Some(&(next + 4)), "{lag} slots late: {slots:?}");
+    }
 }
