@@ -182,8 +182,8 @@ impl ClaimedSlots {
     /// Returns `true` if this node is the only member of its standby group that can have sent a message for
     /// this role and slot.
     ///
-    /// This can be known only for committee duties. For exits and proposer preferences, a node that takes over
-    /// sends messages with the duty's original slot, even if another node claimed that slot.
+    /// This can be known only for committee duties. For exits and proposer preferences, a node that takes
+    /// over sends messages with the duty's original slot, even if another node claimed that slot.
     pub(crate) fn is_sole_sender(&self, role: RunnerRole, slot: Slot) -> bool {
         let claimed = self.claimed.lock();
         role == RunnerRole::Committee && Some(slot) > claimed.last_consensus && claimed.slots.contains(&slot)

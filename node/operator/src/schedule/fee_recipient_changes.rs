@@ -9,8 +9,8 @@
 //! * Peers accept a validator's registrations only in slot order. If several changes of one owner are due
 //!   together, only the newest is registered. A change is dropped if the owner's registration has already
 //!   started for the same or a later slot.
-//! * After a standby takeover, duties up to the previous member's last slot are dropped. It may have signed them
-//!   with another gas limit, and Go peers penalise a second signature.
+//! * After a standby takeover, duties up to the previous member's last slot are dropped. It may have signed
+//!   them with another gas limit, and Go peers penalise a second signature.
 //! * For a liquidated cluster the change waits until peers have had time to apply its reactivation.
 //! * If a change's registration duty has expired, builders learn the new fee recipient from the validators'
 //!   next periodic registration.
@@ -158,7 +158,8 @@ impl FeeRecipientChanges {
     }
 
     /// Returns the repeats that are due, by owner, and records them as started. Call it after
-    /// [`Self::drain_events`]: the registry reports a block's changes before it publishes the block's timestamp.
+    /// [`Self::drain_events`]: the registry reports a block's changes before it publishes the block's
+    /// timestamp.
     fn take_due_repeats(
         &mut self,
         rules: &ChainRules,

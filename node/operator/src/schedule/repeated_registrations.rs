@@ -7,9 +7,9 @@
 //!
 //! * A repeat needs a quorum, so its duty slot and validators depend on the changes' slots alone, never on
 //!   when this node learned of them.
-//! * A repeat must not block the owner's next change, or share its slot: Go peers penalise a second signature.
-//!   So it has the last slot of an epoch, and waits until the registry has reported all changes up to that
-//!   slot. Any later change then has a later slot and timestamp, even after a restart.
+//! * A repeat must not block the owner's next change, or share its slot: Go peers penalise a second
+//!   signature. So it has the last slot of an epoch, and waits until the registry has reported all changes up
+//!   to that slot. Any later change then has a later slot and timestamp, even after a restart.
 //!
 //! **Bound**: the newest change of each owner, until its repeat starts.
 
@@ -47,8 +47,8 @@ struct Repeat {
 pub(crate) struct RepeatedRegistrations(BTreeMap<Address, Repeat>);
 
 impl RepeatedRegistrations {
-    /// Schedules the repeat of a change whose registration duty has the slot `changed`. It replaces the repeat
-    /// of an earlier change.
+    /// Schedules the repeat of a change whose registration duty has the slot `changed`. It replaces the
+    /// repeat of an earlier change.
     pub(crate) fn schedule(&mut self, network: &NetworkRules, owner: Address, changed: Slot, block: u64) {
         let earlier = self.0.get(&owner).map(|repeat| repeat.changed);
         // A reorg reports changes again.

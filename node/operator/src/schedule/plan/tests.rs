@@ -410,9 +410,9 @@ fn a_new_recipient_waits_25_slots_for_a_reactivation_at_the_follow_distance() {
 }
 
 /// Plays the owner's changes in the slots `events` against a relay, which takes only a later timestamp.
-/// The registry is `lag` slots later than the follow distance; after the last change, at most 27 slots. Returns
-/// how many of the changes the relay has for the validator three epochs after the last one was applied, and the
-/// duty slots of the registrations made.
+/// The registry is `lag` slots later than the follow distance; after the last change, at most 27 slots.
+/// Returns how many of the changes the relay has for the validator three epochs after the last one was
+/// applied, and the duty slots of the registrations made.
 fn changes_at_relay(world: &mut World, events: &[u64], lag: u64) -> (usize, Vec<u64>) {
     let (tell, told) = tokio::sync::broadcast::channel(events.len());
     let mut changes = crate::schedule::fee_recipient_changes::FeeRecipientChanges::new(told);
