@@ -12,7 +12,7 @@
 //! * After a standby takeover, duties up to the previous member's last slot are dropped. It may have signed
 //!   them with another gas limit, and Go peers penalise a second signature.
 //! * For a liquidated cluster the change waits until peers have had time to apply its reactivation.
-//! * If a change's registration duty has expired, builders learn the new fee recipient from the validators'
+//! * If a change's registration duty has expired, builders learn the new fee recipient from its repeat or the
 //!   next periodic registration.
 //!
 //! **Bounds**: [`MAX_PENDING_CHANGES`] changes; beyond that the oldest is dropped with a warning. Started
