@@ -271,3 +271,12 @@ fn the_recipients_of_the_tip_are_coming() {
     node.registry.send_modify(|status| status.tip = Some(Arc::new(tip)));
     assert_eq!(node.freshness.pending_fee_recipients(), [named]);
 }
+
+/// Repeated registrations wait for this time, and a block that is only read may still change a fee recipient.
+#[test]
+fn the_applied_block_time_ignores_blocks_that_are_only_read() {
+    let node = Node::new("mainnet", 8, None);
+    assert_eq!(node.freshness.applied_block_time(), None);
+    node.read(332, 340);
+    assert_eq!(node.freshness.applied_block_time(), Some(time(332)));
+}
