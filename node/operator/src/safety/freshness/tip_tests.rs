@@ -272,7 +272,7 @@ fn the_recipients_of_the_tip_are_coming() {
     assert_eq!(node.freshness.pending_fee_recipients(), [named]);
 }
 
-/// Repeated registrations wait for this time, and a block that is only read may still change a fee recipient.
+/// Registrations are repeated only after all earlier fee recipient changes have been applied.
 #[test]
 fn the_applied_block_time_ignores_blocks_that_are_only_read() {
     let node = Node::new("mainnet", 8, None);
