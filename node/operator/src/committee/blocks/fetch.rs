@@ -119,10 +119,11 @@ impl BlockFetcher<'_> {
         let (start, rules) = (clock.slot_start_ms(slot), clock.rules());
         let times = BlockRequestTimes::new(&rules.network, rules.forks_at(slot).beacon, settings);
         clock.sleep_until(start.saturating_add(times.delay)).await;
-        // Stop requesting a block once our beacon nodes have imported one for this slot. That means that the
-        // other operators have already decided and published it, and we missed their messages.
-        let is_wanted = || !is_decided.load(Ordering::Relaxed) && !context.guards.heads.has_block_at(slot);
-        while is_wanted() && unix_millis() < start.saturating_add(rules.network.slot_millis() / 2) {
+        let is_undecided = || !is_decided.load(Ordering::Relaxed);
+        // A head event for this slot suggests that the other operators have published the block, and we
+        // missed their messages. It stops only the retries, because one faulty beacon node can send it.
+        let should_retry = || is_undecided() && !context.guards.heads.has_block_at(slot);
+        while is_undecided() && unix_millis() < start.saturating_add(rules.network.slot_millis() / 2) {
             let elapsed = unix_millis().saturating_sub(start);
             let request = BlockRequest {
                 graffiti: settings.graffiti,
@@ -143,7 +144,7 @@ impl BlockFetcher<'_> {
                         None => FetchedData::Block(block),
                     });
                 }
-                Err(error) if is_wanted() => {
+                Err(error) if should_retry() => {
                     note(&error.to_string());
                     tracing::warn!(%slot, %error, "no block yet");
                 }

@@ -113,14 +113,20 @@ async fn a_refusal_after_the_decision_is_not_recorded() {
     panic!("no block was asked for");
 }
 
-/// This operator has missed the decision.
+/// Either this operator has missed the decision, or one of its beacon nodes has sent a false head event.
 #[tokio::test(flavor = "multi_thread")]
-async fn no_block_is_requested_for_a_slot_that_has_one() {
+async fn a_head_event_for_the_slot_stops_the_retries_but_not_the_first_request() {
     let (world, node) = refusing().await;
-    let (scope, slot) = (world.committee.runs[&world.id()].scope, world.context.clock.slot().next());
-    world.context.guards.heads.insert(RecentHead { slot, root: Root::repeat_byte(1), is_timely: true });
-    let (is_decided, note) = (&AtomicBool::new(false), &|_: &str| ());
-    let fetch = BlockFetcher { context: &world.context, scope, slot, randao: RANDAO, is_decided, note };
-    assert!(fetch.fetch_best_block(None).await.is_none());
-    assert_eq!(node.seen(BLOCKS).len(), 0);
+    let scope = world.committee.runs[&world.id()].scope;
+    let (is_decided, note) = (&AtomicBool::new(false), &|said: &str| panic!("recorded: {said}"));
+    for root in (1..).take(SLOTS).map(Root::repeat_byte) {
+        let slot = world.context.clock.slot().next();
+        world.context.guards.heads.insert(RecentHead { slot, root, is_timely: true });
+        let fetch = BlockFetcher { context: &world.context, scope, slot, randao: RANDAO, is_decided, note };
+        assert!(fetch.fetch_best_block(None).await.is_none());
+        if !node.seen(BLOCKS).is_empty() {
+            break;
+        }
+    }
+    assert_eq!(node.seen(BLOCKS).len(), 2, "one attempt: with builders, then without");
 }
