@@ -39,6 +39,7 @@ impl Follower {
     pub(super) async fn connect(&mut self) -> Result<Choice> {
         let mut worst = Problem::Starting;
         let (mut second_best, mut last_resort) = (None::<(Arc<Client>, u64)>, None);
+        let mut unfit = Vec::new();
         for place in self.clients.by_failures() {
             match self.try_client(place).await {
                 Ok(Tried { client, head_time, problem }) => {
@@ -54,8 +55,18 @@ impl Follower {
                     worst = problem.unwrap_or(worst);
                 }
                 Err(Trouble::Client(problem)) => worst = problem,
+                Err(Trouble::Fatal(error)) => {
+                    tracing::warn!(%error, "execution client skipped");
+                    unfit.push(error);
+                }
                 Err(trouble) => return Err(trouble),
             }
+        }
+        // A service is not restarted after this error, so an outage of the right client must not cause it.
+        if unfit.len() == self.clients.count()
+            && let Some(error) = unfit.into_iter().next()
+        {
+            return Err(Trouble::Fatal(error));
         }
         if second_best.is_none() {
             // Everybody has failed: from the first again.
@@ -84,6 +95,8 @@ impl Follower {
         let head = newest.number();
         // The block of a snapshot may be one that never comes.
         let read = self.cursor().filter(|_| !self.is_from_snapshot());
+        // If the contract was read before, or the client is syncing, missing code proves no wrong address.
+        let may_lack_state = read.is_some() || syncing != Syncing::No;
         let read = read.map_or(rules.deploy_block, |cursor| cursor.number);
         let behind = syncing.blocks();
         let lags = syncing.lags(&newest, &rules);
@@ -113,17 +126,19 @@ impl Follower {
             (_, Some(problem)) if lags || !can_tell => Err(Trouble::Client(problem)),
             (Ok(false), _) => {
                 let (url, contract) = (name.to_string(), rules.contract);
-                Err(self.unfit(url.clone(), RegistryError::NoContract { url, contract }))
+                let error = RegistryError::NoContract { url: url.clone(), contract };
+                Err(if may_lack_state { not_usable(url, &error) } else { self.unfit(url, error) })
             }
             (Err(error), _) => Err(failed(error)),
         }
     }
 
-    /// At the start a client of another chain is for the operator to decide; later it is passed over.
+    /// At the start a client of another chain is for the operator to decide, if all clients are; later it is passed over.
     fn unfit(&self, url: String, error: RegistryError) -> Trouble {
-        if self.has_connected {
-            return Trouble::Client(Problem::NotUsable { url, reason: error.to_string() });
-        }
-        Trouble::Fatal(error)
+        if self.has_connected { not_usable(url, &error) } else { Trouble::Fatal(error) }
     }
+}
+
+fn not_usable(url: String, error: &RegistryError) -> Trouble {
+    Trouble::Client(Problem::NotUsable { url, reason: error.to_string() })
 }

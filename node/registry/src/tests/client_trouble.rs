@@ -25,6 +25,49 @@ async fn an_address_without_code_is_for_the_operator_to_decide() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_client_of_another_chain_ends_the_start_only_if_all_are() {
+    let (wrong, wrong_server, folder) = served(short_chain(5)).await;
+    wrong.script().chain_id = 5;
+    let both = vec![wrong_server.http(), wrong_server.ws()];
+    assert!(Node::start(folder.path(), 1, both, &Spy::new()).ended().await.operator_must_decide());
+
+    let (right, server, _) = served(short_chain(5)).await;
+    right.script().status = Some(503);
+    let node = Node::start(folder.path(), 1, vec![server.http(), wrong_server.http()], &Spy::new());
+    node.until(|status| status.problem.as_ref().is_some_and(|problem| *problem != Problem::Starting)).await;
+    right.script().status = None;
+    node.at_head(&right).await;
+    node.kill().await;
+
+    let node = Node::start(folder.path(), 1, vec![wrong_server.http(), server.http()], &Spy::new());
+    right.change(|chain| chain.mine(&[]));
+    node.at_head(&right).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_client_without_the_state_of_a_contract_that_was_read_before_is_waited_for() {
+    let (backend, server, folder, node) = followed(short_chain(5)).await;
+    node.kill().await;
+    backend.script().code = false;
+    let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
+    node.until(|status| matches!(status.problem, Some(Problem::NotUsable { .. }))).await;
+    backend.script().code = true;
+    node.at_head(&backend).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_client_without_the_state_in_the_last_blocks_of_its_sync_is_waited_for() {
+    let (backend, server, folder) = served(short_chain(5)).await;
+    backend.script().code = false;
+    backend.script().behind = 3;
+    let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
+    node.until(|status| matches!(status.problem, Some(Problem::NotUsable { .. }))).await;
+    backend.script().code = true;
+    backend.script().behind = 0;
+    node.at_head(&backend).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_client_that_changes_its_chain_later_is_passed_over() {
     let (backend, server, _folder, node) = followed(short_chain(5)).await;
     let address = server.stop().await;
