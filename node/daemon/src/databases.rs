@@ -58,6 +58,11 @@ pub fn refuse_lost_history(folder: &Path, remedy: &str) -> anyhow::Result<()> {
     if is_history_lost(folder)? { Err(lost_history(folder, remedy)) } else { Ok(()) }
 }
 
+/// Opens the slashing protection database for a service. Blocks while a command has it open.
+pub fn open_history(folder: &Path) -> anyhow::Result<HistoryDb> {
+    when_free(folder, HistoryDb::open).map_err(unopened)
+}
+
 fn lost_history(folder: &Path, remedy: &str) -> anyhow::Error {
     decide(format!("the slashing protection database is missing from {}: {remedy}", folder.display()))
 }

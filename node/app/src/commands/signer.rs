@@ -16,7 +16,6 @@ use daemon::lifecycle::stop_on_signals;
 use daemon::logging;
 use daemon::tasks::remote_signer;
 use signer::{Listener, Service};
-use store::HistoryDb;
 use vault::{MAX_SERVED_SHARES, SignerVault};
 
 use crate::exit::usage;
@@ -133,9 +132,8 @@ pub async fn run(args: &SignerArgs, out: Output) -> anyhow::Result<()> {
         &args.data_dir,
         "make sure that no other signer for this operator is running, and start with an empty data directory (see SIGNER.md in the manual)",
     )?;
-    let vault =
-        SignerVault::open(HistoryDb::open(&args.data_dir).map_err(databases::unopened)?, MAX_SERVED_SHARES)?
-            .with_fast_arithmetic(fast);
+    let vault = SignerVault::open(databases::open_history(&args.data_dir)?, MAX_SERVED_SHARES)?
+        .with_fast_arithmetic(fast);
     let (listener, stop) = (args.listener().await?, stop_on_signals()?);
     let operator = types::Root::from(key.public_key().fingerprint());
     tracing::info!(address = listener.address(), network = network.name, %operator, "ready to sign");

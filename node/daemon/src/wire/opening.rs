@@ -125,10 +125,7 @@ impl Databases {
             if signs && databases::has_registry(&folder) {
                 databases::refuse_lost_history(&folder, databases::LOST_HISTORY_REMEDY)?;
             }
-            let history = signs
-                .then(|| when_free(&folder, HistoryDb::open))
-                .transpose()
-                .map_err(databases::unopened)?;
+            let history = signs.then(|| databases::open_history(&folder)).transpose()?;
             let chain = history.as_ref().map(interchange::stored_genesis_root).transpose()?.flatten();
             let history_at_start = history.as_ref().map(HistoryBackup::from_db).transpose()?;
             let is_in_group =

@@ -56,6 +56,17 @@ fn what_cannot_work_with_a_signer_is_refused_with_its_remedy() {
 }
 
 #[test]
+fn a_signer_waits_for_a_command_that_has_its_database_open() {
+    let place = place(nowhere());
+    crate::history::signed(&place.path("signer"), 7, &[20]);
+    let held = store::HistoryDb::open(&place.path("signer")).unwrap();
+    let mut signer = signer(&place, "--key operator.json --data-dir signer");
+    signer.until("waiting for another process to close the database");
+    drop(held);
+    signer.until("ready to sign");
+}
+
+#[test]
 fn a_node_waits_for_its_signer_and_refuses_that_of_another_operator() {
     let place = place(&node::start());
     let alone = std::fs::read_to_string(place.path("capstan.toml")).unwrap();
