@@ -84,7 +84,9 @@ fn class(cause: &(dyn Error + 'static)) -> Option<Exit> {
         by(cause, |error: &api::ServerError| {
             configuration(error).filter(|_| matches!(error, api::ServerError::Listen { .. }))
         }),
-        by(cause, |error: &network::StartError| configuration(error)),
+        by(cause, |error: &network::StartError| {
+            configuration(error).filter(|_| !matches!(error, network::StartError::Thread(_)))
+        }),
         by(cause, of_import),
         by(cause, of_registry),
         by(cause, of_snapshot),
@@ -205,6 +207,12 @@ mod tests {
         let (address, source) = (([127, 0, 0, 1], 1).into(), std::io::Error::other("taken"));
         let taken = api::ServerError::Listen { address, section: "api", source };
         assert_eq!(Exit::of(&anyhow::Error::from(taken)), Exit::Usage);
+    }
+
+    #[test]
+    fn a_shortage_of_threads_is_tried_again() {
+        let error = network::StartError::Thread(io::ErrorKind::WouldBlock.into());
+        assert_eq!(Exit::of(&anyhow::Error::from(error)), Exit::Failed);
     }
 
     /// A tunnel comes up after the node at boot: the unit must start the node again.
