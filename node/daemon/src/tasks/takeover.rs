@@ -29,7 +29,7 @@ fn refuse_future_import(vault: &Vault) -> anyhow::Result<()> {
         && interchange::share_reports(db)?.iter().all(|share| share.validator.is_none())
     {
         interchange::import(db, &interchange::export(db)?, unix_seconds())
-            .context("imported slashing protection data is future-dated and would block signing: move history.redb aside and import a valid interchange file")?;
+            .context("imported slashing protection data is future-dated and would block signing: check the clock; if it is right, move history.redb aside and import a valid interchange file")?;
     }
     Ok(())
 }
