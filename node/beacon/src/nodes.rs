@@ -15,6 +15,7 @@ use crate::node::agreement::Expectations;
 use crate::node::chain::slot_now;
 use crate::node::forks::{self, ForkNotice, watch_forks};
 use crate::node::heads::Heads;
+use crate::node::health::Identity;
 use crate::node::optimism::Named;
 use crate::node::requests::RequestKind;
 use crate::node::set::{NodeSet, ReplaceError};
@@ -90,7 +91,7 @@ impl BeaconNodes {
         Ok(Self { inner: Arc::new(inner) })
     }
 
-    /// [`Self::start`], then [`Self::chain`].
+    /// [`Self::start`], then [`Self::wait_for_chain`].
     ///
     /// # Errors
     /// The settings cannot be used, or the nodes are on another chain than expected. Nodes that are down or syncing are no
@@ -100,7 +101,7 @@ impl BeaconNodes {
         expected: Expectations,
     ) -> Result<(Self, Arc<BeaconSpec>), ConnectError> {
         let nodes = Self::start(settings, expected)?;
-        let chain = nodes.chain().await?;
+        let chain = nodes.wait_for_chain().await?;
         Ok((nodes, chain))
     }
 
@@ -110,7 +111,17 @@ impl BeaconNodes {
     /// # Errors
     /// Every node that answers is on another chain than expected, or two contradict each other. Exit class.
     pub async fn chain(&self) -> Result<Arc<BeaconSpec>, ChainError> {
-        self.inner.supervision.agreement.wait().await
+        self.supervision().agreement.wait(|| true).await
+    }
+
+    /// As [`Self::chain`], but keeps waiting for unreachable nodes when the others are on another chain. A
+    /// service is not restarted after this error, so an outage of the right node must not cause it.
+    ///
+    /// # Errors
+    /// Every configured node is on another chain than expected, or two contradict each other.
+    pub async fn wait_for_chain(&self) -> Result<Arc<BeaconSpec>, ChainError> {
+        let is_refused = |node: &Arc<Node>| matches!(node.health().identity, Identity::Refused(_));
+        self.supervision().agreement.wait(|| self.all().iter().all(is_refused)).await
     }
 
     /// Connects to other nodes, for [`Self::replace`], while those in use go on serving.

@@ -79,7 +79,9 @@ async fn start_tasks(
     tasks.start("control", |stop| Arc::clone(&control).run(opened.socket, hangups, stop));
 
     // What signs, once the chain is known.
-    let Some(spec) = setup.stop.run_until_cancelled(node.beacon.chain()).await else { return Ok(()) };
+    let Some(spec) = setup.stop.run_until_cancelled(node.beacon.wait_for_chain()).await else {
+        return Ok(());
+    };
     let mut wiring = Wiring::new(&setup, node, spec?, reloadable, tasks)?;
     let keys = wiring.open_vault(opened.history, opened.signer, &control.vault).await?;
     wiring

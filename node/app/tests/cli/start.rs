@@ -24,6 +24,8 @@ use std::time::Duration;
 
 use serde_json::Value;
 use test_support::Process;
+use test_support::beacon_node::{FakeNode, PATH_SPEC, SPEC, changed};
+use test_support::http::background;
 
 use crate::history::signed;
 use crate::node;
@@ -140,6 +142,21 @@ fn the_interface_answers_while_the_beacon_node_is_waited_for() {
     );
     assert_eq!((&status["network"], &status["registry"]["block"]), (&"local".into(), &Value::Null));
     assert_eq!(status["operator"]["public_key_sha256"].as_str().unwrap().len(), 66);
+    node.stop();
+}
+
+#[test]
+fn a_beacon_node_that_is_down_is_waited_for_beside_a_spare_of_another_chain() {
+    let [main, spare] = [(); 2].map(|()| background(FakeNode::start()));
+    spare.on(PATH_SPEC, changed(SPEC, "DEPOSIT_CHAIN_ID", "1"));
+    main.set_down(true);
+    let place = place(&format!("{}\", \"{}", main.url, spare.url));
+    let mut node = Node::start(&place);
+    for _ in [&main, &spare] {
+        node.until("beacon node is not ready");
+    }
+    main.set_down(false);
+    node.until("registry sync interrupted: cannot use the execution client");
     node.stop();
 }
 

@@ -110,11 +110,12 @@ impl Agreement {
     /// Waits until every node was looked at once and one of them settled the chain. With no node reachable it waits on.
     ///
     /// # Errors
-    /// Every node that answered is on another chain, or two of them contradict each other and nothing stored says which is right.
-    pub async fn wait(&self) -> Result<Arc<BeaconSpec>, ChainError> {
+    /// Every node that answered is on another chain and `may_give_up` returns `true`, or two of them contradict each other and nothing
+    /// stored says which is right.
+    pub async fn wait(&self, may_give_up: impl Fn() -> bool) -> Result<Arc<BeaconSpec>, ChainError> {
         let mut changed = self.changed.subscribe();
         loop {
-            if let Some(verdict) = self.verdict() {
+            if let Some(verdict) = self.verdict(may_give_up()) {
                 return verdict;
             }
             // The sender lives in `self`, so this ends only with a change.
@@ -122,7 +123,7 @@ impl Agreement {
         }
     }
 
-    fn verdict(&self) -> Option<Result<Arc<BeaconSpec>, ChainError>> {
+    fn verdict(&self, may_give_up: bool) -> Option<Result<Arc<BeaconSpec>, ChainError>> {
         let state = self.state.lock();
         if state.attempted.len() < self.nodes {
             return None;
@@ -135,7 +136,7 @@ impl Agreement {
             }
             // The wrong node is left out and stays visible in the status.
             (Some((_, reported)), Some(_)) => Some(Ok(Arc::clone(&reported.spec))),
-            (None, Some(error)) => Some(Err(error.clone())),
+            (None, Some(error)) => may_give_up.then(|| Err(error.clone())),
         }
     }
 

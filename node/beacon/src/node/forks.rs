@@ -326,7 +326,7 @@ pub(crate) fn notices(supervision: &Supervision, set: &NodeSet) -> Vec<ForkNotic
 
 /// Says in the log what changes about forks that cannot be followed, for ever.
 pub(crate) async fn watch_forks(supervision: Arc<Supervision>, sets: watch::Receiver<NodeSet>) {
-    if supervision.agreement.wait().await.is_err() {
+    if supervision.agreement.wait(|| false).await.is_err() {
         // The process ends for that reason.
         return;
     }

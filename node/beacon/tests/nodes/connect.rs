@@ -135,6 +135,41 @@ async fn a_node_that_is_down_is_waited_for() {
 }
 
 #[tokio::test]
+async fn a_node_that_is_down_is_waited_for_beside_one_of_another_chain() {
+    let (right, wrong) = (FakeNode::start().await, FakeNode::start().await);
+    wrong.on(PATH_SPEC, changed(SPEC, "DEPOSIT_CHAIN_ID", "1"));
+    right.on(PATH_GENESIS, Answer::Json(503, "{}".into()));
+    let recovers = async {
+        wrong.wait_for(PATH_SYNCING, 1).await;
+        right.wait_for(PATH_GENESIS, right.seen(PATH_GENESIS).len() + 3).await;
+        right.on(PATH_GENESIS, Answer::Json(200, GENESIS.into()));
+        std::future::pending::<()>().await;
+    };
+    let settings = settings(&[&right, &wrong]);
+    let (_, chain) = tokio::select! {
+        connected = BeaconNodes::connect(&settings, expected()) => connected.unwrap(),
+        () = recovers => panic!("it never ends"),
+    };
+    assert_eq!(chain.deposit_chain_id, Some(5));
+}
+
+#[tokio::test]
+async fn the_wait_ends_once_every_node_is_known_to_be_on_another_chain() {
+    let (late, wrong) = (FakeNode::start().await, FakeNode::start().await);
+    late.then(PATH_GENESIS, [Answer::Json(503, "{}".into()), Answer::Json(200, GENESIS.into())]);
+    let error = refusal(&[&late, &wrong], Expectations { chain_id: Some(1), ..expected() }).await;
+    assert!(matches!(error, ChainError::AnotherExecutionChain { found: 5, expected: 1, .. }));
+}
+
+#[tokio::test]
+async fn a_command_hears_of_another_chain_though_a_node_is_down() {
+    let (wrong, (_port, down)) = (FakeNode::start().await, silent_port());
+    wrong.on(PATH_SPEC, changed(SPEC, "DEPOSIT_CHAIN_ID", "1"));
+    let nodes = BeaconNodes::start(&settings_of(vec![down, wrong.url.clone()]), expected()).unwrap();
+    assert!(matches!(nodes.chain().await, Err(ChainError::AnotherExecutionChain { .. })));
+}
+
+#[tokio::test]
 async fn a_node_that_changes_its_chain_while_running_is_left_out() {
     let node = FakeNode::start().await;
     let mut settings = settings(&[&node]);
