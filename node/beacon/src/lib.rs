@@ -8,7 +8,7 @@
 //! * Forks that the nodes announce and this program cannot follow are told, and from when on nothing may be signed (`forks`).
 //! * Nothing to be signed is taken from an optimistic node, or names a block that no execution client has verified (`optimism`).
 //! * A node that may have forgotten the fee recipients is told again (`informed`), and each node's relay has a state (`relay`).
-//! * Every node has a score, one integer (`score`); the order of asking follows it.
+//! * Every node has a score, one integer (`score`); the order of asking follows it, except for duties (`branch`).
 //! * Reads go to the best node first and to the next one after a short patience; the first good answer wins (`failover`).
 //! * Submissions go to all nodes at once; the first that accepts everything wins, partial refusals are reported item by item
 //!   (`broadcast`), and a batch that is refused as a whole is offered in parts (`parts`).

@@ -1,5 +1,7 @@
 //! The configured beacon nodes as one: the only type the conductor speaks to.
 
+mod branch;
+
 use crate::ask::bids::Bids;
 use crate::ask::broadcast::{Outgoing, Submission, to_all};
 use crate::ask::cache::DataCache;
@@ -300,15 +302,19 @@ impl BeaconNodes {
         self.budgets().of(call)
     }
 
-    /// The usable nodes in the order in which they are asked for a block, and how many of them at once: those that are in step and have kept
-    /// up for an epoch. Where none has kept up, being in step is enough.
-    pub(crate) fn racers(&self, call: Call, head_source: Option<NodeId>) -> Result<(Vec<Arc<Node>>, usize)> {
-        let (best_head, now, keep_up) =
-            (self.best_head(), Instant::now(), self.inner.supervision.budgets.keep_up);
-        let is_in_step =
-            |node: &Arc<Node>| Some(node.id) == head_source || node.health().is_in_step(best_head);
-        let has_kept_up = |node: &Arc<Node>| node.health().has_kept_up(now, keep_up);
+    /// The usable nodes in the order in which they are asked for the block of `slot`, and how many of them at once: those that have
+    /// the best parent and have kept up for an epoch. Where none has kept up, that parent is enough.
+    pub(crate) fn racers(
+        &self,
+        call: Call,
+        slot: Slot,
+        head_source: Option<NodeId>,
+    ) -> Result<(Vec<Arc<Node>>, usize)> {
         let usable = self.usable_after(call, head_source)?;
+        let (in_step, now, keep_up) =
+            (self.on_best_parent(call, slot)?, Instant::now(), self.budgets().keep_up);
+        let is_in_step = |node: &Arc<Node>| Some(node.id) == head_source || in_step.contains(&node.id);
+        let has_kept_up = |node: &Arc<Node>| node.health().has_kept_up(now, keep_up);
         let (mut nodes, others): (Vec<_>, Vec<_>) =
             usable.into_iter().partition(|node| is_in_step(node) && has_kept_up(node));
         let (second, laggards): (Vec<_>, Vec<_>) = others.into_iter().partition(is_in_step);

@@ -1,6 +1,6 @@
 //! Blocks: the best that the nodes in step build by a deadline, published through all.
 //!
-//! Every node that is synced on the best known head is asked at once, and once: it falls back to its own payload when its relay is silent, and
+//! Every node that is synced on the chosen head (`nodes::branch`) is asked at once, and once: it falls back to its own payload when its relay is silent, and
 //! would build a second block beside the first. It is asked again, without builders, only if it fails, or at the last moment
 //! at which that can save the slot. A node that lags would build on an old
 //! parent, and one that was cut off a moment ago would build without the votes of that time: these are asked only when the others fail or are silent. What is
@@ -171,7 +171,7 @@ impl BeaconNodes {
                 }
             }
         };
-        let (nodes, at_once) = self.racers(call, request.head_source)?;
+        let (nodes, at_once) = self.racers(call, request.slot, request.head_source)?;
         let (first, later) = race(nodes, (at_once, request.wait), call, self.budget(call), ask).await?;
         self.best_of(request, std::iter::once(first).chain(later)).ok_or_else(|| self.no_usable_node(call))
     }
@@ -201,7 +201,8 @@ impl BeaconNodes {
         all.sort_by_key(|(node, _)| node.id.0);
         let mut all: Vec<_> = all.into_iter().map(|(node, built)| (offer(&node, &built), built)).collect();
         let fee_recipient = request.fee_recipient;
-        Ranking { fee_recipient, slot_of: |parent| self.slot_of(parent) }.sort(&mut all);
+        Ranking { fee_recipient, agreement: self.agreement(), slot_of: |parent| self.slot_of(parent) }
+            .sort(&mut all);
         let (offers, built): (Vec<_>, Vec<_>) = all.into_iter().unzip();
         // Of the block that is taken the caller tells.
         for offer in offers.iter().skip(1).filter(|offer| offer.pays_another(fee_recipient)) {

@@ -57,7 +57,8 @@ impl BeaconNodes {
         let newest = self.best_head().map(|head| head.min(slot));
         let supervision = Arc::clone(self.supervision());
         let (hold, agreement) = (self.hold(slot, &nodes, head_source)?, self.agreement());
-        Ok(Fetcher { nodes, supervision, heads, asked, agreement, newest, wait, hold })
+        let justified = self.reported_justified(call, asked.epoch)?;
+        Ok(Fetcher { nodes, supervision, heads, asked, agreement, newest, justified, wait, hold })
     }
 
     /// How long nodes that lack the block of a slot are not asked.
@@ -116,6 +117,7 @@ struct Fetcher {
     asked: Asked,
     agreement: usize,
     newest: Option<Slot>,
+    justified: Option<Epoch>,
     wait: Wait,
     hold: Hold,
 }
@@ -126,6 +128,7 @@ impl Fetcher {
             slot: self.asked.slot,
             agreement: self.agreement,
             newest: self.newest,
+            justified: self.justified,
             heads: &self.heads,
         };
         let (request, asked, supervision) =

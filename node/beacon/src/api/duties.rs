@@ -8,6 +8,8 @@ use crate::http::{Reply, Request};
 use crate::nodes::BeaconNodes;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
+use std::collections::HashSet;
+use std::hash::Hash;
 use types::{
     BeaconRole, CommitteeIndex, Epoch, List, PublicKeyBytes, Root, Slot, ValidatorDuty, ValidatorIndex,
 };
@@ -140,10 +142,12 @@ impl BeaconNodes {
     pub async fn attester_duties(&self, epoch: Epoch, indices: &[ValidatorIndex]) -> Result<AttesterDuties> {
         let call = Call::AttesterDuties;
         let request = indices_request(call, "attester", epoch, indices)?;
-        let slots_per_epoch = self.preset(call)?.slots_per_epoch();
-        let read =
-            |reply: &Reply| read_duties(reply, epoch, slots_per_epoch, |duty: &AttesterDutyJson| duty.slot);
-        Ok(self.read(call, request, read).await?.into())
+        Ok(self
+            .epoch_duties(call, &request, epoch, DependentRoots::MustMatch, |duty: &AttesterDutyJson| {
+                duty.slot
+            })
+            .await?
+            .into())
     }
 
     /// Sync committee duties in the period of `epoch` for these validators.
@@ -193,16 +197,41 @@ impl BeaconNodes {
 
     async fn proposers(&self, form: &str, epoch: Epoch) -> Result<ProposerDuties> {
         let call = Call::ProposerDuties;
-        let slots_per_epoch = self.preset(call)?.slots_per_epoch();
         let request = Request::get(format!("/eth/{form}/validator/duties/proposer/{}", epoch.0));
-        let read =
-            |reply: &Reply| read_duties(reply, epoch, slots_per_epoch, |duty: &SlotDutyJson| duty.slot);
-        Ok(self.read(call, request, read).await?.into())
+        let roots = if form == "v1" { DependentRoots::MayDiffer } else { DependentRoots::MustMatch };
+        Ok(self.epoch_duties(call, &request, epoch, roots, |duty: &SlotDutyJson| duty.slot).await?.into())
+    }
+
+    /// Requests duties that follow from the shuffling, which differs between branches.
+    pub(crate) async fn epoch_duties<T: DeserializeOwned + Eq + Hash>(
+        &self,
+        call: Call,
+        request: &Request,
+        epoch: Epoch,
+        roots: DependentRoots,
+        slot_of: fn(&T) -> Quoted,
+    ) -> Result<DutiesJson<T>> {
+        let slots_per_epoch = self.preset(call)?.slots_per_epoch();
+        let read = |reply: &Reply| read_duties(reply, epoch, slots_per_epoch, slot_of);
+        // Clients list duties in different orders.
+        let is_same = |one: &DutiesJson<T>, other: &DutiesJson<T>| {
+            (roots == DependentRoots::MayDiffer || one.dependent_root == other.dependent_root)
+                && one.data.iter().collect::<HashSet<_>>() == other.data.iter().collect()
+        };
+        self.read_on_branch(call, request, read, is_same).await
     }
 }
 
+/// Whether two nodes must name the same dependent root to agree on duties.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum DependentRoots {
+    MustMatch,
+    /// Clients name different roots for the same proposers in the first form of that call.
+    MayDiffer,
+}
+
 /// Reads the duties of an epoch. An answer about another epoch is refused: its duties would never be found under their slots.
-pub(crate) fn read_duties<T: DeserializeOwned>(
+fn read_duties<T: DeserializeOwned>(
     reply: &Reply,
     epoch: Epoch,
     slots_per_epoch: u64,
@@ -239,14 +268,14 @@ pub(crate) struct DutiesJson<T> {
 }
 
 /// Of a duty without a beacon committee: whose it is, and when.
-#[derive(Deserialize)]
+#[derive(Deserialize, PartialEq, Eq, Hash)]
 pub(crate) struct SlotDutyJson {
     pub pubkey: PublicKeyBytes,
     pub validator_index: Quoted,
     pub slot: Quoted,
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, PartialEq, Eq, Hash)]
 struct AttesterDutyJson {
     pubkey: PublicKeyBytes,
     validator_index: Quoted,

@@ -182,6 +182,8 @@ impl BlockOffer {
 pub(crate) struct Ranking<F> {
     /// Who is to be paid.
     pub fee_recipient: Option<Address>,
+    /// Of parents that are equally new, one that so many blocks share is preferred.
+    pub agreement: usize,
     /// The slot of a parent, if it is known.
     pub slot_of: F,
 }
@@ -194,8 +196,13 @@ impl<F: Fn(Root) -> Option<Slot>> Ranking<F> {
         // It has the fees and attestations of two slots, and would outbid every block that the chain will keep.
         let is_stale =
             |offer: &BlockOffer| (self.slot_of)(offer.facts.parent).is_some_and(|slot| Some(slot) < newest);
-        // So would one that leaves out its parent's payload. No block says whether it does, so the first one is believed.
-        let first = all().find(|offer| !is_stale(offer)).map(|offer| offer.facts);
+        let parents: Vec<_> = all().map(|offer| offer.facts.parent).collect();
+        let is_outvoted = |offer: &BlockOffer| {
+            parents.iter().filter(|parent| **parent == offer.facts.parent).count() < self.agreement
+        };
+        let parent_rank = |offer: &BlockOffer| (is_stale(offer), is_outvoted(offer));
+        // A block that leaves out its parent's payload outbids the others too. No block says whether it does, so the first one is believed.
+        let first = all().min_by_key(|offer| parent_rank(offer)).map(|offer| offer.facts);
         let is_apart = |facts: PayloadFacts| {
             first.is_some_and(|first| first.parent == facts.parent && first.parent_hash != facts.parent_hash)
         };
@@ -212,7 +219,8 @@ impl<F: Fn(Root) -> Option<Slot>> Ranking<F> {
             let consensus = offer.consensus_wei.filter(|_| counts_consensus).unwrap_or_default();
             let payload = offer.payload_wei.unwrap_or_default().saturating_mul(weight);
             let value = payload.saturating_add(consensus.saturating_mul(PAR));
-            let is_unsound = (is_stale(offer), is_apart(offer.facts), offer.pays_another(self.fee_recipient));
+            let is_unsound =
+                (parent_rank(offer), is_apart(offer.facts), offer.pays_another(self.fee_recipient));
             (is_unsound, choice, Reverse(value))
         });
     }
@@ -269,7 +277,7 @@ mod tests {
     fn place_of_best<const N: usize>(offers: [BlockOffer; N]) -> usize {
         let slot_of = |root: Root| (root[0] > 0).then(|| Slot(root[0].into()));
         let mut offers: Vec<_> = offers.into_iter().zip(0..).collect();
-        Ranking { fee_recipient: Some(OWNER), slot_of }.sort(&mut offers);
+        Ranking { fee_recipient: Some(OWNER), agreement: 1, slot_of }.sort(&mut offers);
         offers[0].1
     }
 

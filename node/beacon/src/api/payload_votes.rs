@@ -3,7 +3,7 @@
 //! Sources: beacon-APIs `getPtcDuties`, `producePayloadAttestationData`, `submitPayloadAttestationMessages`. Nodes differ in how they ask for the
 //! slot (in the query since beacon-APIs#626, in the path before) and in how they say that they saw no block (204, or 404 before).
 
-use crate::api::duties::{DutiesJson, SlotDutyJson, indices_request, read_duties};
+use crate::api::duties::{DependentRoots, DutiesJson, SlotDutyJson, indices_request};
 use crate::ask::broadcast::Submission;
 use crate::http::call::Call;
 use crate::http::error::{CallError, Result};
@@ -51,10 +51,10 @@ impl BeaconNodes {
     pub async fn ptc_duties(&self, epoch: Epoch, indices: &[ValidatorIndex]) -> Result<PtcDuties> {
         let call = Call::PtcDuties;
         let request = indices_request(call, "ptc", epoch, indices)?;
-        let slots_per_epoch = self.preset(call)?.slots_per_epoch();
-        let read =
-            |reply: &Reply| read_duties(reply, epoch, slots_per_epoch, |duty: &SlotDutyJson| duty.slot);
-        Ok(self.read(call, request, read).await?.into())
+        Ok(self
+            .epoch_duties(call, &request, epoch, DependentRoots::MustMatch, |duty: &SlotDutyJson| duty.slot)
+            .await?
+            .into())
     }
 
     /// What a node saw of the payload of this slot; `None` when no node saw a block, so that there is nothing to vote on.

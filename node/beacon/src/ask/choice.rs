@@ -11,7 +11,7 @@
 //! the next epoch on, and no other operator agrees to that.
 //!
 //! The reference's score has the same order (ssv `beacon/goclient`): epochs weigh whole, heads a fraction. Data for a
-//! head of the very slot cannot be bettered, so with the agreement reached it ends the wait.
+//! head of the very slot with the latest known source cannot be bettered, so with the agreement reached it ends the wait.
 
 use crate::ask::gather::{Answers, Verdict};
 use crate::http::error::{CallError, NodeName};
@@ -19,7 +19,7 @@ use crate::node::Node;
 use crate::node::heads::Heads;
 use std::sync::Arc;
 use types::beacon::AttestationData;
-use types::{CommitteeIndex, Root, Slot};
+use types::{CommitteeIndex, Epoch, Root, Slot};
 
 /// What there is to choose by.
 #[derive(Debug, Clone, Copy)]
@@ -29,6 +29,8 @@ pub(crate) struct Choice<'a> {
     pub agreement: usize,
     /// The newest head that a usable node is known to have.
     pub newest: Option<Slot>,
+    /// The justified epoch that enough nodes have reported. Data with an older source can be bettered.
+    pub justified: Option<Epoch>,
     pub heads: &'a Heads,
 }
 
@@ -69,7 +71,9 @@ impl Choice<'_> {
         match self.best(answers) {
             None => Verdict::TooFew,
             Some((_, data)) => match self.score(data).head {
-                Some(head) if head == self.slot => Verdict::Enough,
+                Some(head) if head == self.slot && Some(data.source.epoch) >= self.justified => {
+                    Verdict::Enough
+                }
                 Some(head) if self.newest.is_some_and(|newest| head < newest) => Verdict::Behind,
                 Some(_) | None => Verdict::WillDo,
             },
@@ -143,7 +147,8 @@ mod tests {
 
     fn best(agreement: usize, given: &[AttestationData]) -> (Option<usize>, Verdict) {
         let heads = heads();
-        let choice = Choice { slot: Slot(20), agreement, newest: Some(Slot(19)), heads: &heads };
+        let choice =
+            Choice { slot: Slot(20), agreement, newest: Some(Slot(19)), justified: None, heads: &heads };
         let answers = answers(given);
         (choice.best(&answers).map(|(node, _)| node.id.0), choice.judge(&answers))
     }
@@ -201,7 +206,7 @@ mod tests {
     #[test]
     fn the_outvoted_are_named_with_their_checkpoints() {
         let heads = heads();
-        let choice = Choice { slot: Slot(20), agreement: 2, newest: None, heads: &heads };
+        let choice = Choice { slot: Slot(20), agreement: 2, newest: None, justified: None, heads: &heads };
         let outvoted = choice.outvoted(&answers(&[data(20, 1), data(18, 0)]));
         assert_eq!(outvoted.len(), 2);
         let text = outvoted[1].1.to_string();
@@ -211,7 +216,7 @@ mod tests {
     #[test]
     fn slots_are_asked_for_only_where_heads_differ() {
         let heads = heads();
-        let choice = Choice { slot: Slot(20), agreement: 1, newest: None, heads: &heads };
+        let choice = Choice { slot: Slot(20), agreement: 1, newest: None, justified: None, heads: &heads };
         assert!(choice.unknown_heads(&answers(&[data(99, 1), data(99, 1)])).is_empty());
         let unknown = choice.unknown_heads(&answers(&[data(99, 1), data(18, 1), data(99, 1), data(98, 1)]));
         let unknown: Vec<_> = unknown.into_iter().map(|(node, root)| (node.id.0, root)).collect();

@@ -125,12 +125,6 @@ impl Health {
         self.is_usable() && self.sync.is_none()
     }
 
-    /// Whether it is synced on the best head known: a block that it builds is built on that.
-    #[must_use]
-    pub fn is_in_step(&self, best_head: Option<Slot>) -> bool {
-        self.verified_head().is_some_and(|head| Some(head) >= best_head)
-    }
-
     /// Whether its last word was that it is syncing.
     #[must_use]
     pub fn is_syncing(&self) -> bool {

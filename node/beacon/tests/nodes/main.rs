@@ -14,6 +14,7 @@ mod gloas;
 mod hold;
 mod informed;
 mod justified;
+mod minority_fork;
 mod optimistic;
 mod payout;
 mod prysm;

@@ -1,0 +1,109 @@
+//! Chooses the branch for duties and blocks when the beacon nodes differ.
+//!
+//! The newest head is not proof of the right branch: a node on a minority fork is ahead whenever the main
+//! chain has an empty slot. Nor can slot numbers tell a fork from lag, so the evidence is the justified
+//! epoch, which stops advancing on a minority fork.
+
+use crate::ask::failover::first_good;
+use crate::ask::gather::{Answers, Verdict, Wait, all_if_possible, gather};
+use crate::http::call::Call;
+use crate::http::error::{CallError, Result};
+use crate::http::event::NodeId;
+use crate::http::{Reply, Request};
+use crate::node::Node;
+use crate::node::health::FAR_BEHIND;
+use crate::nodes::BeaconNodes;
+use std::sync::Arc;
+use types::{Epoch, Slot};
+
+type Nodes = Vec<Arc<Node>>;
+
+/// A node that has justified the epoch this far back is never taken to be on a minority fork. At the start of
+/// an epoch a healthy node has no later one, so a false report cannot displace it on a chain that justifies.
+const HEALTHY_JUSTIFIED_AGE: u64 = 2;
+
+impl BeaconNodes {
+    /// Returns the nodes that have the best parent for the block of `slot`: the newest head before that slot,
+    /// leaving out nodes that trail in justification.
+    pub(crate) fn on_best_parent(&self, call: Call, slot: Slot) -> Result<Vec<NodeId>> {
+        let (floor, usable) = (self.justified_floor(call)?, self.usable(call)?);
+        let nodes = usable.iter().filter(|node| !trails(node, floor));
+        let heads: Vec<_> =
+            nodes.filter_map(|node| Some((node.id, node.health().verified_head()?))).collect();
+        let parent = heads.iter().map(|(_, head)| *head).max_by_key(|head| (*head < slot, *head));
+        Ok(heads.into_iter().filter(|(_, head)| Some(*head) == parent).map(|(id, _)| id).collect())
+    }
+
+    /// Returns the latest epoch that `beacon.agreement` current nodes have reported as justified. Only epochs
+    /// before `now` are possible.
+    pub(crate) fn reported_justified(&self, call: Call, now: Epoch) -> Result<Option<Epoch>> {
+        let (current, _) = self.split_current(call)?;
+        let reports = current.iter().filter_map(|node| justified(node));
+        let mut epochs: Vec<_> = reports.filter(|epoch| *epoch < now).collect();
+        epochs.sort_unstable();
+        Ok(epochs.into_iter().nth_back(self.agreement().saturating_sub(1)))
+    }
+
+    /// Requests something that depends on the branch. Returns the response that `beacon.agreement` current
+    /// nodes share by `is_same`, and otherwise that of the most trusted node that responds in time: the
+    /// first configured one that is current and does not trail in justification.
+    pub(crate) async fn read_on_branch<T>(
+        &self,
+        call: Call,
+        request: &Request,
+        read: impl Fn(&Reply) -> Result<T, CallError> + Copy,
+        is_same: impl Fn(&T, &T) -> bool,
+    ) -> Result<T> {
+        let ((mut current, others), floor) = (self.split_current(call)?, self.justified_floor(call)?);
+        current.sort_by_cached_key(|node| (trails(node, floor), node.id));
+        let nodes: Vec<_> = current.iter().cloned().chain(others).collect();
+        let (budget, agreement, supervision) = (self.budget(call), self.agreement(), self.supervision());
+        let ask = |node: Arc<Node>, deadline| async move {
+            supervision.ask(&node, call, request, deadline, read).await
+        };
+        // The most trusted node can be outvoted only if enough others are current.
+        if agreement == 1 || current.len() <= agreement {
+            return Ok(first_good(nodes, call, budget, ask).await?.1);
+        }
+        let rank = |node: &Node| nodes.iter().position(|other| other.id == node.id);
+        let agreed = |answers: &Answers<T>| {
+            let voters = || answers.iter().filter(|(node, _)| rank(node) < Some(current.len()));
+            let votes = |answer: &T| voters().filter(|(_, other)| is_same(answer, other)).count();
+            voters().find(|(_, answer)| votes(answer) >= agreement).map(|(node, _)| node.id)
+        };
+        let judge =
+            |answers: &Answers<T>| agreed(answers).map_or(all_if_possible(answers), |_| Verdict::Enough);
+        let wait = Wait { call, budget, soft: budget.patience };
+        let answers =
+            gather(nodes.clone(), wait, ask, judge).await.map_err(|failed| failed.into_error(wait))?;
+        let agreed = agreed(&answers);
+        let best = answers.into_iter().min_by_key(|(node, _)| (Some(node.id) != agreed, rank(node)));
+        best.map(|(_, answer)| answer).ok_or_else(|| self.no_usable_node(call))
+    }
+
+    /// Returns the justified epoch below which a node is taken to be on a minority fork.
+    fn justified_floor(&self, call: Call) -> Result<Option<Epoch>> {
+        let now = self.epoch_of(call, self.slot_now(call)?)?;
+        Ok(self.reported_justified(call, now)?.min(Some(now.saturating_sub(HEALTHY_JUSTIFIED_AGE))))
+    }
+
+    /// Splits the usable nodes into the current ones, which are synced and not far behind, and the others.
+    fn split_current(&self, call: Call) -> Result<(Nodes, Nodes)> {
+        let newest = self.best_head().min(Some(self.slot_now(call)?));
+        let is_current = |node: &Arc<Node>| {
+            node.health().verified_head().is_some_and(|head| Some(head.saturating_add(FAR_BEHIND)) >= newest)
+        };
+        Ok(self.usable(call)?.into_iter().partition(is_current))
+    }
+}
+
+/// Returns the node's justified epoch, unless the last request for it failed.
+fn justified(node: &Node) -> Option<Epoch> {
+    let health = node.health();
+    health.justified.filter(|_| health.finality_fails_since.is_none())
+}
+
+/// Returns `true` if the node's justified epoch is known, and older than `floor`.
+fn trails(node: &Node, floor: Option<Epoch>) -> bool {
+    justified(node).is_some_and(|epoch| Some(epoch) < floor)
+}

@@ -1,0 +1,174 @@
+//! One beacon node on a minority fork, or with a false head, does not override the healthy ones.
+
+use crate::support::*;
+use beacon::{BeaconNodes, BlockRequest, NodeId, Settings};
+use serde_json::{Value, json};
+use std::time::Duration;
+use types::beacon::AttestationData;
+use types::{CommitteeIndex, Decode, Encode, Epoch, PublicKeyBytes, Root, SignatureBytes, Slot};
+
+const BLOCKS: &str = "/eth/v3/validator/blocks/21";
+const PROPOSERS: &str = "/eth/v1/validator/duties/proposer/2";
+/// Each branch's roots repeat its number, which is also the index of its proposer.
+const MAIN: u8 = 1;
+const FORK: u8 = 9;
+
+fn proposers(branch: u8, root: u8) -> Answer {
+    let duty = json!({ "pubkey": PublicKeyBytes([1; 48]), "validator_index": branch, "slot": "21" });
+    Answer::ok(&json!({ "dependent_root": Root::repeat_byte(root), "data": [duty] }).to_string())
+}
+
+/// Starts a node for each branch and head slot. The fork's blocks pay more.
+async fn start(heads: &[(u8, u64)], agreement: usize) -> (Vec<FakeNode>, BeaconNodes) {
+    let mut all = Vec::new();
+    for (branch, head) in heads.iter().copied() {
+        let node = FakeNode::start().await;
+        let mut block: Value = serde_json::from_str(BLOCK_JSON).unwrap();
+        block["data"]["block"]["parent_root"] = json!(Root::repeat_byte(branch));
+        block["execution_payload_value"] = json!(branch.to_string());
+        node.on(BLOCKS, Answer::ok(&block.to_string()));
+        node.on(PROPOSERS, proposers(branch, branch));
+        node.on(PATH_SYNCING, report(head, 0, &[]));
+        all.push(node);
+    }
+    let settings = Settings { agreement, ..settings(&Vec::from_iter(&all)) };
+    (all, BeaconNodes::connect(&settings, ANYTHING).await.unwrap().0)
+}
+
+async fn justify(epoch: u64, node: &FakeNode, nodes: &BeaconNodes) {
+    let mut finality: Value = serde_json::from_str(FINALITY).unwrap();
+    finality["data"]["current_justified"]["epoch"] = json!(epoch.to_string());
+    node.on(PATH_FINALITY, Answer::ok(&finality.to_string()));
+    let _disputed = nodes.justified().await;
+}
+
+/// The branch on which the block of slot 21 is built.
+async fn block_branch(nodes: &BeaconNodes) -> u8 {
+    let request = BlockRequest::new(Slot(21), SignatureBytes([3; 96]));
+    let block = nodes.produce_block(&BlockRequest { wait: Duration::from_secs(50), ..request }).await;
+    block.unwrap().offers[0].facts.parent[0]
+}
+
+async fn duties_branch(nodes: &BeaconNodes) -> u8 {
+    nodes.proposer_duties(Epoch(2)).await.unwrap().duties[0].validator_index.0.try_into().unwrap()
+}
+
+#[tokio::test]
+async fn a_head_in_or_after_the_proposal_slot_does_not_exclude_the_other_nodes() {
+    for (head, false_head) in [(20, 21), (19, 21), (20, u64::MAX)] {
+        let (_all, nodes) = start(&[(MAIN, head), (FORK, false_head)], 1).await;
+        assert_eq!(block_branch(&nodes).await, MAIN, "{head} and {false_head}");
+    }
+}
+
+#[tokio::test]
+async fn of_equally_new_parents_the_one_that_enough_nodes_share_wins() {
+    let (_all, nodes) = start(&[(FORK, 19), (MAIN, 19), (MAIN, 19)], 2).await;
+    assert_eq!(block_branch(&nodes).await, MAIN);
+}
+
+#[tokio::test]
+async fn the_block_is_built_on_the_branch_that_justifies() {
+    for fork_head in [19, 20] {
+        let (all, nodes) = start(&[(FORK, fork_head), (MAIN, 19)], 1).await;
+        justify(1, &all[1], &nodes).await;
+        assert_eq!(block_branch(&nodes).await, MAIN, "{fork_head}");
+    }
+}
+
+#[tokio::test]
+async fn lagging_nodes_do_not_outvote_the_newest_head() {
+    let (_all, nodes) = start(&[(FORK, 19), (FORK, 19), (MAIN, 20)], 2).await;
+    assert_eq!(block_branch(&nodes).await, MAIN);
+}
+
+#[tokio::test]
+async fn a_justified_epoch_counts_only_if_it_is_possible_and_enough_current_nodes_report_it() {
+    for (epoch, head, agreement) in [(u64::MAX, 19, 1), (1, 19, 2), (1, 15, 1)] {
+        let (all, nodes) = start(&[(MAIN, 20), (FORK, head)], agreement).await;
+        justify(epoch, &all[1], &nodes).await;
+        assert_eq!([duties_branch(&nodes).await, block_branch(&nodes).await], [MAIN; 2], "{epoch} at {head}");
+    }
+}
+
+#[tokio::test]
+async fn a_node_that_reports_the_previous_epoch_first_displaces_no_other() {
+    let (all, nodes) = start(&[(MAIN, 20), (FORK, 19)], 1).await;
+    let epoch_now = || nodes.status().slot.unwrap().0 / 8;
+    loop {
+        let epoch = epoch_now();
+        justify(epoch - 2, &all[0], &nodes).await;
+        justify(epoch - 1, &all[1], &nodes).await;
+        let branches = [duties_branch(&nodes).await, block_branch(&nodes).await];
+        if epoch == epoch_now() {
+            return assert_eq!(branches, [MAIN; 2]);
+        }
+    }
+}
+
+#[tokio::test]
+async fn wrong_duties_with_the_right_dependent_root_are_outvoted() {
+    let (all, nodes) = start(&[(FORK, 20), (MAIN, 20), (MAIN, 20)], 2).await;
+    all[0].on(PROPOSERS, proposers(FORK, MAIN));
+    assert_eq!(duties_branch(&nodes).await, MAIN);
+}
+
+#[tokio::test]
+async fn a_wrong_dependent_root_for_preferences_is_outvoted() {
+    let (all, nodes) = start(&[(MAIN, 20); 3], 2).await;
+    for (node, root) in all.iter().zip([FORK, MAIN, MAIN]) {
+        node.on(&PROPOSERS.replace("v1", "v2"), proposers(MAIN, root));
+    }
+    assert_eq!(nodes.proposers_to_prefer(Epoch(2)).await.unwrap().dependent_root[0], MAIN);
+}
+
+#[tokio::test]
+async fn duties_come_from_the_first_node_unless_it_is_far_behind() {
+    for heads in [[(MAIN, 16), (FORK, 20)], [(FORK, 15), (MAIN, 20)]] {
+        let (_all, nodes) = start(&heads, 1).await;
+        assert_eq!(duties_branch(&nodes).await, MAIN, "{heads:?}");
+    }
+}
+
+#[tokio::test]
+async fn duties_come_from_the_branch_that_justifies() {
+    let (all, nodes) = start(&[(FORK, 20), (MAIN, 18)], 1).await;
+    justify(1, &all[1], &nodes).await;
+    assert_eq!(duties_branch(&nodes).await, MAIN);
+}
+
+#[tokio::test]
+async fn duties_are_those_that_enough_nodes_share() {
+    let (all, nodes) = start(&[(FORK, 20), (MAIN, 18), (MAIN, 18)], 2).await;
+    assert_eq!(duties_branch(&nodes).await, MAIN);
+    all[2].on(PROPOSERS, proposers(MAIN, 2));
+    assert_eq!(duties_branch(&nodes).await, MAIN, "clients name different roots for the same proposers");
+    all[0].on(PROPOSERS, Answer::Never);
+    assert_eq!(duties_branch(&nodes).await, MAIN);
+}
+
+#[tokio::test]
+async fn duties_without_agreement_come_from_the_first_node() {
+    let (all, nodes) = start(&[(MAIN, 18), (FORK, 20), (MAIN, 18)], 2).await;
+    all[2].on(PROPOSERS, refusal(500, "down"));
+    assert_eq!(duties_branch(&nodes).await, MAIN);
+}
+
+#[tokio::test]
+async fn the_first_head_event_does_not_decide_the_attestation_if_its_source_is_old() {
+    let (all, nodes) = start(&[(MAIN, 17), (FORK, 17)], 1).await;
+    for (node, branch, source) in [(&all[0], MAIN, 1), (&all[1], FORK, 0)] {
+        let mut data = AttestationData::from_ssz_bytes(DATA_SSZ).unwrap();
+        (data.beacon_block_root, data.source.epoch) = (Root::repeat_byte(branch), Epoch(source));
+        node.on(PATH_DATA, Answer::Ssz(data.as_ssz_bytes()));
+    }
+    justify(1, &all[0], &nodes).await;
+    let mut events = nodes.subscribe();
+    for (node, branch, slot) in [(&all[0], MAIN, 17), (&all[1], FORK, 18)] {
+        node.wait_for(PATH_EVENTS, 1).await;
+        node.send_event(&head_event(slot, &Root::repeat_byte(branch).to_string()));
+        events.recv().await.unwrap();
+    }
+    let answer = nodes.attestation_data(Slot(18), CommitteeIndex(0), Some(NodeId(1))).await.unwrap();
+    assert_eq!(answer.data.source.epoch, Epoch(1));
+}
