@@ -34,17 +34,18 @@ impl BeaconNodes {
         Ok(heads.into_iter().filter(|(_, head)| Some(*head) == parent).map(|(id, _)| id).collect())
     }
 
-    /// Returns the latest epoch that `beacon.agreement` current nodes have reported as justified. Only epochs
-    /// before `now` are possible.
+    /// Returns the latest epoch that `beacon.agreement` current nodes, and at least half of those that
+    /// reported one, have justified. Only epochs before `now` are possible.
     pub(crate) fn reported_justified(&self, call: Call, now: Epoch) -> Result<Option<Epoch>> {
         let (current, _) = self.split_current(call)?;
         let reports = current.iter().filter_map(|node| justified(node));
         let mut epochs: Vec<_> = reports.filter(|epoch| *epoch < now).collect();
         epochs.sort_unstable();
-        Ok(epochs.into_iter().nth_back(self.agreement().saturating_sub(1)))
+        let needed = self.agreement().max(epochs.len().div_ceil(2));
+        Ok(epochs.into_iter().nth_back(needed.saturating_sub(1)))
     }
 
-    /// Requests something that depends on the branch. Returns the response that `beacon.agreement` current
+    /// Requests something that depends on the branch. Returns the response that a majority of the current
     /// nodes share by `is_same`, and otherwise that of the most trusted node that responds in time: the
     /// first configured one that is current and does not trail in justification.
     pub(crate) async fn read_on_branch<T>(
@@ -57,19 +58,20 @@ impl BeaconNodes {
         let ((mut current, others), floor) = (self.split_current(call)?, self.justified_floor(call)?);
         current.sort_by_cached_key(|node| (trails(node, floor), node.id));
         let nodes: Vec<_> = current.iter().cloned().chain(others).collect();
-        let (budget, agreement, supervision) = (self.budget(call), self.agreement(), self.supervision());
+        let (budget, supervision) = (self.budget(call), self.supervision());
+        let majority = (current.len() / 2).saturating_add(1);
         let ask = |node: Arc<Node>, deadline| async move {
             supervision.ask(&node, call, request, deadline, read).await
         };
         // The most trusted node can be outvoted only if enough others are current.
-        if agreement == 1 || current.len() <= agreement {
+        if current.len() <= majority {
             return Ok(first_good(nodes, call, budget, ask).await?.1);
         }
         let rank = |node: &Node| nodes.iter().position(|other| other.id == node.id);
         let agreed = |answers: &Answers<T>| {
             let voters = || answers.iter().filter(|(node, _)| rank(node) < Some(current.len()));
             let votes = |answer: &T| voters().filter(|(_, other)| is_same(answer, other)).count();
-            voters().find(|(_, answer)| votes(answer) >= agreement).map(|(node, _)| node.id)
+            voters().find(|(_, answer)| votes(answer) >= majority).map(|(node, _)| node.id)
         };
         let judge =
             |answers: &Answers<T>| agreed(answers).map_or(all_if_possible(answers), |_| Verdict::Enough);

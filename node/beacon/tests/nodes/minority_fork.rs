@@ -107,6 +107,19 @@ async fn a_node_that_reports_the_previous_epoch_first_displaces_no_other() {
 }
 
 #[tokio::test]
+async fn one_justified_epoch_does_not_displace_a_majority() {
+    let (all, nodes) = start(&[(MAIN, 20), (MAIN, 20), (FORK, 18)], 1).await;
+    justify(1, &all[2], &nodes).await;
+    assert_eq!([duties_branch(&nodes).await, block_branch(&nodes).await], [MAIN; 2]);
+}
+
+#[tokio::test]
+async fn a_majority_outvotes_the_duties_of_the_first_node_by_default() {
+    let (_all, nodes) = start(&[(FORK, 17), (MAIN, 20), (MAIN, 20)], 1).await;
+    assert_eq!(duties_branch(&nodes).await, MAIN);
+}
+
+#[tokio::test]
 async fn wrong_duties_with_the_right_dependent_root_are_outvoted() {
     let (all, nodes) = start(&[(FORK, 20), (MAIN, 20), (MAIN, 20)], 2).await;
     all[0].on(PROPOSERS, proposers(FORK, MAIN));
