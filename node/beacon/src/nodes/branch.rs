@@ -13,6 +13,7 @@ use crate::http::{Reply, Request};
 use crate::node::Node;
 use crate::node::health::FAR_BEHIND;
 use crate::nodes::BeaconNodes;
+use std::cmp::Reverse;
 use std::sync::Arc;
 use types::{Epoch, Slot};
 
@@ -34,20 +35,22 @@ impl BeaconNodes {
         Ok(heads.into_iter().filter(|(_, head)| Some(*head) == parent).map(|(id, _)| id).collect())
     }
 
-    /// Returns the latest epoch that `beacon.agreement` current nodes, and at least half of those that
-    /// reported one, have justified. Only epochs before `now` are possible.
+    /// Returns the latest epoch that `beacon.agreement` current nodes have justified, if they include the
+    /// first one or are at least half of those that reported. Only epochs before `now` are possible.
     pub(crate) fn reported_justified(&self, call: Call, now: Epoch) -> Result<Option<Epoch>> {
         let (current, _) = self.split_current(call)?;
-        let reports = current.iter().filter_map(|node| justified(node));
-        let mut epochs: Vec<_> = reports.filter(|epoch| *epoch < now).collect();
+        let report = |node: &Arc<Node>| justified(node).filter(|epoch| *epoch < now);
+        let mut epochs: Vec<_> = current.iter().filter_map(report).collect();
         epochs.sort_unstable();
-        let needed = self.agreement().max(epochs.len().div_ceil(2));
-        Ok(epochs.into_iter().nth_back(needed.saturating_sub(1)))
+        let reached_by = |count: usize| epochs.iter().copied().nth_back(count.saturating_sub(1));
+        // One client bug can put every spare on the same fork, so they do not outvote the first node.
+        let first = current.iter().min_by_key(|node| node.id).and_then(report);
+        Ok(reached_by(epochs.len().div_ceil(2)).max(first).min(reached_by(self.agreement())))
     }
 
-    /// Requests something that depends on the branch. Returns the response that a majority of the current
-    /// nodes share by `is_same`, and otherwise that of the most trusted node that responds in time: the
-    /// first configured one that is current and does not trail in justification.
+    /// Requests something that depends on the branch. The current nodes that do not trail in justification
+    /// vote. Returns the response that most of them share by `is_same`; the configured order breaks ties.
+    /// The other nodes are a fallback.
     pub(crate) async fn read_on_branch<T>(
         &self,
         call: Call,
@@ -56,31 +59,34 @@ impl BeaconNodes {
         is_same: impl Fn(&T, &T) -> bool,
     ) -> Result<T> {
         let ((mut current, others), floor) = (self.split_current(call)?, self.justified_floor(call)?);
-        current.sort_by_cached_key(|node| (trails(node, floor), node.id));
-        let nodes: Vec<_> = current.iter().cloned().chain(others).collect();
+        current.sort_by_key(|node| node.id);
+        let (trailing, voters): (Nodes, Nodes) = current.into_iter().partition(|node| trails(node, floor));
+        let nodes: Nodes = voters.iter().cloned().chain(trailing).chain(others).collect();
         let (budget, supervision) = (self.budget(call), self.supervision());
-        let majority = (current.len() / 2).saturating_add(1);
+        let majority = (voters.len() / 2).saturating_add(1);
         let ask = |node: Arc<Node>, deadline| async move {
             supervision.ask(&node, call, request, deadline, read).await
         };
-        // The most trusted node can be outvoted only if enough others are current.
-        if current.len() <= majority {
+        // It takes three voters to outvote the first.
+        if voters.len() <= majority {
             return Ok(first_good(nodes, call, budget, ask).await?.1);
         }
         let rank = |node: &Node| nodes.iter().position(|other| other.id == node.id);
-        let agreed = |answers: &Answers<T>| {
-            let voters = || answers.iter().filter(|(node, _)| rank(node) < Some(current.len()));
-            let votes = |answer: &T| voters().filter(|(_, other)| is_same(answer, other)).count();
-            voters().find(|(_, answer)| votes(answer) >= majority).map(|(node, _)| node.id)
+        let votes = |answer: &T, answers: &Answers<T>| {
+            let cast = answers.iter().filter(|(node, _)| rank(node) < Some(voters.len()));
+            cast.filter(|(_, other)| is_same(answer, other)).count()
         };
-        let judge =
-            |answers: &Answers<T>| agreed(answers).map_or(all_if_possible(answers), |_| Verdict::Enough);
+        let judge = |answers: &Answers<T>| {
+            let is_decided = answers.iter().any(|(_, answer)| votes(answer, answers) >= majority);
+            if is_decided { Verdict::Enough } else { all_if_possible(answers) }
+        };
         let wait = Wait { call, budget, soft: budget.patience };
         let answers =
             gather(nodes.clone(), wait, ask, judge).await.map_err(|failed| failed.into_error(wait))?;
-        let agreed = agreed(&answers);
-        let best = answers.into_iter().min_by_key(|(node, _)| (Some(node.id) != agreed, rank(node)));
-        best.map(|(_, answer)| answer).ok_or_else(|| self.no_usable_node(call))
+        let tally: Vec<_> = answers.iter().map(|(_, answer)| votes(answer, &answers)).collect();
+        let best =
+            answers.into_iter().zip(tally).min_by_key(|((node, _), votes)| (Reverse(*votes), rank(node)));
+        best.map(|((_, answer), _)| answer).ok_or_else(|| self.no_usable_node(call))
     }
 
     /// Returns the justified epoch below which a node is taken to be on a minority fork.

@@ -1,8 +1,9 @@
-//! One beacon node on a minority fork, or with a false head, does not override the healthy ones.
+//! Beacon nodes on a minority fork, or with a false head, do not override the healthy ones.
 
 use crate::support::*;
 use beacon::{BeaconNodes, BlockRequest, NodeId, Settings};
 use serde_json::{Value, json};
+use std::sync::Arc;
 use std::time::Duration;
 use types::beacon::AttestationData;
 use types::{CommitteeIndex, Decode, Encode, Epoch, PublicKeyBytes, Root, SignatureBytes, Slot};
@@ -114,6 +115,53 @@ async fn one_justified_epoch_does_not_displace_a_majority() {
 }
 
 #[tokio::test]
+async fn spares_on_a_fork_do_not_outvote_a_first_node_that_justifies() {
+    let (all, nodes) = start(&[(MAIN, 20), (FORK, 20), (FORK, 20)], 1).await;
+    justify(1, &all[0], &nodes).await;
+    assert_eq!([duties_branch(&nodes).await, block_branch(&nodes).await], [MAIN; 2]);
+}
+
+#[tokio::test]
+async fn the_justified_epoch_of_the_first_node_needs_the_configured_agreement() {
+    let (all, nodes) = start(&[(FORK, 20), (MAIN, 20), (MAIN, 20)], 2).await;
+    justify(1, &all[0], &nodes).await;
+    assert_eq!([duties_branch(&nodes).await, block_branch(&nodes).await], [MAIN; 2]);
+}
+
+#[tokio::test]
+async fn a_trailing_node_is_asked_for_duties_only_after_both_healthy_ones() {
+    let (all, nodes) = start(&[(FORK, 20), (MAIN, 20), (MAIN, 20)], 1).await;
+    for node in &all[1..] {
+        justify(1, node, &nodes).await;
+    }
+    all[1].on(PROPOSERS, refusal(500, "down"));
+    assert_eq!(duties_branch(&nodes).await, MAIN);
+    assert!(all[0].seen(PROPOSERS).is_empty());
+    all[2].on(PROPOSERS, refusal(500, "down"));
+    assert_eq!(duties_branch(&nodes).await, FORK);
+}
+
+#[tokio::test]
+async fn without_a_majority_the_duties_with_the_most_votes_win() {
+    let (all, nodes) = start(&[(FORK, 20), (MAIN, 20), (MAIN, 20), (MAIN, 20)], 2).await;
+    all[3].on(PROPOSERS, refusal(500, "down"));
+    assert_eq!(duties_branch(&nodes).await, MAIN);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_fastest_spare_does_not_choose_the_dependent_root() {
+    let (all, nodes) = start(&[(MAIN, 20); 3], 1).await;
+    let slow = Answer::By(Arc::new(|_| {
+        tokio::task::block_in_place(|| std::thread::sleep(Duration::from_millis(300)));
+        proposers(MAIN, MAIN)
+    }));
+    for (node, answer) in all.iter().zip([slow.clone(), slow, proposers(MAIN, FORK)]) {
+        node.on(PROPOSERS, answer);
+    }
+    assert_eq!(nodes.proposer_duties(Epoch(2)).await.unwrap().dependent_root[0], MAIN);
+}
+
+#[tokio::test]
 async fn a_majority_outvotes_the_duties_of_the_first_node_by_default() {
     let (_all, nodes) = start(&[(FORK, 17), (MAIN, 20), (MAIN, 20)], 1).await;
     assert_eq!(duties_branch(&nodes).await, MAIN);
@@ -169,8 +217,15 @@ async fn duties_without_agreement_come_from_the_first_node() {
 
 #[tokio::test]
 async fn the_first_head_event_does_not_decide_the_attestation_if_its_source_is_old() {
-    let (all, nodes) = start(&[(MAIN, 17), (FORK, 17)], 1).await;
-    for (node, branch, source) in [(&all[0], MAIN, 1), (&all[1], FORK, 0)] {
+    assert_eq!(source_after_a_fork_head(&[(MAIN, 17), (FORK, 17)]).await, Epoch(1));
+    assert_eq!(source_after_a_fork_head(&[(MAIN, 17), (FORK, 17), (FORK, 17)]).await, Epoch(1));
+}
+
+/// The attestation's source when the first node has justified epoch 1 and the second announces the head.
+async fn source_after_a_fork_head(heads: &[(u8, u64)]) -> Epoch {
+    let (all, nodes) = start(heads, 1).await;
+    for (node, &(branch, _)) in all.iter().zip(heads) {
+        let source = u64::from(branch == MAIN);
         let mut data = AttestationData::from_ssz_bytes(DATA_SSZ).unwrap();
         (data.beacon_block_root, data.source.epoch) = (Root::repeat_byte(branch), Epoch(source));
         node.on(PATH_DATA, Answer::Ssz(data.as_ssz_bytes()));
@@ -183,5 +238,5 @@ async fn the_first_head_event_does_not_decide_the_attestation_if_its_source_is_o
         events.recv().await.unwrap();
     }
     let answer = nodes.attestation_data(Slot(18), CommitteeIndex(0), Some(NodeId(1))).await.unwrap();
-    assert_eq!(answer.data.source.epoch, Epoch(1));
+    answer.data.source.epoch
 }
