@@ -354,11 +354,19 @@ impl BeaconNodes {
 
     /// The newest head of the nodes on our chain; one that is optimistic or on another chain sets no measure.
     pub(crate) fn best_head(&self) -> Option<Slot> {
+        self.best_head_among(|_| true)
+    }
+
+    fn best_head_among(&self, counts: impl Fn(&Node) -> bool) -> Option<Slot> {
         let head = |node: &Arc<Node>| {
             let health = node.health();
             health.head_slot.filter(|_| !health.is_optimistic())
         };
-        self.all().iter().filter(|node| self.supervision().may_ask(node)).filter_map(head).max()
+        self.all()
+            .iter()
+            .filter(|node| self.supervision().may_ask(node) && counts(node))
+            .filter_map(head)
+            .max()
     }
 
     pub(crate) async fn read<T>(

@@ -54,7 +54,7 @@ impl BeaconNodes {
         let wait = Wait { call, budget: self.budget(call), soft: self.budgets().choice };
         let (nodes, heads) = (self.usable_after(call, head_source)?, Arc::clone(self.heads()));
         // A head of a later slot is not what is asked for.
-        let newest = self.best_head().map(|head| head.min(slot));
+        let newest = self.best_head_on_branch(call)?.map(|head| head.min(slot));
         let supervision = Arc::clone(self.supervision());
         let (hold, agreement) = (self.hold(slot, &nodes, head_source)?, self.agreement());
         let justified = self.reported_justified(call, asked.epoch)?;

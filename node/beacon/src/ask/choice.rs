@@ -27,7 +27,7 @@ pub(crate) struct Choice<'a> {
     pub slot: Slot,
     /// So many nodes must agree on the checkpoints.
     pub agreement: usize,
-    /// The newest head that a usable node is known to have.
+    /// The newest head that a usable node is known to have, unless it is on a minority fork.
     pub newest: Option<Slot>,
     /// The justified epoch that enough nodes have reported. Data with an older source can be bettered.
     pub justified: Option<Epoch>,

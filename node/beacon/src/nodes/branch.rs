@@ -28,18 +28,24 @@ impl BeaconNodes {
     /// leaving out nodes that trail in justification.
     pub(crate) fn on_best_parent(&self, call: Call, slot: Slot) -> Result<Vec<NodeId>> {
         let (floor, usable) = (self.justified_floor(call)?, self.usable(call)?);
-        let nodes = usable.iter().filter(|node| !trails(node, floor));
+        let nodes = usable.iter().filter(|node| !self.trails(node, floor));
         let heads: Vec<_> =
             nodes.filter_map(|node| Some((node.id, node.health().verified_head()?))).collect();
         let parent = heads.iter().map(|(_, head)| *head).max_by_key(|head| (*head < slot, *head));
         Ok(heads.into_iter().filter(|(_, head)| Some(*head) == parent).map(|(id, _)| id).collect())
     }
 
+    /// Returns the newest head, leaving out nodes that trail in justification.
+    pub(crate) fn best_head_on_branch(&self, call: Call) -> Result<Option<Slot>> {
+        let floor = self.justified_floor(call)?;
+        Ok(self.best_head_among(|node| !self.trails(node, floor)))
+    }
+
     /// Returns the latest epoch that `beacon.agreement` current nodes have justified, if they include the
     /// first one or are at least half of those that reported. Only epochs before `now` are possible.
     pub(crate) fn reported_justified(&self, call: Call, now: Epoch) -> Result<Option<Epoch>> {
         let (current, _) = self.split_current(call)?;
-        let report = |node: &Arc<Node>| justified(node).filter(|epoch| *epoch < now);
+        let report = |node: &Arc<Node>| self.justified_by(node).filter(|epoch| *epoch < now);
         let mut epochs: Vec<_> = current.iter().filter_map(report).collect();
         epochs.sort_unstable();
         let reached_by = |count: usize| epochs.iter().copied().nth_back(count.saturating_sub(1));
@@ -60,7 +66,8 @@ impl BeaconNodes {
     ) -> Result<T> {
         let ((mut current, others), floor) = (self.split_current(call)?, self.justified_floor(call)?);
         current.sort_by_key(|node| node.id);
-        let (trailing, voters): (Nodes, Nodes) = current.into_iter().partition(|node| trails(node, floor));
+        let (trailing, voters): (Nodes, Nodes) =
+            current.into_iter().partition(|node| self.trails(node, floor));
         let nodes: Nodes = voters.iter().cloned().chain(trailing).chain(others).collect();
         let (budget, supervision) = (self.budget(call), self.supervision());
         let majority = (voters.len() / 2).saturating_add(1);
@@ -103,15 +110,19 @@ impl BeaconNodes {
         };
         Ok(self.usable(call)?.into_iter().partition(is_current))
     }
-}
 
-/// Returns the node's justified epoch, unless the last request for it failed.
-fn justified(node: &Node) -> Option<Epoch> {
-    let health = node.health();
-    health.justified.filter(|_| health.finality_fails_since.is_none())
-}
+    /// Returns the node's last justified epoch, unless it has failed to report for an epoch: by then a healthy
+    /// node would seem to trail.
+    fn justified_by(&self, node: &Node) -> Option<Epoch> {
+        let valid_for = self.budgets().keep_up;
+        let health = node.health();
+        health
+            .justified
+            .filter(|_| health.finality_fails_since.is_none_or(|since| since.elapsed() < valid_for))
+    }
 
-/// Returns `true` if the node's justified epoch is known, and older than `floor`.
-fn trails(node: &Node, floor: Option<Epoch>) -> bool {
-    justified(node).is_some_and(|epoch| Some(epoch) < floor)
+    /// Returns `true` if the node's justified epoch is known, and older than `floor`.
+    fn trails(&self, node: &Node, floor: Option<Epoch>) -> bool {
+        self.justified_by(node).is_some_and(|epoch| Some(epoch) < floor)
+    }
 }

@@ -19,8 +19,19 @@ fn proposers(branch: u8, root: u8) -> Answer {
     Answer::ok(&json!({ "dependent_root": Root::repeat_byte(root), "data": [duty] }).to_string())
 }
 
+/// Attestation data for slot 18, whose target is epoch 2.
+fn attestation(branch: u8, source: u64) -> Answer {
+    let mut data = AttestationData::from_ssz_bytes(DATA_SSZ).unwrap();
+    (data.beacon_block_root, data.source.epoch) = (Root::repeat_byte(branch), Epoch(source));
+    Answer::Ssz(data.as_ssz_bytes())
+}
+
 /// Starts a node for each branch and head slot. The fork's blocks pay more.
 async fn start(heads: &[(u8, u64)], agreement: usize) -> (Vec<FakeNode>, BeaconNodes) {
+    start_with(heads, |settings| settings.agreement = agreement).await
+}
+
+async fn start_with(heads: &[(u8, u64)], adjust: impl Fn(&mut Settings)) -> (Vec<FakeNode>, BeaconNodes) {
     let mut all = Vec::new();
     for (branch, head) in heads.iter().copied() {
         let node = FakeNode::start().await;
@@ -32,7 +43,8 @@ async fn start(heads: &[(u8, u64)], agreement: usize) -> (Vec<FakeNode>, BeaconN
         node.on(PATH_SYNCING, report(head, 0, &[]));
         all.push(node);
     }
-    let settings = Settings { agreement, ..settings(&Vec::from_iter(&all)) };
+    let mut settings = settings(&Vec::from_iter(&all));
+    adjust(&mut settings);
     (all, BeaconNodes::connect(&settings, ANYTHING).await.unwrap().0)
 }
 
@@ -118,6 +130,31 @@ async fn one_justified_epoch_does_not_displace_a_majority() {
 async fn spares_on_a_fork_do_not_outvote_a_first_node_that_justifies() {
     let (all, nodes) = start(&[(MAIN, 20), (FORK, 20), (FORK, 20)], 1).await;
     justify(1, &all[0], &nodes).await;
+    assert_eq!([duties_branch(&nodes).await, block_branch(&nodes).await], [MAIN; 2]);
+}
+
+#[tokio::test]
+async fn a_failed_finality_request_does_not_bring_the_fork_back() {
+    for failing in [0..1, 1..2, 1..3] {
+        let (all, nodes) = start(&[(MAIN, 20), (FORK, 20), (FORK, 20)], 1).await;
+        justify(1, &all[0], &nodes).await;
+        for node in &all[failing.clone()] {
+            node.on(PATH_FINALITY, refusal(500, "busy"));
+        }
+        let _unknown = nodes.justified().await;
+        assert_eq!([duties_branch(&nodes).await, block_branch(&nodes).await], [MAIN; 2], "{failing:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_healthy_node_does_not_trail_by_a_report_that_it_has_long_failed_to_renew() {
+    let (all, nodes) = start_with(&[(MAIN, 20), (FORK, 19)], |settings| {
+        settings.budgets.keep_up = Duration::ZERO;
+    })
+    .await;
+    justify(0, &all[0], &nodes).await;
+    all[0].on(PATH_FINALITY, refusal(500, "busy"));
+    justify(1, &all[1], &nodes).await;
     assert_eq!([duties_branch(&nodes).await, block_branch(&nodes).await], [MAIN; 2]);
 }
 
@@ -225,10 +262,7 @@ async fn the_first_head_event_does_not_decide_the_attestation_if_its_source_is_o
 async fn source_after_a_fork_head(heads: &[(u8, u64)]) -> Epoch {
     let (all, nodes) = start(heads, 1).await;
     for (node, &(branch, _)) in all.iter().zip(heads) {
-        let source = u64::from(branch == MAIN);
-        let mut data = AttestationData::from_ssz_bytes(DATA_SSZ).unwrap();
-        (data.beacon_block_root, data.source.epoch) = (Root::repeat_byte(branch), Epoch(source));
-        node.on(PATH_DATA, Answer::Ssz(data.as_ssz_bytes()));
+        node.on(PATH_DATA, attestation(branch, u64::from(branch == MAIN)));
     }
     justify(1, &all[0], &nodes).await;
     let mut events = nodes.subscribe();
@@ -239,4 +273,23 @@ async fn source_after_a_fork_head(heads: &[(u8, u64)]) -> Epoch {
     }
     let answer = nodes.attestation_data(Slot(18), CommitteeIndex(0), Some(NodeId(1))).await.unwrap();
     answer.data.source.epoch
+}
+
+#[tokio::test]
+async fn the_attestation_does_not_wait_for_the_newer_head_of_a_trailing_node() {
+    let (all, nodes) = start_with(&[(MAIN, 17), (FORK, 18)], |settings| {
+        settings.budgets.choice = Duration::ZERO;
+        settings.budgets.data.total = Duration::from_secs(3600);
+    })
+    .await;
+    all[0].on(PATH_DATA, attestation(MAIN, 1));
+    all[1].on(PATH_DATA, Answer::Never);
+    justify(1, &all[0], &nodes).await;
+    let mut events = nodes.subscribe();
+    all[0].wait_for(PATH_EVENTS, 1).await;
+    all[0].send_event(&head_event(17, &Root::repeat_byte(MAIN).to_string()));
+    events.recv().await.unwrap();
+    let request = nodes.attestation_data(Slot(18), CommitteeIndex(0), None);
+    let answer = tokio::time::timeout(Duration::from_secs(30), request).await.expect("waits for the fork");
+    assert_eq!(answer.unwrap().data.beacon_block_root[0], MAIN);
 }
