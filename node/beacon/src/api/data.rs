@@ -203,7 +203,8 @@ fn read(reply: &Reply, asked: Asked) -> Result<AttestationData, CallError> {
             data.slot, data.index, asked.slot, asked.index
         )));
     }
-    if data.target.epoch != asked.epoch || data.source.epoch > data.target.epoch {
+    // Only in epoch 0 are source and target the same. A later source would outrank every valid answer.
+    if data.target.epoch != asked.epoch || data.source.epoch > asked.epoch.saturating_sub(1) {
         return Err(CallError::Malformed(format!(
             "attestation data with source epoch {} and target epoch {} in epoch {}",
             data.source.epoch, data.target.epoch, asked.epoch

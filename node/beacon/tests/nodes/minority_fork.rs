@@ -293,3 +293,12 @@ async fn the_attestation_does_not_wait_for_the_newer_head_of_a_trailing_node() {
     let answer = tokio::time::timeout(Duration::from_secs(30), request).await.expect("waits for the fork");
     assert_eq!(answer.unwrap().data.beacon_block_root[0], MAIN);
 }
+
+#[tokio::test]
+async fn a_source_in_the_target_epoch_does_not_displace_valid_attestation_data() {
+    let (all, nodes) = start(&[(MAIN, 17), (FORK, 17)], 1).await;
+    all[0].on(PATH_DATA, attestation(MAIN, 1));
+    all[1].on(PATH_DATA, attestation(FORK, 2));
+    let answer = nodes.attestation_data(Slot(18), CommitteeIndex(0), None).await.unwrap();
+    assert_eq!(answer.data.source.epoch, Epoch(1));
+}
