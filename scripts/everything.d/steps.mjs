@@ -29,7 +29,7 @@ const WITH_BROWSER = ["scripts/setup", "--browser"];
 const WITH_ARM64 = ["scripts/setup", "--arm64"];
 const WITH_GO = ["scripts/setup", "--go"];
 /** @type {Record<string, string[] | undefined>} */
-const SETUPS = { geth: WITH_GETH, large: WITH_GETH, income: WITH_GETH, prysm: WITH_GETH, "rewards-cost": WITH_GETH, "go-peers": WITH_GO, monitoring: WITH_BROWSER, causes: WITH_BROWSER };
+const SETUPS = { geth: WITH_GETH, large: WITH_GETH, income: WITH_GETH, prysm: WITH_GETH, "go-peers": WITH_GO, monitoring: WITH_BROWSER, causes: WITH_BROWSER };
 
 /** The results are those of the full counts, whatever the shell has from a shorter run. */
 const FULL_COUNTS = {
@@ -44,7 +44,6 @@ const FULL_COUNTS = {
   UPKEEP_CHANGES: undefined,
   CAPSTAN_EMPTY_PERCENT: undefined,
   CAPSTAN_PRYSM_EPOCHS: undefined,
-  CAPSTAN_PRYSM_VALIDATORS: undefined,
   CAPSTAN_GO_NODE_VALIDATORS: undefined,
   CAPSTAN_GO_NODE_SYNC_MEMBERS: undefined,
   CAPSTAN_GO_NODE_SLOTS: undefined,

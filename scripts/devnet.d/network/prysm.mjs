@@ -39,7 +39,7 @@ function chainFile(values) {
  * @param {{ genesisTime: number, secondsPerSlot: number, executionHead: string }} chain
  * @returns {Promise<Genesis>}
  */
-export async function genesisOf({ validators, shardCommitteePeriod, forks, helper }, chain) {
+async function genesisOf({ validators, shardCommitteePeriod, forks, helper }, chain) {
   const { createGenesis } = await import("./beacon/genesis.mjs");
   const overrides = Object.fromEntries(Object.entries(FORK_VERSIONS).map(([key, version]) => [key, bytesOf(version)]));
   const genesis = createGenesis({ ...chain, validators, shardCommitteePeriod, fuluEpoch: forks.fulu, gloasEpoch: Infinity, overrides });
@@ -94,12 +94,11 @@ export async function startNode({ layout, processes }, { name, url }) {
  * Starts all of the plan, in empty folders.
  * @param {Network} net
  * @param {{ genesisTime: number, secondsPerSlot: number } & BeaconOptions} chain
- * @param {Genesis} [genesis] in the place of the plan's
  */
-export async function startNodes(net, { genesisTime, secondsPerSlot, engine }, genesis) {
+export async function startNodes(net, { genesisTime, secondsPerSlot, engine }) {
   if (!engine) throw new Error("Prysm needs a real execution client");
   const { layout } = net;
-  const files = await writeChain(net, genesis ?? (await genesisOf(net.plan, { genesisTime, secondsPerSlot, executionHead: engine.head })));
+  const files = await writeChain(net, await genesisOf(net.plan, { genesisTime, secondsPerSlot, executionHead: engine.head }));
   const nodes = await Promise.all(layout.beacons.map(async (node, at) => ({ ...node, ...(await createIdentity(net, node.name, layout.basePort + PORTS.p2p + at)) })));
   for (const [at, { name, port, key, p2pPort }] of nodes.entries()) {
     const flags = {

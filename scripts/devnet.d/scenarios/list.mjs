@@ -46,7 +46,6 @@ import { PRYSM } from "./prysm/plan.mjs";
 import { needsPrysm, runPrysm, startPrysm } from "./prysm/run.mjs";
 import { runRelay } from "./relay/run.mjs";
 import { RETH, needsReth, runReth, startReth } from "./reth/run.mjs";
-import { REWARDS_COST, needsRewardsCost, runRewardsCost } from "./rewards-cost/run.mjs";
 import { REWARDS, lostSlots as slotsLostForRewards, runRewards } from "./rewards/run.mjs";
 import { SIGNER, runSigner } from "./signer/run.mjs";
 import { runSlow } from "./slow/run.mjs";
@@ -159,8 +158,6 @@ export const SCENARIOS = {
   moves: { plan: MOVES, run: runMoves, isOnRequest: true },
   rewards: { plan: REWARDS, beaconOptions: () => ({ lostSlots: slotsLostForRewards() }), run: runRewards, isOnRequest: true },
   income: { plan: INCOME, needs: needsGeth, start: startIncome, run: runIncome, isOnRequest: true },
-  // It starts what it needs by itself.
-  "rewards-cost": { plan: REWARDS_COST, needs: needsRewardsCost, start: async () => {}, run: runRewardsCost, isIsolated: true, isOnRequest: true, isOpenEnded: true },
   peers: { plan: PEERS, run: runPeers, isOnRequest: true },
   // A round lasts a sixth of a slot, and has three steps over four hops.
   "go-peers": { ...goPeersScenario(GO_PEERS), short: goPeersScenario(GO_PEERS_IN_SHORT), needs: needsGo, minSecondsPerSlot: 4, isOnRequest: true },
