@@ -44,7 +44,6 @@ const OPTIONS = {
   "until-finalized": { type: "string" },
   binary: { type: "string" },
   short: { type: "boolean", default: false },
-  stage: { type: "string" }, // a part of the check by its number; not in the usage, as it says nothing to whoever runs a node
   "all-duties": { type: "boolean", default: false },
   part: { type: "string", multiple: true, default: [] },
   slow: { type: "boolean", default: false },
@@ -183,11 +182,9 @@ async function checkScenarios(options, named) {
  * @param {string[]} names
  */
 async function check(options, names) {
-  if (names.length > 0 && options.stage !== undefined) throw new UsageError("a scenario has no stages: leave out its name or the option");
   if (names.length > 0 || options["all-duties"]) return checkScenarios(options, [...names, ...options.part]);
   if (options.part.length > 0 || options.slow || options.fault.length > 0) throw new UsageError("--part, --fault and --slow go with --all-duties");
   if (options.cause.length > 0) throw new UsageError("--cause goes with the scenario causes alone");
-  const stage = options.stage === undefined ? undefined : whole(options.stage, "--stage");
   const { runCheck } = await import("./scenarios/default/run.mjs");
   const startNetwork = async () => {
     const { up } = await import("./network/up.mjs");
@@ -195,7 +192,7 @@ async function check(options, names) {
     await up(layout, upOptions(options));
     return () => down(layout);
   };
-  process.exitCode = await runCheck({ dir: options.dir, stage, isShort: options.short, startNetwork });
+  process.exitCode = await runCheck({ dir: options.dir, isShort: options.short, startNetwork });
 }
 
 async function main() {

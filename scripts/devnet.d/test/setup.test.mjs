@@ -15,7 +15,6 @@ import { Tail } from "../lib/tail.mjs";
 import { waitFor } from "../lib/wait.mjs";
 import { encryptKeystore } from "../network/setup/keystore.mjs";
 import { finalityDeadlineMillis } from "../network/up.mjs";
-import { countTests } from "../scenarios/default/stages.mjs";
 
 test("interop keys are those of the published list", () => {
   assert.equal(interopSecret(0).toString("hex"), "25295f0d1d592a90b333e26e85149708208e9f8e8bc18f6c77bd62f8ad7a6866");
@@ -123,11 +122,6 @@ test("programs are where cargo puts them", async (t) => {
   process.env.CARGO_TARGET_DIR = "near";
   assert.equal(built("capstan"), path.join(repository, "near", "debug", "capstan"));
   await assert.rejects(buildProgram("capstan", { given: "no/such/capstan" }), /no\/such\/capstan is not there/);
-});
-
-test("results of all test binaries are added up", () => {
-  const output = "test result: ok. 3 passed; 0 failed; 0 ignored; 0 measured\nnoise\ntest result: FAILED. 1 passed; 2 failed; 1 ignored; 0 measured\n";
-  assert.deepEqual(countTests(output), { passed: 4, failed: 2, ignored: 1 });
 });
 
 /** A program that starts a process of a network, and never gives up starting another one. */

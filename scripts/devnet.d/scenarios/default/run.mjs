@@ -14,7 +14,6 @@ import { checkNegative } from "./negative.mjs";
 import { changeValidators, checkChange, checkRegistry } from "./registry.mjs";
 import { checkSlashable } from "./safety.mjs";
 import { checkSpeed, measuredSlots } from "./speed.mjs";
-import { runStageTests } from "./stages.mjs";
 /** @import { Percentile } from "./speed.mjs" */
 
 /**
@@ -120,43 +119,16 @@ async function fullCheck(ctx, plan) {
 }
 
 /**
- * What the third and the fourth stage promise of a running network.
- * @type {Record<number, ((ctx: Context, plan: Lengths) => Promise<void>) | undefined>}
- */
-const liveStages = {
-  3: async (ctx) => {
-    await ctx.report.attempt("the registry", () => checkRegistry(ctx));
-    await ctx.report.attempt("the change of validators", () => changeValidators(ctx));
-  },
-  4: async (ctx, plan) => {
-    await checkNegative(ctx);
-    const main = await watchMainJob(ctx, plan);
-    await settle(ctx, { ...plan, speed: SHORT.speed }, main.to);
-    await keepLedgers(ctx, main.from);
-    checkMainJob(ctx, main);
-    await checkAllAlong(ctx, main.from);
-    await ctx.report.attempt("the balance of the ledgers", () => claimBalances(ctx));
-    await ctx.report.attempt("finality", () => checkFinality(ctx, 1));
-    checkSlashable(ctx, main);
-    checkSpeed(ctx, { minSlots: SHORT.speed, judged: SHORT.judged });
-  },
-  5: fullCheck,
-};
-
-/**
  * Starts a network; returns what ends it.
  * @typedef {() => Promise<() => Promise<void>>} StartNetwork
  */
 
 /**
- * @param {object} input
- * @param {string | undefined} input.dir
- * @param {Report} input.report
- * @param {Lengths} input.plan
- * @param {(ctx: Context, plan: Lengths) => Promise<void>} input.work
- * @param {StartNetwork} input.startNetwork
+ * Returns the exit code: 0 when everything passed.
+ * @param {{ dir?: string, isShort: boolean, startNetwork: StartNetwork }} input
  */
-async function runLive({ dir, report, plan, work, startNetwork }) {
+export async function runCheck({ dir, isShort, startNetwork }) {
+  const report = new Report();
   const isRunning = new Processes(new Layout({ dir })).isRunning("beacon");
   const end = isRunning ? null : await startNetwork();
   /** @type {Context | undefined} */
@@ -165,7 +137,7 @@ async function runLive({ dir, report, plan, work, startNetwork }) {
     const { layout, state } = loadState(dir);
     ctx = new Context({ layout, program: state.program, report });
     await ctx.open();
-    await work(ctx, plan);
+    await fullCheck(ctx, isShort ? SHORT : FULL);
     report.note(`it took ${Math.round(ctx.elapsedSeconds)} s`);
   } catch (error) {
     report.broken("the check itself", error);
@@ -173,17 +145,5 @@ async function runLive({ dir, report, plan, work, startNetwork }) {
     ctx?.yardstick.stop();
     await end?.();
   }
-}
-
-/**
- * Returns the exit code: 0 when everything passed.
- * @param {{ dir?: string, stage?: number, isShort: boolean, startNetwork: StartNetwork }} input
- */
-export async function runCheck({ dir, stage = 5, isShort, startNetwork }) {
-  if (!(stage >= 1 && stage <= 5)) throw new Error("stages are 1 to 5");
-  const report = new Report();
-  if (stage < 5) await runStageTests(report, stage);
-  const work = liveStages[stage];
-  if (work) await runLive({ dir, report, plan: isShort ? SHORT : FULL, work, startNetwork });
   return report.finish();
 }
