@@ -6,6 +6,7 @@ import { ledgerRows } from "../devnet.d/lib/ledger.mjs";
 import { Layout, SLOTS_PER_EPOCH, repository } from "../devnet.d/lib/layout.mjs";
 import { CLUSTER } from "../devnet.d/lib/plans.mjs";
 import { waitFor } from "../devnet.d/lib/wait.mjs";
+import { slotSeconds } from "../devnet.d/network/machine.mjs";
 import { Network } from "../devnet.d/network/network.mjs";
 import { awaitGenesis, startChain } from "../devnet.d/network/setup/chain.mjs";
 import { startProxies } from "../devnet.d/network/setup/consensus.mjs";
@@ -26,7 +27,6 @@ const PLAN = { ...CLUSTER, name: "chart", helper: { first: 24, last: 255 }, clus
 /** The operator outside the cluster, which is the bootnode and whose ledger is read. */
 const WITNESS = 1;
 const RELAY = { execution: 19700, beacon: 19701 };
-const SECONDS_PER_SLOT = 3;
 const CONFIG = ["--config", "capstan.toml"];
 const IDLE = { maintenance: true };
 
@@ -126,7 +126,7 @@ async function setUp(world, net) {
   const relay = [path.join(repository, "scripts/netns.d/relay.mjs"), `${RELAY.execution}=${layout.executionPort}`, `${RELAY.beacon}=${layout.beaconPort}`];
   processes.start("relay", { command: process.execPath, args: relay, cwd: layout.dir });
 
-  await startChain({ layout, processes, program, secondsPerSlot: SECONDS_PER_SLOT, genesisDelaySeconds: 25, step: () => {} });
+  await startChain({ layout, processes, program, secondsPerSlot: await slotSeconds(undefined, (text) => net.report.note(text)), genesisDelaySeconds: 25, step: () => {} });
   await startProxies(layout, processes);
   net.startOperator(WITNESS);
   const file = (/** @type {number} */ operator, /** @type {string} */ name) => path.join(layout.operatorDir(operator), name);

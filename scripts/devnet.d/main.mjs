@@ -6,7 +6,6 @@ import { Layout, OPERATORS } from "./lib/layout.mjs";
 import { installPackages } from "./lib/packages.mjs";
 import { Processes, endAll } from "./lib/processes.mjs";
 import { loadState } from "./lib/state.mjs";
-import { SHORTEST_SLOT_SECONDS } from "./network/machine.mjs";
 /** @import { ParseArgsConfig } from "node:util" */
 
 // the beacon node's libraries read their preset when they load
@@ -32,7 +31,7 @@ const USAGE = `usage: scripts/devnet COMMAND [options]
 Ctrl-C during up or check stops everything that the command started; a network that was already running is left alone.
 
 options: --dir DIR (default .devnet), --base-port N (default 19600),
-         --seconds-per-slot N (default: 3 to 12, by a measurement of the machine; 3 in most scenarios),
+         --seconds-per-slot N (default: 3 to 12, by a measurement of the machine),
          --binary FILE (use this capstan instead of building), --until-finalized N (epoch at which up returns, default 2)
 `;
 
@@ -172,8 +171,7 @@ async function checkScenarios(options, named) {
   for (const text of options.cause) if (roundsNamed([text]).length === 0) throw new UsageError(`there is no cause with ${text} in its name`);
   const layout = newLayout(options);
   endOnInterrupt(new Processes(layout));
-  // Not measured: the scenarios have deadlines in seconds.
-  const secondsPerSlot = askedSlotSeconds(options) ?? SHORTEST_SLOT_SECONDS;
+  const secondsPerSlot = askedSlotSeconds(options);
   process.exitCode = await runScenarios({ names: options.slow ? ["slow"] : named, dir: options.dir, basePort: layout.basePort, secondsPerSlot, binary: options.binary, faults, causes: options.cause, isShort: options.short });
 }
 

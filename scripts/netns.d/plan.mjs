@@ -1,6 +1,7 @@
 // Who is where: operators, clusters, addresses, and what the network is like when.
 import { PUBLIC_LIMITS, PUBLIC_TIMEOUTS, range } from "../devnet.d/lib/plans.mjs";
 
+/** The chain of a slow machine has longer ones. */
 export const SECONDS_PER_SLOT = 4;
 
 /** In the form of the plans of scripts/devnet. The helper alone keeps the chain going, whatever happens to the operators. */

@@ -6,7 +6,7 @@ import { packageDir } from "../lib/layout.mjs";
 
 /** The cores that a network keeps busy at the start of a slot. More are of little use to it: the beacon node has one main thread. */
 const BUSY_CORES = 2;
-/** The gauges must be able to make so many signatures in a slot. */
+/** For the network of `up`, the gauges must be able to make so many signatures in a slot. */
 const SIGNATURES_PER_SLOT = 11_000;
 /** In less, a round of consensus is shorter than a block takes to build. */
 export const SHORTEST_SLOT_SECONDS = 3;
@@ -56,13 +56,20 @@ export async function measureMachine() {
 }
 
 /**
+ * What a network asks of a slot: `load` times the work of the network of `up`, and at least `minSecondsPerSlot` on any machine.
+ * @typedef {{ load?: number, minSecondsPerSlot?: number }} Demand
+ */
+
+/**
  * The shortest slot that the machine can keep, and a line that says why.
  * @param {Capacity} capacity
+ * @param {Demand} [demand]
  */
-export function chooseSlot({ rate, cores }) {
-  const needed = Math.max(SHORTEST_SLOT_SECONDS, Math.ceil(SIGNATURES_PER_SLOT / rate));
+export function chooseSlot({ rate, cores }, { load = 1, minSecondsPerSlot = SHORTEST_SLOT_SECONDS } = {}) {
+  const signatures = Math.round(load * SIGNATURES_PER_SLOT);
+  const needed = Math.max(minSecondsPerSlot, Math.ceil(signatures / rate));
   const seconds = Math.min(needed, LONGEST_SLOT_SECONDS);
-  const measured = `the machine gives ${cores.toFixed(2)} of ${BUSY_CORES} cores (it has ${os.availableParallelism()}) and ${Math.round(rate)} BLS signatures a second; a slot needs ${SIGNATURES_PER_SLOT}`;
+  const measured = `the machine gives ${cores.toFixed(2)} of ${BUSY_CORES} cores (it has ${os.availableParallelism()}) and ${Math.round(rate)} BLS signatures a second; a slot needs ${signatures}`;
   const warning = needed > seconds ? `, although it needs ${needed} s. Duties may fail: end other work, or pass --seconds-per-slot ${needed}` : "";
   return { seconds, why: `${measured}: slots of ${seconds} s${warning}` };
 }
@@ -71,9 +78,10 @@ export function chooseSlot({ rate, cores }) {
  * The length of a slot: the one that was asked for, or one that fits the machine. `step` is told which, and why.
  * @param {number | undefined} asked
  * @param {(text: string) => void} step
+ * @param {Demand} [demand]
  */
-export async function slotSeconds(asked, step) {
-  const { seconds, why } = asked === undefined ? chooseSlot(await measureMachine()) : { seconds: asked, why: `slots of ${asked} s, as --seconds-per-slot says` };
+export async function slotSeconds(asked, step, demand) {
+  const { seconds, why } = asked === undefined ? chooseSlot(await measureMachine(), demand) : { seconds: asked, why: `slots of ${asked} s, as --seconds-per-slot says` };
   step(why);
   return seconds;
 }

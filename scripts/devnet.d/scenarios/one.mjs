@@ -10,7 +10,7 @@ import { clearFolder } from "../network/up.mjs";
 /** @import { Report } from "../lib/report.mjs" */
 /** @import { Options, Scenario } from "./list.mjs" */
 
-/** @typedef {{ scenario: Scenario, options: Options, program: string, tools: Record<string, string>, report: Report, step: (text: string) => void }} Run */
+/** @typedef {{ scenario: Scenario, options: Options & { secondsPerSlot: number }, program: string, tools: Record<string, string>, report: Report, step: (text: string) => void }} Run */
 
 /**
  * @param {string} name
@@ -18,8 +18,7 @@ import { clearFolder } from "../network/up.mjs";
  */
 export async function runScenario(name, { scenario: full, options, program, tools, report, step }) {
   const scenario = options.isShort ? { ...full, ...full.short } : full;
-  const { dir, basePort } = options;
-  const { minSecondsPerSlot = 0, secondsPerSlot = Math.max(options.secondsPerSlot, minSecondsPerSlot) } = scenario;
+  const { dir, basePort, secondsPerSlot } = options;
   const layout = new Layout({ dir, basePort, plan: scenario.plan });
   const net = new Network({ layout, program, report, tools });
   const failedBefore = report.failed;
@@ -45,7 +44,7 @@ export async function runScenario(name, { scenario: full, options, program, tool
 
 /**
  * What `apart.mjs` is asked to run.
- * @typedef {{ name: string, options: Options, program: string, tools: Record<string, string> }} Order
+ * @typedef {{ name: string, options: Run["options"], program: string, tools: Record<string, string> }} Order
  */
 
 /**

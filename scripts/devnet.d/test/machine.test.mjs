@@ -15,6 +15,11 @@ test("the less the machine gives, the longer the slot: from 3 s to 12 s, with a 
   assert.match(choose(500).why, /pass --seconds-per-slot 22$/);
 });
 
+test("a network with more work gets longer slots, and none shorter than its own minimum", () => {
+  const choose = (rate) => chooseSlot({ rate, cores: 2 }, { load: 2, minSecondsPerSlot: 5 }).seconds;
+  assert.deepEqual([100_000, 4_400, 2_750].map(choose), [5, 5, 8]);
+});
+
 test("a length that was asked for wins, and either is said", async () => {
   const said = [];
   assert.equal(await slotSeconds(1, (line) => said.push(line)), 1);

@@ -4,7 +4,7 @@ import os from "node:os";
 import path from "node:path";
 import { test } from "node:test";
 import { SCENARIOS } from "../scenarios/list.mjs";
-import { runScenarios } from "../scenarios/run.mjs";
+import { runScenarios, slotSecondsOf } from "../scenarios/run.mjs";
 
 const HOUR_MILLIS = 3_600_000;
 
@@ -35,6 +35,15 @@ test("builds do not count towards the deadline of --all-duties", async (t) => {
   const { programs, printed } = await runFailing(t, ["first"]);
   assert.deepEqual(readdirSync(programs).sort(), ["capstan", "listener"]);
   assert.match(printed, /PASS all of this in time: 0 s of/);
+});
+
+test("a scenario measures the machine, and says so where it overrules the command line", async () => {
+  const said = [];
+  const seconds = (name, asked) => slotSecondsOf(SCENARIOS[name], asked, (line) => said.push(line));
+  assert.deepEqual([await seconds("standby", 8), await seconds("standby", 3), await seconds("install", 8)], [8, 4, 3]);
+  assert.deepEqual(said.map((line) => line.includes("whatever --seconds-per-slot says")), [false, true, true]);
+  assert.ok((await seconds("standby")) >= 4);
+  assert.match(said.at(-1), /BLS signatures a second; a slot needs 16500/);
 });
 
 test("the logs of a failed scenario outlast the next scenario", async (t) => {
