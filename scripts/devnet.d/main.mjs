@@ -5,7 +5,12 @@ import { endOnInterrupt } from "./lib/interrupt.mjs";
 import { Layout, OPERATORS } from "./lib/layout.mjs";
 import { installPackages } from "./lib/packages.mjs";
 import { Processes, endAll } from "./lib/processes.mjs";
+import { Report } from "./lib/report.mjs";
 import { loadState } from "./lib/state.mjs";
+import { Summary } from "./lib/summary.mjs";
+import { formatTable, snapshot, watch } from "./network/table.mjs";
+import { up } from "./network/up.mjs";
+import { welcome } from "./network/welcome.mjs";
 /** @import { ParseArgsConfig } from "node:util" */
 
 // the beacon node's libraries read their preset when they load
@@ -13,9 +18,10 @@ process.env.LODESTAR_PRESET = "minimal";
 
 const USAGE = `usage: scripts/devnet COMMAND [options]
 
-  up            install, build, start and register everything; leaves it running
+  up            install, build, start and register everything; returns at the first attestations, and leaves it running
   check         measure whether the network does what it should (starts one first if none runs)
                 --short: the quick version
+                --verbose: print every claim, in the place of a summary and the file check.log
   check NAME... run these scenarios, each on a network of its own:
                 chain blinded relay faults gloas moved copies statuses ceremony empty-slots
                 bad-days geth monitoring causes events finality install upkeep clients kills standby signer pool large moves rewards income peers go-peers traces dead-leader best-block gas-limit prysm reth go-node go-and-back trial ssv-dkg arm64 slow
@@ -32,7 +38,7 @@ Ctrl-C during up or check stops everything that the command started; a network t
 
 options: --dir DIR (default .devnet), --base-port N (default 19600),
          --seconds-per-slot N (default: 3 to 12, by a measurement of the machine),
-         --binary FILE (use this capstan instead of building), --until-finalized N (epoch at which up returns, default 2)
+         --binary FILE (use this capstan instead of building), --until-finalized N (up returns only when this epoch is finalized)
 `;
 
 /** @satisfies {ParseArgsConfig["options"]} */
@@ -43,6 +49,7 @@ const OPTIONS = {
   "until-finalized": { type: "string" },
   binary: { type: "string" },
   short: { type: "boolean", default: false },
+  verbose: { type: "boolean", default: false },
   "all-duties": { type: "boolean", default: false },
   part: { type: "string", multiple: true, default: [] },
   slow: { type: "boolean", default: false },
@@ -56,9 +63,6 @@ const OPTIONS = {
 const read = () => parseArgs({ options: OPTIONS, allowPositionals: true });
 
 /** @typedef {ReturnType<typeof read>["values"]} Options */
-
-/** Commands that may start a network. */
-const STARTING = ["up", "check"];
 
 class UsageError extends Error {}
 
@@ -86,9 +90,6 @@ function askedSlotSeconds({ "seconds-per-slot": text }) {
   return seconds;
 }
 
-/** A check needs no more than a chain that finalizes. */
-const UNTIL_FINALIZED = "2";
-
 /**
  * What `up` is told; `check` uses the same when it has to start a network.
  * @param {Options} options
@@ -97,12 +98,21 @@ function upOptions(options) {
   return {
     secondsPerSlot: askedSlotSeconds(options),
     binary: options.binary,
-    untilFinalized: whole(options["until-finalized"] ?? UNTIL_FINALIZED, "--until-finalized"),
+    untilFinalized: options["until-finalized"] === undefined ? undefined : whole(options["until-finalized"], "--until-finalized"),
   };
 }
 
 /** @param {Options} options */
 const newLayout = (options) => new Layout({ dir: options.dir, basePort: whole(options["base-port"], "--base-port") });
+
+/** @param {Options} options */
+const newReport = (options) => (options.verbose ? new Report() : new Summary(newLayout(options).path("check.log")));
+
+/** @param {Options} options */
+async function start(options) {
+  const layout = newLayout(options);
+  console.log(welcome(layout, await up(layout, upOptions(options))));
+}
 
 /** @param {Layout} layout */
 async function down(layout) {
@@ -123,10 +133,8 @@ async function existing(options) {
 /** @param {Options} options */
 async function status(options) {
   const net = await existing(options);
-  const { formatTable, snapshot, watch } = await import("./network/table.mjs");
-  const take = () => snapshot(net);
-  if (options.watch) return watch(take, () => false, { everyMillis: 1_000, deadlineMillis: Number.POSITIVE_INFINITY });
-  const now = await take();
+  if (options.watch) return watch(net);
+  const now = await snapshot(net);
   console.log(options.json ? JSON.stringify(now) : formatTable(now).join("\n"));
 }
 
@@ -172,7 +180,7 @@ async function checkScenarios(options, named) {
   const layout = newLayout(options);
   endOnInterrupt(new Processes(layout));
   const secondsPerSlot = askedSlotSeconds(options);
-  process.exitCode = await runScenarios({ names: options.slow ? ["slow"] : named, dir: options.dir, basePort: layout.basePort, secondsPerSlot, binary: options.binary, faults, causes: options.cause, isShort: options.short });
+  process.exitCode = await runScenarios({ names: options.slow ? ["slow"] : named, dir: options.dir, basePort: layout.basePort, secondsPerSlot, binary: options.binary, faults, causes: options.cause, isShort: options.short }, newReport(options));
 }
 
 /**
@@ -180,17 +188,18 @@ async function checkScenarios(options, named) {
  * @param {string[]} names
  */
 async function check(options, names) {
+  // Before anything is imported that needs them.
+  await installPackages();
   if (names.length > 0 || options["all-duties"]) return checkScenarios(options, [...names, ...options.part]);
   if (options.part.length > 0 || options.slow || options.fault.length > 0) throw new UsageError("--part, --fault and --slow go with --all-duties");
   if (options.cause.length > 0) throw new UsageError("--cause goes with the scenario causes alone");
   const { runCheck } = await import("./scenarios/default/run.mjs");
   const startNetwork = async () => {
-    const { up } = await import("./network/up.mjs");
     const layout = newLayout(options);
     await up(layout, upOptions(options));
     return () => down(layout);
   };
-  process.exitCode = await runCheck({ dir: options.dir, isShort: options.short, startNetwork });
+  process.exitCode = await runCheck({ dir: options.dir, isShort: options.short, startNetwork, report: newReport(options) });
 }
 
 async function main() {
@@ -203,7 +212,7 @@ async function main() {
   }
   /** @type {Record<string, () => Promise<unknown>>} */
   const commands = {
-    up: async () => (await import("./network/up.mjs")).up(newLayout(options), upOptions(options)),
+    up: () => start(options),
     check: () => check(options, positionals.slice(1)),
     status: () => status(options),
     kill: () => kill(options, operatorOf(argument)),
@@ -211,8 +220,6 @@ async function main() {
     down: () => down(new Layout({ dir: options.dir })),
   };
   if (!Object.hasOwn(commands, command)) throw new UsageError(`there is no command ${command}`);
-  // before anything is imported that needs them
-  if (STARTING.includes(command) && (await installPackages())) console.log("npm packages are installed");
   await commands[command]();
 }
 

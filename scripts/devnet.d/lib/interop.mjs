@@ -2,7 +2,7 @@
 // order of the BLS12-381 scalar field. Everybody knows them, so they serve local networks only.
 import { createHash } from "node:crypto";
 
-export const CURVE_ORDER = 0x73eda753299d7d483339d80809a1d80553bda402fffe5bfeffffffff00000001n;
+const CURVE_ORDER = 0x73eda753299d7d483339d80809a1d80553bda402fffe5bfeffffffff00000001n;
 
 /**
  * 32 bytes, big-endian.

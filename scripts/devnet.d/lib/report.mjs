@@ -64,6 +64,14 @@ export class Report {
     }
   }
 
+  /**
+   * Work whose verdicts a summary shows even when they pass.
+   * @param {() => Promise<unknown>} work
+   */
+  async mainResults(work) {
+    await work();
+  }
+
   /** Prints the last line; returns the exit code. */
   finish() {
     this.#print(`\n${this.#passed} passed, ${this.#failed} failed`);

@@ -86,29 +86,14 @@ export function formatTable({ slot, headSlot, justified, finalized, operators })
 }
 
 /**
- * Prints snapshots in place on a terminal, one line each elsewhere, until `isDone` says so or the deadline is over.
- * @param {() => Promise<Snapshot>} take
- * @param {(now: Snapshot) => boolean} isDone
- * @param {{ everyMillis: number, deadlineMillis: number, print?: (line: string) => void }} input
+ * Prints the table every second, in place on a terminal, until the program is ended.
+ * @param {Network} net
  */
-export async function watch(take, isDone, { everyMillis, deadlineMillis, print = console.log }) {
-  const deadline = Date.now() + deadlineMillis;
-  let height = 0;
-  for (;;) {
-    const now = await take();
-    if (process.stdout.isTTY) {
-      const lines = formatTable(now);
-      process.stdout.write(`${height > 0 ? `\x1b[${height}A` : ""}${lines.map((line) => `\x1b[2K${line}\n`).join("")}\x1b[J`);
-      height = lines.length;
-    } else {
-      const each = now.operators.map(({ operator, status, included }) => `${operator}:${status?.registry?.block ?? "-"}/${status?.validators?.ready ?? "-"}/${included}`);
-      print(`slot ${now.slot} head ${now.headSlot} justified ${now.justified} finalized ${now.finalized}; operator:block/ready/included ${each.join(" ")}`);
-    }
-    if (isDone(now)) {
-      if (!process.stdout.isTTY) for (const line of formatTable(now)) print(line);
-      return now;
-    }
-    if (Date.now() > deadline) throw new Error(`not there after ${Math.round(deadlineMillis / 1000)} s:\n${formatTable(now).join("\n")}`);
-    await sleep(everyMillis);
+export async function watch(net) {
+  for (let height = 0; ; await sleep(1_000)) {
+    const lines = formatTable(await snapshot(net));
+    if (process.stdout.isTTY && height > 0) process.stdout.write(`\x1b[${height}A\x1b[J`);
+    console.log(lines.join("\n"));
+    height = lines.length;
   }
 }

@@ -3,12 +3,14 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { firstSlotOf } from "../lib/beacon-api.mjs";
 import { endOnInterrupt } from "../lib/interrupt.mjs";
+import { installPackages } from "../lib/packages.mjs";
 import { Processes, endAll } from "../lib/processes.mjs";
 import { buildProgram } from "../lib/programs.mjs";
+import { sleep } from "../lib/wait.mjs";
 import { slotSeconds } from "./machine.mjs";
-import { Network } from "./network.mjs";
-import { snapshot, watch } from "./table.mjs";
+import { formatTable, snapshot } from "./table.mjs";
 /** @import { Layout } from "../lib/layout.mjs" */
+/** @import { Snapshot } from "./table.mjs" */
 
 /** What an earlier network may have left in the folder. */
 const LEFT_BEHIND = ["execution", "beacon", "beacon-b", "operators", "accounts", "staking", "ceremonies", "certificates.pem", "logs", "run", "network.json", "network.toml"];
@@ -42,25 +44,62 @@ export function clearFolder(layout, processes) {
 }
 
 /**
+ * The program to run. The npm packages are installed while it is built.
+ * @param {string | undefined} given
+ * @param {(text: string) => void} step
+ */
+async function prepare(given, step) {
+  const build = new AbortController();
+  try {
+    return (await Promise.all([buildProgram("capstan", { given, step, signal: build.signal }), installPackages(step)]))[0];
+  } finally {
+    build.abort();
+  }
+}
+
+/**
+ * What `up` waits for, and what it says meanwhile.
+ * @param {number | undefined} epoch
+ * @returns {{ isDone: (now: Snapshot) => boolean, waiting: (now: Snapshot) => string }}
+ */
+export function goalOf(epoch) {
+  if (epoch !== undefined) return { isDone: ({ finalized }) => finalized >= epoch, waiting: ({ finalized }) => `waiting for the finality of epoch ${epoch}; epoch ${finalized} is finalized` };
+  return {
+    isDone: ({ operators }) => operators.every(({ included }) => included > 0),
+    waiting: () => `waiting for the first attestations, which are due in slot ${firstSlotOf(1)}`,
+  };
+}
+
+/**
+ * Returns when attestations of every operator are on chain, or else when the epoch `untilFinalized` is finalized.
  * @param {Layout} layout
- * @param {{ secondsPerSlot?: number, binary?: string, untilFinalized: number }} input
+ * @param {{ secondsPerSlot?: number, binary?: string, untilFinalized?: number }} input
  */
 export async function up(layout, { secondsPerSlot: asked, binary, untilFinalized }) {
   const step = stepPrinter();
   const processes = new Processes(layout);
   clearFolder(layout, processes);
   endOnInterrupt(processes);
-  const program = await buildProgram("capstan", { given: binary, step });
+  const program = await prepare(binary, step);
   const secondsPerSlot = await slotSeconds(asked, step);
+  // It needs the npm packages.
+  const { Network } = await import("./network.mjs");
   const net = new Network({ layout, program });
   try {
     await net.start({ secondsPerSlot, step });
-    const deadlineMillis = finalityDeadlineMillis(untilFinalized, secondsPerSlot);
-    await watch(() => snapshot(net), ({ finalized }) => finalized >= untilFinalized, { everyMillis: secondsPerSlot * 1000, deadlineMillis });
+    const { isDone, waiting } = goalOf(untilFinalized);
+    const deadline = Date.now() + finalityDeadlineMillis(untilFinalized ?? 0, secondsPerSlot);
+    let said = "";
+    for (let now = await snapshot(net); !isDone(now); now = await snapshot(net)) {
+      if (Date.now() > deadline) throw new Error(`still ${waiting(now)}:\n${formatTable(now).join("\n")}`);
+      if (said !== waiting(now)) step(`slot ${now.slot}: ${(said = waiting(now))}`);
+      await sleep(1_000);
+    }
   } catch (error) {
     console.error(`\nup failed; the logs are in ${layout.logDir}`);
     await endAll(processes);
     throw error;
   }
-  step(`everything runs; look with scripts/devnet status, end it with scripts/devnet down. Logs: ${layout.logDir}`);
+  step("the operators' attestations are on chain");
+  return { program, secondsPerSlot };
 }

@@ -38,7 +38,7 @@ export async function runScenario(name, { scenario: full, options, program, tool
   // The next scenario clears the folder.
   if (report.failed > failedBefore && existsSync(layout.logDir)) {
     cpSync(layout.logDir, kept, { recursive: true });
-    report.note(`the logs of the scenario ${name} are kept in ${kept}`);
+    step(`the logs of the scenario ${name} are kept in ${kept}`);
   }
 }
 

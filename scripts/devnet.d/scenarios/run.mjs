@@ -30,9 +30,9 @@ export async function slotSecondsOf(scenario, asked, step) {
 /**
  * Returns the exit code: 0 when everything passed. Without `names` it runs those that are not on request.
  * @param {Options & { names: string[] }} options
+ * @param {Report} [report]
  */
-export async function runScenarios({ names, ...options }) {
-  const report = new Report();
+export async function runScenarios({ names, ...options }, report = new Report()) {
   const step = stepPrinter();
   const chosen = Object.entries(SCENARIOS).filter(([name, scenario]) => (names.length === 0 ? !scenario.isOnRequest : names.includes(name)));
   const running = new Processes(new Layout({ dir: options.dir })).running();

@@ -4,7 +4,7 @@ import { claimHistories } from "../../judge/safety.mjs";
 import { claimBalances } from "../../judge/totals.mjs";
 import { Layout } from "../../lib/layout.mjs";
 import { Processes } from "../../lib/processes.mjs";
-import { Report, span } from "../../lib/report.mjs";
+import { span } from "../../lib/report.mjs";
 import { loadState } from "../../lib/state.mjs";
 import { checkBlocks, checkBlocksWithOneDead } from "./blocks.mjs";
 import { Context } from "./context.mjs";
@@ -14,6 +14,7 @@ import { checkNegative } from "./negative.mjs";
 import { changeValidators, checkChange, checkRegistry } from "./registry.mjs";
 import { checkSlashable } from "./safety.mjs";
 import { checkSpeed, measuredSlots } from "./speed.mjs";
+/** @import { Report } from "../../lib/report.mjs" */
 /** @import { Percentile } from "./speed.mjs" */
 
 /**
@@ -35,12 +36,13 @@ const SPARE_SLOTS = 2;
 const ENDING_SLOTS = 2;
 
 /**
- * Blocks and failures since the check began.
+ * Finality, and blocks and failures since the check began.
  * @param {Context} ctx
  * @param {number} from
  */
 async function checkAllAlong(ctx, from) {
   const window = { from, to: ctx.slot - ENDING_SLOTS };
+  await ctx.report.attempt("finality", () => checkFinality(ctx, 3));
   await ctx.report.attempt("the clusters' blocks", () => checkBlocks(ctx, window));
   await ctx.report.attempt("the failed duties", () => checkFailures(ctx, window));
 }
@@ -105,9 +107,8 @@ async function fullCheck(ctx, plan) {
   if (second) await ctx.report.attempt("the lost duties", () => checkLostDuties(ctx, second));
   if (back) checkInclusion(ctx, back, { claim: "both back: 98 % again within two epochs", share: 0.98 });
   checkMainJob(ctx, main);
-  await checkAllAlong(ctx, start + 1);
+  await ctx.report.mainResults(() => checkAllAlong(ctx, start + 1));
   await ctx.report.attempt("the balance of the ledgers", () => claimBalances(ctx));
-  await ctx.report.attempt("finality", () => checkFinality(ctx, 3));
   ctx.report.section("the validators that joined and left");
   // between these two there was no quorum, or it had just begun to come back
   const lost = second && back ? { from: second.killed, to: back.from - 1 } : null;
@@ -125,10 +126,9 @@ async function fullCheck(ctx, plan) {
 
 /**
  * Returns the exit code: 0 when everything passed.
- * @param {{ dir?: string, isShort: boolean, startNetwork: StartNetwork }} input
+ * @param {{ dir?: string, isShort: boolean, startNetwork: StartNetwork, report: Report }} input
  */
-export async function runCheck({ dir, isShort, startNetwork }) {
-  const report = new Report();
+export async function runCheck({ dir, isShort, startNetwork, report }) {
   const isRunning = new Processes(new Layout({ dir })).isRunning("beacon");
   const end = isRunning ? null : await startNetwork();
   /** @type {Context | undefined} */
