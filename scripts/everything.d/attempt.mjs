@@ -5,7 +5,6 @@ import { constants } from "node:os";
 import path from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { messageOf } from "../devnet.d/lib/errors.mjs";
-/** @import { Entry } from "./journal.mjs" */
 /** @import { Step } from "./steps.mjs" */
 
 /** These come from outside and say nothing of the code; a crash does. A shell, and the scripts here, turn them into 128 and their number. */
@@ -39,26 +38,30 @@ const linesOf = ({ root, log }) =>
   stripVTControlCharacters(readFileSync(path.join(root, log), "utf8")).split(/[\r\n]+/).map((line) => line.trim()).filter(Boolean);
 
 /**
+ * Only `passed` and `failed` are results, and have `minutes`. Those leave out the setup and the build.
  * @param {Step} step
  * @param {Surroundings} surroundings
- * @returns {Promise<Pick<Entry, "outcome" | "line" | "gaps">>}
+ * @returns {Promise<{ outcome: "passed" | "failed" | "interrupted" | "cannot run", line: string, minutes?: number }>}
  */
 export async function attempt(step, surroundings) {
-  let end;
+  /** @param {string[] | undefined} command */
+  const prepare = async (command) => {
+    if (command && (await runLogged(command, surroundings)) !== 0) throw new Error(`${command.join(" ")} failed: ${linesOf(surroundings).at(-1) ?? ""}`);
+  };
+  let end, begun;
   try {
-    if (step.setup && (await runLogged(step.setup, surroundings)) !== 0) throw new Error(`${step.setup.join(" ")} failed: ${linesOf(surroundings).at(-1) ?? ""}`);
+    await prepare(step.setup);
     await step.needs?.();
+    await prepare(step.build);
+    begun = Date.now();
     end = await runLogged(step.command, surroundings);
   } catch (error) {
     return { outcome: "cannot run", line: messageOf(error).replaceAll("\n", " ") };
   }
   if (wasStopped(end)) return { outcome: "interrupted", line: `it was ended from outside (${end})` };
   const lines = linesOf(surroundings);
-  const closing = end === 0 ? lines.findLast((line) => step.closing?.test(line)) : undefined;
-  return {
-    outcome: end === 0 ? "passed" : "failed",
-    line: closing ?? lines.at(-1) ?? `it ended with ${end}`,
-    // A scenario gives each a line; `scripts/test` lists them in its last.
-    gaps: lines.filter((line) => /^(Passed in .*?; )?NOT RUN: /.test(line)).flatMap((line) => line.split(/(?:^|; )NOT RUN: /).slice(1)),
-  };
+  const closing = (end === 0 ? lines.findLast((line) => step.closing?.test(line)) : undefined) ?? lines.at(-1) ?? `it ended with ${end}`;
+  if (end !== 0 && step.declines?.test(closing)) return { outcome: "cannot run", line: closing };
+  const leftOut = lines.filter((line) => line.startsWith("NOT RUN: "));
+  return { outcome: end === 0 ? "passed" : "failed", line: [closing, ...leftOut].join("; "), minutes: (Date.now() - begun) / 60_000 };
 }

@@ -1,6 +1,6 @@
 // scripts/everything, with the steps of this repository.
 import { repository } from "../devnet.d/lib/layout.mjs";
 import { command } from "./command.mjs";
-import { allSteps } from "./steps.mjs";
+import { STEPS } from "./steps.mjs";
 
-process.exitCode = await command(repository, allSteps);
+process.exitCode = await command(repository, STEPS);

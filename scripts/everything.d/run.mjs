@@ -1,44 +1,43 @@
-// The steps, one after the other, each on a machine that the one before has left clean.
-import { mkdirSync } from "node:fs";
+// Runs steps, each on a machine that the one before has left clean, and records their results.
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { onInterrupt } from "../devnet.d/lib/interrupt.mjs";
 import { attempt } from "./attempt.mjs";
+import { Tree } from "./inputs.mjs";
 import { endMarked, markOf } from "./leftovers.mjs";
-import { revisionOf, short } from "./revision.mjs";
-import { duration } from "./table.mjs";
-/** @import { Journal } from "./journal.mjs" */
+import { commitOf, hashOf, record } from "./results.mjs";
 /** @import { Step } from "./steps.mjs" */
 
-/** @typedef {{ all: Step[], root: string, dir: string, journal: Journal, revision: string }} Run */
+/** @typedef {{ all: Step[], root: string, dir: string }} Run */
+
+/**
+ * Has the name of the step that was started last, and its process id, so that a later run can clean up after a killed one.
+ * @param {string} dir
+ */
+const startedFile = (dir) => path.join(dir, "started");
 
 /**
  * Ends what steps have left running, and removes what the step that was started last has made. Returns the number of processes.
  * @param {Run} run
  */
-async function cleanUp({ all, dir, journal }) {
+async function cleanUp({ all, dir }) {
   const count = await endMarked(markOf(dir));
-  const last = journal.entries().at(-1);
-  if (last?.outcome === "started" && last.pid !== undefined) await all.find(({ name }) => name === last.step)?.cleanUp?.(last.pid);
+  const [last, pid] = existsSync(startedFile(dir)) ? readFileSync(startedFile(dir), "utf8").split(" ") : [];
+  if (pid) await all.find(({ name }) => name === last)?.cleanUp?.(Number(pid));
+  rmSync(startedFile(dir), { force: true });
   return count;
 }
 
 /**
- * Returns false if the tree has changed meanwhile.
- * @param {Step[]} steps
+ * Returns what runs one step, and tells whether it has passed.
  * @param {Run} run
  */
-export async function runSteps(steps, run) {
-  const { root, dir, journal, revision } = run;
-  /** Says that the step that was started last is over, and that nothing is left of it. */
-  const noteInterruption = () => {
-    const last = journal.entries().at(-1);
-    if (last?.outcome === "started") journal.note({ ...last, outcome: "interrupted", line: "the run was stopped" });
-  };
+export async function runner(run) {
+  const { root, dir } = run;
   let isEnding = false;
-  onInterrupt(async () => {
+  onInterrupt(() => {
     isEnding = true;
-    await cleanUp(run);
-    noteInterruption();
+    return cleanUp(run);
   });
   // A closed terminal. Nothing can be printed any more, and the step must still end.
   process.on("SIGHUP", () => process.kill(process.pid, "SIGTERM"));
@@ -47,30 +46,25 @@ export async function runSteps(steps, run) {
   const holdIfEnding = () => (isEnding ? new Promise(() => {}) : undefined);
 
   const left = await cleanUp(run);
-  noteInterruption();
   if (left > 0) console.log(`ended ${left} processes that an earlier run left`);
+  mkdirSync(path.join(dir, "logs"), { recursive: true });
 
-  const logs = path.join(dir, "logs", short(revision));
-  mkdirSync(logs, { recursive: true });
-  for (const [at, step] of steps.entries()) {
+  return async (/** @type {Step} */ step) => {
     await holdIfEnding();
-    const started = new Date();
-    const log = path.relative(root, path.join(logs, `${step.name}-${started.toISOString().replace(/\D/g, "")}.log`));
-    const entry = { step: step.name, revision, log };
-    console.log(`[${at + 1}/${steps.length}] ${step.name}: ${step.command.join(" ")}\n  log: ${log}`);
-    const env = { ...process.env, ...step.env, [markOf(dir)]: "1" };
-    const ending = await attempt(step, { root, log, env, onStart: (pid) => journal.note({ ...entry, outcome: "started", pid }) });
-    const seconds = Math.round((Date.now() - started.getTime()) / 1000);
+    const log = path.relative(root, path.join(dir, "logs", `${step.name}-${new Date().toISOString().replace(/\D/g, "")}.log`));
+    console.log(`${step.name}, about ${step.minutes} min; log: ${log}`);
+    const [inputs, commit] = [hashOf(new Tree(root), step), commitOf(root)];
+    const env = { ...process.env, ...step.env, ...step.counts, [markOf(dir)]: "1" };
+    const { outcome, line, minutes } = await attempt(step, { root, log, env, onStart: (pid) => writeFileSync(startedFile(dir), `${step.name} ${pid}`) });
     await holdIfEnding();
     await cleanUp(run);
     await holdIfEnding();
-    if (revisionOf(root) !== revision) {
-      journal.note({ ...entry, seconds, outcome: "interrupted", line: "the tree changed while it ran" });
-      console.error("the tree has changed (git status), so this step has no result and the run ends. To work meanwhile, run it in a clone of its own.");
+    if (minutes !== undefined && hashOf(new Tree(root), step) !== inputs) {
+      console.log(`  no result: its inputs changed while it ran (${outcome}: ${line}). To work meanwhile, run it in a clone of its own`);
       return false;
     }
-    journal.note({ ...entry, seconds, ...ending });
-    console.log(`  ${ending.outcome} after ${duration(seconds)}: ${ending.line}`);
-  }
-  return true;
+    if (minutes !== undefined) record(root, { step: step.name, result: outcome, inputs, commit, minutes: minutes.toFixed(1), line });
+    console.log(`  ${outcome}${minutes === undefined ? "" : ` after ${minutes.toFixed(1)} min`}: ${line}`);
+    return outcome === "passed";
+  };
 }

@@ -1,35 +1,30 @@
-// What "everything" is. Scenarios and benchmarks are read from where they are defined, so that a new one is not forgotten.
+// The release check and the slices. The minutes are budgets for two slow cores; the tests hold that every scenario and benchmark is here.
 import { existsSync, readFileSync } from "node:fs";
-import { homedir } from "node:os";
 import path from "node:path";
 import { needsChartTools } from "../chart.d/needs.mjs";
-import { Layout, repository } from "../devnet.d/lib/layout.mjs";
-import { installPackages } from "../devnet.d/lib/packages.mjs";
-import { Processes, endAll } from "../devnet.d/lib/processes.mjs";
+import { repository } from "../devnet.d/lib/layout.mjs";
 import { Namespaces, needsNamespaces } from "../netns.d/namespaces.mjs";
-import { usageOf } from "../vectors.d/usage.mjs";
+import { PACKAGING, PROGRAMS, network, networkInputs, placeOf } from "./networks.mjs";
+import { RELEASE } from "./table.mjs";
+/** @import { Inputs } from "./inputs.mjs" */
 
 /**
- * @typedef {object} Step
+ * @typedef {object} Work
  * @property {string} name
+ * @property {number} minutes its budget, without `setup` and `build`
  * @property {string[]} command run in the repository; it has passed if it ends with 0
- * @property {string} [group] a name for several steps
+ * @property {Inputs} inputs
+ * @property {Record<string, string>} [counts] variables that set its length
  * @property {string[]} [setup] a command that installs what it needs
  * @property {() => unknown} [needs] throws where it cannot run
+ * @property {string[]} [build] a command that makes the programs
  * @property {NodeJS.ProcessEnv} [env] `undefined` takes a variable away
  * @property {RegExp} [closing] the line that sums it up, where that is not the last
+ * @property {RegExp} [declines] a last line that says that it did not begin
  * @property {(pid: number) => unknown} [cleanUp] removes what may be left of it once the processes that inherited its environment have ended
  */
 
-/** Beside the ports of `scripts/devnet up` and of `scripts/test`. */
-const BASE_PORT = 20000;
-
-const WITH_GETH = ["scripts/setup", "--geth"];
-const WITH_BROWSER = ["scripts/setup", "--browser"];
-const WITH_ARM64 = ["scripts/setup", "--arm64"];
-const WITH_GO = ["scripts/setup", "--go"];
-/** @type {Record<string, string[] | undefined>} */
-const SETUPS = { geth: WITH_GETH, large: WITH_GETH, income: WITH_GETH, prysm: WITH_GETH, "go-peers": WITH_GO, monitoring: WITH_BROWSER, causes: WITH_BROWSER };
+/** @typedef {Work & { slice: string }} Step */
 
 /** The results are those of the full counts, whatever the shell has from a shorter run. */
 const FULL_COUNTS = {
@@ -52,6 +47,7 @@ const FULL_COUNTS = {
   CAPSTAN_BAD_SEED: undefined,
   CAPSTAN_FUZZ_SECONDS: undefined,
   CAPSTAN_STANDBY_GRANTS: undefined,
+  CAPSTAN_COMMIT: undefined,
   // With these, a test writes what it should compare.
   CAPSTAN_RECORD_RELEASE: undefined,
   CAPSTAN_REWRITE_FIXTURES: undefined,
@@ -63,75 +59,141 @@ const FULL_COUNTS = {
   UPDATE_SCHEMAS: undefined,
 };
 
-/** Without them `scripts/test` passes all the same. */
 function needsVectors() {
   const places = process.env.CAPSTAN_VECTORS ? [process.env.CAPSTAN_VECTORS] : [".vectors", "../shared/vectors"];
   if (!places.some((place) => existsSync(path.resolve(repository, place)))) throw new Error(`there are no reference vectors in ${places[0]}: scripts/vectors fetches them`);
-}
-
-/** The step tests the build, not the advisories, so any copy of them will do. */
-function needsAdvisories() {
-  const directory = path.join(process.env.CARGO_HOME || path.join(homedir(), ".cargo"), "advisory-dbs");
-  if (!existsSync(directory)) throw new Error("there are no security advisories: cargo install --locked cargo-deny, then cargo deny fetch");
 }
 
 function needsAvx2() {
   if (!/\bavx2\b/.test(readFileSync("/proc/cpuinfo", "utf8"))) throw new Error("it takes a processor with AVX2");
 }
 
-/** The benchmarks that the head of `scripts/bench` lists. */
-export const benchmarks = () => [...new Set([...usageOf("bench").matchAll(/^ +scripts\/bench ([a-z][a-z0-9-]*)/gm)].map(([, name]) => name))];
+/**
+ * A command of `scripts/`. It and its directory are inputs too.
+ * @param {string} name
+ * @param {number} minutes
+ * @param {string} line
+ * @param {Inputs & Pick<Work, "setup" | "needs" | "build" | "closing" | "declines" | "cleanUp">} more
+ * @returns {Work}
+ */
+function script(name, minutes, line, { crates, tested, paths = [], without, ...rest }) {
+  const command = line.split(" ");
+  const own = command[0].startsWith("scripts/") ? [command[0], `${command[0]}.d`] : [];
+  return { name, minutes, command, inputs: { crates, tested, without, paths: [...own, ...paths] }, ...rest };
+}
+
+const setup = (/** @type {string} */ option) => ["scripts/setup", option];
+const UNPACK = ["scripts/everything.d/unpack", PROGRAMS];
+/** The archive, the Debian package, the image and the bill of materials. */
+const PACKAGES = ".everything/packages";
 
 /**
- * @param {string} dir
- * @returns {Promise<Step[]>}
+ * @param {string} words
+ * @param {number} minutes
+ * @param {string[]} [crates]
  */
-export async function allSteps(dir) {
-  // The scenarios import them.
-  await installPackages();
-  const scenarios = Object.entries((await import("../devnet.d/scenarios/list.mjs")).SCENARIOS);
-  const standing = scenarios.filter(([, scenario]) => !scenario.isOnRequest);
-  const folderOf = (/** @type {string} */ name) => path.relative(repository, path.join(dir, name));
-  /**
-   * Each network has a folder of its own, so that its logs are still there at the end.
-   * @param {string} name
-   * @param {...string} options
-   */
-  const check = (name, ...options) => ({
-    name,
-    command: ["scripts/devnet", "check", ...options, "--dir", folderOf(name), "--base-port", String(BASE_PORT)],
-    cleanUp: () => endAll(new Processes(new Layout({ dir: path.join(dir, name) }))),
+const bench = (words, minutes, crates = ["app", "bench"]) =>
+  script(`bench-${words.replace(/ -*/, "-")}`, minutes, `scripts/bench ${words}`, {
+    crates,
+    paths: [...PACKAGING, "node/bench"],
+    setup: setup("--bench"),
+    build: ["scripts/package.d/build", "-p", "bench", "--bins"],
+    declines: /^not measured/,
   });
 
-  /** @type {Step[]} */
-  const steps = [
-    { name: "test", command: ["scripts/test", "--full"], needs: needsVectors },
-    check("check"),
-    // One step, as they have one deadline.
-    { ...check("all-duties", "--all-duties"), needs: () => Promise.all(standing.map(([, scenario]) => scenario.needs?.())) },
-    ...scenarios.filter(([name, scenario]) => scenario.isOnRequest && !["arm64", "slow"].includes(name)).map(([name, scenario]) => ({
-      ...check(`part-${name}`, name),
-      group: "part",
-      setup: SETUPS[name],
-      needs: scenario.needs,
-    })),
-    check("slow", "slow"),
-    { ...check("arm64"), command: ["scripts/arm64", "--dir", folderOf("arm64"), "--base-port", String(BASE_PORT)], setup: WITH_ARM64, needs: needsVectors },
-    { name: "release", command: ["node", "scripts/release.d/twice.mjs", "--offline"], setup: WITH_ARM64, needs: needsAdvisories },
-    { name: "netns", command: ["scripts/netns", "--dir", folderOf("netns")], needs: needsNamespaces, cleanUp: (pid) => new Namespaces(pid).remove() },
-    { name: "chart", command: ["scripts/chart", "--dir", folderOf("chart")], needs: () => needsChartTools() },
-    { name: "properties", command: ["scripts/properties"] },
-    { name: "fuzz", command: ["scripts/fuzz"] },
-    { name: "fuzz-go", command: ["scripts/fuzz-go", "60"], setup: WITH_GO },
-    // The fixture of a seed that fails would otherwise be a change of the tree.
-    { name: "simulator", command: ["scripts/simulate", "--seeds", "0..100000", "--keep-going", "--fixtures", folderOf(".")], closing: /^\d+ violations$/ },
-    { name: "defects", command: ["scripts/simulate", "--defects"] },
-    { name: "models", command: ["scripts/models"] },
-    { name: "mutants", command: ["scripts/mutants"] },
-    // It builds a release, and so also shows that the program compiles with a release's features alone.
-    { name: "constant-time", command: ["scripts/constant-time"], setup: ["scripts/setup", "--valgrind"], needs: needsAvx2 },
-    ...benchmarks().map((name) => ({ name: `bench-${name}`, group: "bench", command: ["scripts/bench", name] })),
-    { name: "bench-committee-fast", group: "bench", command: ["scripts/bench", "committee", "--fast-arithmetic"] },
-  ];
-  return steps.map((step) => ({ ...step, env: FULL_COUNTS }));
-}
+/** It compiles these sources without depending on their crates: see node/simulator/build.rs. */
+const SIMULATOR = {
+  crates: ["simulator"],
+  paths: ["qbft/src", "duty/src", "vault/src", "operator/src", "beacon/src/node/sightings.rs", "registry/src/state/word.rs", "registry/src/state/receipts.rs", "daemon/src/tasks/takeover.rs"].map((file) => `node/${file}`),
+  build: ["cargo", "build", "--locked", "--workspace", "--bin", "simulate"],
+};
+const SEEDS = 25_000;
+
+/**
+ * The fixture of a seed that fails goes beside the logs, or it would change the step's inputs.
+ * @param {number} part
+ */
+const seeds = (part) =>
+  script(`simulator-${part}`, 25, `scripts/simulate --seeds ${(part - 1) * SEEDS}..${part * SEEDS} --keep-going --fixtures .everything`, { ...SIMULATOR, closing: /^\d+ violations$/ });
+
+/** @type {Record<string, Work[]>} */
+const SLICES = {
+  [RELEASE]: [
+    script("package", 30, `node scripts/release.d/check.mjs ${PACKAGES}`, { crates: ["app"], paths: [...PACKAGING, "scripts/release.d", "deploy/INSTALL.md"], setup: setup("--images") }),
+    script("constant-time", 2, "scripts/constant-time", { crates: ["app"], paths: PACKAGING, setup: setup("--valgrind"), needs: needsAvx2 }),
+    network("chain", 18),
+    network("gloas", 13),
+    network("best-block", 12),
+    network("gas-limit", 4),
+    network("geth", 8),
+    network("faults-once", 12, ["faults", "--fault", "beacon node A", "--fault", "bad partial", "--fault", " down"]),
+    network("kills", 10),
+    network("copies", 8),
+    network("moved", 12),
+    network("trial", 5),
+    { ...network("install", 15), build: ["scripts/everything.d/unpack", PROGRAMS, PACKAGES], env: { CAPSTAN_INSTALL_FILES: PACKAGES } },
+  ],
+  "thin-days": [network("bad-days", 22), network("empty-slots", 5)],
+  failures: [network("faults", 25), network("statuses", 6)],
+  builders: [network("relay", 8), network("blinded", 7)],
+  machines: [network("upkeep", 11), network("standby", 14)],
+  keys: [network("signer", 12), network("moves", 8), network("ceremony", 7)],
+  alerts: [network("monitoring", 13), network("causes", 14)],
+  neighbours: [network("clients", 5), network("peers", 4)],
+  streams: [network("events", 9), network("finality", 5), network("traces", 9)],
+  money: [network("income", 13), network("rewards", 9)],
+  pools: [network("pool", 6), network("large", 4)],
+  timing: [network("check", 21, []), network("dead-leader", 8)],
+  slow: [network("slow", 17)],
+  go: [
+    script("go-libraries", 6, "scripts/go-peers check", { setup: setup("--go") }),
+    network("go-peers", 8),
+    script("fuzz-go", 14, "scripts/fuzz-go 60", { crates: ["network"], paths: ["scripts/go-peers", "scripts/go-peers.d"], setup: setup("--go") }),
+  ],
+  netns: [
+    script("netns", 28, `scripts/netns --binary ${PROGRAMS}/capstan --switch ${PROGRAMS}/netswitch --talker ${PROGRAMS}/talker --dir .everything/netns`, {
+      ...networkInputs(null),
+      needs: needsNamespaces,
+      build: UNPACK,
+      cleanUp: (pid) => new Namespaces(pid).remove(),
+    }),
+  ],
+  // Three epochs are enough for its claims.
+  "real-clients": [{ ...network("prysm", 28), counts: { CAPSTAN_PRYSM_EPOCHS: "3" } }, network("reth", 6)],
+  "other-nodes": [network("go-node", 23), network("go-and-back", 8), network("ssv-dkg", 2)],
+  chart: [
+    script("chart", 8, `scripts/chart --binary ${PROGRAMS}/capstan --dir .everything/chart`, {
+      ...networkInputs(null, ["deploy/chart", "deploy/KUBERNETES.md", "deploy/alerts.yml", "deploy/tests/alerts.yml", "scripts/netns.d/relay.mjs"]),
+      needs: () => needsChartTools(),
+      build: UNPACK,
+    }),
+  ],
+  "arm64-vectors": [script("arm64-vectors", 35, "scripts/arm64 vectors", { crates: ["conformance"], tested: ["crypto"], paths: ["scripts/package.d"], setup: setup("--arm64"), needs: needsVectors })],
+  arm64: [
+    {
+      ...network("arm64", 30),
+      command: ["scripts/arm64", "network", "--verbose", "--binary", `${PROGRAMS}/capstan`, ...placeOf("arm64")],
+      inputs: networkInputs("arm64", ["scripts/arm64"]),
+      setup: setup("--arm64"),
+      // The script builds what the scenario needs.
+      needs: undefined,
+    },
+  ],
+  ...Object.fromEntries([1, 2, 3, 4].map(seeds).map((step) => [step.name, [step]])),
+  searches: [script("defects", 20, "scripts/simulate --defects", SIMULATOR), script("models", 14, "scripts/models", { tested: ["models"], paths: ["node/duty/tests/common"] })],
+  mutants: [script("mutants", 30, "scripts/mutants", { tested: ["qbft", "vault", "duty", "operator"] })],
+  inputs: [
+    script("properties", 23, "scripts/properties", { tested: ["types", "duty", "testkit"] }),
+    script("fuzz", 12, "scripts/fuzz", { crates: ["fuzz"], paths: ["node/qbft/tests/committee", "node/duty/tests", "node/dkg/src/tests/fixtures"] }),
+  ],
+  "bench-parts": [bench("bls", 2), bench("validation", 4), bench("flood", 4), bench("registry", 6), bench("signer", 3), bench("first-start", 8)],
+  "bench-duties": [bench("committee", 16), bench("burst", 6), bench("api", 10)],
+  "bench-start": [bench("checkpoint", 20), bench("aged", 15)],
+  "bench-relay": [bench("wide relay", 20), bench("wide first-start", 8)],
+  "bench-many": [bench("wide committees", 7), bench("wide large", 7), bench("wide strangers", 9), bench("wide scale", 12)],
+  // The setting is off by default, and only the cryptography differs.
+  "bench-fast": [bench("committee --fast-arithmetic", 16, ["crypto"])],
+};
+
+/** @type {Step[]} */
+export const STEPS = Object.entries(SLICES).flatMap(([slice, steps]) => steps.map((step) => ({ ...step, slice, env: { ...FULL_COUNTS, ...step.env } })));

@@ -3,13 +3,14 @@ import { existsSync, readFileSync } from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import { readSources } from "../everything.d/inputs.mjs";
 import { lock } from "../everything.d/lock.mjs";
 import { usageOf } from "../vectors.d/usage.mjs";
 import { VERSION, list, locate } from "./listing.mjs";
 import { PARTS } from "./parts.mjs";
 import { Results } from "./results.mjs";
 import { kept, runPart } from "./run.mjs";
-import { copyTo, fingerprint, readSources } from "./sources.mjs";
+import { copyTo, fingerprint } from "./sources.mjs";
 import { explainedIn, report } from "./table.mjs";
 
 const here = path.dirname(fileURLToPath(import.meta.url));

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
-import { appendFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { describe, test } from "node:test";
@@ -18,6 +18,8 @@ function project(t, steps) {
   const git = (...args) => execFileSync("git", ["-c", "user.name=Test", "-c", "user.email=test@example.org", ...args], { cwd: root, env: ENV, stdio: "pipe" }).toString();
   mkdirSync(at("out"));
   writeFileSync(at(".gitignore"), "/out\n/.everything\n");
+  mkdirSync(at("scripts"));
+  mkdirSync(at("manual"));
   writeFileSync(at("code"), "one");
   git("init");
   git("add", ".");
@@ -51,95 +53,109 @@ const LONG = { name: "long", shell: "[ -e out/pids ] && exit; trap 'exit 0' TERM
 const pidsOfLong = async (p) => (await waitFor("start of the step", () => /^(\d+) (\d+)\n/.exec(p.read("out/pids")))).slice(1).map(Number);
 
 describe("scripts/everything", { concurrency: 4 }, () => {
-  test("a result is noted with commit, time, closing line and log, and is not measured twice", async (t) => {
-    const p = project(t, [good("a"), { name: "b", shell: "echo 0 violations; echo a table", closing: "violations$" }]);
+  test("a result is written with inputs, commit, date, processor, minutes and closing line, and is not measured twice", async (t) => {
+    const p = project(t, [good("b"), { name: "a", shell: "echo 0 violations; echo a table; echo '  NOT RUN: the upgrade'", closing: "violations$" }]);
     const { code, text, last } = await p.run();
     assert.deepEqual([code, last], [0, "2 passed, 0 failed"]);
-    assert.match(text, /^a +passed +\d+ s {2}7 passed, 0 failed$/m);
-    assert.match(text, /^b +passed +\d+ s {2}0 violations$/m);
-    const entry = JSON.parse(p.read(".everything/results.jsonl").split("\n")[1]);
-    assert.equal(entry.revision, p.git("rev-parse", "HEAD").trim());
-    assert.equal(p.read(entry.log), "working\n7 passed, 0 failed\n\n");
+    const commit = p.git("rev-parse", "--short=8", "HEAD").trim();
+    assert.match(text, new RegExp(`^b +b +passed +${commit} .* 7 passed, 0 failed$`, "m"));
+    assert.match(p.read("scripts/results.tsv").split("\n")[1], new RegExp(`^a\tpassed\t\\w{16}\t${commit}\t\\d{4}-\\d\\d-\\d\\d\t\\d+ x .+\t\\d+\\.\\d\t0 violations; NOT RUN: the upgrade$`));
+    assert.equal(p.read(/^b, .*log: (.*)$/m.exec(text)[1]), "working\n7 passed, 0 failed\n\n");
     assert.equal((await p.run()).code, 0);
-    assert.deepEqual(p.ran(), ["a", "b"]);
-    await p.run("--again", "b");
-    assert.deepEqual(p.ran(), ["a", "b", "b"]);
+    await p.run("--again", "a");
+    assert.deepEqual(p.ran(), ["b", "a", "a"]);
   });
 
-  test("a failure stops nothing, is run again only on request, and stays in the table", async (t) => {
-    const p = project(t, [{ name: "flaky", shell: "[ -e out/once ] || { touch out/once; echo broken >&2; exit 1; }" }, good("b")]);
-    const first = await p.run();
-    assert.deepEqual([first.code, first.last], [1, "1 passed, 1 failed"]);
-    assert.equal((await p.run()).code, 1);
-    const { code, text } = await p.run("--failed");
-    assert.equal(code, 0);
-    assert.deepEqual(p.ran(), ["flaky", "b", "flaky"]);
-    assert.match(text, /^flaky +passed \(failed once before\)/m);
-    assert.equal(p.read(/^flaky failed: (.*)$/m.exec(text)[1]), "broken\n");
-  });
-
-  test("a result counts for its commit alone, and a modified tree is not that commit", async (t) => {
+  test("a result outlasts commits and the machine, and is stale only while its inputs differ", async (t) => {
     const p = project(t, [good("a")]);
-    const NONE = "0 passed, 0 failed; 1 did not run: a";
     await p.run();
-    writeFileSync(p.at("code"), "two");
-    assert.match((await p.run()).text, /Results of a modified tree/);
-    assert.deepEqual(p.ran(), ["a", "a"]);
-    writeFileSync(p.at("code"), "three");
-    assert.equal((await p.run("--table")).last, NONE);
-    writeFileSync(p.at("code"), "one");
-    assert.equal((await p.run("--table")).code, 0);
-    writeFileSync(p.at("new"), "");
-    assert.equal((await p.run("--table")).last, NONE);
+    for (const file of ["manual/page.md", "other code"]) writeFileSync(p.at(file), "new");
     p.git("add", ".");
     p.git("commit", "-m", "second");
-    const { code, last } = await p.run("--table");
-    assert.deepEqual([code, last, p.ran().length], [1, NONE, 2]);
+    rmSync(p.at(".everything"), { recursive: true });
+    assert.equal((await p.run("--table", "a")).code, 0);
+    writeFileSync(p.at("code"), "two");
+    const stale = await p.run("--table");
+    assert.deepEqual([stale.code, stale.last, (await p.run("--table", "a")).code], [0, "0 passed, 0 failed; stale: a", 1]);
+    writeFileSync(p.at("code"), "one");
+    assert.deepEqual([(await p.run()).last, p.ran()], ["1 passed, 0 failed", ["a"]]);
   });
 
-  test("a change of the tree leaves the step without a result and ends the run", async (t) => {
-    const p = project(t, [{ name: "a", shell: "echo more >>code" }, good("b")]);
+  test("red stays red until the step passes, and stops no other", async (t) => {
+    const p = project(t, [{ name: "a", shell: "sh out/a" }, good("b")]);
+    const runWith = (script) => (writeFileSync(p.at("out/a"), script), p.run());
+    const first = await runWith("echo broken; exit 1");
+    assert.deepEqual([first.code, first.last], [1, "1 passed, 1 failed; FAILED: a"]);
+    assert.equal((await runWith("exit 130")).last, "1 passed, 1 failed; FAILED: a");
+    writeFileSync(p.at("code"), "two");
+    const changed = await p.run("--table");
+    assert.deepEqual([changed.code, changed.last], [1, "0 passed, 1 failed; FAILED: a; stale: b"]);
+    writeFileSync(p.at("code"), "one");
+    const { code, text } = await runWith("echo fine");
+    assert.deepEqual([code, p.ran()], [0, ["a", "b", "a", "a"]]);
+    assert.match(text, /^a +a +passed .* fine; it failed before on the same inputs$/m);
+  });
+
+  test("a damaged file of results is refused, since it could hide a failure", async (t) => {
+    const p = project(t, [{ name: "a", shell: "exit 1" }]);
+    await p.run();
+    const whole = p.read("scripts/results.tsv");
+    for (const damage of ["=======\n", whole.split("\n")[1].replace("failed", "passed")]) {
+      writeFileSync(p.at("scripts/results.tsv"), whole + damage);
+      const { code, text } = await p.run("--table");
+      assert.ok(code === 1 && text.includes("results.tsv is damaged"), text);
+    }
+  });
+
+  test("a step whose inputs change while it runs has no result", async (t) => {
+    const p = project(t, [{ name: "a", shell: "echo more >>code" }, { name: "b", shell: "echo more >>manual/page.md" }]);
     const { code, text, last } = await p.run();
-    assert.deepEqual([code, last, p.ran()], [1, "0 passed, 0 failed; 2 did not run: a, b", ["a"]]);
-    assert.match(text, /the tree changed while it ran/);
+    assert.deepEqual([code, last], [1, "1 passed, 0 failed; not run: a"]);
+    assert.match(text, /its inputs changed while it ran/);
   });
 
-  test("what cannot run here has not passed, and what a step leaves out is told", async (t) => {
+  test("what cannot run here has no result", async (t) => {
     const p = project(t, [
-      good("root", { lacks: "it takes root" }),
+      good("root", { lacks: "it takes root", build: ["touch", "out/built"] }),
       good("tool", { setup: ["sh", "-c", "echo no Go; exit 1"] }),
       good("absent", { command: ["./no-such-program"] }),
-      { name: "most", shell: "echo '   NOT RUN: the upgrade'; echo 'Passed in 1 min 2 s; NOT RUN: vectors; NOT RUN: old data'" },
+      { name: "slow", shell: "echo not measured: too slow; exit 2", declines: "^not measured" },
     ]);
     const { code, text, last } = await p.run();
-    assert.deepEqual([code, last, p.ran()], [1, "1 passed, 0 failed; 3 did not run: root, tool, absent; with checks left out: most", ["most"]]);
-    assert.match(text, /^root +cannot run .*it takes root$/m);
-    assert.match(text, /^tool +cannot run .*failed: no Go$/m);
-    assert.match(text, /^most left out: the upgrade\nmost left out: vectors\nmost left out: old data$/m);
+    assert.deepEqual([code, last, p.ran(), existsSync(p.at("out/built"))], [1, "0 passed, 0 failed; not run: root, tool, absent, slow", ["slow"], false]);
+    assert.match(text, /cannot run: it takes root$/m);
+    assert.match(text, /cannot run: .*failed: no Go$/m);
   });
 
   test("a step that is killed has no result; one that crashes has failed", async (t) => {
     const p = project(t, [{ name: "killed", shell: "kill -KILL $$" }, { name: "told", shell: "exit 130" }, { name: "crash", shell: "ulimit -c 0; kill -SEGV $$" }]);
-    assert.equal((await p.run()).last, "0 passed, 1 failed; 2 did not run: killed, told");
-    await p.run();
-    assert.deepEqual(p.ran(), ["killed", "told", "crash", "killed", "told"]);
+    assert.equal((await p.run()).last, "0 passed, 1 failed; FAILED: crash; not run: killed, told");
   });
 
-  test("an earlier result does not stand in for a repetition that was killed", async (t) => {
+  test("a repetition that was killed keeps the earlier result, but does not end with 0", async (t) => {
     const p = project(t, [{ name: "a", shell: "[ ! -e out/once ] || kill -KILL $$; touch out/once" }]);
     assert.equal((await p.run()).code, 0);
     const { code, last } = await p.run("--again");
-    assert.deepEqual([code, last], [1, "0 passed, 0 failed; 1 did not run: a"]);
+    assert.deepEqual([code, last], [1, "1 passed, 0 failed"]);
   });
 
-  test("steps are named alone or by group", async (t) => {
-    const p = project(t, [good("a"), good("b"), good("bench-x", { group: "bench" }), good("bench-y", { group: "bench" })]);
-    const { code, last } = await p.run("bench", "a");
-    assert.deepEqual([code, last], [0, "3 passed, 0 failed; 1 not asked for"]);
+  test("steps are named alone or by slice", async (t) => {
+    const p = project(t, [good("a"), good("b"), good("x", { slice: "both" }), good("y", { slice: "both" })]);
+    const { code, last } = await p.run("both", "a");
+    assert.deepEqual([code, last], [0, "3 passed, 0 failed"]);
     const wrong = await p.run("b", "c");
     assert.equal(wrong.code, 2);
-    assert.match(wrong.text, /there is no step c/);
-    assert.deepEqual(p.ran(), ["a", "bench-x", "bench-y"]);
+    assert.match(wrong.text, /there is no slice or step c/);
+    assert.deepEqual(p.ran(), ["a", "x", "y"]);
+  });
+
+  test("--minutes runs the slices that fit: red ones, then those without a result, then the oldest", async (t) => {
+    const p = project(t, [good("newer"), good("older"), good("never"), good("red"), good("long", { minutes: 31 }), good("package", { slice: "release" })]);
+    const line = (step, result, date) => [step, result, "other", "commit", date, "processor", "1", "line"].join("\t");
+    writeFileSync(p.at("scripts/results.tsv"), ["head", line("newer", "passed", "2026-02-01"), line("older", "passed", "2026-01-01"), line("red", "failed", "2026-03-01")].join("\r\n"));
+    const { code, last } = await p.run("--minutes", "30");
+    assert.deepEqual([code, last, p.ran()], [0, "4 passed, 0 failed; not run: long, package", ["red", "never", "older", "newer"]]);
+    assert.equal((await p.run("--minutes", "soon")).code, 2);
   });
 
   test("a second run is refused; after a kill in the middle the next cleans up and goes on", async (t) => {
@@ -149,14 +165,12 @@ describe("scripts/everything", { concurrency: 4 }, () => {
     const second = await p.run();
     assert.equal(second.code, 1);
     assert.match(second.text, new RegExp(`another run is going on \\(process ${first.child.pid}\\)`));
-    assert.match((await p.run("--table")).text, /^long +unfinished/m);
     first.child.kill("SIGKILL");
     await first.ended;
     assert.deepEqual(pids.map(isRunning), [true, true]);
 
     const bystander = spawn("sleep", ["300"]);
     t.after(() => bystander.kill());
-    appendFileSync(p.at(".everything/results.jsonl"), '{"step":"long","outc');
     const { code, text, last } = await p.run();
     assert.match(text, /ended 2 processes that an earlier run left/);
     await untilEnded(pids);
@@ -173,9 +187,7 @@ describe("scripts/everything", { concurrency: 4 }, () => {
       child.kill(signal);
       assert.equal((await ended).code, 130);
       await untilEnded(pids);
-      const { text, last } = await p.run("--table");
-      assert.match(text, /^long +interrupted/m);
-      assert.deepEqual([last, p.ran()], ["0 passed, 0 failed; 2 did not run: long, b", ["long"]]);
+      assert.deepEqual([(await p.run("--table")).last, p.ran()], ["0 passed, 0 failed; not run: long, b", ["long"]]);
     });
   }
 });

@@ -2,13 +2,17 @@
 import { writeFileSync } from "node:fs";
 import { command } from "../command.mjs";
 
-const steps = JSON.parse(process.env.STEPS).map(({ shell, lacks, closing, ...step }) => ({
+const steps = JSON.parse(process.env.STEPS).map(({ shell, lacks, closing, declines, ...step }) => ({
+  slice: step.name,
+  minutes: 1,
+  inputs: { paths: ["code", "manual"] },
   command: ["sh", "-c", `echo ${step.name} >>out/ran; ${shell}`],
   closing: closing && new RegExp(closing),
+  declines: declines && new RegExp(declines),
   needs: () => {
     if (lacks) throw new Error(lacks);
   },
   cleanUp: (pid) => writeFileSync(`out/cleaned-${pid}`, ""),
   ...step,
 }));
-process.exitCode = await command(process.cwd(), async () => steps);
+process.exitCode = await command(process.cwd(), steps);

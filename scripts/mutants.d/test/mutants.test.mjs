@@ -9,7 +9,8 @@ import { runLimited } from "../limits.mjs";
 import { locate } from "../listing.mjs";
 import { Results } from "../results.mjs";
 import { runPart } from "../run.mjs";
-import { copyTo, fingerprint, readSources, update } from "../sources.mjs";
+import { copyTo, fingerprint, update } from "../sources.mjs";
+import { readSources } from "../../everything.d/inputs.mjs";
 import { explainedIn, report } from "../table.mjs";
 
 function directory(t) {

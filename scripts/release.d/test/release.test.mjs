@@ -1,4 +1,4 @@
-// scripts/release in a small repository, with real git and GnuPG. Cargo, scripts/setup and scripts/package are stand-ins; twice.mjs runs the real ones.
+// scripts/release in a small repository, with real git and GnuPG. Cargo and the other scripts are stand-ins; check.mjs verifies real packages.
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
@@ -25,6 +25,9 @@ const FILES = {
     echo "\\"commit $(git rev-parse --short=12 HEAD)\\"" > "$5/${BILL}"
     echo "a package for $2" > "$5/capstan_2.0.0-rc.3_$2.deb"`,
   "clone/scripts/setup": '#!/bin/sh\n[ "$FAILS" != "setup $1" ]',
+  "clone/scripts/everything.d/main.mjs": `
+    console.log("a table\\n7 passed, 0 failed; stale: fuzz");
+    process.exitCode = Number(process.env.FAILS === ["everything", ...process.argv.slice(2)].join(" "));`,
   "bin/cargo": `#!/bin/sh
     echo "cargo $*"
     [ "$1" != test ] || printf 'test result: ok. %s passed\\n' \${PASSED:-7 4 2}
@@ -56,6 +59,7 @@ test("a release is verified by the manual's commands, and not with a changed byt
   const { status, stdout, stderr } = release(SIGNED);
   assert.equal(status, 0, stderr);
   assert.match(stdout, /advisories are 3 days old/);
+  assert.match(stdout, /^The checks: 7 passed, 0 failed; stale: fuzz$/m);
   assert.doesNotMatch(stdout + stderr, /WARNING: flaws|cannot check/);
   assert.deepEqual(readdirSync(out).sort(), ["SHA256SUMS", "SHA256SUMS.asc", BILL, ...DEBS, "release-key.gpg"]);
   for (const name of ["SHA256SUMS", "SHA256SUMS.asc", ...DEBS]) assert.ok(!isVerifiedWhenChanged(path.join(out, name), key.fingerprint), name);
@@ -100,6 +104,8 @@ test("old advisories are warned of", (t) => {
 });
 
 for (const [cause, { before = "true", args = SIGNED, env, code = 1, says }] of Object.entries({
+  "the release check is stale or red": { env: { FAILS: "everything --table release" }, says: "run scripts/everything release" },
+  "a slice is red": { env: { FAILS: "everything --table" }, says: "a check is red" },
   "cargo deny fails": { env: { FAILS: "deny --locked" }, says: "cargo deny failed" },
   "cargo-deny is missing": { env: { FAILS: "deny --version" }, code: 2, says: "cargo install" },
   "the advisories have no date": { before: "rm -rf ../cargo", says: "age of the advisories is unknown" },

@@ -9,16 +9,21 @@ import { run } from "./machine.mjs";
 const COMMIT = "0ad72088";
 const SOURCES = path.join(repository, "target", `release-${COMMIT}`);
 const GIVEN = process.env.CAPSTAN_INSTALL_FROM;
-/** Its program, which is there after `packPrevious`. */
+/** Its program, which is there after `buildPrevious`. */
 export const PREVIOUS = GIVEN ? path.resolve(GIVEN) : path.join(SOURCES, "target/debug/capstan");
 
-/** @param {string} out the directory for its Debian package */
-export async function packPrevious(out) {
+/** Unpacks its sources, and builds it unless that was done. Returns the time of its commit. */
+export async function buildPrevious() {
   const time = await run("git", "-C", repository, "log", "-1", "--format=%ct", COMMIT).catch((cause) => {
     throw new Error(`this clone lacks the release ${COMMIT}: run git fetch --unshallow`, { cause });
   });
   mkdirSync(SOURCES, { recursive: true });
   await run("sh", "-c", 'git -C "$0" archive "$1" | tar -x -C "$2"', repository, COMMIT, SOURCES);
   if (!GIVEN && !existsSync(PREVIOUS)) await runVisibly("env", [`CAPSTAN_COMMIT=${COMMIT}`, "cargo", "build", "--locked", "-p", "app", "--target-dir", "target"], { cwd: SOURCES });
-  await run("env", `SOURCE_DATE_EPOCH=${time}`, path.join(SOURCES, "scripts/package"), "--binary", PREVIOUS, "--out", out, "deb");
+  return time;
+}
+
+/** @param {string} out the directory for its Debian package */
+export async function packPrevious(out) {
+  await run("env", `SOURCE_DATE_EPOCH=${await buildPrevious()}`, path.join(SOURCES, "scripts/package"), "--binary", PREVIOUS, "--out", out, "deb");
 }

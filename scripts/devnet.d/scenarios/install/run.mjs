@@ -23,7 +23,7 @@ export const INSTALL = { ...CLUSTER, name: "install", helper: { first: 24, last:
 export function needsContainers() {
   const isMissing = (/** @type {string} */ tool) => spawnSync(tool, ["--version"]).error;
   if (process.getuid?.() !== 0 || ["debootstrap", "systemd-nspawn", "buildah", "pgrep", "openssl"].some(isMissing)) {
-    throw new Error("the scenario install needs root on Debian, and: apt-get install debootstrap systemd-container buildah procps openssl");
+    throw new Error("the scenario install needs root on Debian, and scripts/setup --install");
   }
 }
 
@@ -52,7 +52,7 @@ export async function beforeInstall(net) {
   const [machine, pack] = [await newMachine(net), packing(net)];
   const sums = await run(...pack, layout.path("install", "first"));
   report.check("two runs give the same bytes", sums === (await run(...pack, layout.path("install", "second"))), sums.replace(/\w{56} /g, "").replaceAll("\n", ", "));
-  cpSync(layout.path("install", "first"), machine.path("."), { recursive: true });
+  cpSync(process.env.CAPSTAN_INSTALL_FILES ?? layout.path("install", "first"), machine.path("."), { recursive: true });
   await run("env", `SOURCE_DATE_EPOCH=${Math.floor(Date.now() / 1000)}`, ...pack, machine.path("next"), "deb");
 }
 
