@@ -12,13 +12,13 @@ const ENV = { CARGO_TERM_PROGRESS_WHEN: "always", CARGO_TERM_PROGRESS_WIDTH: "10
 const PROGRESS_MILLIS = 30_000;
 
 /**
- * Runs `cargo build`; rejects when it fails. `step` is told how far it is, every `everyMillis`.
+ * Runs `cargo build`; rejects when it fails. `step` is told how far it is, every `everyMillis`. The user's variables come before `env`.
  * @param {string[]} args
- * @param {{ step: (text: string) => void, signal?: AbortSignal, everyMillis?: number }} options
+ * @param {{ step: (text: string) => void, signal?: AbortSignal, env?: NodeJS.ProcessEnv, everyMillis?: number }} options
  * @returns {Promise<void>}
  */
-export function cargoBuild(args, { step, signal, everyMillis = PROGRESS_MILLIS }) {
-  const child = spawn("cargo", ["build", ...args], { cwd: repository, env: { ...process.env, ...ENV }, signal, stdio: ["ignore", "inherit", "pipe"] });
+export function cargoBuild(args, { step, signal, env, everyMillis = PROGRESS_MILLIS }) {
+  const child = spawn("cargo", ["build", ...args], { cwd: repository, env: { ...env, ...process.env, ...ENV }, signal, stdio: ["ignore", "inherit", "pipe"] });
   let progress = "fetching the dependencies";
   createInterface({ input: child.stderr }).on("line", (line) => {
     const text = stripVTControlCharacters(line);

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import path from "node:path";
 import { cargoBuild } from "./cargo.mjs";
-import { repository } from "./layout.mjs";
+import { packageDir, repository } from "./layout.mjs";
 
 /**
  * Where cargo leaves the program `name`; it takes a relative target folder from where it runs, which is the repository.
@@ -28,9 +28,10 @@ function firstBuild(cores = availableParallelism()) {
  */
 export async function buildProgram(name, { given, step = console.log, signal } = {}) {
   if (!given) {
-    step(`building ${name}${existsSync(built("capstan")) ? "" : `: ${firstBuild()}`}`);
+    const isFirst = !existsSync(built("capstan"));
+    step(`building ${name}${isFirst ? `: ${firstBuild()}` : ""}`);
     // The profile and the features of the tests, so that each library is compiled once.
-    await cargoBuild(["--locked", "--workspace", "--bin", name], { step, signal });
+    await cargoBuild(["--locked", "--workspace", "--bin", name], { step, signal, env: isFirst ? { RUSTC_WRAPPER: path.join(packageDir, "first-rustc") } : {} });
   }
   const program = given ? path.resolve(given) : built(name);
   if (!existsSync(program)) throw new Error(`${program} is not there`);
