@@ -52,7 +52,11 @@ complete_run() {
   ! has_failed
 }
 
+# What must be stopped however the run ends: define it again.
+at_end() { :; }
+
 verdict() {
+  at_end
   [ -z "$beside_group" ] || kill -- "-$beside_group" 2>/dev/null || true
   if [ -s "$notes/times" ]; then
     printf '\n%7s %7s %9s\n' began took processor
