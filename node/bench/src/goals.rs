@@ -103,13 +103,6 @@ pub const RELAY_GROWTH: Goal =
     goal("memory's growth a slot once the caches are full", AtMost(1.0), " MiB", 1);
 /// `wide relay`: in processor time.
 pub const RELAY_BUSIEST: Goal = goal("busiest slot against the median", AtMost(1.5), "", 2);
-/// `wide relay --against`: a fifth less than the other program, which is a build of commit 0ad72088.
-pub const RELAY_PEER_PROCESSOR: Goal = goal("a relayed message against the baseline", AtMost(0.8), "", 2);
-/// `wide relay --against`: from a message's first arrival to each copy that is forwarded. Selection
-/// proofs and other messages are compared apart, and the worse ratio counts.
-pub const RELAY_PEER_HOLD_MEDIAN: Goal = goal("hold time against the baseline, median", AtMost(1.0), "", 2);
-/// `wide relay --against`: as [`RELAY_PEER_HOLD_MEDIAN`].
-pub const RELAY_PEER_HOLD_P99: Goal = goal("hold time against the baseline, p99", AtMost(1.0), "", 2);
 /// `wide first-start`: the peak of the resident set, the second reading included.
 pub const FIRST_START_MEMORY: Goal = goal("memory of a first start", AtMost(700.0), " MiB", 0);
 /// `wide committees`: operator 1.
@@ -175,9 +168,6 @@ mod tests {
             FIRST_START_DUTIES,
             FIRST_START_AUDIT,
             API_MEMORY,
-            RELAY_PEER_PROCESSOR,
-            RELAY_PEER_HOLD_MEDIAN,
-            RELAY_PEER_HOLD_P99,
             FAST_PROCESSOR_100,
             FAST_PROCESSOR_1000,
             FAST_VOTE_DELAY_1000,

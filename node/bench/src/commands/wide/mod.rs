@@ -6,7 +6,6 @@
 //! process and by what reaches the beacon node and the peers.
 
 mod arrival;
-mod baseline;
 mod committees;
 mod crowd;
 mod first_start;

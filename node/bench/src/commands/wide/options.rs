@@ -3,11 +3,11 @@
 use std::num::NonZero;
 use std::path::PathBuf;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, bail};
 use types::SsvFork;
 
 const USAGE: &str = "usage: scripts/bench wide [relay | first-start | committees | large | strangers | scale]... [--boole] [--slots N] [--quiet N] \
-    [--warm-up N] [--slot-seconds N] [--validators N] [--strangers N] [--subnets N] [--peers N] [--program CAPSTAN] [--against CAPSTAN] \
+    [--warm-up N] [--slot-seconds N] [--validators N] [--strangers N] [--subnets N] [--peers N] [--program CAPSTAN] \
     [--folder FOLDER]";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,7 +41,6 @@ const SUBNETS: usize = 88;
 const PEERS: usize = 60;
 
 /// Where a number is `None`, each part has its own.
-#[derive(Clone)]
 pub struct Options {
     pub parts: Vec<Part>,
     pub fork: SsvFork,
@@ -61,8 +60,6 @@ pub struct Options {
     pub peers: usize,
     /// Instead of the `capstan` of this build.
     pub program: Option<PathBuf>,
-    /// The program that `relay` measures first, as its baseline.
-    pub against: Option<PathBuf>,
     /// Where the nodes' folders, with their logs, are made and left.
     pub folder: Option<PathBuf>,
 }
@@ -81,7 +78,6 @@ impl Options {
             subnets: SUBNETS,
             peers: PEERS,
             program: None,
-            against: None,
             folder: None,
         };
         while let Some(name) = arguments.next() {
@@ -101,7 +97,6 @@ impl Options {
                 "--subnets" => options.subnets = count()?,
                 "--peers" => options.peers = count()?,
                 "--program" => options.program = Some(std::path::absolute(value()?)?),
-                "--against" => options.against = Some(std::path::absolute(value()?)?),
                 "--folder" => options.folder = Some(std::path::absolute(value()?)?),
                 other => match Part::ALL.into_iter().find(|part| part.name() == other) {
                     Some(part) => options.parts.push(part),
@@ -112,7 +107,6 @@ impl Options {
         if options.parts.is_empty() {
             options.parts = Part::ALL.into();
         }
-        ensure!(options.against.is_none() || options.parts.contains(&Part::Relay), "--against is for relay");
         Ok(options)
     }
 
@@ -162,7 +156,7 @@ mod tests {
 
     #[test]
     fn what_would_measure_nothing_is_refused() {
-        for line in ["relay --slots 0", "relay --quiet", "rely", "--peers many", "large --against capstan"] {
+        for line in ["relay --slots 0", "relay --quiet", "rely", "--peers many"] {
             assert!(read(line).is_err(), "{line}");
         }
     }

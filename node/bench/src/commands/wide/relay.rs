@@ -15,7 +15,6 @@ use serde_json::Value;
 use types::Slot;
 use types::rules::NetworkRules;
 
-use super::baseline::{self, Cost};
 use super::crowd::{Crowd, Report, Setting};
 use super::options::Options;
 use super::own;
@@ -69,8 +68,6 @@ pub struct Measured {
     pub quiet: Slots,
     pub loud: Slots,
     pub gossip: Gossip,
-    /// One for each loud slot.
-    pub reports: Vec<Report>,
     /// Messages of the loud slots that operator 1 dropped, or refused for a reason that no quiet slot had.
     pub not_accepted: u64,
 }
@@ -78,7 +75,6 @@ pub struct Measured {
 pub fn run(options: &Options, out: &mut impl Write) -> Result<Vec<Judged>> {
     let (quiet, loud) = (options.quiet.unwrap_or(QUIET), options.slots.unwrap_or(LOUD));
     let size = Size { strangers: options.strangers, times: 1, quiet, loud, warm_up: 6 };
-    let baseline = baseline::measure(size, options, out)?;
     let measured = measure(size, options, out)?;
     // The nodes have ended, so nothing disturbs this.
     let check = cryptography::of_an_rsa_check()?.as_secs_f64() * 1e3;
@@ -96,10 +92,7 @@ pub fn run(options: &Options, out: &mut impl Write) -> Result<Vec<Judged>> {
     if !measured.quiet.0.iter().chain(&measured.loud.0).any(Row::begins_an_epoch) {
         writeln!(out, "no epoch began in these slots")?;
     }
-    writeln!(out, "in all loud slots: {}", Cost::of(&measured, measured.reports.len()))?;
-    let mut judged = measured.judge(check);
-    judged.extend(baseline::judge(&measured, baseline.as_ref(), out)?);
-    Ok(judged)
+    Ok(measured.judge(check))
 }
 
 pub fn measure(size: Size, options: &Options, out: &mut impl Write) -> Result<Measured> {
@@ -139,18 +132,16 @@ pub fn measure(size: Size, options: &Options, out: &mut impl Write) -> Result<Me
         let loud = watch.slots(size.loud, out).await?;
         writeln!(out)?;
         let mut gossip = Gossip::default();
-        let mut reports = Vec::new();
         for play in plays {
             let report = play.await?;
             writeln!(out, "{report}")?;
             gossip.add(&report);
-            reports.push(report);
         }
         ensure!(gossip.messages > 0, "the strangers said nothing");
         let (in_quiet, in_loud) =
             (when_quiet.since(&at_first), turned_away(&stage).await?.since(&when_quiet));
         writeln!(out, "\nin quiet slots {in_quiet}\nin loud slots {in_loud}")?;
-        Ok(Measured { quiet, loud, gossip, reports, not_accepted: in_loud.of_strangers(&in_quiet) })
+        Ok(Measured { quiet, loud, gossip, not_accepted: in_loud.of_strangers(&in_quiet) })
     })?;
     measured.quiet.summarise("quiet", out)?;
     measured.loud.summarise("loud", out)?;

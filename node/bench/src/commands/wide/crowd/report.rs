@@ -43,8 +43,6 @@ pub struct Report {
     /// Of selection proofs, and of the rest.
     pub proofs: Delays,
     pub others: Delays,
-    /// The delay of each copy that the node sent on: of selection proofs, and of the rest.
-    pub hold_times_ms: [Vec<f64>; 2],
     /// How late the latest copy was brought: the peers were too slow, or the node did not read.
     pub behind: Duration,
 }

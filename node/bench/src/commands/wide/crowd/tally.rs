@@ -55,9 +55,7 @@ impl Play {
 
     pub fn report(self) -> Report {
         let messages = &self.script.messages;
-        let millis = |times: &[Duration]| times.iter().map(|time| time.as_secs_f64() * 1e3).collect();
         Report {
-            hold_times_ms: [millis(&self.proofs), millis(&self.others)],
             messages: messages.len(),
             signatures: messages.iter().map(|message| message.signatures).sum(),
             bytes: messages.iter().map(|message| message.rpc.len()).sum(),
@@ -237,7 +235,6 @@ mod tests {
             assert_eq!((report.missed, report.copies_got, report.seats_in_mesh), expected);
             assert_eq!((report.proofs.median, report.others.median), (delay, Duration::ZERO));
             assert_eq!(report.behind, 2 * delay);
-            assert_eq!(report.hold_times_ms.concat().len(), report.copies_got);
         }
     }
 
