@@ -1,11 +1,12 @@
-//! `scripts/bench`: runs one benchmark. Its last line gives figure, goal and verdict, and so does its exit
-//! code.
+//! `scripts/bench`: runs one benchmark, and records its figures. Its last line and exit code give the verdict.
 
 mod commands;
 
-use anyhow::{Result, bail};
+use anyhow::{Context, Result, bail};
+use bench::figures::{FILE, Figures, processor};
 use bench::main_network::{Corpus, MainNetwork};
 use bench::verdict::{Verdict, conclude};
+use std::fs;
 use std::io::{Write, stderr, stdout};
 use std::process::ExitCode;
 
@@ -18,9 +19,21 @@ fn main() -> ExitCode {
             Err(error) => Err(error),
         }
     } else {
-        run(name.as_deref(), &mut out)
+        run_and_record(name.as_deref(), &mut out)
     };
     conclude(result, &mut out, &mut stderr()).into()
+}
+
+fn run_and_record(name: Option<&str>, out: &mut impl Write) -> Result<Verdict> {
+    // Before the run, which may take an hour.
+    let text = fs::read_to_string(FILE).with_context(|| format!("cannot read {FILE}: use scripts/bench"))?;
+    let mut figures = Figures::parse(&text, &processor(&fs::read_to_string("/proc/cpuinfo")?))?;
+    let verdict = run(name, out)?.against(&mut figures);
+    // An error here would hide the verdict.
+    if let Err(error) = fs::write(FILE, figures.to_string()) {
+        writeln!(out, "the figures are not recorded in {FILE}: {error}")?;
+    }
+    Ok(verdict)
 }
 
 fn run(name: Option<&str>, out: &mut impl Write) -> Result<Verdict> {

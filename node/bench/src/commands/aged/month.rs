@@ -13,10 +13,10 @@ use std::time::Duration;
 
 use alloy_primitives::keccak256;
 use anyhow::{Context, Result, ensure};
+use bench::goal::Judged;
 use bench::goals;
 use bench::main_network::MainNetwork;
 use bench::memory::resident_kib;
-use bench::verdict::Judged;
 use crypto::bls::SecretKey;
 use events::Retention;
 use store::HistoryDb;

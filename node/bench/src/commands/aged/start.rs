@@ -9,9 +9,9 @@ use std::time::{Duration, Instant};
 
 use alloy_primitives::keccak256;
 use anyhow::{Context, Result, bail, ensure};
+use bench::goal::Judged;
 use bench::goals;
 use bench::measure::Figure;
-use bench::verdict::Judged;
 use bench::yardstick::SignatureTimer;
 use events::Retention;
 use journal::DutyLog;

@@ -75,13 +75,9 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
     signature.sample(2_000);
     let signature_ms = signature.time_ms();
     writeln!(out, "{seconds:.0} s without the wait; a signature takes {signature_ms:.3} ms")?;
-    if count != VALIDATORS && !differs {
-        return Ok(Verdict::no_goal(format!(
-            "{seconds:.0} s and {peak_mib:.0} MiB with {count} validators; the goals are for {VALIDATORS}"
-        )));
-    }
     let others = [goals::CHECKPOINT_MEMORY.judge(peak_mib), goals::CHECKPOINT_DIGEST.judge_count(differs)];
-    Ok(Verdict::of(goals::CHECKPOINT_START.judge(seconds * 1e3 / signature_ms / 1e6), others))
+    Ok(Verdict::of(goals::CHECKPOINT_START.judge(seconds * 1e3 / signature_ms / 1e6), others)
+        .if_default(count == VALIDATORS))
 }
 
 async fn measure(cluster: Cluster, history: Arc<History>, out: &mut impl Write) -> Result<Measured> {

@@ -36,7 +36,7 @@ const SLOTS: u64 = SLOTS_PER_EPOCH + 16;
 pub fn run(out: &mut impl Write) -> Result<Verdict> {
     let count = count_argument(VALIDATORS)?;
     let cluster = Cluster::new(count)?;
-    Ok(tokio::runtime::Runtime::new()?.block_on(burst(cluster, out))?.at_size(count == VALIDATORS))
+    Ok(tokio::runtime::Runtime::new()?.block_on(burst(cluster, out))?.if_default(count == VALIDATORS))
 }
 
 async fn burst(cluster: Cluster, out: &mut impl Write) -> Result<Verdict> {

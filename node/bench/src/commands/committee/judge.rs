@@ -1,7 +1,8 @@
 //! Which goal of `scripts/bench committee` belongs to which number of validators.
 
+use bench::goal::Goal;
 use bench::goals;
-use bench::verdict::{Goal, Verdict};
+use bench::verdict::Verdict;
 
 use super::Measured;
 
@@ -28,13 +29,19 @@ pub(super) fn verdict(sizes: &[(usize, Measured)], is_fast: bool) -> (Verdict, V
         (goals::PROCESSOR_GROWTH, growth.collect()),
     ];
     let not_judged = figures.iter().filter(|(_, runs)| runs.is_empty()).map(|(goal, _)| *goal).collect();
-    let judged = figures.iter().flat_map(|(goal, runs)| runs.iter().map(|figure| goal.judge(*figure)));
+    // These hold for both kinds of signing, but their references are of the default one.
+    let shared = [goals::MEMORY_1000.what, goals::SENT_1000.what, goals::PROCESSOR_GROWTH.what];
+    let judged = figures.iter().flat_map(|(goal, runs)| {
+        let is_default = !(is_fast && shared.contains(&goal.what));
+        runs.iter().map(move |figure| goal.judge(*figure).if_default(is_default))
+    });
     let missing: usize = sizes.iter().map(|(_, measured)| measured.silent).sum();
     (Verdict::of(goals::VOTES_MISSING.judge_count(missing), judged), not_judged)
 }
 
 #[cfg(test)]
 mod tests {
+    use bench::figures::Figures;
     use bench::measure::Figure;
 
     use super::*;
@@ -47,8 +54,8 @@ mod tests {
     /// The missed goals with their figures, and the number of goals that were not judged.
     fn missed(sizes: &[(usize, Measured)]) -> (Vec<String>, usize) {
         let (verdict, not_judged) = verdict(sizes, false);
-        let line = verdict.to_string();
-        let missed = line.split("; ").filter_map(|part| part.strip_prefix("MISSED: ")?.split(" (").next());
+        let text = verdict.to_string();
+        let missed = text.lines().filter_map(|part| part.strip_prefix("MISSED: ")?.split(" (").next());
         (missed.map(str::to_owned).collect(), not_judged.len())
     }
 
@@ -61,7 +68,7 @@ mod tests {
         ];
         assert_eq!(missed(&sizes), (vec![], 0));
         let fast = verdict(&sizes, true).0.to_string();
-        let missed: Vec<_> = fast.split("; ").filter(|part| part.starts_with("MISSED")).collect();
+        let missed: Vec<_> = fast.lines().filter(|part| part.starts_with("MISSED")).collect();
         assert!(missed.len() == 3 && missed.iter().all(|part| part.contains("fast arithmetic")), "{fast}");
     }
 
@@ -82,6 +89,15 @@ mod tests {
             "processor time, 3,000 validators against 1,000: 3.00",
         ];
         assert_eq!(missed(&sizes).0, expected);
+    }
+
+    #[test]
+    fn the_fast_arithmetic_records_only_its_own_figures() {
+        let sizes = [100, 1_000, 3_000].map(|size| (size, measured([50.0; 4], 0)));
+        let mut figures = Figures::parse("", "a").unwrap();
+        let _ = verdict(&sizes, true).0.against(&mut figures);
+        let text = figures.to_string();
+        assert_eq!((text.lines().skip(1).count(), text.matches("fast arithmetic").count()), (3, 3));
     }
 
     #[test]

@@ -86,6 +86,7 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
         "missing",
         "signature ms"
     )?;
+    let is_default = options.sizes == SIZES && options.slots == SLOTS;
     let runtime = tokio::runtime::Runtime::new()?;
     let mut sizes = Vec::new();
     for size in options.sizes {
@@ -111,7 +112,7 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
     for goal in not_judged {
         writeln!(out, "not judged, since its size did not run: {}", goal.what)?;
     }
-    Ok(verdict)
+    Ok(verdict.if_default(is_default))
 }
 
 /// What the nodes did in a slot.

@@ -54,17 +54,15 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
         let left = u32::try_from(head.saturating_sub(proven) / done)?;
         let all = watch.elapsed().saturating_mul(left.saturating_add(1));
         writeln!(out, "{done} blocks were proven in {:.0} s", watch.elapsed().as_secs_f64())?;
-        let times = format!(
+        writeln!(
+            out,
             "duties begin after {:.1} minutes; everything is proven after {:.1} hours more",
             ready.as_secs_f64() / 60.0,
             all.as_secs_f64() / 3600.0
-        );
-        if count != REGISTRATIONS {
-            return Ok(Verdict::no_goal(format!("{times}; the goals are for {REGISTRATIONS} registrations")));
-        }
-        writeln!(out, "{times}")?;
+        )?;
         let epochs = |time: Duration| time.as_secs_f64() / number(SLOTS_PER_EPOCH * SECONDS_PER_SLOT);
         let audit = goals::FIRST_START_AUDIT.judge(epochs(all));
-        Ok(Verdict::of(goals::FIRST_START_DUTIES.judge(epochs(ready)), [audit]))
+        let duties = goals::FIRST_START_DUTIES.judge(epochs(ready));
+        Ok(Verdict::of(duties, [audit]).if_default(count == REGISTRATIONS))
     })
 }

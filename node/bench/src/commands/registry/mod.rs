@@ -57,13 +57,7 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
     )?;
     writeln!(out, "replayed {:.0}, verified alone {:.0}", made.ours, made.other)?;
     writeln!(out, "\nratio {} of verification alone to the whole replay", made.ratio)?;
-    if count != REGISTRATIONS {
-        let ratio = made.ratio.median;
-        return Ok(Verdict::no_goal(format!(
-            "ratio {ratio:.2} for {count} registrations; the goal is for {REGISTRATIONS}"
-        )));
-    }
-    Ok(Verdict::of(goals::REGISTRY_RATE.judge(made.ratio.median), []))
+    Ok(Verdict::of(goals::REGISTRY_RATE.judge(made.ratio.median), []).if_default(count == REGISTRATIONS))
 }
 
 /// What a registration says, as points.

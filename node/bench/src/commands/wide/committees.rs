@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use std::io::Write;
 
 use anyhow::Result;
+use bench::goal::Judged;
 use bench::goals;
 use bench::measure::number;
-use bench::verdict::Judged;
 
 use super::options::Options;
 use super::own;

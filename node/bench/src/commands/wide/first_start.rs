@@ -5,11 +5,11 @@ use std::io::Write;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
+use bench::goal::Judged;
 use bench::goals;
 use bench::main_network::Strangers;
 use bench::measure::number;
 use bench::memory::peak_kib;
-use bench::verdict::Judged;
 
 use super::options::Options;
 use super::own;

@@ -23,7 +23,8 @@ mod syncs;
 use std::io::Write;
 
 use anyhow::{Context, Result};
-use bench::verdict::{Judged, Verdict};
+use bench::goal::Judged;
+use bench::verdict::Verdict;
 
 use self::options::{Options, Part};
 
@@ -32,7 +33,7 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
     let mut all: Vec<Judged> = Vec::new();
     for part in &options.parts {
         writeln!(out, "\n== {}, under {:?} ==", part.name(), options.fork)?;
-        let judged = match part {
+        let result = match part {
             Part::Relay => relay::run(&options, out),
             Part::FirstStart => first_start::run(&options, out),
             Part::Committees => committees::run(&options, out),
@@ -40,11 +41,19 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
             Part::Strangers => strangers::run(&options, out),
             Part::Scale => scale::run(&options, out),
         }
-        .context(part.name())?;
+        .context(part.name());
+        // "Not measured" must not hide that an earlier part has failed.
+        if let Err(error) = &result
+            && all.iter().any(Judged::fails)
+        {
+            writeln!(out, "not measured: {error:#}")?;
+            break;
+        }
+        let judged = result?;
         writeln!(out)?;
         judged.iter().try_for_each(|judged| writeln!(out, "{judged}"))?;
         all.extend(judged);
     }
     let (first, others) = all.split_first().context("nothing was judged")?;
-    Ok(Verdict::of(*first, others.iter().copied()).at_size(options.has_default_size()))
+    Ok(Verdict::of(*first, others.iter().copied()).if_default(options.is_default()))
 }

@@ -115,6 +115,14 @@ impl Options {
         (self.validators, self.strangers, self.subnets, self.peers) == (None, STRANGERS, SUBNETS, PEERS)
             && [self.slots, self.quiet, self.slot_seconds] == [None; 3]
     }
+
+    /// Returns `true` if the figures can be compared with the recorded ones.
+    pub fn is_default(&self) -> bool {
+        self.has_default_size()
+            && self.fork == SsvFork::Alan
+            && self.warm_up.is_none()
+            && self.program.is_none()
+    }
 }
 
 #[cfg(test)]
@@ -133,24 +141,15 @@ mod tests {
     }
 
     #[test]
-    fn no_goal_is_met_at_another_size() {
-        let verdict = |line, missing: usize| {
-            let judged = bench::goals::RELAY_VOTES_MISSING.judge_count(missing);
-            bench::verdict::Verdict::of(judged, [])
-                .at_size(read(line).unwrap().has_default_size())
-                .to_string()
-        };
-        assert!(verdict("--warm-up 9", 0).starts_with("met"));
-        for line in [
-            "--validators 10",
-            "--strangers 10",
-            "--subnets 1",
-            "--peers 8",
-            "--slots 1",
-            "--slot-seconds 60",
-        ] {
-            assert!(verdict(line, 0).starts_with("no goal"), "{line}");
-            assert!(verdict(line, 1).starts_with("MISSED"), "{line}");
+    fn only_the_default_options_are_compared() {
+        assert!(read("relay --folder logs").unwrap().is_default());
+        let counts =
+            ["validators", "strangers", "subnets", "peers", "slots", "quiet", "slot-seconds", "warm-up"];
+        for line in counts.map(|name| format!("--{name} 9")) {
+            assert!(!read(&line).unwrap().is_default(), "{line}");
+        }
+        for line in ["--boole", "--program capstan"] {
+            assert!(!read(line).unwrap().is_default(), "{line}");
         }
     }
 

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use bench::goal::Judged;
 use bench::goals;
 use bench::main_network::Strangers;
 use bench::measure::number;
-use bench::verdict::Judged;
 use serde_json::Value;
 use types::Slot;
 use types::rules::NetworkRules;

@@ -3,9 +3,9 @@
 use std::io::Write;
 
 use anyhow::Result;
+use bench::goal::Judged;
 use bench::goals;
 use bench::measure::number;
-use bench::verdict::Judged;
 
 use super::options::Options;
 use super::relay::{self, Measured, Size};

@@ -7,8 +7,8 @@
 use std::io::Write;
 
 use anyhow::{Context, Result, ensure};
+use bench::goal::Judged;
 use bench::goals;
-use bench::verdict::Judged;
 use types::Slot;
 
 use super::arrival::{Arrival, COMMITTEES, OLD, ONE_A_SLOT};
