@@ -141,6 +141,9 @@ pub const STRANGERS_AT_WORK: Goal =
 /// caches gain meanwhile without them.
 pub const STRANGERS_MEMORY: Goal =
     amount("memory that 500 strangers' committees add", AtMost(64.0), " MiB", 0);
+/// `wide strangers --slots 320`: as [`RELAY_GROWTH`], from the 256th slot at work on.
+pub const STRANGERS_GROWTH: Goal =
+    required("memory's growth a slot once the ledger is full", AtMost(1.0), " MiB", 1);
 /// `wide strangers`: from its first duty on.
 pub const STRANGERS_NEWCOMER: Goal =
     required("attestations of an honest newcomer missing", AtMost(0.0), "", 0);
@@ -192,6 +195,7 @@ mod tests {
         COMMITTEES_VOTES_MISSING,
         LARGE_VOTES_MISSING,
         STRANGERS_VOTES_MISSING,
+        STRANGERS_GROWTH,
         STRANGERS_NEWCOMER,
         STRANGERS_OBSTACLES,
         SCALE_VOTES_MISSING,

@@ -19,7 +19,7 @@ use super::crowd::{Crowd, Report, Setting};
 use super::options::Options;
 use super::own;
 use super::past::Past;
-use super::slots::{MIB, Row, Slots, Watch};
+use super::slots::{FULL, MIB, Row, Slots, Watch};
 use super::stage::{Cast, FIRST_SLOT, FIRST_VOTES, LOOK, Stage};
 use crate::commands::committee::beacon_chain::SECONDS_PER_SLOT;
 use crate::commands::committee::cryptography;
@@ -30,8 +30,6 @@ const LOUD: u64 = 74;
 /// Loud slots after which a node forgets as much as it learns: validation remembers two epochs and four
 /// slots.
 const FILLING: usize = 68;
-/// The fewest slots after those by which memory is called flat.
-const FULL: usize = 6;
 /// Peers of a mesh but the one that brought the message.
 const FORWARDS: f64 = 7.0;
 
@@ -195,9 +193,7 @@ impl Measured {
 
     /// MiB a slot, from the slot in which the caches became full to the last.
     fn growth(&self) -> Option<f64> {
-        let (filled, later) = self.loud.0.get(FILLING - 1..)?.split_first()?;
-        let last = later.last().filter(|_| later.len() >= FULL)?;
-        Some((last.memory - filled.memory) / number(later.len()))
+        self.loud.growth_after(FILLING)
     }
 
     /// The busiest slot against the median of its kind. Quiet slots count if an epoch began in them: it shows

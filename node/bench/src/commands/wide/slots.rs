@@ -15,6 +15,8 @@ use crate::commands::committee::beacon_chain::{FIRST_INDEX, SLOTS_PER_EPOCH};
 /// A slot is measured from so long before it begins, as its first moments are its busiest.
 const EARLY: Duration = Duration::from_millis(250);
 pub const MIB: f64 = 1_048_576.0;
+/// The fewest slots with full caches by which memory is called flat.
+pub const FULL: usize = 6;
 
 /// What operator 1 did in one slot.
 #[derive(Clone, Default)]
@@ -154,6 +156,13 @@ impl Slots {
 
     pub fn missing(&self) -> usize {
         self.0.iter().map(|row| row.missing).sum()
+    }
+
+    /// MiB a slot, from the end of the first `filling` slots to the last, if at least [`FULL`] follow those.
+    pub fn growth_after(&self, filling: usize) -> Option<f64> {
+        let (filled, later) = self.0.get(filling - 1..)?.split_first()?;
+        let last = later.last().filter(|_| later.len() >= FULL)?;
+        Some((last.memory - filled.memory) / number(later.len()))
     }
 
     /// Two lines: the figures, and the threads.

@@ -28,6 +28,8 @@ const MOST_BEFORE: u64 = 22;
 const AT_WORK: u64 = SLOTS_PER_EPOCH;
 /// The first of those.
 const THEIR_FIRST: Slot = Slot(FIRST_VOTES.0 + 2 * SLOTS_PER_EPOCH);
+/// Slots at work after which the ledger forgets as much as it learns. Only a run with `--slots` has more.
+const FILLING: usize = 256;
 
 struct Measured {
     before: Slots,
@@ -110,7 +112,7 @@ impl Measured {
     fn judge(&self) -> Vec<Judged> {
         let (Self { before, arriving, at_work, .. }, peak) =
             (self, |slots: &Slots| slots.percentile(100, |row| row.peak));
-        vec![
+        let judged = [
             goals::STRANGERS_VOTES_MISSING
                 .judge_count(before.missing() + arriving.missing() + at_work.missing()),
             goals::STRANGERS_ARRIVING.judge(arriving.delay(50) / before.delay(50)),
@@ -118,6 +120,29 @@ impl Measured {
             goals::STRANGERS_MEMORY.judge(peak(arriving).max(peak(at_work)) - peak(before)),
             goals::STRANGERS_NEWCOMER.judge_count(self.newcomer_missing),
             goals::STRANGERS_OBSTACLES.judge_count(self.obstacles),
-        ]
+        ];
+        let growth = at_work.growth_after(FILLING).map(|growth| goals::STRANGERS_GROWTH.judge(growth));
+        judged.into_iter().chain(growth).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bench::measure::number;
+
+    use super::super::slots::Row;
+    use super::*;
+
+    #[test]
+    fn memory_may_grow_until_the_ledger_is_full() {
+        assert_eq!(u64::try_from(FILLING), Ok(operator::Ledger::SLOTS));
+        let fails = |slots: usize, grows_until: usize| {
+            let row = |slot: usize| Row { memory: 2.0 * number(slot.min(grows_until)), ..Row::default() };
+            let (before, arriving) = Default::default();
+            let at_work = Slots((1..=slots).map(row).collect());
+            let measured = Measured { before, arriving, at_work, newcomer_missing: 0, obstacles: 0 };
+            measured.judge().iter().any(Judged::fails)
+        };
+        assert_eq!([fails(32, 32), fails(320, 256), fails(320, 320)], [false, false, true]);
     }
 }
