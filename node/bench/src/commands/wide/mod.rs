@@ -22,14 +22,22 @@ mod syncs;
 
 use std::io::Write;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use bench::goal::Judged;
 use bench::verdict::Verdict;
+use bench::yardstick::SignatureTimer;
 
 use self::options::{Options, Part};
 
+/// The slowest core for `large` and `scale`, by the time of a signature. A Zen 3 takes 0.41 ms and does all
+/// their work; a Skylake Xeon takes 0.57 or more, and has lost some.
+const SLOWEST_SIGNATURE_MS: f64 = 0.55;
+
 pub fn run(out: &mut impl Write) -> Result<Verdict> {
     let options = Options::read(std::env::args().skip(2))?;
+    if options.needs_fast_cores() {
+        ensure_fast_cores()?;
+    }
     let mut all: Vec<Judged> = Vec::new();
     for part in &options.parts {
         writeln!(out, "\n== {}, under {:?} ==", part.name(), options.fork)?;
@@ -56,4 +64,16 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
     }
     let (first, others) = all.split_first().context("nothing was judged")?;
     Ok(Verdict::of(*first, others.iter().copied()).if_default(options.is_default()))
+}
+
+/// Asked before any part runs, so that no miss can be put down to the machine afterwards.
+fn ensure_fast_cores() -> Result<()> {
+    let mut signature = SignatureTimer::new()?;
+    signature.sample(2_000);
+    let took = signature.time_ms();
+    ensure!(
+        took <= SLOWEST_SIGNATURE_MS,
+        "a signature takes {took:.3} ms here, and `large` and `scale` need at most {SLOWEST_SIGNATURE_MS}: name the other parts"
+    );
+    Ok(())
 }

@@ -111,9 +111,14 @@ impl Options {
     }
 
     /// Returns `true` if no option changes the size of the network or the slots, for which the goals are set.
-    pub fn has_default_size(&self) -> bool {
+    fn has_default_size(&self) -> bool {
         (self.validators, self.strangers, self.subnets, self.peers) == (None, STRANGERS, SUBNETS, PEERS)
             && [self.slots, self.quiet, self.slot_seconds] == [None; 3]
+    }
+
+    /// Returns `true` if a part's other nodes or peers would starve operator 1 on slow cores.
+    pub fn needs_fast_cores(&self) -> bool {
+        self.has_default_size() && self.parts.iter().any(|part| matches!(part, Part::Large | Part::Scale))
     }
 
     /// Returns `true` if the figures can be compared with the recorded ones.
@@ -151,6 +156,21 @@ mod tests {
         for line in ["--boole", "--program capstan"] {
             assert!(!read(line).unwrap().is_default(), "{line}");
         }
+    }
+
+    #[test]
+    fn two_parts_need_fast_cores_at_their_default_size() {
+        let lines = [
+            "",
+            "large",
+            "relay scale --boole",
+            "relay first-start committees strangers",
+            "large --slots 12",
+        ];
+        assert_eq!(
+            lines.map(|line| read(line).unwrap().needs_fast_cores()),
+            [true, true, true, false, false]
+        );
     }
 
     #[test]
