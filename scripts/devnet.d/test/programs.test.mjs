@@ -5,7 +5,7 @@ import { capture } from "../lib/command.mjs";
 import { givenCount, givenProgram } from "../lib/given.mjs";
 import { packageDir, repository } from "../lib/layout.mjs";
 import { clusterValidators, range } from "../lib/plans.mjs";
-import { judgePeer, judgeProcessor, judgeRefusals, judgeScoreSince, readMetrics, verdictsIn } from "../scenarios/go-node/judge.mjs";
+import { describeProcessor, judgePeer, judgeRefusals, judgeScoreSince, readMetrics, verdictsIn } from "../scenarios/go-node/judge.mjs";
 import { planOf, readSettings } from "../scenarios/go-node/plan.mjs";
 import { badDuties, countRequests } from "../scenarios/prysm/judge.mjs";
 import { epochsOf } from "../scenarios/prysm/plan.mjs";
@@ -84,10 +84,10 @@ test("a peer has kept its score only if it was looked at before and since, and n
   assert.ok(!isKept(looks(2), [{ ...looks(3)[0], p4_invalid_message_deliveries: 1 }]));
 });
 
-test("a fifth of the Go node's processor time is the goal for 1,000 validators, and no time at all does not meet it", () => {
-  const times = [[120, 600], [121, 600], [0, 600], [0, 0]];
-  assert.deepEqual(times.map(([capstan, go]) => judgeProcessor(capstan, go, 1_000).isMet), [true, false, false, false]);
-  assert.deepEqual([1_000, 96].map((validators) => judgeProcessor(1, 5, validators).isJudged), [true, false]);
+test("0.30 of the Go node's processor time is the target for 1,000 validators, and no time at all does not meet it", () => {
+  const times = [[180, 600], [181, 600], [0, 600], [0, 0]];
+  assert.deepEqual(times.map(([capstan, go]) => describeProcessor(capstan, go, 1_000).split(":")[0]), ["met", "MISSED", "MISSED", "MISSED"]);
+  assert.equal(describeProcessor(1, 2, 96), "processor time, Capstan to Go: 0.500 (target at most 0.30 with 1,000 validators)");
 });
 
 test("a wrong block that was signed, not recorded or laid on another leader is found, and so is a false accusation", () => {

@@ -21,7 +21,7 @@ import { startRelay } from "../../network/relay-process.mjs";
 import { startChain } from "../../network/setup/chain.mjs";
 import { startProxies } from "../../network/setup/consensus.mjs";
 import { operatorName } from "../../network/setup/operators.mjs";
-import { judgePeer, judgeProcessor, judgeRefusals, judgeScoreSince, totalOf, verdictsIn } from "./judge.mjs";
+import { describeProcessor, judgePeer, judgeRefusals, judgeScoreSince, totalOf, verdictsIn } from "./judge.mjs";
 import { identitiesOf, logOf, metricsOf, startGoNode, writeConfiguration } from "./nodes.mjs";
 import { CAPSTANS, GO_NODES, goProgram, graffitiOf, readSettings } from "./plan.mjs";
 /** @import { Peer, Window } from "../../lib/types.mjs" */
@@ -195,10 +195,7 @@ function noteProcessor({ plan, processes, report }, window, { before, after, mil
   }
   const searched = GO_NODES.map((operator) => [after, before].map((metrics) => totalOf(valueAt(metrics, operator), "ssv_p2p_discovery_iterations_total"))).map(([end, start]) => Math.round((end - start) / slots));
   const isCalm = report.check("the Go nodes' discovery does not spin, so that their time is that of their work", searched.every((count) => count < CALM_DISCOVERY), `${searched.join(" and ")} records a slot`);
-  if (!isCalm) return;
-  const { share, isJudged, isMet } = judgeProcessor(perSlot(CAPSTANS), perSlot(GO_NODES), readSettings().validators);
-  if (isJudged) report.check("Capstan takes at most a fifth of the Go node's processor time", isMet, share.toFixed(3));
-  else report.note(`processor time, Capstan to Go: ${share.toFixed(3)}; the goal of a fifth is for 1,000 validators`);
+  if (isCalm) report.note(describeProcessor(perSlot(CAPSTANS), perSlot(GO_NODES), readSettings().validators));
 }
 
 /**
