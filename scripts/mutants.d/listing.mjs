@@ -2,7 +2,7 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import path from "node:path";
 /** @import { Part } from "./parts.mjs" */
-/** @import { Sources } from "./sources.mjs" */
+/** @import { Sources } from "../everything.d/inputs.mjs" */
 
 /** Another version lists other mutants. */
 export const VERSION = "27.1.0";

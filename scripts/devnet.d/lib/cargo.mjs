@@ -27,8 +27,9 @@ export function cargoBuild(args, { step, signal, env, everyMillis = PROGRESS_MIL
     else if (!ROUTINE.test(text)) console.error(text);
   });
   const timer = setInterval(() => step(progress), everyMillis);
+  child.on("close", () => clearInterval(timer));
   return new Promise((resolve, reject) => {
     child.on("error", (error) => reject(new Error(`cannot run cargo: ${error.message}. Install Rust with rustup`)));
     child.on("close", (code, ended) => (code === 0 ? resolve() : reject(new Error(`the build failed: cargo ended with ${code ?? ended}; its message is above`))));
-  }).finally(() => clearInterval(timer));
+  });
 }
