@@ -98,7 +98,8 @@ const bench = (words, minutes, crates = ["app", "bench"]) =>
     paths: [...PACKAGING, "node/bench"],
     setup: setup("--bench"),
     build: ["scripts/package.d/build", "-p", "bench", "--bins"],
-    declines: /^not measured/,
+    // Any other reason for not measuring is a failure.
+    declines: /^not measured: a signature takes/,
   });
 
 /** It compiles these sources without depending on their crates: see node/simulator/build.rs. */
