@@ -8,8 +8,6 @@ pub mod operator;
 pub mod validator;
 
 use alloy_primitives::U256;
-use ethers_core::abi::AbiEncode;
-use ethers_core::types::Bytes;
 
 use crate::cluster::Cluster;
 
@@ -44,12 +42,12 @@ pub struct Call {
 }
 
 impl Call {
-    pub(crate) fn unpaid(call: impl AbiEncode) -> Self {
-        Self { calldata: call.encode(), value: U256::ZERO }
+    pub(crate) fn unpaid(calldata: Vec<u8>) -> Self {
+        Self { calldata, value: U256::ZERO }
     }
 
-    fn paying(value: U256, call: impl AbiEncode) -> Self {
-        Self { calldata: call.encode(), value }
+    fn paying(value: U256, calldata: Vec<u8>) -> Self {
+        Self { calldata, value }
     }
 }
 
@@ -61,10 +59,6 @@ pub struct ClusterRef {
     pub operator_ids: Vec<u64>,
     /// Its state; the contract compares the hash.
     pub cluster: Cluster,
-}
-
-fn bytes_list(items: Vec<Vec<u8>>) -> Vec<Bytes> {
-    items.into_iter().map(Bytes::from).collect()
 }
 
 #[cfg(test)]

@@ -1,9 +1,9 @@
 //! The state of a cluster, which every call and event carries by value because the chain keeps only its hash.
 
 use alloy_primitives::{Address, B256, U256, keccak256};
+use ethers_core::abi::Token;
 
-use crate::abi::{shared, v1, v2};
-use crate::convert::{from_ethers_u256, to_ethers_u256};
+use crate::abi::Argument;
 
 /// The cluster tuple `(uint32, uint64, uint64, bool, uint256)` of every call and event.
 ///
@@ -54,34 +54,17 @@ pub fn cluster_id(owner: Address, operator_ids: &[u64]) -> B256 {
     keccak256(packed)
 }
 
-macro_rules! same_tuple {
-    ($($module:ident),*) => {$(
-        impl From<&Cluster> for $module::Cluster {
-            fn from(ours: &Cluster) -> Self {
-                Self {
-                    validator_count: ours.validator_count,
-                    network_fee_index: ours.network_fee_index,
-                    index: ours.index,
-                    active: ours.active,
-                    balance: to_ethers_u256(ours.balance),
-                }
-            }
-        }
-
-        impl From<$module::Cluster> for Cluster {
-            fn from(theirs: $module::Cluster) -> Self {
-                Self {
-                    validator_count: theirs.validator_count,
-                    network_fee_index: theirs.network_fee_index,
-                    index: theirs.index,
-                    active: theirs.active,
-                    balance: from_ethers_u256(theirs.balance),
-                }
-            }
-        }
-    )*};
+impl Argument for Cluster {
+    fn token(&self) -> Token {
+        Token::Tuple(vec![
+            u64::from(self.validator_count).token(),
+            self.network_fee_index.token(),
+            self.index.token(),
+            self.active.token(),
+            self.balance.token(),
+        ])
+    }
 }
-same_tuple!(shared, v1, v2);
 
 #[cfg(test)]
 mod tests {

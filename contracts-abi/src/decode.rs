@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use alloy_primitives::B256;
-use ethers_core::abi::{Event, Token, Tokenizable};
+use alloy_primitives::{Address, B256, U256};
+use ethers_core::abi::{Event, Token};
 
-use crate::abi::{self, shared, v2};
+use crate::abi;
+use crate::cluster::Cluster;
 use crate::convert::{from_ethers_address, from_ethers_u256};
 use crate::event::RegistryEvent;
 use crate::operator_key;
@@ -67,112 +68,149 @@ pub fn decode(topics: &[B256], data: &[u8]) -> Result<Option<RegistryEvent>, Dec
 }
 
 fn typed(event: &'static Event, topics: &[B256], data: &[u8]) -> Result<RegistryEvent, Fault> {
-    macro_rules! read {
-        ($module:ident :: $kind:ident) => {
-            $module::$kind::from_token(Token::Tuple(fields(event, topics, data)?))
-                .map_err(|_| Fault::UnknownType)?
-        };
-    }
+    // Not read ahead of the match: an ignored event is never undecodable.
+    let fields = || Fields::read(event, topics, data);
     macro_rules! cluster_event {
-        ($variant:ident, $module:ident :: $kind:ident) => {{
-            let e = read!($module::$kind);
-            let (owner, cluster) = (from_ethers_address(e.owner), e.cluster.into());
-            RegistryEvent::$variant { owner, operator_ids: e.operator_ids, cluster }
+        ($variant:ident) => {{
+            let e = fields()?;
+            let (owner, operator_ids, cluster) = (e.address("owner")?, e.operator_ids()?, e.cluster()?);
+            RegistryEvent::$variant { owner, operator_ids, cluster }
         }};
     }
     Ok(match event.name.as_str() {
         "OperatorAdded" => {
-            let e = read!(shared::OperatorAddedFilter);
+            let e = fields()?;
             RegistryEvent::OperatorAdded {
-                operator_id: e.operator_id,
-                owner: from_ethers_address(e.owner),
-                public_key: operator_key::unwrap(&e.public_key)?,
-                fee: from_ethers_u256(e.fee),
+                operator_id: e.operator_id()?,
+                owner: e.address("owner")?,
+                public_key: operator_key::unwrap(&e.bytes("publicKey")?)?,
+                fee: e.number("fee")?,
             }
         }
-        "OperatorRemoved" => {
-            RegistryEvent::OperatorRemoved { operator_id: read!(shared::OperatorRemovedFilter).operator_id }
-        }
+        "OperatorRemoved" => RegistryEvent::OperatorRemoved { operator_id: fields()?.operator_id()? },
         "OperatorFeeDeclared" => {
-            let e = read!(shared::OperatorFeeDeclaredFilter);
+            let e = fields()?;
             RegistryEvent::OperatorFeeDeclared {
-                operator_id: e.operator_id,
-                owner: from_ethers_address(e.owner),
-                fee: from_ethers_u256(e.fee),
+                operator_id: e.operator_id()?,
+                owner: e.address("owner")?,
+                fee: e.number("fee")?,
             }
         }
         "OperatorFeeExecuted" => {
-            let e = read!(shared::OperatorFeeExecutedFilter);
+            let e = fields()?;
             RegistryEvent::OperatorFeeExecuted {
-                operator_id: e.operator_id,
-                owner: from_ethers_address(e.owner),
-                fee: from_ethers_u256(e.fee),
+                operator_id: e.operator_id()?,
+                owner: e.address("owner")?,
+                fee: e.number("fee")?,
             }
         }
         "ValidatorAdded" => {
-            let e = read!(shared::ValidatorAddedFilter);
+            let e = fields()?;
             RegistryEvent::ValidatorAdded {
-                owner: from_ethers_address(e.owner),
-                operator_ids: e.operator_ids,
-                public_key: e.public_key.to_vec(),
-                shares: e.shares.to_vec(),
-                cluster: e.cluster.into(),
+                owner: e.address("owner")?,
+                operator_ids: e.operator_ids()?,
+                public_key: e.bytes("publicKey")?,
+                shares: e.bytes("shares")?,
+                cluster: e.cluster()?,
             }
         }
         "ValidatorRemoved" => {
-            let e = read!(shared::ValidatorRemovedFilter);
+            let e = fields()?;
             RegistryEvent::ValidatorRemoved {
-                owner: from_ethers_address(e.owner),
-                operator_ids: e.operator_ids,
-                public_key: e.public_key.to_vec(),
-                cluster: e.cluster.into(),
+                owner: e.address("owner")?,
+                operator_ids: e.operator_ids()?,
+                public_key: e.bytes("publicKey")?,
+                cluster: e.cluster()?,
             }
         }
         "ValidatorExited" => {
-            let e = read!(shared::ValidatorExitedFilter);
+            let e = fields()?;
             RegistryEvent::ValidatorExited {
-                owner: from_ethers_address(e.owner),
-                operator_ids: e.operator_ids,
-                public_key: e.public_key.to_vec(),
+                owner: e.address("owner")?,
+                operator_ids: e.operator_ids()?,
+                public_key: e.bytes("publicKey")?,
             }
         }
         "FeeRecipientAddressUpdated" => {
-            let e = read!(shared::FeeRecipientAddressUpdatedFilter);
+            let e = fields()?;
             RegistryEvent::FeeRecipientAddressUpdated {
-                owner: from_ethers_address(e.owner),
-                recipient: from_ethers_address(e.recipient_address),
+                owner: e.address("owner")?,
+                recipient: e.address("recipientAddress")?,
             }
         }
-        "ClusterLiquidated" => cluster_event!(ClusterLiquidated, shared::ClusterLiquidatedFilter),
-        "ClusterReactivated" => cluster_event!(ClusterReactivated, shared::ClusterReactivatedFilter),
-        "ClusterDeposited" => cluster_event!(ClusterDeposited, shared::ClusterDepositedFilter),
-        "ClusterWithdrawn" => cluster_event!(ClusterWithdrawn, shared::ClusterWithdrawnFilter),
-        "ClusterMigratedToETH" => cluster_event!(ClusterMigratedToEth, v2::ClusterMigratedToETHFilter),
-        "ClusterBalanceUpdated" => cluster_event!(ClusterBalanceUpdated, v2::ClusterBalanceUpdatedFilter),
+        "ClusterLiquidated" => cluster_event!(ClusterLiquidated),
+        "ClusterReactivated" => cluster_event!(ClusterReactivated),
+        "ClusterDeposited" => cluster_event!(ClusterDeposited),
+        "ClusterWithdrawn" => cluster_event!(ClusterWithdrawn),
+        "ClusterMigratedToETH" => cluster_event!(ClusterMigratedToEth),
+        "ClusterBalanceUpdated" => cluster_event!(ClusterBalanceUpdated),
         name => RegistryEvent::Ignored { name },
     })
 }
 
-/// The event's fields in the order of its signature, from topics and data.
-fn fields(event: &Event, topics: &[B256], data: &[u8]) -> Result<Vec<Token>, Fault> {
-    let indexed = event.inputs.iter().filter(|field| field.indexed).count();
-    if topics.len() != indexed + 1 {
-        return Err(Fault::TopicCount { expected: indexed + 1, found: topics.len() });
+/// An event's fields, by their names in its signature. [`read::values`] has held every number to its type, so
+/// taking the low bits loses none.
+struct Fields(Vec<(&'static str, Token)>);
+
+impl Fields {
+    fn read(event: &'static Event, topics: &[B256], data: &[u8]) -> Result<Self, Fault> {
+        let indexed = event.inputs.iter().filter(|field| field.indexed).count();
+        if topics.len() != indexed + 1 {
+            return Err(Fault::TopicCount { expected: indexed + 1, found: topics.len() });
+        }
+        let in_data: Vec<_> = event.inputs.iter().filter(|f| !f.indexed).map(|f| f.kind.clone()).collect();
+        let mut from_data = read::values(&in_data, data)?.into_iter();
+        let mut from_topics = topics[1..].iter();
+        let mut fields = Vec::with_capacity(event.inputs.len());
+        for field in &event.inputs {
+            let token = if field.indexed {
+                let topic = from_topics.next().ok_or(Fault::UnknownType)?;
+                read::values(std::slice::from_ref(&field.kind), topic.as_slice())?.pop()
+            } else {
+                from_data.next()
+            };
+            fields.push((field.name.as_str(), token.ok_or(Fault::UnknownType)?));
+        }
+        Ok(Self(fields))
     }
-    let in_data: Vec<_> = event.inputs.iter().filter(|f| !f.indexed).map(|f| f.kind.clone()).collect();
-    let mut from_data = read::values(&in_data, data)?.into_iter();
-    let mut from_topics = topics[1..].iter();
-    let mut tokens = Vec::with_capacity(event.inputs.len());
-    for field in &event.inputs {
-        let token = if field.indexed {
-            let topic = from_topics.next().ok_or(Fault::UnknownType)?;
-            read::values(std::slice::from_ref(&field.kind), topic.as_slice())?.pop()
-        } else {
-            from_data.next()
-        };
-        tokens.push(token.ok_or(Fault::UnknownType)?);
+
+    fn get(&self, name: &str) -> Option<Token> {
+        self.0.iter().find(|(known, _)| *known == name).map(|(_, token)| token.clone())
     }
-    Ok(tokens)
+
+    fn address(&self, name: &str) -> Result<Address, Fault> {
+        self.get(name).and_then(Token::into_address).map(from_ethers_address).ok_or(Fault::UnknownType)
+    }
+
+    fn number(&self, name: &str) -> Result<U256, Fault> {
+        self.get(name).and_then(Token::into_uint).map(from_ethers_u256).ok_or(Fault::UnknownType)
+    }
+
+    fn bytes(&self, name: &str) -> Result<Vec<u8>, Fault> {
+        self.get(name).and_then(Token::into_bytes).ok_or(Fault::UnknownType)
+    }
+
+    fn operator_id(&self) -> Result<u64, Fault> {
+        self.get("operatorId").and_then(Token::into_uint).map(|id| id.low_u64()).ok_or(Fault::UnknownType)
+    }
+
+    fn operator_ids(&self) -> Result<Vec<u64>, Fault> {
+        read::ids(self.get("operatorIds")).ok_or(Fault::UnknownType)
+    }
+
+    fn cluster(&self) -> Result<Cluster, Fault> {
+        use Token::{Bool, Uint};
+        match self.get("cluster").and_then(Token::into_tuple).as_deref() {
+            Some([Uint(count), Uint(fee_index), Uint(index), Bool(active), Uint(balance)]) => Ok(Cluster {
+                validator_count: count.low_u32(),
+                network_fee_index: fee_index.low_u64(),
+                index: index.low_u64(),
+                active: *active,
+                balance: from_ethers_u256(*balance),
+            }),
+            _ => Err(Fault::UnknownType),
+        }
+    }
 }
 
 #[cfg(test)]

@@ -10,8 +10,13 @@
 //! * [`Signer`] signs a [`Transaction`] with a 32-byte key; [`account`] is about texts. Nothing here talks to a node.
 //! * `solidity/` beside the sources holds the registry of local networks; [`dev_registry`] its compiled code.
 //!
-//! The signatures stand in `abi/*.abi` in human-readable form and are read by `ethers`, of which nothing shows in
-//! this crate's own API.
+//! The signatures stand in `abi/*.abi` in human-readable form and are read by `ethers-core` at first use. Nothing
+//! of it shows in this crate's own API.
+
+#![expect(
+    clippy::needless_pass_by_value,
+    reason = "callers hand over their lists, which encoding only reads"
+)]
 
 mod abi;
 pub mod account;

@@ -59,6 +59,11 @@ pub(crate) fn values(types: &[ParamType], data: &[u8]) -> Result<Vec<Token>, Fau
     sequence(types, 0, data)
 }
 
+/// The numbers of a value that was read as `uint64[]`.
+pub(crate) fn ids(list: Option<Token>) -> Option<Vec<u64>> {
+    list?.into_array()?.into_iter().map(|id| Some(id.into_uint()?.low_u64())).collect()
+}
+
 fn sequence(types: &[ParamType], mut at: usize, data: &[u8]) -> Result<Vec<Token>, Fault> {
     let mut tokens = Vec::with_capacity(types.len());
     for kind in types {

@@ -1,11 +1,9 @@
 //! The SSV token (ERC-20), from which a v1 registry draws deposits.
 
 use alloy_primitives::{Address, U256, keccak256};
-use ethers_core::abi::AbiEncode;
 
-use crate::abi::erc_20;
+use crate::abi::TOKEN;
 use crate::call::Call;
-use crate::convert::{to_ethers_address, to_ethers_u256};
 
 /// The registry's storage slot that holds the token's address. No view returns it.
 #[must_use]
@@ -17,17 +15,17 @@ pub fn address_slot() -> U256 {
 /// Lets `spender` draw up to `amount` from the caller. Replaces an earlier approval.
 #[must_use]
 pub fn approve(spender: Address, amount: U256) -> Call {
-    Call::unpaid(erc_20::ApproveCall { spender: to_ethers_address(spender), amount: to_ethers_u256(amount) })
+    Call::unpaid(TOKEN.calldata("approve", &[&spender, &amount]))
 }
 
 /// Calldata of `allowance(address,address)`, which returns a number.
 #[must_use]
 pub fn allowance_call(owner: Address, spender: Address) -> Vec<u8> {
-    erc_20::AllowanceCall { owner: to_ethers_address(owner), spender: to_ethers_address(spender) }.encode()
+    TOKEN.calldata("allowance", &[&owner, &spender])
 }
 
 /// Calldata of `balanceOf(address)`, which returns a number.
 #[must_use]
 pub fn balance_call(account: Address) -> Vec<u8> {
-    erc_20::BalanceOfCall { account: to_ethers_address(account) }.encode()
+    TOKEN.calldata("balanceOf", &[&account])
 }

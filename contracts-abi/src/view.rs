@@ -3,10 +3,10 @@
 pub mod accounting;
 
 use alloy_primitives::{Address, U256};
-use ethers_core::abi::{AbiEncode, ParamType, Token};
+use ethers_core::abi::{ParamType, Token};
 
-use crate::abi::{shared, v2};
-use crate::convert::{from_ethers_address, from_ethers_u256, to_ethers_address};
+use crate::abi::{SHARED, V2};
+use crate::convert::{from_ethers_address, from_ethers_u256};
 use crate::read::{self, Fault};
 
 /// What `getOperatorById` and `getOperatorByIdSSV` say. They never revert: an unknown id has zeros, and a removed operator keeps
@@ -43,7 +43,7 @@ impl OperatorView {
 /// Calldata of `getVersion()`.
 #[must_use]
 pub fn version_call() -> Vec<u8> {
-    shared::GetVersionCall.encode()
+    SHARED.calldata("getVersion", &[])
 }
 
 /// The answer of `getVersion()`.
@@ -57,13 +57,13 @@ pub fn read_version(answer: &[u8]) -> Result<String, Fault> {
 /// Calldata of `getOperatorById(uint64)`.
 #[must_use]
 pub fn operator_call(operator_id: u64) -> Vec<u8> {
-    shared::GetOperatorByIdCall { operator_id }.encode()
+    SHARED.calldata("getOperatorById", &[&operator_id])
 }
 
 /// Calldata of `getOperatorByIdSSV(uint64)`, which v2 has: the operator as clusters that pay in the SSV token see it.
 #[must_use]
 pub fn legacy_operator_call(operator_id: u64) -> Vec<u8> {
-    v2::GetOperatorByIdSSVCall { operator_id }.encode()
+    V2.calldata("getOperatorByIdSSV", &[&operator_id])
 }
 
 /// The answer of either call.
@@ -102,8 +102,7 @@ pub fn read_operator(answer: &[u8]) -> Result<OperatorView, Fault> {
 /// Calldata of `getValidator(address,bytes)`.
 #[must_use]
 pub fn validator_call(owner: Address, public_key: &[u8]) -> Vec<u8> {
-    let (owner, public_key) = (to_ethers_address(owner), public_key.to_vec().into());
-    shared::GetValidatorCall { owner, public_key }.encode()
+    SHARED.calldata("getValidator", &[&owner, &public_key.to_vec()])
 }
 
 /// The answer of `getValidator(address,bytes)`: is it registered by this owner?

@@ -1,16 +1,16 @@
 //! Which accounts a private operator admits. A view answers for one account; only the events list them.
 
 use alloy_primitives::Address;
-use ethers_core::abi::{AbiEncode, ParamType, Token};
+use ethers_core::abi::{ParamType, Token};
 
-use crate::abi::shared;
-use crate::convert::{from_ethers_address, to_ethers_address};
-use crate::read::{self, Fault};
+use crate::abi::SHARED;
+use crate::convert::from_ethers_address;
+use crate::read::{self, Fault, ids};
 
 /// Calldata of `getWhitelistedOperators`: which of these operators (ascending) admit the account, by list or by contract.
 #[must_use]
 pub fn admitting_call(operator_ids: Vec<u64>, account: Address) -> Vec<u8> {
-    shared::GetWhitelistedOperatorsCall { operator_ids, account: to_ethers_address(account) }.encode()
+    SHARED.calldata("getWhitelistedOperators", &[&operator_ids, &account])
 }
 
 /// The answer of [`admitting_call`].
@@ -34,8 +34,4 @@ pub fn read_change(data: &[u8]) -> Result<(Vec<u64>, Vec<Address>), Fault> {
 
 fn list_of(kind: ParamType) -> ParamType {
     ParamType::Array(Box::new(kind))
-}
-
-fn ids(list: Option<Token>) -> Option<Vec<u64>> {
-    list?.into_array()?.into_iter().map(|id| Some(id.into_uint()?.low_u64())).collect()
 }

@@ -2,9 +2,8 @@
 
 use alloy_primitives::{Address, U256};
 
-use super::{Call, ClusterRef, Generation, bytes_list};
-use crate::abi::{shared, v1, v2};
-use crate::convert::{to_ethers_address, to_ethers_u256};
+use super::{Call, ClusterRef, Generation};
+use crate::abi::{SHARED, V1, V2};
 
 /// One validator to assign.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -18,17 +17,16 @@ pub struct Assignment {
 /// Assigns one validator to a cluster and pays `amount` into it.
 #[must_use]
 pub fn register(generation: Generation, validator: Assignment, to: ClusterRef, amount: U256) -> Call {
-    let (public_key, shares_data) = (validator.public_key.into(), validator.shares.into());
-    let operator_ids = to.operator_ids;
+    let Assignment { public_key, shares } = validator;
+    let ClusterRef { operator_ids, cluster } = to;
     match generation {
-        Generation::V1 => {
-            let (amount, cluster) = (to_ethers_u256(amount), (&to.cluster).into());
-            Call::unpaid(v1::RegisterValidatorCall { public_key, operator_ids, shares_data, amount, cluster })
-        }
-        Generation::V2 => {
-            let cluster = (&to.cluster).into();
-            Call::paying(amount, v2::RegisterValidatorCall { public_key, operator_ids, shares_data, cluster })
-        }
+        Generation::V1 => Call::unpaid(
+            V1.calldata("registerValidator", &[&public_key, &operator_ids, &shares, &amount, &cluster]),
+        ),
+        Generation::V2 => Call::paying(
+            amount,
+            V2.calldata("registerValidator", &[&public_key, &operator_ids, &shares, &cluster]),
+        ),
     }
 }
 
@@ -41,58 +39,47 @@ pub fn bulk_register(
     to: ClusterRef,
     amount: U256,
 ) -> Call {
-    let (public_keys, shares) = validators.into_iter().map(|v| (v.public_key, v.shares)).unzip();
-    let (public_keys, shares_data) = (bytes_list(public_keys), bytes_list(shares));
-    let operator_ids = to.operator_ids;
+    let (keys, shares): (Vec<_>, Vec<_>) = validators.into_iter().map(|v| (v.public_key, v.shares)).unzip();
+    let ClusterRef { operator_ids, cluster } = to;
     match generation {
-        Generation::V1 => {
-            let (amount, cluster) = (to_ethers_u256(amount), (&to.cluster).into());
-            Call::unpaid(v1::BulkRegisterValidatorCall {
-                public_keys,
-                operator_ids,
-                shares_data,
-                amount,
-                cluster,
-            })
-        }
-        Generation::V2 => {
-            let cluster = (&to.cluster).into();
-            Call::paying(
-                amount,
-                v2::BulkRegisterValidatorCall { public_keys, operator_ids, shares_data, cluster },
-            )
-        }
+        Generation::V1 => Call::unpaid(
+            V1.calldata("bulkRegisterValidator", &[&keys, &operator_ids, &shares, &amount, &cluster]),
+        ),
+        Generation::V2 => Call::paying(
+            amount,
+            V2.calldata("bulkRegisterValidator", &[&keys, &operator_ids, &shares, &cluster]),
+        ),
     }
 }
 
 /// Takes one validator away from its operators.
 #[must_use]
 pub fn remove(public_key: Vec<u8>, from: ClusterRef) -> Call {
-    let (public_key, cluster) = (public_key.into(), (&from.cluster).into());
-    Call::unpaid(shared::RemoveValidatorCall { public_key, operator_ids: from.operator_ids, cluster })
+    let ClusterRef { operator_ids, cluster } = from;
+    Call::unpaid(SHARED.calldata("removeValidator", &[&public_key, &operator_ids, &cluster]))
 }
 
 /// Takes several validators of one cluster away from its operators.
 #[must_use]
 pub fn bulk_remove(public_keys: Vec<Vec<u8>>, from: ClusterRef) -> Call {
-    let (public_keys, cluster) = (bytes_list(public_keys), (&from.cluster).into());
-    Call::unpaid(shared::BulkRemoveValidatorCall { public_keys, operator_ids: from.operator_ids, cluster })
+    let ClusterRef { operator_ids, cluster } = from;
+    Call::unpaid(SHARED.calldata("bulkRemoveValidator", &[&public_keys, &operator_ids, &cluster]))
 }
 
 /// Asks the operators to sign a voluntary exit. May be repeated.
 #[must_use]
 pub fn exit(public_key: Vec<u8>, operator_ids: Vec<u64>) -> Call {
-    Call::unpaid(shared::ExitValidatorCall { public_key: public_key.into(), operator_ids })
+    Call::unpaid(SHARED.calldata("exitValidator", &[&public_key, &operator_ids]))
 }
 
 /// Asks for the voluntary exit of several validators of one cluster.
 #[must_use]
 pub fn bulk_exit(public_keys: Vec<Vec<u8>>, operator_ids: Vec<u64>) -> Call {
-    Call::unpaid(shared::BulkExitValidatorCall { public_keys: bytes_list(public_keys), operator_ids })
+    Call::unpaid(SHARED.calldata("bulkExitValidator", &[&public_keys, &operator_ids]))
 }
 
 /// Where the rewards of all of the caller's validators go.
 #[must_use]
 pub fn set_fee_recipient(recipient: Address) -> Call {
-    Call::unpaid(shared::SetFeeRecipientAddressCall { fee_recipient_address: to_ethers_address(recipient) })
+    Call::unpaid(SHARED.calldata("setFeeRecipientAddress", &[&recipient]))
 }

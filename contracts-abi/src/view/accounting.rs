@@ -1,12 +1,12 @@
 //! Views of fees, balances and limits. Each returns one number ([`read_number`]) unless it says otherwise.
 
 use alloy_primitives::{Address, U256};
-use ethers_core::abi::{AbiEncode, ParamType, Token};
+use ethers_core::abi::{ParamType, Token};
 
 use super::one;
-use crate::abi::{shared, v2};
+use crate::abi::{SHARED, V2};
 use crate::call::ClusterRef;
-use crate::convert::{from_ethers_u256, to_ethers_address};
+use crate::convert::from_ethers_u256;
 use crate::read::{self, Fault};
 
 /// Which of the registry's two sets of balances and fees is meant.
@@ -18,25 +18,13 @@ pub enum Books {
     Legacy,
 }
 
-/// Calldata of a view that takes an owner, operator ids and a tuple.
-macro_rules! of_cluster {
-    ($module:ident :: $view:ident, $owner:expr, $of:expr) => {
-        $module::$view {
-            owner: to_ethers_address($owner),
-            operator_ids: $of.operator_ids.clone(),
-            cluster: (&$of.cluster).into(),
-        }
-        .encode()
-    };
-}
-
 impl Books {
     /// A cluster's balance after the fees up to now. Reverts for a liquidated cluster.
     #[must_use]
     pub fn balance_call(self, owner: Address, of: &ClusterRef) -> Vec<u8> {
         match self {
-            Self::Current => of_cluster!(shared::GetBalanceCall, owner, of),
-            Self::Legacy => of_cluster!(v2::GetBalanceSSVCall, owner, of),
+            Self::Current => SHARED.calldata("getBalance", &[&owner, &of.operator_ids, &of.cluster]),
+            Self::Legacy => V2.calldata("getBalanceSSV", &[&owner, &of.operator_ids, &of.cluster]),
         }
     }
 
@@ -44,8 +32,8 @@ impl Books {
     #[must_use]
     pub fn burn_rate_call(self, owner: Address, of: &ClusterRef) -> Vec<u8> {
         match self {
-            Self::Current => of_cluster!(shared::GetBurnRateCall, owner, of),
-            Self::Legacy => of_cluster!(v2::GetBurnRateSSVCall, owner, of),
+            Self::Current => SHARED.calldata("getBurnRate", &[&owner, &of.operator_ids, &of.cluster]),
+            Self::Legacy => V2.calldata("getBurnRateSSV", &[&owner, &of.operator_ids, &of.cluster]),
         }
     }
 
@@ -53,8 +41,8 @@ impl Books {
     #[must_use]
     pub fn threshold_period_call(self) -> Vec<u8> {
         match self {
-            Self::Current => shared::GetLiquidationThresholdPeriodCall.encode(),
-            Self::Legacy => v2::GetLiquidationThresholdPeriodSSVCall.encode(),
+            Self::Current => SHARED.calldata("getLiquidationThresholdPeriod", &[]),
+            Self::Legacy => V2.calldata("getLiquidationThresholdPeriodSSV", &[]),
         }
     }
 
@@ -62,8 +50,8 @@ impl Books {
     #[must_use]
     pub fn minimum_collateral_call(self) -> Vec<u8> {
         match self {
-            Self::Current => shared::GetMinimumLiquidationCollateralCall.encode(),
-            Self::Legacy => v2::GetMinimumLiquidationCollateralSSVCall.encode(),
+            Self::Current => SHARED.calldata("getMinimumLiquidationCollateral", &[]),
+            Self::Legacy => V2.calldata("getMinimumLiquidationCollateralSSV", &[]),
         }
     }
 
@@ -71,8 +59,8 @@ impl Books {
     #[must_use]
     pub fn earnings_call(self, operator_id: u64) -> Vec<u8> {
         match self {
-            Self::Current => shared::GetOperatorEarningsCall { operator_id }.encode(),
-            Self::Legacy => v2::GetOperatorEarningsSSVCall { operator_id }.encode(),
+            Self::Current => SHARED.calldata("getOperatorEarnings", &[&operator_id]),
+            Self::Legacy => V2.calldata("getOperatorEarningsSSV", &[&operator_id]),
         }
     }
 }
@@ -80,25 +68,25 @@ impl Books {
 /// The network's fee per block and validator.
 #[must_use]
 pub fn network_fee_call() -> Vec<u8> {
-    shared::GetNetworkFeeCall.encode()
+    SHARED.calldata("getNetworkFee", &[])
 }
 
 /// The most validators that one operator may have.
 #[must_use]
 pub fn validator_limit_call() -> Vec<u8> {
-    shared::GetValidatorsPerOperatorLimitCall.encode()
+    SHARED.calldata("getValidatorsPerOperatorLimit", &[])
 }
 
 /// v2 only: 0 if the cluster pays in SSV, 1 if in ether. Reverts for a cluster that does not exist.
 #[must_use]
 pub fn asset_type_call(owner: Address, operator_ids: Vec<u64>) -> Vec<u8> {
-    v2::GetClusterAssetTypeCall { owner: to_ethers_address(owner), operator_ids }.encode()
+    V2.calldata("getClusterAssetType", &[&owner, &operator_ids])
 }
 
 /// v2 only: the effective balance that an active cluster is charged for, in whole ether.
 #[must_use]
 pub fn effective_balance_call(owner: Address, of: &ClusterRef) -> Vec<u8> {
-    of_cluster!(v2::GetEffectiveBalanceCall, owner, of)
+    V2.calldata("getEffectiveBalance", &[&owner, &of.operator_ids, &of.cluster])
 }
 
 /// The answer of a view that returns one number.
@@ -123,7 +111,7 @@ pub struct DeclaredFee {
 /// An operator's open fee declaration; see [`read_declared_fee`].
 #[must_use]
 pub fn declared_fee_call(operator_id: u64) -> Vec<u8> {
-    shared::GetOperatorDeclaredFeeCall { operator_id }.encode()
+    SHARED.calldata("getOperatorDeclaredFee", &[&operator_id])
 }
 
 /// The answer of [`declared_fee_call`].
