@@ -31,7 +31,7 @@ export async function buildProgram(name, { given, step = console.log, signal } =
     const isFirst = !existsSync(built("capstan"));
     step(`building ${name}${isFirst ? `: ${firstBuild()}` : ""}`);
     // The profile and the features of the tests, so that each library is compiled once.
-    await cargoBuild(["--locked", "--workspace", "--bin", name], { step, signal, env: isFirst ? { RUSTC_WRAPPER: path.join(packageDir, "first-rustc") } : {} });
+    await cargoBuild(["--locked", "--workspace", "--no-default-features", "--bin", name], { step, signal, env: isFirst ? { RUSTC_WRAPPER: path.join(packageDir, "first-rustc") } : {} });
   }
   const program = given ? path.resolve(given) : built(name);
   if (!existsSync(program)) throw new Error(`${program} is not there`);

@@ -18,8 +18,8 @@ fn resolved(selection: &str) -> BTreeSet<String> {
 #[test]
 fn the_feature_set_has_every_feature_of_the_workspace_and_its_tests() {
     let known = resolved("-p feature-set --edges normal,build");
-    let known = &known | &resolved("--workspace --depth 0");
-    let all = resolved("--workspace --edges normal,build,dev");
+    let known = &known | &resolved("--workspace --no-default-features --depth 0");
+    let all = resolved("--workspace --no-default-features --edges normal,build,dev");
     let missing: Vec<_> = all.difference(&known).collect();
     assert!(all.len() > 400, "the tree is not read");
     assert!(missing.is_empty(), "add to node/feature-set/Cargo.toml what brings {missing:#?}");
@@ -32,4 +32,11 @@ fn a_release_has_no_feature_that_is_for_tests() {
     assert!(resolved("-p feature-set --edges normal").iter().any(|package| has_one(&package)));
     let released = resolved("-p app --edges normal");
     assert_eq!(released.iter().find(has_one), None);
+}
+
+#[test]
+fn a_release_has_jemalloc_and_the_tests_do_not_build_it() {
+    let has_it = |selection| resolved(selection).iter().any(|package| package.starts_with("tikv-jemalloc"));
+    assert!(has_it("-p app --edges normal"));
+    assert!(!has_it("--workspace --no-default-features"));
 }
