@@ -135,7 +135,7 @@ const SLICES = {
     { ...network("install", 15), build: ["scripts/everything.d/unpack", PROGRAMS, PACKAGES], env: { CAPSTAN_INSTALL_FILES: PACKAGES } },
   ],
   "thin-days": [network("bad-days", 22), network("empty-slots", 5)],
-  failures: [network("faults", 25), network("statuses", 6)],
+  faults: [network("faults", 25)],
   builders: [network("relay", 8), network("blinded", 7)],
   machines: [network("upkeep", 11), network("standby", 14)],
   keys: [network("signer", 12), network("moves", 8), network("ceremony", 7)],

@@ -92,7 +92,7 @@ export const MOVED = {
 };
 
 /**
- * What the scenario `statuses` runs: two committees of four that share three operators, and operator 6 without validators. Validator 24 is
+ * What the scenario `monitoring` runs: two committees of four that share three operators, and operator 6 without validators. Validator 24 is
  * registered by the scenario. The helper keeps the chain going whoever is down.
  * @satisfies {Plan}
  */

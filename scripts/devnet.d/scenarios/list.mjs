@@ -1,5 +1,5 @@
 // The scenarios of `check NAME`. Each has the folder of its name; `default/` is what `check` runs without a name.
-import { ALL_DUTIES, CEREMONY, MOVED, POOL, PUBLIC_TIMEOUTS, STATUSES } from "../lib/plans.mjs";
+import { ALL_DUTIES, CEREMONY, MOVED, POOL, PUBLIC_TIMEOUTS } from "../lib/plans.mjs";
 import { faketimeLibrary } from "../network/faketime.mjs";
 import { needsGeth } from "../network/geth/client.mjs";
 import { startRelay } from "../network/relay-process.mjs";
@@ -54,7 +54,6 @@ import { startServers } from "./ssv-dkg/servers.mjs";
 import { startEtcd } from "../network/etcd.mjs";
 import { STANDBY } from "./standby/plan.mjs";
 import { runStandby } from "./standby/run.mjs";
-import { runStatuses } from "./statuses/run.mjs";
 import { TRACES, runTraces } from "./traces/run.mjs";
 import { TRIAL, runTrial } from "./trial/run.mjs";
 import { UPKEEP, countOfChanges, runUpkeep } from "./upkeep/run.mjs";
@@ -128,7 +127,6 @@ export const SCENARIOS = {
   gloas: { plan: settled("gloas", GLOAS_FORKS), run: runGloas, minSecondsPerSlot: 6, load: 1.5 },
   moved: { plan: MOVED, needs: faketimeLibrary, run: runMoved },
   copies: { plan: settled("copies", { fulu: 0, boole: 1 }), run: runCopies, load: ALL_DUTIES_LOAD },
-  statuses: { plan: STATUSES, run: runStatuses },
   ceremony: { plan: CEREMONY, run: runCeremony },
   // An epoch has 32 slots here, so they are short.
   "empty-slots": { plan: EMPTY_SLOTS, needs: emptyPlaces, beaconOptions: () => ({ emptySlots: emptyPlaces() }), run: runEmptySlots, minSecondsPerSlot: 2, load: MAINNET_PRESET_LOAD, budgetSeconds: 420 },

@@ -9,15 +9,17 @@ import { examples } from "../../lib/report.mjs";
 import { sleep, waitFor } from "../../lib/wait.mjs";
 import { liquidate, send, topUp, wordCalldata } from "../../network/calls.mjs";
 import { startWithWrongClock } from "../../network/faketime.mjs";
-import { registerGarbled } from "../../network/garbled.mjs";
+import { GARBLED, GARBLED_VALIDATOR, registerGarbled } from "../../network/garbled.mjs";
 import { OBSERVER, startObserverNode } from "../../network/observer-node.mjs";
 import { buildDiskLibrary } from "../../network/preload.mjs";
 import { Prometheus } from "../../network/prometheus.mjs";
 import { operatorName } from "../../network/setup/operators.mjs";
+import { publicKeyHex } from "../../network/setup/validators.mjs";
 import { StandIn } from "../../network/stand-in.mjs";
 import { subscribe } from "../../network/subscribers.mjs";
 import { startOddBeacon } from "../../network/odd-beacon.mjs";
 import { slash } from "./slashing.mjs";
+import { claimStatus } from "./status.mjs";
 /** @import { DutyRow, Plan, Range } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
 /** @import { AnyFault } from "../../network/stand-in.mjs" */
@@ -164,6 +166,7 @@ class Run {
     const firing = (await prometheus.firing()).map(({ alertname, instance }) => `${alertname} of ${instance}`);
     net.report.check("no alert fires", firing.length === 0, firing.join(", ") || `${prometheus.alerts.length} rules`);
     await claimSameLedger(net, { operator: 1, cluster: FUNDED, slots: { first: 16, last: 27 }, outcome: "submitted" });
+    await claimStatus(net, 6, "that it is ready without validators", { note: /^no validator is assigned to this operator/ });
   }
 
   async badDay() {
@@ -230,6 +233,9 @@ class Run {
     });
     net.report.check("the observer tells the runway that was paid for", told.runway_days === RUNWAY_DAYS && told.burn_rate === String(burnRate), `${told.runway_days} days at ${told.burn_rate} wei a block`);
     await this.claimAlerts({ CapstanShareUnusable: 2, CapstanSharesNotReady: 5, CapstanRunwayLow: 1, CapstanClusterLiquidated: OBSERVER, CapstanDutiesFail: 1, CapstanProposalFailed: 1, SSVNoDutiesScheduled: 5 });
+    const liquidated = range(LIQUIDATED).map((index) => ({ key: publicKeyHex(index), state: "liquidated", because: /the owner must reactivate it/ }));
+    const validators = [{ key: publicKeyHex(GARBLED_VALIDATOR), state: "share_unusable", because: /does not decrypt/ }, ...liquidated];
+    await claimStatus(net, GARBLED, "which validators it cannot sign for, and why", { validators });
   }
 
   async oneDead() {
@@ -252,6 +258,7 @@ class Run {
       if (waiting.has("CapstanRegistrationsDiffer") && net.slot % 8 === 0) await send(net, { account: FUNDED.account, data: wordCalldata("setFeeRecipientAddress", net.slot), name: "fee recipient" });
     });
     await post(misdirect, {});
+    await claimStatus(net, 1, "that its committee needs everyone", { committee: { of: publicKeyHex(FUNDED.first), silent: 4 } });
   }
 
   async noQuorum() {
