@@ -25,10 +25,10 @@ const USAGE = `usage: scripts/devnet COMMAND [options]
   check NAME... run these scenarios, each on a network of its own:
                 chain blinded relay faults gloas moved copies ceremony empty-slots
                 bad-days geth monitoring causes events finality install upkeep clients kills standby signer pool large moves rewards income peers go-peers traces dead-leader best-block gas-limit prysm reth go-node go-and-back trial ssv-dkg arm64 slow
-                --short: the quick version of go-peers or install
+                --short: the quick version of install
                 --fault TEXT: in the scenario faults, run only the faults with TEXT in their name; may be repeated
                 --cause TEXT: the same for the scenario causes
-                --all-duties, instead of names: the scenarios in the first row; --part NAME (may be repeated) or --slow selects among them
+                --all-duties, instead of names: the scenarios in the first row
   status        print the status table; --json for programs, --watch to keep it updated
   kill N        SIGKILL operator N
   restart N     start operator N again, with its existing data directory
@@ -51,8 +51,6 @@ const OPTIONS = {
   short: { type: "boolean", default: false },
   verbose: { type: "boolean", default: false },
   "all-duties": { type: "boolean", default: false },
-  part: { type: "string", multiple: true, default: [] },
-  slow: { type: "boolean", default: false },
   fault: { type: "string", multiple: true, default: [] },
   cause: { type: "string", multiple: true, default: [] },
   json: { type: "boolean", default: false },
@@ -171,7 +169,6 @@ async function checkScenarios(options, named) {
   const { roundsNamed } = await import("./scenarios/causes/causes.mjs");
   for (const name of named) if (!Object.hasOwn(SCENARIOS, name)) throw new UsageError(`there is no scenario ${name}: choose from ${Object.keys(SCENARIOS).join(", ")}`);
   for (const name of named) if (options.short && !SCENARIOS[name].short) throw new UsageError(`the scenario ${name} has no shorter version: leave out its name or the option`);
-  if (options.slow && named.length > 0) throw new UsageError("--slow is a run of its own: name no scenario with it");
   if (options.fault.length > 0 && named.join() !== "faults") throw new UsageError("--fault goes with the scenario faults alone");
   const faults = faultsNamed(options.fault);
   if (faults.length === 0) throw new UsageError(`there is no fault with ${options.fault.join(" or ")} in its name`);
@@ -180,7 +177,7 @@ async function checkScenarios(options, named) {
   const layout = newLayout(options);
   endOnInterrupt(new Processes(layout));
   const secondsPerSlot = askedSlotSeconds(options);
-  process.exitCode = await runScenarios({ names: options.slow ? ["slow"] : named, dir: options.dir, basePort: layout.basePort, secondsPerSlot, binary: options.binary, faults, causes: options.cause, isShort: options.short }, newReport(options));
+  process.exitCode = await runScenarios({ names: named, dir: options.dir, basePort: layout.basePort, secondsPerSlot, binary: options.binary, faults, causes: options.cause, isShort: options.short }, newReport(options));
 }
 
 /**
@@ -190,8 +187,8 @@ async function checkScenarios(options, named) {
 async function check(options, names) {
   // Before anything is imported that needs them.
   await installPackages();
-  if (names.length > 0 || options["all-duties"]) return checkScenarios(options, [...names, ...options.part]);
-  if (options.part.length > 0 || options.slow || options.fault.length > 0) throw new UsageError("--part, --fault and --slow go with --all-duties");
+  if (names.length > 0 || options["all-duties"]) return checkScenarios(options, names);
+  if (options.fault.length > 0) throw new UsageError("--fault goes with the scenario faults alone");
   if (options.cause.length > 0) throw new UsageError("--cause goes with the scenario causes alone");
   const { runCheck } = await import("./scenarios/default/run.mjs");
   const startNetwork = async () => {

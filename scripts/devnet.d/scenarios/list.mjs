@@ -28,7 +28,7 @@ import { runGoAndBack } from "./go-and-back/run.mjs";
 import { startGoNode } from "./go-node/nodes.mjs";
 import { planOf as mixedPlanOf, readSettings } from "./go-node/plan.mjs";
 import { needsGoNode, runGoNode, startMixed } from "./go-node/run.mjs";
-import { FULL as GO_PEERS, SHORT as GO_PEERS_IN_SHORT } from "./go-peers/plan.mjs";
+import { FULL as GO_PEERS } from "./go-peers/plan.mjs";
 import { goPeersScenario, needsGo } from "./go-peers/run.mjs";
 import { INCOME } from "./income/plan.mjs";
 import { runIncome, startIncome } from "./income/run.mjs";
@@ -165,7 +165,7 @@ export const SCENARIOS = {
   income: { plan: INCOME, needs: needsGeth, start: startIncome, run: runIncome, isOnRequest: true },
   peers: { plan: PEERS, run: runPeers, isOnRequest: true },
   // A round lasts a sixth of a slot, and has three steps over four hops.
-  "go-peers": { ...goPeersScenario(GO_PEERS), short: goPeersScenario(GO_PEERS_IN_SHORT), needs: needsGo, minSecondsPerSlot: 4, isOnRequest: true },
+  "go-peers": { ...goPeersScenario(GO_PEERS), needs: needsGo, minSecondsPerSlot: 4, isOnRequest: true },
   traces: { plan: TRACES, run: runTraces, isOnRequest: true },
   "dead-leader": { plan: DEAD_LEADER, run: runDeadLeader, isOnRequest: true },
   // With shorter slots a proposer's round is no longer the part of a slot that it is on the public networks, or no longer than a block takes to build.

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { brokenEnds, distancesOf, judgeCut, judgeLosses, judgeOddities } from "../scenarios/go-peers/judge.mjs";
-import { FULL, GO_PEERS, LINKS, SHORT } from "../scenarios/go-peers/plan.mjs";
+import { FULL, GO_PEERS, LINKS } from "../scenarios/go-peers/plan.mjs";
 
 const OPERATORS = [1, 2, 3, 4].map((number) => `operator-${number}`);
 const view = (by, peer, more) => ({ by, peer, connections: 1, isSubscribed: true, ...more });
@@ -15,12 +15,10 @@ test("the operators are four hops apart, and a shortcut shows", () => {
   assert.deepEqual(distancesOf([], OPERATORS.slice(2)), [Infinity]);
 });
 
-test("each form restarts and cuts Go peers of both versions", () => {
-  for (const { mishaps } of [FULL, SHORT]) {
-    for (const kind of ["cut", "restart"]) {
-      const names = mishaps.flatMap((mishap) => mishap[kind] ?? []);
-      assert.equal(new Set(GO_PEERS.filter(({ name }) => names.includes(name)).map(({ version }) => version)).size, 2);
-    }
+test("Go peers of both versions are restarted and cut", () => {
+  for (const kind of ["cut", "restart"]) {
+    const names = FULL.mishaps.flatMap((mishap) => mishap[kind] ?? []);
+    assert.equal(new Set(GO_PEERS.filter(({ name }) => names.includes(name)).map(({ version }) => version)).size, 2);
   }
 });
 

@@ -111,15 +111,3 @@ export const FULL = {
     { slot: 78, restart: ["operator-1"] },
   ],
 };
-
-/** @type {Form} */
-export const SHORT = {
-  plan: planWith(2),
-  epochs: 3,
-  passes: 2,
-  mishaps: [
-    { slot: 4, cut: ["gateway-2-1", "gateway-3-2"] },
-    { slot: 11, restart: ["core-3", "gateway-1-2", "gateway-4-1"] },
-    { slot: 19, restart: ["operator-1"] },
-  ],
-};
