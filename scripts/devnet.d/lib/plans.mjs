@@ -17,6 +17,19 @@ export const PUBLIC_FOLLOW_DISTANCE = 8;
 /** For plans that are not about a fork. */
 const ONE_SET_OF_RULES = { forks: { fulu: 0, boole: 1 }, shardCommitteePeriod: 64 };
 
+/**
+ * The smallest network: one committee holds all validators, so every block is its own.
+ * @satisfies {Omit<Plan, "name">}
+ */
+export const ONE_COMMITTEE = {
+  operators: [1, 2, 3, 4],
+  validators: 16,
+  helper: null,
+  clusters: [{ account: 5, operators: [1, 2, 3, 4], first: 0, last: 15 }],
+  beacons: ["beacon"],
+  ...ONE_SET_OF_RULES,
+};
+
 /** What `up` and `check` run: four operators beside a helper that proposes, one beacon node, no fork in sight.
  * @satisfies {Plan}
  */

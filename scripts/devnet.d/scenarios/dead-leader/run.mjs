@@ -6,6 +6,7 @@ import { claimSelected, noteLedgers, selectedIn } from "../../judge/ledger-claim
 import { claimNoSlashableVotes } from "../../judge/safety.mjs";
 import { firstSlotOf } from "../../lib/beacon-api.mjs";
 import { SLOTS_PER_EPOCH } from "../../lib/layout.mjs";
+import { ONE_COMMITTEE } from "../../lib/plans.mjs";
 import { span } from "../../lib/report.mjs";
 import { changeConfiguration } from "../../network/setup/operators.mjs";
 import { LIMIT, costsNoTime, firstLed } from "./judge.mjs";
@@ -16,16 +17,7 @@ import { LIMIT, costsNoTime, firstLed } from "./judge.mjs";
  * Every block is the committee's, and is asked for without a delay, which would be in both sides of the ratio.
  * @satisfies {Plan}
  */
-export const DEAD_LEADER = {
-  name: "dead-leader",
-  operators: [1, 2, 3, 4],
-  validators: 16,
-  helper: null,
-  clusters: [{ account: 5, operators: [1, 2, 3, 4], first: 0, last: 15 }],
-  beacons: ["beacon"],
-  forks: { fulu: 0, boole: 1 },
-  shardCommitteePeriod: 64,
-};
+export const DEAD_LEADER = { ...ONE_COMMITTEE, name: "dead-leader" };
 
 const DEAD = 4;
 const LIVING = DEAD_LEADER.operators.filter((operator) => operator !== DEAD);

@@ -7,6 +7,7 @@ import { claimNoSlashableVotes } from "../../judge/safety.mjs";
 import { firstSlotOf } from "../../lib/beacon-api.mjs";
 import { request } from "../../lib/http.mjs";
 import { valueAt } from "../../lib/maps.mjs";
+import { ONE_COMMITTEE } from "../../lib/plans.mjs";
 import { waitFor } from "../../lib/wait.mjs";
 import { changeConfiguration } from "../../network/setup/operators.mjs";
 /** @import { Plan } from "../../lib/types.mjs" */
@@ -15,16 +16,7 @@ import { changeConfiguration } from "../../network/setup/operators.mjs";
 /** @typedef {{ connected: number, addresses: string[], enr: string | null, trusted: { is_connected: boolean }[] }} Reach */
 
 /** @satisfies {Plan} */
-export const PEERS = {
-  name: "peers",
-  operators: [1, 2, 3, 4],
-  validators: 16,
-  helper: null,
-  clusters: [{ account: 5, operators: [1, 2, 3, 4], first: 0, last: 15 }],
-  beacons: ["beacon"],
-  forks: { fulu: 0, boole: 1 },
-  shardCommitteePeriod: 64,
-};
+export const PEERS = { ...ONE_COMMITTEE, name: "peers" };
 
 /** It lists nobody, so that only the others' dialling brings it back. Later it has only IPv6. */
 const LAST = 4;

@@ -5,6 +5,7 @@ import { headToPublish, summary } from "../../judge/latency.mjs";
 import { firstSlotOf } from "../../lib/beacon-api.mjs";
 import { bodyOf, listen } from "../../lib/http.mjs";
 import { valueAt, valueOrNew } from "../../lib/maps.mjs";
+import { ONE_COMMITTEE } from "../../lib/plans.mjs";
 import { millis, span } from "../../lib/report.mjs";
 import { inWindow } from "../../lib/window.mjs";
 import { changeConfiguration } from "../../network/setup/operators.mjs";
@@ -14,16 +15,7 @@ import { spansOf } from "./otlp.mjs";
 /** @import { Span } from "./otlp.mjs" */
 
 /** @satisfies {Plan} */
-export const TRACES = {
-  name: "traces",
-  operators: [1, 2, 3, 4],
-  validators: 16,
-  helper: null,
-  clusters: [{ account: 5, operators: [1, 2, 3, 4], first: 0, last: 15 }],
-  beacons: ["beacon"],
-  forks: { fulu: 0, boole: 1 },
-  shardCommitteePeriod: 64,
-};
+export const TRACES = { ...ONE_COMMITTEE, name: "traces" };
 
 const SLOTS = 24;
 const SETTLING_SLOTS = 4;
