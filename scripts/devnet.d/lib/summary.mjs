@@ -7,6 +7,7 @@ export class Summary extends Report {
   #file;
   #print;
   #isMain = false;
+  #hasBegun = false;
 
   /**
    * @param {string} file
@@ -16,13 +17,17 @@ export class Summary extends Report {
     super((line) => this.#write(line));
     this.#file = file;
     this.#print = print;
-    mkdirSync(path.dirname(file), { recursive: true });
-    writeFileSync(file, "");
-    print(`Every claim and its figures go to ${file}`);
   }
 
   /** @param {string} line */
   #write(line) {
+    // Not earlier: a check that cannot start leaves the last one's file alone.
+    if (!this.#hasBegun) {
+      mkdirSync(path.dirname(this.#file), { recursive: true });
+      writeFileSync(this.#file, "");
+      this.#print(`Every claim and its figures go to ${this.#file}`);
+      this.#hasBegun = true;
+    }
     appendFileSync(this.#file, `${line}\n`);
     if (line.startsWith("\n== ")) this.#print(`checking: ${line.slice(4)}`);
     else if (/^(FAIL |\s+NOT RUN: |\n\d+ passed)/.test(line) || (this.#isMain && line.startsWith("PASS "))) this.#print(line);
