@@ -93,7 +93,7 @@ const PACKAGES = ".everything/packages";
  * @param {string[]} [crates]
  */
 const bench = (words, minutes, crates = ["app", "bench"]) =>
-  script(`bench-${words.replace(/ -*/, "-")}`, minutes, `scripts/bench ${words}`, {
+  script(`bench-${words.replace(/ -*/g, "-")}`, minutes, `scripts/bench ${words}`, {
     crates,
     paths: [...PACKAGING, "node/bench"],
     setup: setup("--bench"),
@@ -192,6 +192,8 @@ const SLICES = {
   "bench-start": [bench("checkpoint", 20), bench("aged", 15)],
   "bench-relay": [bench("wide relay", 20), bench("wide first-start", 8)],
   "bench-many": [bench("wide committees", 7), bench("wide large", 7), bench("wide strangers", 9), bench("wide scale", 12)],
+  // Long enough for the ledger to be full, after which memory must not grow.
+  "bench-long": [bench("wide strangers --slots 320", 35)],
   // The setting is off by default, and only the cryptography differs.
   "bench-fast": [bench("committee --fast-arithmetic", 16, ["crypto"])],
 };

@@ -31,7 +31,7 @@ test("every benchmark, and every part of wide, is a step", () => {
   const known = captures(read("node/bench/src/main.rs"), /Some\("([^"]+)"\) =>/g).filter((name) => !["corpus", "wide"].includes(name));
   const parts = captures(usageOf("bench"), /^ {6}([a-z][a-z-]*) {2}/gm).map((part) => `wide ${part}`);
   assert.ok(known.includes("flood") && parts.includes("wide relay"));
-  const expected = [...known, ...parts, "committee --fast-arithmetic"].map((words) => `scripts/bench ${words}`);
+  const expected = [...known, ...parts, "committee --fast-arithmetic", "wide strangers --slots 320"].map((words) => `scripts/bench ${words}`);
   assert.deepEqual(commands.filter((command) => command.startsWith("scripts/bench")).sort(), expected.sort());
 });
 
