@@ -7,8 +7,8 @@ import { stripVTControlCharacters } from "node:util";
 import { messageOf } from "../devnet.d/lib/errors.mjs";
 /** @import { Step } from "./steps.mjs" */
 
-/** These come from outside and say nothing of the code; a crash does. A shell, and the scripts here, turn them into 128 and their number. */
-const STOPS = /** @type {const} */ (["SIGHUP", "SIGINT", "SIGKILL", "SIGTERM"]);
+/** These come from outside and say nothing of the code; a crash does, and so may SIGKILL, for lack of memory. A shell, and the scripts here, turn them into 128 and their number. */
+const STOPS = /** @type {const} */ (["SIGHUP", "SIGINT", "SIGTERM"]);
 
 /** @param {number | string} end an exit code or a signal */
 const wasStopped = (end) => STOPS.some((signal) => end === signal || end === 128 + constants.signals[signal]);

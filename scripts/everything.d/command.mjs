@@ -63,6 +63,8 @@ async function act(root, all) {
     console.log(options.help ? usageOf("everything") : formatList(asked).join("\n"));
     return true;
   }
+  const unknown = [...readResults(root).keys()].find((name) => !all.some((step) => step.name === name));
+  if (unknown) throw new Error(`scripts/results.tsv has a line for ${unknown}, which is no step: rename or remove it`);
   const standings = () => standingsOf(asked, new Tree(root), readResults(root));
   let hasPassed = true;
   if (!options.table) {

@@ -9,7 +9,7 @@ import path from "node:path";
  * @typedef {object} Inputs
  * @property {string[]} [crates] these, and the crates that they use
  * @property {string[]} [tested] the same, with their tests and what those use
- * @property {string[]} [paths] files and directories; of a page, only the code blocks count
+ * @property {string[]} [paths] files and directories; of a page, only the code blocks and the headings that find them count
  * @property {string[]} [without] directories below those
  */
 
@@ -40,7 +40,7 @@ function relevant(file, content) {
   if (file === "Cargo.toml") return String(content).replace(/^version = .*/m, "");
   // Our own packages are those without a source.
   if (file === "Cargo.lock") return String(content).replace(/^version = ".*"\n(?!source)/gm, "");
-  if (file.endsWith(".md")) return String(content).match(/^```[^]*?^```|^ {4}.*/gm)?.join("\n") ?? "";
+  if (file.endsWith(".md")) return String(content).match(/^```[^]*?^```|^ {4}.*|^#+ .*/gm)?.join("\n") ?? "";
   return content;
 }
 

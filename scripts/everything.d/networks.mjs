@@ -30,7 +30,7 @@ const EXTRAS = {
   "go-and-back": { reads: ["deploy/moving/GO-NODE.md"] },
   "go-peers": { option: "--go", reads: ["scripts/go-peers", "scripts/go-peers.d"] },
   income: { option: "--geth" },
-  install: { option: "--install", reads: [...INSTALL_PAGES, ...SIGNER_PAGES, ...UNITS, "node/app/tests/released/data"] },
+  install: { option: "--install", reads: [...INSTALL_PAGES, ...SIGNER_PAGES, ...UNITS, "deploy/compose", "node/app/tests/released/data"] },
   large: { option: "--geth" },
   monitoring: { option: "--browser", reads: ["deploy/alerts.yml", "deploy/grafana", "scripts/page.d"] },
   prysm: { option: "--geth", reads: ["deploy/alerts.yml"] },
@@ -46,7 +46,7 @@ const EXTRAS = {
  */
 export const networkInputs = (scenario, reads = []) => ({
   crates: ["app", "testkit"],
-  paths: [...PACKAGING, "scripts/everything.d/unpack", "scripts/devnet.d", "scripts/etcd", "scripts/geth", "deploy/events", ...reads],
+  paths: [...PACKAGING, "scripts/everything.d/unpack", "scripts/devnet", "scripts/devnet.d", "scripts/etcd", "scripts/geth", "deploy/events", ...reads],
   without: readdirSync(path.join(packageDir, "scenarios")).filter((name) => name !== scenario && !name.endsWith(".mjs")).map((name) => `${SCENARIOS}/${name}`),
 });
 

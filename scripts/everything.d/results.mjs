@@ -21,7 +21,7 @@ const COLUMNS = /** @type {const} */ (["step", "result", "inputs", "commit", "da
  * @param {Tree} tree
  * @param {Step} step
  */
-export const hashOf = (tree, { inputs, command, counts }) => tree.hash(inputs, JSON.stringify([command, counts ?? {}]));
+export const hashOf = (tree, { inputs, command, build, env }) => tree.hash(inputs, JSON.stringify([command, build, env]));
 
 /**
  * By step.

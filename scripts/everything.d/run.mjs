@@ -54,7 +54,7 @@ export async function runner(run) {
     const log = path.relative(root, path.join(dir, "logs", `${step.name}-${new Date().toISOString().replace(/\D/g, "")}.log`));
     console.log(`${step.name}, about ${step.minutes} min; log: ${log}`);
     const [inputs, commit] = [hashOf(new Tree(root), step), commitOf(root)];
-    const env = { ...process.env, ...step.env, ...step.counts, [markOf(dir)]: "1" };
+    const env = { ...process.env, ...step.env, [markOf(dir)]: "1" };
     const { outcome, line, minutes } = await attempt(step, { root, log, env, onStart: (pid) => writeFileSync(startedFile(dir), `${step.name} ${pid}`) });
     await holdIfEnding();
     await cleanUp(run);

@@ -14,7 +14,6 @@ import { RELEASE } from "./table.mjs";
  * @property {number} minutes its budget, without `setup` and `build`
  * @property {string[]} command run in the repository; it has passed if it ends with 0
  * @property {Inputs} inputs
- * @property {Record<string, string>} [counts] variables that set its length
  * @property {string[]} [setup] a command that installs what it needs
  * @property {() => unknown} [needs] throws where it cannot run
  * @property {string[]} [build] a command that makes the programs
@@ -47,7 +46,11 @@ const FULL_COUNTS = {
   CAPSTAN_BAD_SEED: undefined,
   CAPSTAN_FUZZ_SECONDS: undefined,
   CAPSTAN_STANDBY_GRANTS: undefined,
+  // These would make another program, or another previous release.
+  ...Object.fromEntries(Object.keys(process.env).filter((name) => name.startsWith("CARGO_PROFILE_")).map((name) => [name, undefined])),
   CAPSTAN_COMMIT: undefined,
+  CAPSTAN_INSTALL_FROM: undefined,
+  CAPSTAN_RELEASED: undefined,
   // With these, a test writes what it should compare.
   CAPSTAN_RECORD_RELEASE: undefined,
   CAPSTAN_REWRITE_FIXTURES: undefined,
@@ -99,7 +102,7 @@ const bench = (words, minutes, crates = ["app", "bench"]) =>
     setup: setup("--bench"),
     build: ["scripts/package.d/build", "-p", "bench", "--bins"],
     // Any other reason for not measuring is a failure.
-    declines: /^not measured: a signature takes/,
+    declines: /^not measured: (a signature takes|.*disk syncs cannot be counted)/,
   });
 
 /** It compiles these sources without depending on their crates: see node/simulator/build.rs. */
@@ -120,7 +123,7 @@ const seeds = (part) =>
 /** @type {Record<string, Work[]>} */
 const SLICES = {
   [RELEASE]: [
-    script("package", 30, `node scripts/release.d/check.mjs ${PACKAGES}`, { crates: ["app"], paths: [...PACKAGING, "scripts/release.d", "deploy/INSTALL.md"], setup: setup("--images") }),
+    script("package", 30, `node scripts/release.d/check.mjs ${PACKAGES}`, { crates: ["app"], paths: [...PACKAGING, "scripts/release.d", "scripts/devnet.d/lib", "deploy/INSTALL.md"], setup: setup("--images") }),
     script("constant-time", 2, "scripts/constant-time", { crates: ["app"], paths: PACKAGING, setup: setup("--valgrind"), needs: needsAvx2 }),
     network("chain", 18),
     network("gloas", 13),
@@ -154,17 +157,19 @@ const SLICES = {
   netns: [
     script("netns", 28, `scripts/netns --binary ${PROGRAMS}/capstan --switch ${PROGRAMS}/netswitch --talker ${PROGRAMS}/talker --dir .everything/netns`, {
       ...networkInputs(null),
+      setup: ["scripts/setup"],
       needs: needsNamespaces,
       build: UNPACK,
       cleanUp: (pid) => new Namespaces(pid).remove(),
     }),
   ],
   // Three epochs are enough for its claims.
-  "real-clients": [{ ...network("prysm", 28), counts: { CAPSTAN_PRYSM_EPOCHS: "3" } }, network("reth", 6)],
+  "real-clients": [{ ...network("prysm", 28), env: { CAPSTAN_PRYSM_EPOCHS: "3" } }, network("reth", 6)],
   "other-nodes": [network("go-node", 23), network("go-and-back", 8), network("ssv-dkg", 2)],
   chart: [
     script("chart", 8, `scripts/chart --binary ${PROGRAMS}/capstan --dir .everything/chart`, {
-      ...networkInputs(null, ["deploy/chart", "deploy/KUBERNETES.md", "deploy/alerts.yml", "deploy/tests/alerts.yml", "scripts/netns.d/relay.mjs"]),
+      ...networkInputs(null, ["deploy/chart", "deploy/KUBERNETES.md", "deploy/alerts.yml", "deploy/grafana", "deploy/tests/alerts.yml", "scripts/promtool", "scripts/netns.d/relay.mjs"]),
+      setup: setup("--images"),
       needs: () => needsChartTools(),
       build: UNPACK,
     }),

@@ -100,10 +100,10 @@ describe("scripts/everything", { concurrency: 4 }, () => {
     const p = project(t, [{ name: "a", shell: "exit 1" }]);
     await p.run();
     const whole = p.read("scripts/results.tsv");
-    for (const damage of ["=======\n", whole.split("\n")[1].replace("failed", "passed")]) {
+    for (const damage of ["=======\n", whole.split("\n")[1].replace("failed", "passed"), whole.split("\n")[1].replace("a", "renamed")]) {
       writeFileSync(p.at("scripts/results.tsv"), whole + damage);
       const { code, text } = await p.run("--table");
-      assert.ok(code === 1 && text.includes("results.tsv is damaged"), text);
+      assert.ok(code === 1 && /results.tsv (is damaged|has a line for renamed)/.test(text), text);
     }
   });
 
@@ -127,13 +127,13 @@ describe("scripts/everything", { concurrency: 4 }, () => {
     assert.match(text, /cannot run: .*failed: no Go$/m);
   });
 
-  test("a step that is killed has no result; one that crashes has failed", async (t) => {
+  test("a step that is told to end has no result; one that crashes, or is killed as for lack of memory, has failed", async (t) => {
     const p = project(t, [{ name: "killed", shell: "kill -KILL $$" }, { name: "told", shell: "exit 130" }, { name: "crash", shell: "ulimit -c 0; kill -SEGV $$" }]);
-    assert.equal((await p.run()).last, "0 passed, 1 failed; FAILED: crash; not run: killed, told");
+    assert.equal((await p.run()).last, "0 passed, 2 failed; FAILED: killed, crash; not run: told");
   });
 
-  test("a repetition that was killed keeps the earlier result, but does not end with 0", async (t) => {
-    const p = project(t, [{ name: "a", shell: "[ ! -e out/once ] || kill -KILL $$; touch out/once" }]);
+  test("a repetition that was interrupted keeps the earlier result, but does not end with 0", async (t) => {
+    const p = project(t, [{ name: "a", shell: "[ ! -e out/once ] || kill -TERM $$; touch out/once" }]);
     assert.equal((await p.run()).code, 0);
     const { code, last } = await p.run("--again");
     assert.deepEqual([code, last], [1, "1 passed, 0 failed"]);
