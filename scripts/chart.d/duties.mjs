@@ -6,7 +6,7 @@ import { ledgerRows } from "../devnet.d/lib/ledger.mjs";
 import { Layout, SLOTS_PER_EPOCH, repository } from "../devnet.d/lib/layout.mjs";
 import { CLUSTER } from "../devnet.d/lib/plans.mjs";
 import { waitFor } from "../devnet.d/lib/wait.mjs";
-import { slotSeconds } from "../devnet.d/network/machine.mjs";
+import { LOAD, slotSeconds } from "../devnet.d/network/machine.mjs";
 import { Network } from "../devnet.d/network/network.mjs";
 import { awaitGenesis, startChain } from "../devnet.d/network/setup/chain.mjs";
 import { startProxies } from "../devnet.d/network/setup/consensus.mjs";
@@ -126,7 +126,7 @@ async function setUp(world, net) {
   const relay = [path.join(repository, "scripts/netns.d/relay.mjs"), `${RELAY.execution}=${layout.executionPort}`, `${RELAY.beacon}=${layout.beaconPort}`];
   processes.start("relay", { command: process.execPath, args: relay, cwd: layout.dir });
 
-  await startChain({ layout, processes, program, secondsPerSlot: await slotSeconds(undefined, (text) => net.report.note(text)), genesisDelaySeconds: 25, step: () => {} });
+  await startChain({ layout, processes, program, secondsPerSlot: await slotSeconds(undefined, (text) => net.report.note(text), { signaturesPerSlot: LOAD.usual }), genesisDelaySeconds: 25, step: () => {} });
   await startProxies(layout, processes);
   net.startOperator(WITNESS);
   const file = (/** @type {number} */ operator, /** @type {string} */ name) => path.join(layout.operatorDir(operator), name);

@@ -3,7 +3,7 @@ import { mkdirSync, rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { epochOf } from "../devnet.d/lib/beacon-api.mjs";
 import { waitFor } from "../devnet.d/lib/wait.mjs";
-import { slotSeconds } from "../devnet.d/network/machine.mjs";
+import { LOAD, slotSeconds } from "../devnet.d/network/machine.mjs";
 import { Network } from "../devnet.d/network/network.mjs";
 import { startChain } from "../devnet.d/network/setup/chain.mjs";
 import { operatorName } from "../devnet.d/network/setup/operators.mjs";
@@ -66,7 +66,7 @@ export class NetnsNetwork extends Network {
   async startChain() {
     const { layout, processes, program } = this;
     const step = (/** @type {string} */ text) => this.note(text);
-    const secondsPerSlot = await slotSeconds(undefined, step, { minSecondsPerSlot: SECONDS_PER_SLOT, load: 1.25 });
+    const secondsPerSlot = await slotSeconds(undefined, step, { minSecondsPerSlot: SECONDS_PER_SLOT, signaturesPerSlot: LOAD.high });
     await startChain({ layout, processes, program, secondsPerSlot, genesisDelaySeconds: GENESIS_DELAY_SECONDS, step });
     const relay = fileURLToPath(new URL("relay.mjs", import.meta.url));
     const ports = [`${RELAY.execution}=${layout.executionPort}`, `${RELAY.beacon}=${layout.beaconPort}`];

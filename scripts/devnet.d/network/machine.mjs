@@ -6,8 +6,10 @@ import { packageDir } from "../lib/layout.mjs";
 
 /** The cores that a network keeps busy at the start of a slot. More are of little use to it: the beacon node has one main thread. */
 const BUSY_CORES = 2;
-/** For the network of `up`, the gauges must be able to make so many signatures in a slot. */
+/** For the network of `up`, the gauges must be able to make so many signatures in a slot. Its check judges latencies, so it needs idle cores. */
 const SIGNATURES_PER_SLOT = 11_000;
+/** The same for other networks. Two slow cores make 1,500 a second, and so get slots of 4, 5 and 6 s. */
+export const LOAD = { usual: 5_500, high: 7_000, highest: 8_500 };
 /** In less, a round of consensus is shorter than a block takes to build. */
 export const SHORTEST_SLOT_SECONDS = 3;
 /** That of the public networks. */
@@ -56,8 +58,8 @@ export async function measureMachine() {
 }
 
 /**
- * What a network asks of a slot: `load` times the work of the network of `up`, and at least `minSecondsPerSlot` on any machine.
- * @typedef {{ load?: number, minSecondsPerSlot?: number }} Demand
+ * What a network asks of a slot: time for the gauges to make `signaturesPerSlot`, and at least `minSecondsPerSlot` on any machine.
+ * @typedef {{ signaturesPerSlot?: number, minSecondsPerSlot?: number }} Demand
  */
 
 /**
@@ -65,11 +67,10 @@ export async function measureMachine() {
  * @param {Capacity} capacity
  * @param {Demand} [demand]
  */
-export function chooseSlot({ rate, cores }, { load = 1, minSecondsPerSlot = SHORTEST_SLOT_SECONDS } = {}) {
-  const signatures = Math.round(load * SIGNATURES_PER_SLOT);
-  const needed = Math.max(minSecondsPerSlot, Math.ceil(signatures / rate));
+export function chooseSlot({ rate, cores }, { signaturesPerSlot = SIGNATURES_PER_SLOT, minSecondsPerSlot = SHORTEST_SLOT_SECONDS } = {}) {
+  const needed = Math.max(minSecondsPerSlot, Math.ceil(signaturesPerSlot / rate));
   const seconds = Math.min(needed, LONGEST_SLOT_SECONDS);
-  const measured = `the machine gives ${cores.toFixed(2)} of ${BUSY_CORES} cores (it has ${os.availableParallelism()}) and ${Math.round(rate)} BLS signatures a second; a slot needs ${signatures}`;
+  const measured = `the machine gives ${cores.toFixed(2)} of ${BUSY_CORES} cores (it has ${os.availableParallelism()}) and ${Math.round(rate)} BLS signatures a second; a slot needs ${signaturesPerSlot}`;
   const warning = needed > seconds ? `, although it needs ${needed} s. Duties may fail: end other work, or pass --seconds-per-slot ${needed}` : "";
   return { seconds, why: `${measured}: slots of ${seconds} s${warning}` };
 }

@@ -2,6 +2,7 @@
 import { ALL_DUTIES, CEREMONY, MOVED, POOL, PUBLIC_TIMEOUTS } from "../lib/plans.mjs";
 import { faketimeLibrary } from "../network/faketime.mjs";
 import { needsGeth } from "../network/geth/client.mjs";
+import { LOAD } from "../network/machine.mjs";
 import { startRelay } from "../network/relay-process.mjs";
 import { ARM64, arm64Program, runArm64 } from "./arm64/run.mjs";
 import { needsBadDays, runBadDays } from "./bad-days/run.mjs";
@@ -89,7 +90,7 @@ const settled = (name, forks) => ({ ...ALL_DUTIES, name, forks, doppelganger: []
  * @property {Pick<Scenario, "plan" | "before" | "start" | "run">} [short] what differs with `--short`, where it has such a form
  * @property {number} [secondsPerSlot] where no other length will do; else the machine is measured
  * @property {number} [minSecondsPerSlot] on any machine; 3 unless given
- * @property {number} [load] the work of a slot, against that of the network of `up`
+ * @property {number} [signaturesPerSlot] the work of a slot, as network/machine.mjs measures it; `LOAD.usual` unless given
  * @property {boolean} [isIsolated] it runs in a network namespace that has the loopback device alone, and with mounts of its own
  * @property {boolean} [isOnRequest] it runs only when it is named
  * @property {boolean} [isOpenEnded] its length is configurable or of no concern, so a run with it has no deadline
@@ -110,26 +111,24 @@ const amongGoNodes = (name, syncMembers) => ({
   isIsolated: true,
 });
 
-/** Seven operators with every duty of 64 validators, and two beacon nodes. */
-const ALL_DUTIES_LOAD = 1.25;
 /** An epoch of the mainnet preset spreads its duties over four times as many slots. */
-const MAINNET_PRESET_LOAD = 0.5;
+const MAINNET_PRESET_LOAD = LOAD.usual / 2;
 
 /** @type {Record<string, Scenario>} */
 export const SCENARIOS = {
   // Before Boole each of some 40 aggregates and contributions is a consensus of its own. With the beacon nodes' verification, two processors
   // need 1.5 s for them, and they must be done within the last third of the slot.
-  chain: { plan: ALL_DUTIES, run: runChain, tools: ["listener"], minSecondsPerSlot: 5, load: 1.6 },
-  blinded: { plan: settled("blinded", { fulu: 3, boole: 1 }), run: runBlinded, beaconOptions: () => ({ isBlinded: true }), load: ALL_DUTIES_LOAD },
-  relay: { plan: { ...settled("relay", { fulu: 0, boole: 1 }), asksBuilder: true }, run: runRelay, before: startRelay, beaconOptions: (layout) => ({ builder: layout.relayUrl }), load: ALL_DUTIES_LOAD },
-  faults: { plan: settled("faults", { fulu: 0, boole: 1 }), needs: faketimeLibrary, run: runFaults, tools: ["traitor"], load: ALL_DUTIES_LOAD },
+  chain: { plan: ALL_DUTIES, run: runChain, tools: ["listener"], minSecondsPerSlot: 5, signaturesPerSlot: 10_000 },
+  blinded: { plan: settled("blinded", { fulu: 3, boole: 1 }), run: runBlinded, beaconOptions: () => ({ isBlinded: true }), signaturesPerSlot: LOAD.high },
+  relay: { plan: { ...settled("relay", { fulu: 0, boole: 1 }), asksBuilder: true }, run: runRelay, before: startRelay, beaconOptions: (layout) => ({ builder: layout.relayUrl }), signaturesPerSlot: LOAD.high },
+  faults: { plan: settled("faults", { fulu: 0, boole: 1 }), needs: faketimeLibrary, run: runFaults, tools: ["traitor"], signaturesPerSlot: LOAD.high },
   // From Gloas on the first half of a slot has the deadlines of two thirds: with shorter slots two processors are too few for all these programs.
-  gloas: { plan: settled("gloas", GLOAS_FORKS), run: runGloas, minSecondsPerSlot: 6, load: 1.5 },
+  gloas: { plan: settled("gloas", GLOAS_FORKS), run: runGloas, minSecondsPerSlot: 6, signaturesPerSlot: LOAD.highest },
   moved: { plan: MOVED, needs: faketimeLibrary, run: runMoved },
-  copies: { plan: settled("copies", { fulu: 0, boole: 1 }), run: runCopies, load: ALL_DUTIES_LOAD },
+  copies: { plan: settled("copies", { fulu: 0, boole: 1 }), run: runCopies, signaturesPerSlot: LOAD.high },
   ceremony: { plan: CEREMONY, run: runCeremony },
   // An epoch has 32 slots here, so they are short.
-  "empty-slots": { plan: EMPTY_SLOTS, needs: emptyPlaces, beaconOptions: () => ({ emptySlots: emptyPlaces() }), run: runEmptySlots, minSecondsPerSlot: 2, load: MAINNET_PRESET_LOAD, budgetSeconds: 420 },
+  "empty-slots": { plan: EMPTY_SLOTS, needs: emptyPlaces, beaconOptions: () => ({ emptySlots: emptyPlaces() }), run: runEmptySlots, minSecondsPerSlot: 2, signaturesPerSlot: MAINNET_PRESET_LOAD, budgetSeconds: 420 },
   "bad-days": {
     // Read when it is asked for: a wrong setting of this scenario stops no other.
     get plan() {
@@ -139,12 +138,12 @@ export const SCENARIOS = {
     beaconOptions: () => ({ lostSlots: lostSlots(readSchedule().faults) }),
     run: runBadDays,
     minSecondsPerSlot: 2,
-    load: MAINNET_PRESET_LOAD,
+    signaturesPerSlot: MAINNET_PRESET_LOAD,
     isOnRequest: true,
     isOpenEnded: true,
   },
   // Slots as in the scenario gloas.
-  geth: { plan: GETH, needs: needsGeth, before: beforeGeth, beaconOptions: (layout) => ({ builder: layout.relayUrl }), run: runGeth, minSecondsPerSlot: 6, load: 1.5, isOnRequest: true },
+  geth: { plan: GETH, needs: needsGeth, before: beforeGeth, beaconOptions: (layout) => ({ builder: layout.relayUrl }), run: runGeth, minSecondsPerSlot: 6, signaturesPerSlot: LOAD.highest, isOnRequest: true },
   monitoring: { plan: MONITORING, needs: faketimeLibrary, run: runMonitoring, isOnRequest: true },
   causes: { plan: CAUSES, needs: needsCauses, start: startCauses, run: runCauses, isIsolated: true, isOnRequest: true },
   events: { plan: EVENTS, needs: natsServer, run: runEvents, isOnRequest: true },
@@ -155,8 +154,8 @@ export const SCENARIOS = {
   clients: { plan: CLIENTS, run: runClients, isOnRequest: true, budgetSeconds: 240 },
   kills: { plan: KILLS, run: runKills, isOnRequest: true },
   // etcd's shortest lease is two seconds: half a slot, as on the public networks.
-  standby: { plan: STANDBY, needs: faketimeLibrary, before: startEtcd, run: runStandby, tools: ["listener", "records"], minSecondsPerSlot: 4, load: 1.5, isOnRequest: true, isOpenEnded: true },
-  signer: { plan: SIGNER, run: runSigner, minSecondsPerSlot: 5, load: 1.5, isOnRequest: true },
+  standby: { plan: STANDBY, needs: faketimeLibrary, before: startEtcd, run: runStandby, tools: ["listener", "records"], minSecondsPerSlot: 4, signaturesPerSlot: LOAD.highest, isOnRequest: true, isOpenEnded: true },
+  signer: { plan: SIGNER, run: runSigner, minSecondsPerSlot: 5, signaturesPerSlot: LOAD.high, isOnRequest: true },
   // A slot for each execution block, as the runway assumes.
   pool: { plan: POOL, run: runPool, secondsPerSlot: 2, isOnRequest: true },
   large: { plan: LARGE, needs: needsGeth, run: runLarge, secondsPerSlot: 2, isOnRequest: true },
@@ -170,7 +169,7 @@ export const SCENARIOS = {
   "dead-leader": { plan: DEAD_LEADER, run: runDeadLeader, isOnRequest: true },
   // With shorter slots a proposer's round is no longer the part of a slot that it is on the public networks, or no longer than a block takes to build.
   // Its waits shrink with the slot and the beacon node's own delay does not, so a slow machine needs more than its load suggests.
-  "best-block": { plan: BEST_BLOCK, before: startRelay, beaconOptions: (layout) => ({ builder: layout.relayUrl, withoutBuilder: [SPARE] }), run: runBestBlock, minSecondsPerSlot: 6, load: 2, isOnRequest: true },
+  "best-block": { plan: BEST_BLOCK, before: startRelay, beaconOptions: (layout) => ({ builder: layout.relayUrl, withoutBuilder: [SPARE] }), run: runBestBlock, minSecondsPerSlot: 6, signaturesPerSlot: 11_000, isOnRequest: true },
   "gas-limit": { plan: TWO_GAS_LIMITS, before: startRelay, beaconOptions: (layout) => ({ builder: layout.relayUrl }), run: runGasLimit, isOnRequest: true },
   prysm: { plan: PRYSM, needs: needsPrysm, start: startPrysm, run: runPrysm, secondsPerSlot: 12, isIsolated: true, isOnRequest: true, isOpenEnded: true },
   reth: { plan: RETH, needs: needsReth, start: startReth, run: runReth, minSecondsPerSlot: 4, isIsolated: true, isOnRequest: true, budgetSeconds: 600 },

@@ -3,7 +3,7 @@ import { Layout } from "../lib/layout.mjs";
 import { Processes } from "../lib/processes.mjs";
 import { buildProgram } from "../lib/programs.mjs";
 import { Report } from "../lib/report.mjs";
-import { SHORTEST_SLOT_SECONDS, slotSeconds } from "../network/machine.mjs";
+import { LOAD, SHORTEST_SLOT_SECONDS, slotSeconds } from "../network/machine.mjs";
 import { buildTool } from "../network/setup/testkit.mjs";
 import { stepPrinter } from "../network/up.mjs";
 import { SCENARIOS } from "./list.mjs";
@@ -22,7 +22,7 @@ const DEADLINE_SECONDS = 4_200;
 export async function slotSecondsOf(scenario, asked, step) {
   const { secondsPerSlot, minSecondsPerSlot = 0 } = scenario;
   const own = secondsPerSlot ?? (asked !== undefined && asked < minSecondsPerSlot ? minSecondsPerSlot : undefined);
-  if (own === undefined) return slotSeconds(asked, step, scenario);
+  if (own === undefined) return slotSeconds(asked, step, { signaturesPerSlot: scenario.signaturesPerSlot ?? LOAD.usual, minSecondsPerSlot: scenario.minSecondsPerSlot });
   step(`slots of ${own} s, which this scenario needs${asked === undefined ? "" : ", whatever --seconds-per-slot says"}`);
   return own;
 }

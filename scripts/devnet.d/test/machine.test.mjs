@@ -16,7 +16,7 @@ test("the less the machine gives, the longer the slot: from 3 s to 12 s, with a 
 });
 
 test("a network with more work gets longer slots, and none shorter than its own minimum", () => {
-  const choose = (rate) => chooseSlot({ rate, cores: 2 }, { load: 2, minSecondsPerSlot: 5 }).seconds;
+  const choose = (rate) => chooseSlot({ rate, cores: 2 }, { signaturesPerSlot: 22_000, minSecondsPerSlot: 5 }).seconds;
   assert.deepEqual([100_000, 4_400, 2_750].map(choose), [5, 5, 8]);
 });
 

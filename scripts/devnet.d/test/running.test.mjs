@@ -43,7 +43,7 @@ test("a scenario measures the machine, and says so where it overrules the comman
   assert.deepEqual([await seconds("standby", 8), await seconds("standby", 3), await seconds("install", 8)], [8, 4, 3]);
   assert.deepEqual(said.map((line) => line.includes("whatever --seconds-per-slot says")), [false, true, true]);
   assert.ok((await seconds("standby")) >= 4);
-  assert.match(said.at(-1), /BLS signatures a second; a slot needs 16500/);
+  assert.match(said.at(-1), /BLS signatures a second; a slot needs 8500/);
 });
 
 test("the logs of a failed scenario outlast the next scenario", async (t) => {
