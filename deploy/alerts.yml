@@ -478,6 +478,26 @@ groups:
           code: beacon_node_optimistic
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanbeaconnodeoptimistic'
 
+      - alert: CapstanBeaconNodeOtherBranch
+        expr: capstan_beacon_node_standing{state="other_branch"} == 1
+        for: 2m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The beacon node {{ $labels.node }} of {{ $labels.instance }} follows another branch of the chain"
+          description: "Duties stay with the first node in beacon.urls. Find out which branch is valid."
+          code: beacon_node_other_branch
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanbeaconnodeotherbranch'
+
+      - alert: CapstanBeaconNodeBehind
+        expr: avg_over_time(capstan_beacon_node_standing{state="behind"}[10m]) > 0.5
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The beacon node {{ $labels.node }} of {{ $labels.instance }} lacks blocks that another one has"
+          description: "It is no spare while it is behind. Check its peers and its execution client."
+          code: beacon_node_behind
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanbeaconnodebehind'
+
       - alert: CapstanBeaconNodeWrongDate
         expr: capstan_beacon_node_wrong_date > 0
         for: 15m
@@ -745,7 +765,7 @@ groups:
         expr: >-
           count_over_time(group without (fault, stops, urgency, is_obstacle, is_root) (capstan_cause{
             urgency="ticket", is_root="true",
-            code!~"disk_low|spare_beacon_node_down|beacon_node_(optimistic|wrong_date|outdated)|relay_failing|fee_recipients_refused|fork_ahead",
+            code!~"disk_low|spare_beacon_node_down|beacon_node_(optimistic|behind|other_branch|wrong_date|outdated)|relay_failing|fee_recipients_refused|fork_ahead",
             code!~"cluster_liquidated|share_unusable|committee_needs_everyone|subnet_(silent|no_mesh)|nothing_observed"
           })[1h:1m]) > 25
           and on (instance, job, code) capstan_cause

@@ -133,6 +133,9 @@ tests:
       - { series: 'capstan_beacon_node_optimistic{job="capstan", instance="a", node="upgraded"}', values: '0x34 1x5' }
       - { series: 'capstan_beacon_node_wrong_date{job="capstan", instance="a", node="two"}', values: '1x40' }
       - { series: 'capstan_beacon_node_left_out{job="capstan", instance="a", node="three"}', values: '1x40' }
+      - { series: 'capstan_beacon_node_standing{job="capstan", instance="a", node="fork", state="other_branch"}', values: '1x40' }
+      - { series: 'capstan_beacon_node_standing{job="capstan", instance="a", node="stalled", state="behind"}', values: '1x40' }
+      - { series: 'capstan_beacon_node_standing{job="capstan", instance="a", node="hiccup", state="behind"}', values: '0x36 1x3' }
     promql_expr_test:
       - expr: 'count by (alertname, node) (ALERTS{alertstate="firing"})'
         eval_time: 40m
@@ -142,6 +145,8 @@ tests:
           - { labels: '{alertname="CapstanBeaconNodeOptimistic", node="one"}', value: 1 }
           - { labels: '{alertname="CapstanBeaconNodeWrongDate", node="two"}', value: 1 }
           - { labels: '{alertname="CapstanBeaconNodeLeftOut", node="three"}', value: 1 }
+          - { labels: '{alertname="CapstanBeaconNodeOtherBranch", node="fork"}', value: 1 }
+          - { labels: '{alertname="CapstanBeaconNodeBehind", node="stalled"}', value: 1 }
 
   - name: a relay's outage is a ticket, and pages nobody as failed duties
     interval: 1m

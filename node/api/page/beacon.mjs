@@ -8,9 +8,11 @@ import { count, plural, sentence } from "./words.mjs";
 const RELAYS = { working: "relay working", none: "no relay", failing: "relay failing" };
 
 /** @param {BeaconNode} one */
-const remarks = ({ not_ready_because: why, optimistic, wrong_date_millis: date, is_left_out_at_fork, relay_problem, fee_recipients_refused: refused }) =>
+const remarks = ({ not_ready_because: why, optimistic, standing, wrong_date_millis: date, is_left_out_at_fork, relay_problem, fee_recipients_refused: refused }) =>
   [
     why ?? (optimistic && "optimistic: its execution client has not verified the head"),
+    standing === "other_branch" && "follows another branch, and is not used",
+    standing === "behind" && "lacks blocks that another beacon node has",
     is_left_out_at_fork && "lacks a scheduled fork, and is left out from then on",
     date != null && `its Date header is ${count(Math.abs(date))} ms ${date > 0 ? "behind" : "ahead"}`,
     relay_problem && `relay: ${relay_problem}`,

@@ -60,6 +60,7 @@ export interface BeaconNode {
   not_ready_because: string | null;
   optimistic?: boolean | null;
   wrong_date_millis?: number | null;
+  standing?: string;
   is_left_out_at_fork?: boolean;
   relay: string;
   relay_problem?: string | null;

@@ -1,6 +1,6 @@
 //! Each beacon node, in the status and as metrics.
 
-use api_client::{BeaconNode, Relay};
+use api_client::{BeaconNode, Relay, Standing};
 use prometheus_client::registry::Registry;
 
 use crate::series::{by, gauges};
@@ -43,14 +43,19 @@ pub(crate) fn register(registry: &mut Registry, nodes: &[BeaconNode]) {
         "Whether a beacon node refused the fee recipients when it was last told them",
         |node| Some(node.fee_recipients_refused.is_some()),
     );
-    let rows = nodes.iter().enumerate().flat_map(|(place, node)| {
-        Relay::ALL.map(|state| {
-            let labels = vec![("node", label(place, node)), ("state", state.name().to_owned())];
-            (labels, u64::from(node.relay == state))
-        })
-    });
+    let mut states = |name, help, all: &[&str], of: fn(&BeaconNode) -> &str| {
+        let rows = nodes.iter().enumerate().flat_map(|(place, node)| {
+            all.iter().map(move |state| {
+                let labels = vec![("node", label(place, node)), ("state", (*state).to_owned())];
+                (labels, u64::from(of(node) == *state))
+            })
+        });
+        gauges(registry, name, help, rows);
+    };
     let help = "The state of a beacon node's relay: 1 for one of working, none, failing and unknown";
-    gauges(registry, "beacon_node_relay", help, rows);
+    states("beacon_node_relay", help, &Relay::ALL.map(Relay::name), |node| node.relay.name());
+    let help = "How a beacon node's chain compares with the one in use: 1 for one of in_step, behind, other_branch and unknown";
+    states("beacon_node_standing", help, &Standing::ALL.map(Standing::name), |node| node.standing.name());
 }
 
 #[cfg(test)]

@@ -48,8 +48,8 @@ pub use api_client::{
     Audit, Balance, Basis, BeaconNode, BeaconStatus, Cause, Clock, Completeness, Disk, Doppelganger, Fork,
     Lag, Operator, OperatorStatus, Operators, PeersStatus, RegistrationDifference, RegistryAge,
     RegistryStatus, Relay, Results, Safety, Signer, SlashingBrake, Snapshot, Stake, StakedValidator, Stakes,
-    Standby, StandbyMachine, Status, StoppedOwner, SubnetProblem, TroubledSubnet, TrustedPeer, Validator,
-    Validators, ValidatorsStatus, WrongBlocks,
+    Standby, StandbyMachine, Standing, Status, StoppedOwner, SubnetProblem, TroubledSubnet, TrustedPeer,
+    Validator, Validators, ValidatorsStatus, WrongBlocks,
 };
 pub use api_client::{OperatorNames, SyncPeriod, Upcoming, UpcomingProposal};
 pub use checkpoints::Checkpoints;

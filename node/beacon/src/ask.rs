@@ -3,8 +3,6 @@
 pub(crate) mod bids;
 pub(crate) mod broadcast;
 pub(crate) mod cache;
-pub(crate) mod choice;
-pub(crate) mod failover;
-pub(crate) mod gather;
 pub(crate) mod hold;
+pub(crate) mod panel;
 pub(crate) mod parts;

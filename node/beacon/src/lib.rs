@@ -8,21 +8,20 @@
 //! * Forks that the nodes announce and this program cannot follow are told, and from when on nothing may be signed (`forks`).
 //! * Nothing to be signed is taken from an optimistic node, or names a block that no execution client has verified (`optimism`).
 //! * A node that may have forgotten the fee recipients is told again (`informed`), and each node's relay has a state (`relay`).
-//! * Every node has a score, one integer (`score`); the order of asking follows it, except for duties (`branch`).
-//! * Reads go to the best node first and to the next one after a short patience; the first good answer wins (`failover`).
+//! * One rule says which node is believed, for every read (`belief`). Among nodes with the same head, a score gives the order (`score`).
 //! * Submissions go to all nodes at once; the first that accepts everything wins, partial refusals are reported item by item
 //!   (`broadcast`), and a batch that is refused as a whole is offered in parts (`parts`).
 //! * Events of all nodes come through one bounded queue, each once, with the moment its first byte was read (`stream`, `sse`).
 //! * Slashings come from a stream of their own (`slashing_stream`) and from blocks; what they rest on is asked of every node (`witnesses`).
 //! * Of the blocks of all nodes in step the best by a deadline is taken (`offers`), and published through all (`blocks`); from Gloas on their payloads follow (`payloads`).
-//! * Attestation data is fetched once per slot, from every node that has the slot's block (`data`, `hold`, `gather`); the best answer within a deadline is taken, and
-//!   only if as many nodes as must agree on its checkpoints (`choice`).
+//! * Attestation data is fetched once per slot, from every node that has the slot's block (`data`, `hold`).
 //!
 //! Every call has a budget, and every budget is a row in [`Budgets`]. Sources of the calls and their forms: beacon-APIs; how the
 //! reference node uses them: `ssv beacon/goclient`.
 
 mod api;
 mod ask;
+mod belief;
 mod node;
 mod nodes;
 
@@ -48,6 +47,7 @@ pub use api::validators::{Balance, Validator, ValidatorStatus};
 pub use api::witnesses::SaidSlashed;
 pub use ask::broadcast::Submission;
 pub use ask::cache::DataAnswer;
+pub use belief::Standing;
 pub use http::address::different_nodes;
 pub use http::call::{Budget, Budgets, Call};
 pub use http::clock_offset::ClockOffset;

@@ -1,17 +1,16 @@
 //! The configured beacon nodes as one: the only type the conductor speaks to.
 
-mod branch;
-
 use crate::ask::bids::Bids;
 use crate::ask::broadcast::{Outgoing, Submission, to_all};
 use crate::ask::cache::DataCache;
-use crate::ask::failover::first_good;
-use crate::ask::gather::{Wait, all_if_possible, gather};
+use crate::ask::panel::Panel;
 use crate::ask::parts::Batch;
+use crate::belief::Belief;
+use crate::belief::question::Question;
 use crate::http::Reply;
 use crate::http::call::{Budget, Budgets, Call};
 use crate::http::error::{BeaconError, CallError, ChainError, NodeName, Result, SettingsError};
-use crate::http::event::{BeaconEvent, NodeId};
+use crate::http::event::BeaconEvent;
 use crate::node::Node;
 use crate::node::agreement::Expectations;
 use crate::node::chain::slot_now;
@@ -31,7 +30,7 @@ use crate::node::verdicts::Validity;
 use serde::Serialize;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::sync::{mpsc, watch};
 use tokio::task::AbortHandle;
 use types::rules::BeaconSpec;
@@ -174,12 +173,12 @@ impl BeaconNodes {
     /// The condition of every node, for readiness, status pages and metrics.
     #[must_use]
     pub fn status(&self) -> Status {
-        let best_head = self.best_head();
+        let belief = self.belief(None);
         let nodes: Vec<NodeStatus> = self
-            .ordered(None)
+            .ordered(&belief)
             .into_iter()
             .chain(self.all().iter().filter(|node| !self.supervision().may_ask(node)).cloned())
-            .map(|node| NodeStatus::of(&node, best_head, self.supervision()))
+            .map(|node| NodeStatus::of(&node, &belief, self.supervision()))
             .collect();
         let events_dropped = self.inner.events_dropped.load(Ordering::Relaxed);
         Status { nodes, agreement: self.agreement(), slot: self.slot_now(Call::Syncing).ok(), events_dropped }
@@ -187,7 +186,7 @@ impl BeaconNodes {
 
     /// Asks each usable node for as many dated answers as [`NodeStatus::clock`] still lacks: for whoever cannot wait until duties have brought them.
     pub async fn complete_clocks(&self) {
-        let nodes = self.ordered(None);
+        let nodes = self.ordered(&self.belief(None));
         futures::future::join_all(nodes.iter().map(|node| timekeeper::complete(self.budgets(), node))).await;
     }
 
@@ -233,12 +232,7 @@ impl BeaconNodes {
 
     /// The usable nodes, best first; at least one.
     pub(crate) fn usable(&self, call: Call) -> Result<Vec<Arc<Node>>> {
-        self.usable_after(call, None)
-    }
-
-    /// As [`Self::usable`], `head_source` before all others if it is usable.
-    pub(crate) fn usable_after(&self, call: Call, head_source: Option<NodeId>) -> Result<Vec<Arc<Node>>> {
-        let nodes = self.ordered(head_source);
+        let nodes = self.ordered(&self.belief(None));
         if nodes.is_empty() { Err(self.no_usable_node(call)) } else { Ok(nodes) }
     }
 
@@ -302,28 +296,6 @@ impl BeaconNodes {
         self.budgets().of(call)
     }
 
-    /// The usable nodes in the order in which they are asked for the block of `slot`, and how many of them at once: those that have
-    /// the best parent and have kept up for an epoch. Where none has kept up, that parent is enough.
-    pub(crate) fn racers(
-        &self,
-        call: Call,
-        slot: Slot,
-        head_source: Option<NodeId>,
-    ) -> Result<(Vec<Arc<Node>>, usize)> {
-        let usable = self.usable_after(call, head_source)?;
-        let (in_step, now, keep_up) =
-            (self.on_best_parent(call, slot)?, Instant::now(), self.budgets().keep_up);
-        let is_in_step = |node: &Arc<Node>| Some(node.id) == head_source || in_step.contains(&node.id);
-        let has_kept_up = |node: &Arc<Node>| node.health().has_kept_up(now, keep_up);
-        let (mut nodes, others): (Vec<_>, Vec<_>) =
-            usable.into_iter().partition(|node| is_in_step(node) && has_kept_up(node));
-        let (second, laggards): (Vec<_>, Vec<_>) = others.into_iter().partition(is_in_step);
-        let at_once = if nodes.is_empty() { second.len() } else { nodes.len() };
-        nodes.extend(second);
-        nodes.extend(laggards);
-        Ok((nodes, at_once))
-    }
-
     /// The chain, which a usable node has settled.
     pub(crate) fn spec(&self, call: Call) -> Result<Arc<BeaconSpec>> {
         self.supervision().agreement.spec().ok_or_else(|| self.no_usable_node(call))
@@ -352,87 +324,102 @@ impl BeaconNodes {
         Ok(Epoch(slot.0.checked_div(slots_per_epoch).unwrap_or_default()))
     }
 
-    /// The newest head of the nodes on our chain; one that is optimistic or on another chain sets no measure.
-    pub(crate) fn best_head(&self) -> Option<Slot> {
-        self.best_head_among(|_| true)
+    fn belief(&self, horizon: Option<Slot>) -> Belief {
+        self.inner.set.borrow().belief(self.supervision(), horizon)
     }
 
-    fn best_head_among(&self, counts: impl Fn(&Node) -> bool) -> Option<Slot> {
-        let head = |node: &Arc<Node>| {
-            let health = node.health();
-            health.head_slot.filter(|_| !health.is_optimistic())
-        };
-        self.all()
-            .iter()
-            .filter(|node| self.supervision().may_ask(node) && counts(node))
-            .filter_map(head)
-            .max()
+    /// The usable nodes with a question for them. A head after `horizon` is not believed.
+    pub(crate) fn panel(
+        &self,
+        call: Call,
+        horizon: Option<Slot>,
+        question: impl FnOnce(Belief) -> Question,
+    ) -> Result<Panel> {
+        let belief = self.belief(horizon);
+        let nodes = self.ordered(&belief);
+        if nodes.is_empty() {
+            return Err(self.no_usable_node(call));
+        }
+        Ok(Panel { call, budget: self.budget(call), nodes, question: question(belief) })
+    }
+
+    /// The first answer of the best node. The next one is asked after a failure or the patience of the call.
+    pub(crate) async fn read_with<T, F>(
+        &self,
+        call: Call,
+        ask: impl Fn(Arc<Node>, tokio::time::Instant) -> F,
+    ) -> Result<T>
+    where
+        F: Future<Output = Result<T, CallError>>,
+    {
+        let answers = self.panel(call, None, Question::read)?.read(ask).await?;
+        answers.into_iter().next().ok_or_else(|| self.no_usable_node(call))
+    }
+
+    /// The answers of all nodes, of which slow ones get the patience of the call. There is at least one.
+    pub(crate) async fn survey<T, F>(
+        &self,
+        call: Call,
+        ask: impl Fn(Arc<Node>, tokio::time::Instant) -> F,
+    ) -> Result<Vec<T>>
+    where
+        F: Future<Output = Result<T, CallError>>,
+    {
+        let question = |belief| Question::survey(belief, self.budget(call).patience);
+        Ok(self.panel(call, None, question)?.read(ask).await?)
     }
 
     pub(crate) async fn read<T>(
         &self,
         call: Call,
-        question: impl Into<Query>,
+        query: impl Into<Query>,
         read: impl Fn(&Reply) -> Result<T, CallError> + Copy,
     ) -> Result<T> {
-        let nodes = self.usable(call)?;
-        let (question, supervision) = (&question.into(), self.supervision());
+        let (query, supervision) = (&query.into(), self.supervision());
         let ask = |node: Arc<Node>, deadline| async move {
-            supervision.ask_either(&node, call, question, deadline, read).await
+            supervision.ask_either(&node, call, query, deadline, read).await
         };
-        let (_, value) = first_good(nodes, call, self.budget(call), ask).await?;
-        Ok(value)
+        self.read_with(call, ask).await
     }
 
     /// As [`Self::read`], for an answer that will be signed: the block that `named` finds in it must be verified.
     pub(crate) async fn read_verified<T>(
         &self,
         call: Call,
-        question: impl Into<Query>,
+        query: impl Into<Query>,
         read: impl Fn(&Reply) -> Result<T, CallError> + Copy,
         named: impl Fn(&T) -> Named + Copy,
     ) -> Result<T> {
-        let nodes = self.usable(call)?;
-        let (question, supervision) = (&question.into(), self.supervision());
+        let (query, supervision) = (&query.into(), self.supervision());
         let ask = |node: Arc<Node>, deadline| async move {
-            supervision.ask_verified(&node, call, question, deadline, read, named).await
+            supervision.ask_verified(&node, call, query, deadline, read, named).await
         };
-        let (_, value) = first_good(nodes, call, self.budget(call), ask).await?;
-        Ok(value)
+        self.read_with(call, ask).await
     }
 
-    /// As [`Self::read_verified`], but all nodes are asked, and the answer with the most `signers` is taken. Slow nodes get the patience of the call.
+    /// As [`Self::read_verified`], but all nodes are asked, and the answer with the most `signers` is taken.
     pub(crate) async fn read_fullest<T>(
         &self,
         call: Call,
-        question: impl Into<Query>,
+        query: impl Into<Query>,
         read: impl Fn(&Reply) -> Result<T, CallError> + Copy,
         named: impl Fn(&T) -> Named + Copy,
         signers: impl Fn(&T) -> usize,
     ) -> Result<T> {
-        let nodes = self.usable(call)?;
-        let (question, supervision) = (&question.into(), self.supervision());
+        let (query, supervision) = (&query.into(), self.supervision());
         let ask = |node: Arc<Node>, deadline| async move {
-            supervision.ask_verified(&node, call, question, deadline, read, named).await
+            supervision.ask_verified(&node, call, query, deadline, read, named).await
         };
-        let wait = Wait { call, budget: self.budget(call), soft: self.budget(call).patience };
-        let answers =
-            gather(nodes, wait, ask, all_if_possible).await.map_err(|failed| failed.into_error(wait))?;
-        let fullest = answers.into_iter().map(|(_, answer)| answer).max_by_key(signers);
-        fullest.ok_or_else(|| self.no_usable_node(call))
+        let answers = self.survey(call, ask).await?;
+        answers.into_iter().max_by_key(signers).ok_or_else(|| self.no_usable_node(call))
     }
 
-    /// The usable nodes, best first; `head_source` before all others if it is usable.
-    fn ordered(&self, head_source: Option<NodeId>) -> Vec<Arc<Node>> {
-        let best_head = self.best_head();
-        let nodes = self.all();
-        let mut ranked: Vec<_> = nodes
-            .iter()
-            .filter(|node| self.supervision().may_ask(node))
-            .map(|node| ((head_source != Some(node.id), node.score(best_head)), node))
-            .collect();
-        ranked.sort_by_key(|(key, _)| *key);
-        ranked.into_iter().map(|(_, node)| Arc::clone(node)).collect()
+    /// The usable nodes by their score, those on another branch last.
+    fn ordered(&self, belief: &Belief) -> Vec<Arc<Node>> {
+        let mut nodes: Vec<_> =
+            self.all().iter().filter(|node| self.supervision().may_ask(node)).cloned().collect();
+        nodes.sort_by_cached_key(|node| (belief.is_other_branch(node.id), node.score(belief.head())));
+        nodes
     }
 
     pub(crate) fn no_usable_node(&self, call: Call) -> BeaconError {

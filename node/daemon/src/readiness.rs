@@ -114,11 +114,12 @@ pub(crate) fn of_beacon_nodes(all: &beacon::Status) -> Vec<Reason> {
         reasons.push(obstacle);
         return reasons;
     }
-    // Those that are outdated or optimistic have their note.
+    // Those that are outdated, optimistic or on another branch have their note.
     let spares = all
         .nodes
         .iter()
         .filter(is_down)
+        .filter(|node| node.standing != beacon::Standing::OtherBranch)
         .filter(|node| !node.is_awaited && node.outdated.is_none() && node.optimistic != Some(true));
     reasons.extend(spares.filter_map(|node| {
         Some(Reason::SpareBeaconNodeDown {
@@ -133,6 +134,8 @@ fn noted(Note { trouble, text: detail }: Note) -> Reason {
     match trouble {
         Trouble::Outdated => Reason::BeaconNodeOutdated { detail },
         Trouble::Optimistic => Reason::BeaconNodeOptimistic { detail },
+        Trouble::Behind => Reason::BeaconNodeBehind { detail },
+        Trouble::OtherBranch => Reason::BeaconNodeOtherBranch { detail },
         Trouble::WrongDate => Reason::BeaconNodeWrongDate { detail },
         Trouble::FutureBlock => Reason::BeaconNodeFutureBlock { detail },
         Trouble::NoEvents => Reason::BeaconNodeNoEvents { detail },

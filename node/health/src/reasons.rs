@@ -730,6 +730,20 @@ reasons! {
         says: ("{detail}"),
         remedy: "Start that execution client or let it sync, and check the engine address and the JWT secret.",
     }
+    /// The beacon nodes follow different branches of the chain. Duties stay with the first of beacon.urls.
+    "beacon_node_other_branch" BeaconNodeOtherBranch { detail: String } => {
+        is: Note, fault: BeaconNode, stops: Nothing, urgency: Ticket, fitness: Eligible,
+        explains: [],
+        says: ("{detail}"),
+        remedy: "Find out which branch is valid, and list a node of that branch first in beacon.urls. See BEACON-NODES.md.",
+    }
+    /// One beacon node lacks blocks that another has.
+    "beacon_node_behind" BeaconNodeBehind { detail: String } => {
+        is: Note, fault: BeaconNode, stops: Nothing, urgency: Ticket, fitness: Eligible,
+        explains: [],
+        says: ("{detail}"),
+        remedy: "Check its peers and its execution client.",
+    }
     /// The Date header of a beacon node contradicts its blocks.
     "beacon_node_wrong_date" BeaconNodeWrongDate { detail: String } => {
         is: Note, fault: BeaconNode, stops: Nothing, urgency: Ticket, fitness: Eligible,

@@ -32,9 +32,30 @@ pub struct BeaconNode {
     /// The newest head seen at the beacon node.
     #[serde(default)]
     pub head_slot: Option<u64>,
+    /// How the beacon node's chain compares with the one that duties follow.
+    #[serde(default)]
+    pub standing: Standing,
     /// The smoothed response time of small requests, in microseconds.
     #[serde(default)]
     pub latency_micros: Option<u64>,
+}
+
+types::named_enum! {
+    /// How a beacon node's chain compares with the one that duties follow.
+    #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+    #[serde(rename_all = "snake_case")]
+    pub enum Standing {
+        /// It has every block before the current slot.
+        InStep => "in_step",
+        /// It lacks blocks that another beacon node has.
+        Behind => "behind",
+        /// It follows another branch, and is not used.
+        OtherBranch => "other_branch",
+        /// It is down, syncing or optimistic.
+        #[default]
+        #[serde(other)]
+        Unknown => "unknown",
+    }
 }
 
 types::named_enum! {

@@ -22,6 +22,8 @@ const DETAILS: &[(Code, &str, &str, u8)] = &[
     (Code::SlashingBrake, "slashing_brake_engaged", "", 1),
     (Code::SpareBeaconNodeDown, "beacon_node_ready", "", 0),
     (Code::BeaconNodeOptimistic, "beacon_node_optimistic", "", 1),
+    (Code::BeaconNodeBehind, "beacon_node_standing", r#"state="behind""#, 1),
+    (Code::BeaconNodeOtherBranch, "beacon_node_standing", r#"state="other_branch""#, 1),
     (Code::BeaconNodeWrongDate, "beacon_node_wrong_date", "", 1),
     (Code::BeaconNodeOutdated, "beacon_node_left_out", "", 1),
     (Code::RelayFailing, "beacon_node_relay", r#"state="failing""#, 1),

@@ -30,7 +30,7 @@ const REGISTRY: Floors = &[
     &["collector", "snapshot", "strangers"],
 ];
 
-const BEACON: Floors = &[&["http"], &["node"], &["ask"], &["nodes"], &["api"]];
+const BEACON: Floors = &[&["http"], &["belief"], &["node"], &["ask"], &["nodes"], &["api"]];
 
 pub(crate) fn sources(folder: &Path, found: &mut Vec<PathBuf>) {
     for entry in fs::read_dir(folder).unwrap() {

@@ -121,7 +121,7 @@ impl BeaconNodes {
             BlockId::Slot(slot) => slot,
             BlockId::Root(root) => match self.heads().slot_of(root) {
                 Some(slot) => slot,
-                None => self.read(Call::Header, heads::request(root), heads::read).await?,
+                None => self.read(Call::Header, heads::request(root), heads::read_header).await?.slot,
             },
         };
         Ok(self.fork_of(call, slot)?.is_gloas())

@@ -1,6 +1,6 @@
 //! Blocks: the best that the nodes in step build by a deadline, published through all.
 //!
-//! Every node that is synced on the chosen head (`nodes::branch`) is asked at once, and once: it falls back to its own payload when its relay is silent, and
+//! Every node that is synced on the chosen head (`belief`) is asked at once, and once: it falls back to its own payload when its relay is silent, and
 //! would build a second block beside the first. It is asked again, without builders, only if it fails, or at the last moment
 //! at which that can save the slot. A node that lags would build on an old
 //! parent, and one that was cut off a moment ago would build without the votes of that time: these are asked only when the others fail or are silent. What is
@@ -8,13 +8,13 @@
 //! before they are read ([`crate::http::MAX_BODY`]). From Gloas on blocks are asked for otherwise: see `payloads`.
 
 use crate::api::builders::{BuilderConfig, BuilderEntry};
-use crate::api::offers::{Appraisal, BlockOffer, PayloadFacts, Ranking};
+use crate::api::offers::{Appraisal, BlockOffer, PayloadFacts, sort_by_worth};
 use crate::api::payloads;
 use crate::ask::broadcast::Outgoing;
-use crate::ask::failover::race;
+use crate::ask::panel::Chosen;
+use crate::belief::question::{Basis, Question};
 use crate::http::call::Call;
 use crate::http::error::{CallError, NodeName, Result};
-use crate::http::event::NodeId;
 use crate::http::{Encoding, Reply, Request};
 use crate::node::Node;
 use crate::node::optimism::Named;
@@ -58,8 +58,8 @@ pub struct BlockRequest {
     pub wait: Duration,
     /// How long after the request a node that has not answered is asked for a local block too; longer than `wait`.
     pub last_resort: Duration,
-    /// The node that told of the newest head: it is among the first asked, unless it is optimistic.
-    pub head_source: Option<NodeId>,
+    /// The slot of the oldest parent on which the block would not be orphaned, if that is known.
+    pub oldest_parent: Option<Slot>,
 }
 
 impl BlockRequest {
@@ -75,7 +75,7 @@ impl BlockRequest {
             fee_recipient: None,
             wait: Duration::ZERO,
             last_resort: Duration::MAX,
-            head_source: None,
+            oldest_parent: None,
         }
     }
 
@@ -126,6 +126,12 @@ struct Built {
     said: Appraisal,
 }
 
+impl Built {
+    fn parent(&self) -> Root {
+        PayloadFacts::of(&self.proposal).parent
+    }
+}
+
 impl BeaconNodes {
     /// The best block that the nodes build for this request.
     ///
@@ -148,7 +154,7 @@ impl BeaconNodes {
                 said: Appraisal::of(reply),
             })
         };
-        let parent = |built: &Built| Named::Head(PayloadFacts::of(&built.proposal).parent);
+        let parent = |built: &Built| Named::Head(built.parent());
         let local = BlockRequest { boost: 0, builders: BuilderConfig::default(), ..request.clone() };
         let (wanted, local) = (&request.question(fork)?, &local.question(fork)?);
         let asks_builders = request.boost > 0 || !request.builders.builders.is_empty();
@@ -171,15 +177,20 @@ impl BeaconNodes {
                 }
             }
         };
-        let (nodes, at_once) = self.racers(call, request.slot, request.head_source)?;
-        let (first, later) = race(nodes, (at_once, request.wait), call, self.budget(call), ask).await?;
-        self.best_of(request, std::iter::once(first).chain(later)).ok_or_else(|| self.no_usable_node(call))
+        let basis = |node: &Node, built: &Built| {
+            let parent = built.parent();
+            Basis { root: Some(parent), slot: self.slot_of(parent).or(node.health().head_slot) }
+        };
+        let question = |belief| Question::block(belief, request.slot, request.oldest_parent, request.wait);
+        let panel = self.panel(call, Some(request.slot.saturating_sub(1)), question)?;
+        let chosen = panel.choose(ask, basis, |one, other| one.parent() == other.parent()).await?;
+        self.best_of(request, chosen).ok_or_else(|| self.no_usable_node(call))
     }
 
     fn best_of(
         &self,
         request: &BlockRequest,
-        all: impl Iterator<Item = (Arc<Node>, Built)>,
+        Chosen { best, worse }: Chosen<Built>,
     ) -> Option<ProducedBlock> {
         let offer = |node: &Node, built: &Built| {
             let is_its =
@@ -197,12 +208,10 @@ impl BeaconNodes {
             }
             offer
         };
-        let mut all: Vec<_> = all.collect();
-        all.sort_by_key(|(node, _)| node.id.0);
-        let mut all: Vec<_> = all.into_iter().map(|(node, built)| (offer(&node, &built), built)).collect();
-        let fee_recipient = request.fee_recipient;
-        Ranking { fee_recipient, agreement: self.agreement(), slot_of: |parent| self.slot_of(parent) }
-            .sort(&mut all);
+        let (equals, fee_recipient) = (best.len(), request.fee_recipient);
+        let mut all: Vec<_> =
+            best.into_iter().chain(worse).map(|(node, built)| (offer(&node, &built), built)).collect();
+        sort_by_worth(all.get_mut(..equals)?, fee_recipient);
         let (offers, built): (Vec<_>, Vec<_>) = all.into_iter().unzip();
         // Of the block that is taken the caller tells.
         for offer in offers.iter().skip(1).filter(|offer| offer.pays_another(fee_recipient)) {

@@ -1,33 +1,33 @@
 //! Attestation data: one fetch per slot and process ([`crate::ask::cache`]), however many committees ask.
 
-use crate::ask::cache::{DataAnswer, Question};
-use crate::ask::choice::Choice;
-use crate::ask::gather::{Answers, Verdict, Wait, gather};
+use crate::ask::cache::DataAnswer;
 use crate::ask::hold::Hold;
+use crate::ask::panel::Panel;
+use crate::belief::question::{Basis, Question};
 use crate::http::call::Call;
 use crate::http::error::{BeaconError, CallError, Result};
 use crate::http::event::NodeId;
 use crate::http::json::read_object;
 use crate::http::{Reply, Request};
 use crate::node::Node;
-use crate::node::heads::{self, Heads};
 use crate::node::optimism::Named;
 use crate::node::supervise::{Query, Supervision};
 use crate::node::verdicts::Validity;
 use crate::nodes::BeaconNodes;
 use common::time::unix_micros;
-use futures::future::join_all;
+use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::Instant;
 use types::beacon::AttestationData;
+use types::rules::BeaconSpec;
 use types::{BeaconFork, CommitteeIndex, Epoch, Slot};
 
 impl BeaconNodes {
     /// The attestation data of a slot; fetched once, however many ask. `index` is 0 from Electra on; what Gloas answers in its place says
     /// whether the payload of the head is there. Every usable node that is not optimistic is asked at
     /// once; but if `head_source`, whose event started the duty, has the slot's block, those that lack it are asked later (`hold`). Which answer is taken and how long others are
-    /// waited for is `choice`'s.
+    /// waited for is `belief`'s.
     ///
     /// # Errors
     /// See [`BeaconError`]; shared by all who wait for the same fetch. [`CallError::Outvoted`] among the attempts: too few nodes agree
@@ -38,27 +38,25 @@ impl BeaconNodes {
         index: CommitteeIndex,
         head_source: Option<NodeId>,
     ) -> Result<DataAnswer> {
-        let question = (slot, index);
         let fetch = || {
-            let fetcher = self.fetcher(question, head_source);
+            let fetcher = self.fetcher(slot, index, head_source);
             async move { fetcher?.fetch().await }
         };
-        self.data_cache().get(question, fetch).await
+        self.data_cache().get((slot, index), fetch).await
     }
 
-    fn fetcher(&self, question: Question, head_source: Option<NodeId>) -> Result<Fetcher> {
+    fn fetcher(&self, slot: Slot, index: CommitteeIndex, head_source: Option<NodeId>) -> Result<Fetcher> {
         let call = Call::AttestationData;
-        let (slot, index) = question;
         let is_gloas = self.fork_of(call, slot)?.is_gloas();
         let asked = Asked { slot, index, epoch: self.epoch_of(call, slot)?, is_gloas };
-        let wait = Wait { call, budget: self.budget(call), soft: self.budgets().choice };
-        let (nodes, heads) = (self.usable_after(call, head_source)?, Arc::clone(self.heads()));
-        // A head of a later slot is not what is asked for.
-        let newest = self.best_head_on_branch(call)?.map(|head| head.min(slot));
-        let supervision = Arc::clone(self.supervision());
-        let (hold, agreement) = (self.hold(slot, &nodes, head_source)?, self.agreement());
-        let justified = self.reported_justified(call, asked.epoch)?;
-        Ok(Fetcher { nodes, supervision, heads, asked, agreement, newest, justified, wait, hold })
+        // After half of the slot, another attempt could miss the aggregates.
+        let spec = self.spec(call)?;
+        let is_last_chance = time_into(&spec, slot) >= Duration::from_secs(spec.seconds_per_slot) / 2;
+        let question = |belief| Question::attestation(belief, slot, self.budgets().choice, is_last_chance);
+        let panel = self.panel(call, None, question)?;
+        let (hold, supervision) =
+            (self.hold(slot, &panel.nodes, head_source)?, Arc::clone(self.supervision()));
+        Ok(Fetcher { panel, supervision, asked, agreement: self.agreement(), hold })
     }
 
     /// How long nodes that lack the block of a slot are not asked.
@@ -80,12 +78,19 @@ impl BeaconNodes {
             return Ok(Hold::for_target(slot, now + longest));
         }
         // Those that lack it can agree on the block before, which is better than a late vote.
-        let start =
-            spec.genesis.genesis_time.saturating_add(slot.get().saturating_mul(spec.seconds_per_slot));
-        let into_slot = Duration::from_micros(unix_micros()).saturating_sub(Duration::from_secs(start));
         let due = votes_due(Duration::from_secs(spec.seconds_per_slot), self.fork_of(call, slot)?);
-        Ok(Hold::new(slot, now + due.saturating_sub(into_slot).min(longest).max(budgets.choice), None))
+        Ok(Hold::new(
+            slot,
+            now + due.saturating_sub(time_into(&spec, slot)).min(longest).max(budgets.choice),
+            None,
+        ))
     }
+}
+
+/// How long ago a slot began.
+fn time_into(spec: &BeaconSpec, slot: Slot) -> Duration {
+    let start = spec.genesis.genesis_time.saturating_add(slot.get().saturating_mul(spec.seconds_per_slot));
+    Duration::from_micros(unix_micros()).saturating_sub(Duration::from_secs(start))
 }
 
 /// How far into a slot of this length attestations are due.
@@ -111,80 +116,50 @@ impl Asked {
 
 /// One fetch, which goes on for all who wait for it when the first of them has gone.
 struct Fetcher {
-    nodes: Vec<Arc<Node>>,
+    panel: Panel,
     supervision: Arc<Supervision>,
-    heads: Arc<Heads>,
     asked: Asked,
     agreement: usize,
-    newest: Option<Slot>,
-    justified: Option<Epoch>,
-    wait: Wait,
     hold: Hold,
 }
 
 impl Fetcher {
     async fn fetch(self) -> Result<DataAnswer> {
-        let choice = Choice {
-            slot: self.asked.slot,
-            agreement: self.agreement,
-            newest: self.newest,
-            justified: self.justified,
-            heads: &self.heads,
-        };
-        let (request, asked, supervision) =
-            (&Query::from(request(self.asked)), self.asked, &self.supervision);
-        let hold = &self.hold;
+        let Self { panel, supervision, asked, agreement, hold } = &self;
+        let request = &Query::from(request(*asked));
         let ask = |node: Arc<Node>, deadline| async move {
-            let read = |reply: &Reply| read(reply, asked);
+            let read = |reply: &Reply| read(reply, *asked);
             let named = |data: &AttestationData| Named::Head(data.beacon_block_root);
             let question =
                 supervision.ask_verified(&node, Call::AttestationData, request, deadline, read, named);
             hold.ask(supervision, &node, question).await
         };
-        let gathered = gather(self.nodes.clone(), self.wait, ask, |answers| choice.judge(answers)).await;
-        let answers = match gathered {
-            Ok(answers) => answers,
-            Err(mut failed) => {
-                let outvoted = choice.outvoted(&failed.answers);
-                failed.attempts.extend(outvoted);
-                return Err(failed.into_error(self.wait));
-            }
+        let basis = |node: &Node, data: &AttestationData| Basis {
+            root: Some(data.beacon_block_root),
+            slot: supervision.heads.slot_of(data.beacon_block_root).or(node.health().head_slot),
         };
-        self.learn_heads(choice, &answers).await;
-        match choice.best(&answers) {
-            Some((node, data)) => {
-                // With a head its ancestors are verified, though no event may have said so.
-                for root in [data.source.root, data.target.root] {
-                    if matches!(supervision.verdicts.of(root), Validity::Optimistic(_)) {
-                        supervision.verdicts.note(node.id, root, Validity::Verified);
-                    }
-                }
-                Ok(DataAnswer { data: *data, node: node.name.clone() })
+        let is_same = |one: &AttestationData, other: &AttestationData| {
+            (one.source, one.target) == (other.source, other.target)
+        };
+        let chosen = panel.choose(ask, basis, is_same).await.map_err(|mut failed| {
+            for (node, AttestationData { source, target, .. }, voices) in failed.outvoted.drain(..) {
+                let error =
+                    CallError::Outvoted { source_checkpoint: source, target, voices, needed: *agreement };
+                failed.attempts.push((node, error));
             }
-            None => Err(BeaconError::AllFailed {
-                call: Call::AttestationData,
-                budget: self.wait.budget.total,
-                attempts: choice.outvoted(&answers),
-            }),
-        }
-    }
-
-    /// Asks for the slots of heads that were not told, where they decide. What does not come in time stays unknown, and is no fault of
-    /// the node's: the question has the whole budget, and is dropped when the vote cannot wait any longer.
-    async fn learn_heads(&self, choice: Choice<'_>, answers: &Answers<AttestationData>) {
-        if choice.judge(answers) == Verdict::Enough {
-            return;
-        }
-        let now = Instant::now();
-        let (deadline, enough) = (now + self.wait.budget.total, now + self.wait.budget.patience);
-        let questions = choice.unknown_heads(answers).into_iter().map(|(node, root)| async move {
-            let slot = node.ask(Call::Header, &heads::request(root), deadline, heads::read).await;
-            if let Ok(slot) = slot {
-                self.heads.note(root, slot);
+            failed
+        })?;
+        // From Gloas on, a node that has the head's payload knows better than one that has not.
+        let Some((node, data)) = chosen.best.into_iter().min_by_key(|(_, data)| Reverse(data.index)) else {
+            return Err(BeaconError::NoUsableNode { call: panel.call, nodes: Vec::new() });
+        };
+        // With a head its ancestors are verified, though no event may have said so.
+        for root in [data.source.root, data.target.root] {
+            if matches!(supervision.verdicts.of(root), Validity::Optimistic(_)) {
+                supervision.verdicts.note(node.id, root, Validity::Verified);
             }
-        });
-        // Those that have come by then are known.
-        let _ = timeout_at(enough, join_all(questions)).await;
+        }
+        Ok(DataAnswer { data, node: node.name.clone() })
     }
 }
 

@@ -1,17 +1,21 @@
 //! Duties as the beacon node assigns them.
 
+use crate::belief::question::{Basis, Question};
 use crate::http::call::Call;
 use crate::http::error::{BeaconError, CallError, Result};
 use crate::http::json::{Data, encode, read_json};
 use crate::http::quoted::Quoted;
 use crate::http::{Reply, Request};
+use crate::node::Node;
 use crate::nodes::BeaconNodes;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use std::collections::HashSet;
 use std::hash::Hash;
+use std::sync::Arc;
 use types::{
-    BeaconRole, CommitteeIndex, Epoch, List, PublicKeyBytes, Root, Slot, ValidatorDuty, ValidatorIndex,
+    BeaconFork, BeaconRole, CommitteeIndex, Epoch, List, PublicKeyBytes, Root, Slot, ValidatorDuty,
+    ValidatorIndex,
 };
 
 /// One validator's attestation in an epoch.
@@ -218,7 +222,20 @@ impl BeaconNodes {
             (roots == DependentRoots::MayDiffer || one.dependent_root == other.dependent_root)
                 && one.data.iter().collect::<HashSet<_>>() == other.data.iter().collect()
         };
-        self.read_on_branch(call, request, read, is_same).await
+        let basis = |node: &Node, duties: &DutiesJson<T>| Basis {
+            root: (roots == DependentRoots::MustMatch).then_some(duties.dependent_root),
+            slot: node.health().head_slot,
+        };
+        let ask = |node: Arc<Node>, deadline| async move {
+            self.supervision().ask(&node, call, request, deadline, read).await
+        };
+        // Before Fulu, proposers are not fixed until their epoch begins.
+        let is_fixed_late =
+            call == Call::ProposerDuties && self.spec(call)?.forks.at(epoch) < BeaconFork::Fulu;
+        let fixed_in = if is_fixed_late { epoch } else { epoch.saturating_sub(1) };
+        let question = |belief| Question::duties(belief, fixed_in, self.budget(call).patience);
+        let chosen = self.panel(call, None, question)?.choose(ask, basis, is_same).await?;
+        chosen.best.into_iter().map(|(_, duties)| duties).next().ok_or_else(|| self.no_usable_node(call))
     }
 }
 

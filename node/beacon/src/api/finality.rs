@@ -124,14 +124,16 @@ impl BeaconNodes {
             join(join_all(in_step.into_iter().map(ask)), join_all(behind.into_iter().map(ask))).await;
         // A node that is behind may have lost blocks, so it takes no word back.
         for (node, answer) in behind {
-            let mut health = node.health();
-            health.justified = health.justified.max(answer.ok().map(|told| told.current_justified.epoch));
+            let (mut health, told) = (node.health(), answer.ok().map(|told| told.current_justified.epoch));
+            if let Some(epoch) = told.filter(|_| told >= health.justified) {
+                health.record_justified(epoch);
+            }
         }
         let mut poll = Poll::default();
         for (node, answer) in in_step {
             match answer {
                 Ok(finality) => {
-                    node.health().justified = Some(finality.current_justified.epoch);
+                    node.health().record_justified(finality.current_justified.epoch);
                     node.health().finality_fails_since = None;
                     poll.answers.push((node.name.clone(), finality));
                 }
@@ -207,7 +209,8 @@ mod tests {
     fn a_recorded_answer_is_read() {
         // Recorded from Lodestar 1.44.0.
         let body = Bytes::from_static(test_support::beacon_node::FINALITY.as_bytes());
-        let finality = read_finality(&Reply { encoding: Encoding::Json, body, ..Reply::default() }).unwrap();
+        let finality =
+            read_finality(&Reply { encoding: Encoding::Json, body, ..Reply::default() }, false).unwrap();
         assert_eq!(finality.finalized, Checkpoint { epoch: Epoch(0), root: Root::ZERO });
     }
 }

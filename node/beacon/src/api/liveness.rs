@@ -3,7 +3,6 @@
 //! Best effort at the node: it knows what it saw itself, and only of the current and the previous epoch. So every node is asked, and one
 //! that saw a validator outweighs all that did not. A node that does not answer in time is not waited for; one must.
 
-use crate::ask::gather::{Wait, all_if_possible, gather};
 use crate::http::Request;
 use crate::http::call::Call;
 use crate::http::error::Result;
@@ -76,17 +75,13 @@ impl BeaconNodes {
         let indices: Vec<Quoted> = validators.iter().map(|index| Quoted(index.0)).collect();
         let path = format!("/eth/v1/validator/liveness/{}", epoch.0);
         let request = &Request::post(path, encode(call, &indices)?);
-        let budget = self.budget(call);
-        let wait = Wait { call, budget, soft: budget.patience };
         let supervision = self.supervision();
         let ask = |node: Arc<Node>, deadline| async move {
             supervision.ask(&node, call, request, deadline, read_json::<Data<Vec<LivenessJson>>>).await
         };
-        let answers = gather(self.usable(call)?, wait, ask, all_if_possible)
-            .await
-            .map_err(|failed| failed.into_error(wait))?;
+        let answers = self.survey(call, ask).await?;
         let mut seen: BTreeMap<ValidatorIndex, bool> = BTreeMap::new();
-        for item in answers.into_iter().flat_map(|(_, answer)| answer.data) {
+        for item in answers.into_iter().flat_map(|answer| answer.data) {
             *seen.entry(ValidatorIndex(item.index.0)).or_default() |= item.is_live;
         }
         let asked: BTreeSet<ValidatorIndex> = validators.iter().copied().collect();

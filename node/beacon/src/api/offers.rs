@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 use types::beacon::gloas::proposal::OwnPayload;
 use types::beacon::{AnyProposedBlock, ProposedBlock};
 use types::preset::{ByPreset, Preset};
-use types::{Address, Root, Slot};
+use types::{Address, Root};
 
 /// The boost factor at which a builder's block counts for what it pays.
 const PAR: u128 = 100;
@@ -178,52 +178,29 @@ impl BlockOffer {
     }
 }
 
-/// What blocks are compared by.
-pub(crate) struct Ranking<F> {
-    /// Who is to be paid.
-    pub fee_recipient: Option<Address>,
-    /// Of parents that are equally new, one that so many blocks share is preferred.
-    pub agreement: usize,
-    /// The slot of a parent, if it is known.
-    pub slot_of: F,
-}
-
-impl<F: Fn(Root) -> Option<Slot>> Ranking<F> {
-    /// Puts the best first. Of equals that is the one that is first already.
-    pub fn sort<T>(&self, offers: &mut [(BlockOffer, T)]) {
-        let all = || offers.iter().map(|(offer, _)| offer);
-        let newest = all().filter_map(|offer| (self.slot_of)(offer.facts.parent)).max();
-        // It has the fees and attestations of two slots, and would outbid every block that the chain will keep.
-        let is_stale =
-            |offer: &BlockOffer| (self.slot_of)(offer.facts.parent).is_some_and(|slot| Some(slot) < newest);
-        let parents: Vec<_> = all().map(|offer| offer.facts.parent).collect();
-        let is_outvoted = |offer: &BlockOffer| {
-            parents.iter().filter(|parent| **parent == offer.facts.parent).count() < self.agreement
+/// Puts the best of blocks on equally good parents first. Of equals that is the one that is first already.
+pub(crate) fn sort_by_worth<T>(offers: &mut [(BlockOffer, T)], fee_recipient: Option<Address>) {
+    let all = || offers.iter().map(|(offer, _)| offer);
+    // A block that leaves out its parent's payload has the fees of two slots. No block says whether it does, so the first one is believed.
+    let first = all().next().map(|offer| offer.facts);
+    let is_apart = |facts: PayloadFacts| {
+        first.is_some_and(|first| first.parent == facts.parent && first.parent_hash != facts.parent_hash)
+    };
+    // A node gives a builder's block only if that beats its own, which is all that is known of one without a value.
+    let by_origin = all().any(|offer| offer.payload_wei.is_none());
+    let counts_consensus = all().all(|offer| offer.consensus_wei.is_some());
+    offers.sort_by_cached_key(|(offer, _)| {
+        let (choice, weight) = match offer.boost {
+            _ if !offer.is_builders => (Choice::ByValue, PAR),
+            0 => (Choice::Last, PAR),
+            boost if by_origin || boost == u64::MAX => (Choice::First, PAR),
+            boost => (Choice::ByValue, boost.into()),
         };
-        let parent_rank = |offer: &BlockOffer| (is_stale(offer), is_outvoted(offer));
-        // A block that leaves out its parent's payload outbids the others too. No block says whether it does, so the first one is believed.
-        let first = all().min_by_key(|offer| parent_rank(offer)).map(|offer| offer.facts);
-        let is_apart = |facts: PayloadFacts| {
-            first.is_some_and(|first| first.parent == facts.parent && first.parent_hash != facts.parent_hash)
-        };
-        // A node gives a builder's block only if that beats its own, which is all that is known of one without a value.
-        let by_origin = all().any(|offer| offer.payload_wei.is_none());
-        let counts_consensus = all().all(|offer| offer.consensus_wei.is_some());
-        offers.sort_by_cached_key(|(offer, _)| {
-            let (choice, weight) = match offer.boost {
-                _ if !offer.is_builders => (Choice::ByValue, PAR),
-                0 => (Choice::Last, PAR),
-                boost if by_origin || boost == u64::MAX => (Choice::First, PAR),
-                boost => (Choice::ByValue, boost.into()),
-            };
-            let consensus = offer.consensus_wei.filter(|_| counts_consensus).unwrap_or_default();
-            let payload = offer.payload_wei.unwrap_or_default().saturating_mul(weight);
-            let value = payload.saturating_add(consensus.saturating_mul(PAR));
-            let is_unsound =
-                (parent_rank(offer), is_apart(offer.facts), offer.pays_another(self.fee_recipient));
-            (is_unsound, choice, Reverse(value))
-        });
-    }
+        let consensus = offer.consensus_wei.filter(|_| counts_consensus).unwrap_or_default();
+        let payload = offer.payload_wei.unwrap_or_default().saturating_mul(weight);
+        let value = payload.saturating_add(consensus.saturating_mul(PAR));
+        (is_apart(offer.facts), offer.pays_another(fee_recipient), choice, Reverse(value))
+    });
 }
 
 /// What a block's origin decides before values are compared.
@@ -273,11 +250,9 @@ mod tests {
         place_of_best(offers.map(|offer| BlockOffer { boost, ..offer }))
     }
 
-    /// A parent's slot is its first byte, and 0 is unknown.
     fn place_of_best<const N: usize>(offers: [BlockOffer; N]) -> usize {
-        let slot_of = |root: Root| (root[0] > 0).then(|| Slot(root[0].into()));
         let mut offers: Vec<_> = offers.into_iter().zip(0..).collect();
-        Ranking { fee_recipient: Some(OWNER), agreement: 1, slot_of }.sort(&mut offers);
+        sort_by_worth(&mut offers, Some(OWNER));
         offers[0].1
     }
 
@@ -328,15 +303,11 @@ mod tests {
     }
 
     #[test]
-    fn no_value_makes_up_for_an_old_parent_or_another_recipient() {
+    fn no_value_makes_up_for_another_recipient() {
         let changed = |mut offer: BlockOffer, change: fn(&mut PayloadFacts)| {
             change(&mut offer.facts);
             offer
         };
-        let stale = changed(builders(1_000), |facts| facts.parent = Root::repeat_byte(19));
-        assert_eq!(best(100, [stale, local(1)]), 1);
-        let unknown = changed(builders(1_000), |facts| facts.parent = Root::ZERO);
-        assert_eq!(best(100, [local(1), unknown]), 1, "its parent may be newer than any event");
         let elsewhere = changed(local(1_000), |facts| facts.fee_recipient = Some(Address::ZERO));
         assert_eq!(best(100, [elsewhere, local(1)]), 1);
         let bid = changed(builders(1_000), |facts| facts.is_builders = Some(true));

@@ -1,6 +1,5 @@
 //! What the beacon chain knows about a validator, and in which duties that lets it take part.
 
-use crate::ask::failover::first_good;
 use crate::http::Request;
 use crate::http::call::Call;
 use crate::http::error::{CallError, Result};
@@ -165,8 +164,7 @@ impl BeaconNodes {
         for batch in keys.chunks(KEYS_PER_POST) {
             let ask =
                 |node: Arc<Node>, deadline| async move { self.look_up(&node, call, batch, deadline).await };
-            let (_, validators) = first_good(self.usable(call)?, call, self.budget(call), ask).await?;
-            found.extend(validators);
+            found.extend(self.read_with(call, ask).await?);
         }
         Ok(found)
     }

@@ -177,6 +177,8 @@ fn refused_by_all(attempts: &[(NodeName, CallError)]) -> Option<(NodeName, Vec<I
         | CallError::Disputed { .. }
         | CallError::ToldLater { .. }
         | CallError::FirstUntold
+        | CallError::Behind
+        | CallError::OtherBranch
         | CallError::Optimistic
         | CallError::Unverified { .. }
         | CallError::LacksTarget

@@ -255,7 +255,6 @@ impl Budgets {
             },
             choice: (slot / 24).max(Duration::from_millis(50)),
             // As long as a block is of any use: a node that was given up earlier and asked again would build two.
-            // A node that lags builds on a block that has a successor: that is worth less than what a sixth of a slot may bring.
             block: Budget { total: (slot / 2).max(floor), patience: (slot / 6).max(floor / 2) },
             keep_up: slot * 32,
             submit: Budget { total: (slot * 5 / 12).max(floor), patience: Duration::from_millis(100) },

@@ -220,6 +220,12 @@ pub enum CallError {
         /// The block.
         block: Root,
     },
+    /// The answer is sound, but rests on an older block than another node has.
+    #[error("is behind: another beacon node has a newer block")]
+    Behind,
+    /// The node follows another branch than the chosen one.
+    #[error("is on another branch than the node before it in beacon.urls")]
+    OtherBranch,
     /// The node was not asked, since it could not agree with the others yet.
     #[error("has not imported the first block of the epoch yet")]
     LacksTarget,
@@ -243,7 +249,7 @@ impl CallError {
             | Self::Malformed(_) => true,
             Self::Status { status, .. } => *status >= 500,
             Self::Busy | Self::Outvoted { .. } | Self::Disputed { .. } | Self::AnotherChain => false,
-            Self::LacksTarget => false,
+            Self::LacksTarget | Self::Behind | Self::OtherBranch => false,
             Self::ToldLater { .. } | Self::FirstUntold | Self::Optimistic | Self::Unverified { .. } => false,
         }
     }
@@ -351,6 +357,8 @@ impl CallError {
             | Self::Optimistic
             | Self::Unverified { .. }
             | Self::LacksTarget
+            | Self::Behind
+            | Self::OtherBranch
             | Self::Busy
             | Self::AnotherChain => false,
         }
@@ -403,11 +411,11 @@ impl BeaconError {
     pub fn is_not_found(&self) -> bool {
         match self {
             Self::AllFailed { attempts, .. } => {
-                // An optimistic node is not asked.
+                // An optimistic node is not asked, and what another branch has is not there for us.
+                let has_no_word =
+                    |error: &CallError| matches!(error, CallError::Optimistic | CallError::OtherBranch);
                 self.is_not_found_somewhere()
-                    && attempts
-                        .iter()
-                        .all(|(_, error)| error.is_not_found() || *error == CallError::Optimistic)
+                    && attempts.iter().all(|(_, error)| error.is_not_found() || has_no_word(error))
             }
             Self::NoUsableNode { .. } | Self::Unsendable { .. } => false,
         }

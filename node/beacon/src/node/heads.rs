@@ -90,11 +90,6 @@ pub(crate) fn read_header(reply: &Reply) -> Result<Header, CallError> {
     })
 }
 
-/// The slot of the block.
-pub(crate) fn read(reply: &Reply) -> Result<Slot, CallError> {
-    Ok(read_header(reply)?.slot)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

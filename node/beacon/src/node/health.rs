@@ -1,5 +1,6 @@
 //! What is known about one node's condition; `score` ranks nodes by it.
 
+use crate::belief::{HeadHistory, Report};
 use crate::http::call::Call;
 use crate::http::error::{CallError, ChainError};
 use crate::node::forks::Schedule;
@@ -74,6 +75,10 @@ pub struct Health {
     pub sync: Option<SyncState>,
     /// The newest head seen, by probe or event.
     pub head_slot: Option<Slot>,
+    /// The verified heads that its events told of.
+    pub(crate) history: HeadHistory,
+    /// Whether it was on another branch when it was last compared, so that only a change is logged.
+    pub was_on_other_branch: bool,
     /// When an event last told of a head.
     pub told_at: Option<Instant>,
     /// When it last called a block optimistic, unless a sync report asked for since has said that it is not.
@@ -86,6 +91,8 @@ pub struct Health {
     pub(crate) lookup: Lookup,
     /// The justified epoch that it told last. It stands while the node is down, behind or optimistic.
     pub justified: Option<Epoch>,
+    /// The slot of its head when it told that.
+    pub justified_at: Option<Slot>,
     /// Since when it fails to tell what is justified.
     pub finality_fails_since: Option<Instant>,
     /// Calls that it refused as syncing or optimistic, by name: until when they are not made again, and the refusal.
@@ -141,6 +148,24 @@ impl Health {
     #[must_use]
     pub fn verified_head(&self) -> Option<Slot> {
         self.head_slot.filter(|_| self.sync.is_some_and(|sync| sync.is_synced()) && !self.is_optimistic())
+    }
+
+    /// What is known of its chain. Its justified epoch counts unless it has failed to renew that for `keep_up`.
+    pub(crate) fn report(&self, now: Instant, keep_up: Duration) -> Report {
+        let is_renewed = self.finality_fails_since.is_none_or(|since| now.duration_since(since) < keep_up);
+        Report {
+            head: self.verified_head().or_else(|| Some(self.history.newest()?.slot)),
+            history: self.history.clone(),
+            justified: self.justified.zip(self.justified_at).filter(|_| is_renewed),
+            is_serving: self.verified_head().is_some(),
+            is_reliable: self.is_reliable(),
+            has_kept_up: self.has_kept_up(now, keep_up),
+        }
+    }
+
+    /// Records the justified epoch that it has just told.
+    pub(crate) fn record_justified(&mut self, epoch: Epoch) {
+        (self.justified, self.justified_at) = (Some(epoch), self.head_slot);
     }
 
     /// The refusal that stands for this call now.

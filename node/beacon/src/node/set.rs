@@ -1,18 +1,22 @@
 //! The nodes of one configuration, with the tasks that look after them.
 
+use crate::belief::{Belief, Report};
 use crate::http::error::{ChainError, SettingsError};
 use crate::node::Node;
+use crate::node::chain::slot_now;
 use crate::node::health::Identity;
 use crate::node::informed::keep_informed;
 use crate::node::optimism::review;
 use crate::node::relay::watch_relay;
 use crate::node::settings::{Settings, build_nodes};
+use crate::node::status::OTHER_BRANCH;
 use crate::node::supervise::{Supervision, supervise};
 use crate::node::timekeeper::keep_time;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
+use types::Slot;
 
 const POLL: Duration = Duration::from_millis(20);
 
@@ -70,6 +74,31 @@ impl NodeSet {
             return Err(ReplaceError::NotReady(problems.join("; ")));
         }
         Ok(set)
+    }
+
+    /// The chosen head and each node's standing now. A head after `horizon` is not believed, nor one of the future.
+    pub(crate) fn belief(&self, supervision: &Supervision, horizon: Option<Slot>) -> Belief {
+        let (spec, now) = (supervision.agreement.spec(), std::time::Instant::now());
+        let report = |node: &Arc<Node>| {
+            let may_ask = supervision.may_ask(node);
+            if may_ask { node.health().report(now, supervision.budgets.keep_up) } else { Report::default() }
+        };
+        let horizon = horizon.or_else(|| Some(slot_now(spec.as_ref()?).next())).unwrap_or_default();
+        let slots_per_epoch = spec.map_or(1, |spec| spec.preset.slots_per_epoch());
+        let reports = self.nodes.iter().map(report).collect();
+        let belief = Belief::new(reports, self.agreement, slots_per_epoch, horizon);
+        for node in self.nodes.iter() {
+            let is_apart = belief.is_other_branch(node.id);
+            let was_apart = std::mem::replace(&mut node.health().was_on_other_branch, is_apart);
+            match (was_apart, is_apart) {
+                (false, true) => tracing::warn!(node = %node.name, "{OTHER_BRANCH}"),
+                (true, false) => {
+                    tracing::info!(node = %node.name, "beacon node is on the chosen branch again");
+                }
+                (true, true) | (false, false) => {}
+            }
+        }
+        belief
     }
 
     fn problems(&self, supervision: &Supervision) -> Result<Vec<String>, ChainError> {

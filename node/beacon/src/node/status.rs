@@ -1,8 +1,10 @@
 //! The condition of the beacon nodes as it is shown.
 
+use crate::belief::{Belief, Standing};
 use crate::http::clock_offset::ClockOffset;
 use crate::http::error::NodeName;
 use crate::node::Node;
+use crate::node::chain::slot_now;
 use crate::node::informed::WRONG_RECIPIENT;
 use crate::node::relay::RelayState;
 use crate::node::score::Score;
@@ -12,6 +14,10 @@ use crate::node::supervise::Supervision;
 use common::time::unix_micros;
 use std::time::Instant;
 use types::Slot;
+
+/// What to tell of a node that follows another branch.
+pub(crate) const OTHER_BRANCH: &str = "beacon nodes are on different branches: this one is not used. Find out which branch is valid, \
+ and list a node of that branch first in beacon.urls";
 
 /// All nodes, in the order in which they would be asked now; those that are never asked come last.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -41,6 +47,8 @@ pub struct NodeStatus {
     pub is_doubted: bool,
     /// The newest head seen at it.
     pub head_slot: Option<Slot>,
+    /// How its chain compares with the chosen one, up to the slot before this.
+    pub standing: Standing,
     /// It reports to be syncing; `None` while unknown.
     pub syncing: Option<bool>,
     /// Its execution client is offline or has not verified the head; `None` while unknown.
@@ -81,6 +89,10 @@ pub enum Trouble {
     Outdated,
     /// Its execution client is offline or has not verified the head.
     Optimistic,
+    /// It lacks blocks that another node has.
+    Behind,
+    /// It follows another branch.
+    OtherBranch,
     /// Its `Date` header contradicts its blocks.
     WrongDate,
     /// It reports a block of the future.
@@ -96,14 +108,16 @@ pub enum Trouble {
 }
 
 impl NodeStatus {
-    pub(crate) fn of(node: &Node, best_head: Option<Slot>, supervision: &Supervision) -> Self {
-        let score = supervision.may_ask(node).then(|| node.score(best_head));
-        let not_ready_because = supervision.why_not_ready(node);
+    pub(crate) fn of(node: &Node, belief: &Belief, supervision: &Supervision) -> Self {
+        let score = supervision.may_ask(node).then(|| node.score(belief.head()));
+        let other_branch = || belief.is_other_branch(node.id).then(|| OTHER_BRANCH.to_owned());
+        let not_ready_because = supervision.why_not_ready(node).or_else(other_branch);
         let outdated = supervision.lack(node).map(|lack| lack.to_string());
         let (spec, offset) = (supervision.agreement.spec(), node.http.clock_offset());
         let (is_gloas, fee_recipients_refused) =
             (supervision.is_gloas(), supervision.recipients_refused(node));
         let health = node.health();
+        let last_slot = spec.as_ref().map(|spec| slot_now(spec).saturating_sub(1)).unwrap_or_default();
         let times = spec.map(|spec| Times::new(&spec, Instant::now(), unix_micros()));
         let wrong_date =
             offset.filter(|offset| times.is_some_and(|times| health.sightings.contradict(*offset, times)));
@@ -114,6 +128,7 @@ impl NodeStatus {
             is_awaited: health.is_awaited(),
             is_doubted: score.is_some() && health.is_doubted(),
             head_slot: health.head_slot,
+            standing: belief.standing(node.id, last_slot),
             syncing: health.sync.map(|sync| !sync.is_synced()),
             optimistic: health.sync.map(|sync| sync.optimistic || sync.execution_offline),
             latency_micros: health.latency_micros,
@@ -147,6 +162,16 @@ impl NodeStatus {
         ))
     }
 
+    /// That it lacks blocks. Without events its head is known too late to tell.
+    fn lag(&self) -> Option<String> {
+        let is_told =
+            self.standing == Standing::Behind && !self.lacks_events && self.not_ready_because.is_none();
+        let head = self.head_slot.filter(|_| is_told)?;
+        Some(format!(
+            "behind: its head is at slot {head}, and another beacon node has newer blocks. Check its peers and its execution client"
+        ))
+    }
+
     fn execution_problem(&self) -> Option<String> {
         let offline = || "it reports its execution client offline: check that client".to_owned();
         (self.optimistic == Some(true)).then(|| self.not_ready_because.clone().unwrap_or_else(offline))
@@ -160,7 +185,7 @@ impl Status {
         self.nodes.iter().filter(|node| node.not_ready_because.is_none()).count() >= self.agreement
     }
 
-    /// Trouble that stops no duty: a spare node that is optimistic or lacks a fork, a wrong `Date`, a block of the future, no events, no relay
+    /// Trouble that stops no duty: a spare node that is optimistic, behind, on another branch or lacks a fork, a wrong `Date`, a block of the future, no events, no relay
     /// or a failing one, refused fee recipients.
     #[must_use]
     pub fn notes(&self) -> Vec<Note> {
@@ -172,6 +197,11 @@ impl Status {
                 (
                     Trouble::Optimistic,
                     node.execution_problem().filter(|_| is_ready && node.outdated.is_none()),
+                ),
+                (Trouble::Behind, node.lag()),
+                (
+                    Trouble::OtherBranch,
+                    (node.standing == Standing::OtherBranch).then(|| OTHER_BRANCH.to_owned()),
                 ),
                 (Trouble::WrongDate, node.date_problem()),
                 (Trouble::FutureBlock, self.future_block(node)),

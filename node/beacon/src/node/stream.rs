@@ -1,6 +1,6 @@
 //! Event streams: one connection per node, kept alive for as long as somebody listens.
 //!
-//! Every node is followed, and whichever tells an event first is believed; the same event from another node is dropped. A head that
+//! Every node is followed, and whichever tells an event first is believed; the same event from another node is dropped, and so are those of a node on another branch. A head that
 //! no execution client of its node has verified is another event than the same head verified: the first must not hide the second. The
 //! event names its node, so that the attestation data for a head can be asked of a node that has that head. Delivery goes
 //! through one bounded queue: when the conductor does not keep up the newest event is dropped and counted, and the clock starts
@@ -104,10 +104,18 @@ impl Sink {
 /// Follows the configured nodes until nobody listens any more.
 pub(crate) async fn follow(sets: watch::Receiver<NodeSet>, supervision: Arc<Supervision>, sink: Arc<Sink>) {
     let stream = |node: Arc<Node>| {
-        let (supervision, sink) = (Arc::clone(&supervision), Arc::clone(&sink));
-        async move { keep_open(&node, &supervision, &sink).await }
+        let (supervision, sink, sets) = (Arc::clone(&supervision), Arc::clone(&sink), sets.clone());
+        async move {
+            let deliver = |event: BeaconEvent| {
+                let is_apart = sets.borrow().belief(&supervision, None).is_other_branch(event.node);
+                if !is_apart {
+                    sink.deliver(event);
+                }
+            };
+            keep_open(&node, &supervision, &deliver).await;
+        }
     };
-    follow_each(sets, sink.out.closed(), stream).await;
+    follow_each(sets.clone(), sink.out.closed(), stream).await;
 }
 
 /// Runs a stream for each configured node, and for those that replace them, until `closed`.
@@ -139,13 +147,13 @@ pub(crate) async fn follow_each<F: Future<Output = ()> + Send + 'static>(
     }
 }
 
-async fn keep_open(node: &Node, supervision: &Supervision, sink: &Sink) {
+async fn keep_open(node: &Node, supervision: &Supervision, deliver: &impl Fn(BeaconEvent)) {
     node.until_usable().await;
     let (mut topics, mut watch) = ([TOPICS, FORMER_TOPICS], StreamWatch::new(node.health().head_slot));
     let mut was_open = false;
     loop {
         node.until_usable().await;
-        let ended = read_stream(node, supervision, sink, topics, (&mut watch, &mut was_open)).await;
+        let ended = read_stream(node, supervision, deliver, topics, (&mut watch, &mut was_open)).await;
         tracing::debug!(node = %node.name, reason = %ended, "event stream ended; reconnecting");
         if watch.has_failed {
             if !watch.has_heard {
@@ -218,7 +226,10 @@ fn note_head(supervision: &Supervision, node: &Node, head: &Head, is_verified: b
     supervision.heads.note(head.block, head.slot);
     if head.execution_optimistic {
         supervision.verdicts.note(node.id, head.block, Validity::Optimistic(head.slot));
-    } else if is_verified {
+        return;
+    }
+    node.health().history.push(*head);
+    if is_verified {
         supervision.verdicts.note(node.id, head.block, Validity::Verified);
     }
 }
@@ -227,7 +238,7 @@ fn note_head(supervision: &Supervision, node: &Node, head: &Head, is_verified: b
 async fn read_stream(
     node: &Node,
     supervision: &Supervision,
-    sink: &Sink,
+    deliver: &impl Fn(BeaconEvent),
     topics: [&str; 2],
     (watch, was_open): (&mut StreamWatch, &mut bool),
 ) -> CallError {
@@ -316,7 +327,7 @@ async fn read_stream(
                 note_head(supervision, node, head, says_verified(&frame));
                 node.told.send_replace(Some(head.slot));
             }
-            sink.deliver(BeaconEvent {
+            deliver(BeaconEvent {
                 node: node.id,
                 name: node.name.clone(),
                 first_byte_unix_micros: frame.first_byte_unix_micros,

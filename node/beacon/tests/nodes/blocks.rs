@@ -1,7 +1,7 @@
 //! Blocks: who builds them, what is believed, and how they go out.
 
 use crate::support::*;
-use beacon::{BeaconError, BeaconNodes, BlockRequest, CallError, NodeId};
+use beacon::{BeaconError, BeaconNodes, BlockRequest, CallError};
 use std::sync::Arc;
 use std::time::Duration;
 use types::beacon::block::bytes::{Blob, KzgProof};
@@ -27,11 +27,6 @@ async fn connect(nodes: &[&FakeNode]) -> BeaconNodes {
 async fn produce(nodes: &BeaconNodes) -> Result<beacon::ProducedBlock, BeaconError> {
     let graffiti = *b"capstan\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0";
     nodes.produce_block(&BlockRequest { graffiti, ..BlockRequest::new(Slot(21), RANDAO) }).await
-}
-
-/// For the first block, when the first node has told of the newest head.
-fn after_its_head() -> BlockRequest {
-    BlockRequest { head_source: Some(NodeId(0)), ..BlockRequest::new(Slot(21), RANDAO) }
 }
 
 /// For the best block, however long the nodes take.
@@ -250,11 +245,10 @@ async fn a_node_that_lags_is_asked_only_when_the_others_fail() {
     let nodes = connect(&[&behind, &ahead]).await;
     assert_eq!(produce(&nodes).await.unwrap().node.as_str(), ahead.url);
     assert!(behind.seen(PATH).is_empty());
-    let teller = nodes.produce_block(&after_its_head()).await.unwrap();
-    assert!([&behind.url, &ahead.url].iter().any(|url| *url == teller.node.as_str()));
-    behind.wait_for(PATH, 1).await;
     ahead.on(PATH, Answer::Json(500, "{}".into()));
     assert_eq!(produce(&nodes).await.unwrap().node.as_str(), behind.url);
+    let error = nodes.produce_block(&patiently()).await.unwrap_err().to_string();
+    assert!(error.contains("is behind"), "there is time to ask again: {error}");
 }
 
 #[tokio::test]
@@ -272,12 +266,6 @@ async fn a_node_that_was_cut_off_is_not_among_the_first_before_it_has_kept_up() 
     // The next probe but one comes after the answer to the next was read.
     back.wait_for(PATH_SYNCING, back.seen(PATH_SYNCING).len() + 3).await;
     assert_eq!(produce(&nodes).await.unwrap().node.as_str(), steady.url);
-    let of_teller = nodes.produce_block(&after_its_head()).await.unwrap();
-    assert_eq!(
-        of_teller.node.as_str(),
-        steady.url,
-        "it told of the newest head, and its pools are empty all the same"
-    );
     assert!(back.seen(PATH).is_empty());
     steady.on(PATH, Answer::Json(500, "{}".into()));
     assert_eq!(produce(&nodes).await.unwrap().node.as_str(), back.url);

@@ -191,13 +191,7 @@ async fn a_block_that_turned_out_invalid_stays_unverified() {
 async fn other_duties(nodes: &BeaconNodes) -> [Result<(), BeaconError>; 4] {
     let data_root = "0xe5aa6cc39ab9f981d1a073628f41a154c181219c2bc57eda4cf048b3c7623a87".parse().unwrap();
     [
-        nodes
-            .produce_block(&beacon::BlockRequest {
-                head_source: Some(NodeId(0)),
-                ..beacon::BlockRequest::new(Slot(21), SignatureBytes([3; 96]))
-            })
-            .await
-            .map(drop),
+        nodes.produce_block(&beacon::BlockRequest::new(Slot(21), SignatureBytes([3; 96]))).await.map(drop),
         nodes.aggregate(Slot(20), BeaconFork::Fulu, data_root, CommitteeIndex(2)).await.map(drop),
         nodes.contribution(Slot(20), 2, Root::repeat_byte(1)).await.map(drop),
         nodes.payload_attestation_data(Slot(15)).await.map(drop),

@@ -1,6 +1,6 @@
 //! What the node shows of its beacon nodes.
 
-use api::{BeaconNode, BeaconStatus, Relay};
+use api::{BeaconNode, BeaconStatus, Relay, Standing};
 use beacon::RelayState;
 use types::Slot;
 
@@ -34,6 +34,7 @@ fn node(node: &beacon::NodeStatus) -> BeaconNode {
         fee_recipients_refused: node.fee_recipients_refused.clone(),
         version: node.version.clone(),
         head_slot: node.head_slot.map(Slot::get),
+        standing: Standing::from_name(node.standing.name()).unwrap_or_default(),
         latency_micros: node.latency_micros,
     }
 }

@@ -132,6 +132,8 @@ pub(super) fn example(code: Code) -> Reason {
         C::SpareBeaconNodeDown => R::SpareBeaconNodeDown { name, why },
         C::BeaconNodeOutdated => R::BeaconNodeOutdated { detail },
         C::BeaconNodeOptimistic => R::BeaconNodeOptimistic { detail },
+        C::BeaconNodeOtherBranch => R::BeaconNodeOtherBranch { detail },
+        C::BeaconNodeBehind => R::BeaconNodeBehind { detail },
         C::BeaconNodeWrongDate => R::BeaconNodeWrongDate { detail },
         C::BeaconNodeFutureBlock => R::BeaconNodeFutureBlock { detail },
         C::BeaconNodeNoEvents => R::BeaconNodeNoEvents { detail },

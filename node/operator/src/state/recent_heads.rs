@@ -76,6 +76,17 @@ impl RecentHeads {
         self.0.lock().iter().any(|head| head.slot == slot)
     }
 
+    /// Returns the slot of the oldest parent on which a block of `slot` would not be orphaned, if known.
+    pub(crate) fn oldest_parent(&self, slot: Slot) -> Option<Slot> {
+        let heads = self.0.lock();
+        let mut newest_first = heads.iter().rev().filter(|head| head.slot < slot);
+        newest_first
+            .next()
+            .filter(|head| head.is_timely)
+            .or_else(|| newest_first.next())
+            .map(|head| head.slot)
+    }
+
     /// Checks the parent of a block proposed for `slot` against our recent heads.
     pub(crate) fn check_parent(&self, parent: Root, slot: Slot) -> ParentCheck {
         let heads = self.0.lock();
@@ -126,6 +137,9 @@ mod tests {
             ParentCheck::Plausible,
             "the block itself has come first"
         );
+        let oldest = |all: &[(u8, bool)]| heads(all).oldest_parent(Slot(10)).map(Slot::get);
+        assert_eq!(oldest(&[(8, true), (9, true), (10, true)]), Some(9));
+        assert_eq!([oldest(&[(7, true), (9, false)]), oldest(&[(9, false)])], [Some(7), None]);
     }
 
     #[test]

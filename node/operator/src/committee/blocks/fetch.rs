@@ -132,6 +132,7 @@ impl BlockFetcher<'_> {
                 fee_recipient,
                 wait: Duration::from_millis(times.best_block_wait_millis(elapsed)),
                 last_resort: Duration::from_millis(times.local_fallback_millis(elapsed)),
+                oldest_parent: context.guards.heads.oldest_parent(slot),
                 ..BlockRequest::new(slot, randao)
             };
             match context.time_beacon_request(scope, Box::pin(context.beacon.produce_block(&request))).await {

@@ -1,0 +1,100 @@
+//! Puts one question to the usable nodes by the rule of [`crate::belief`], and words the failures.
+
+use crate::belief::choose::{Outcome, choose};
+use crate::belief::question::{Basis, Grade, Question};
+use crate::http::call::{Budget, Call};
+use crate::http::error::{BeaconError, CallError, NodeName};
+use crate::http::event::NodeId;
+use crate::node::Node;
+use std::sync::Arc;
+use tokio::time::Instant;
+
+/// A question, and the nodes that may be asked, the best score first.
+#[derive(Debug)]
+pub(crate) struct Panel {
+    pub call: Call,
+    pub budget: Budget,
+    pub nodes: Vec<Arc<Node>>,
+    pub question: Question,
+}
+
+/// The answers that count. There is at least one of the best.
+#[derive(Debug)]
+pub(crate) struct Chosen<T> {
+    /// Equally good, in the order of `beacon.urls`.
+    pub best: Vec<(Arc<Node>, T)>,
+    pub worse: Vec<(Arc<Node>, T)>,
+}
+
+/// No answer counts.
+#[derive(Debug)]
+pub(crate) struct Failed<T> {
+    call: Call,
+    budget: Budget,
+    pub attempts: Vec<(NodeName, CallError)>,
+    /// Sound answers that too few nodes share, each with their number.
+    pub outvoted: Vec<(NodeName, T, usize)>,
+}
+
+impl<T> From<Failed<T>> for BeaconError {
+    fn from(Failed { call, budget, attempts, .. }: Failed<T>) -> Self {
+        Self::AllFailed { call, budget: budget.total, attempts }
+    }
+}
+
+impl Panel {
+    /// Asks for answers that name no block, and so rest on their node's head.
+    pub async fn read<T, F>(&self, ask: impl Fn(Arc<Node>, Instant) -> F) -> Result<Vec<T>, Failed<T>>
+    where
+        F: Future<Output = Result<T, CallError>>,
+    {
+        let basis = |node: &Node, _: &T| Basis { root: None, slot: node.health().head_slot };
+        let chosen = self.choose(ask, basis, |_, _| false).await?;
+        Ok(chosen.best.into_iter().map(|(_, value)| value).collect())
+    }
+
+    /// `ask` must end at the deadline that it is given.
+    pub async fn choose<T, F>(
+        &self,
+        ask: impl Fn(Arc<Node>, Instant) -> F,
+        basis: impl Fn(&Node, &T) -> Basis,
+        is_same: impl Fn(&T, &T) -> bool,
+    ) -> Result<Chosen<T>, Failed<T>>
+    where
+        F: Future<Output = Result<T, CallError>>,
+    {
+        let (began, basis) = (Instant::now(), &basis);
+        let node = |id: NodeId| self.nodes.iter().find(|node| node.id == id);
+        let ask = |id| {
+            let asking = node(id).map(|node| (node, ask(Arc::clone(node), began + self.budget.total)));
+            async move {
+                let (node, answer) = asking.ok_or(CallError::AnotherChain)?;
+                answer.await.map(|value| (basis(node, &value), value))
+            }
+        };
+        let ids = self.nodes.iter().map(|node| node.id).collect();
+        let Outcome { accepted, equals, refused, failures, slow } =
+            choose(&self.question, ids, self.budget.patience, ask, is_same).await;
+        for node in slow.into_iter().filter_map(node).filter(|_| self.call.tells_latency()) {
+            node.health().note_slow(began.elapsed());
+        }
+        if equals > 0 {
+            let mut all =
+                accepted.into_iter().filter_map(|one| Some((Arc::clone(node(one.node)?), one.value)));
+            return Ok(Chosen { best: all.by_ref().take(equals).collect(), worse: all.collect() });
+        }
+        let name = |id| node(id).map(|node| node.name.clone());
+        let attempts = failures.into_iter().filter_map(|(id, error)| Some((name(id)?, error))).collect();
+        let mut failed = Failed { call: self.call, budget: self.budget, attempts, outvoted: Vec::new() };
+        for (name, answer) in refused.into_iter().filter_map(|answer| Some((name(answer.node)?, answer))) {
+            match answer.grade {
+                Grade::OtherBranch => failed.attempts.push((name, CallError::OtherBranch)),
+                Grade::Behind => failed.attempts.push((name, CallError::Behind)),
+                Grade::Stale(_) | Grade::Doubtful(_) | Grade::Current(_) => {
+                    failed.outvoted.push((name, answer.value, answer.voices));
+                }
+            }
+        }
+        Err(failed)
+    }
+}

@@ -1,0 +1,220 @@
+use super::choose::choose;
+use super::question::{Basis, Grade, Question};
+use super::*;
+use std::cell::RefCell;
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+use types::Root;
+
+use Standing::{Behind, InStep, OtherBranch, Unknown};
+
+const NOW: Slot = Slot(1_000);
+
+/// The block of a slot has the same root at every node. Branches have their blocks in different slots.
+fn root(slot: u64) -> Root {
+    Root::left_padding_from(&slot.to_be_bytes())
+}
+
+/// A sound node that has announced the blocks of these slots.
+fn node(slots: impl IntoIterator<Item = u64>) -> Report {
+    let mut history = HeadHistory::default();
+    for slot in slots {
+        history.push(Head {
+            slot: Slot(slot),
+            block: root(slot),
+            epoch_transition: false,
+            previous_duty_dependent_root: root((slot / 32).saturating_sub(1) * 32),
+            current_duty_dependent_root: root(slot / 32 * 32),
+            execution_optimistic: false,
+        });
+    }
+    let head = history.newest().map(|head| head.slot);
+    Report { head, history, justified: None, is_serving: true, is_reliable: true, has_kept_up: true }
+}
+
+fn down(report: Report) -> Report {
+    Report { is_serving: false, is_reliable: false, ..report }
+}
+
+fn belief<const N: usize>(reports: [Report; N]) -> Belief {
+    Belief::new(reports.into(), 1, 32, NOW)
+}
+
+fn standings<const N: usize>(agreement: usize, reports: [Report; N]) -> [Standing; N] {
+    let belief = Belief::new(reports.into(), agreement, 32, NOW);
+    std::array::from_fn(|place| belief.standing(NodeId(place), NOW))
+}
+
+#[test]
+fn lag_stalls_missed_events_and_an_orphan_are_no_split() {
+    let sound = || node((700..=900).filter(|slot| *slot != 890));
+    for slower in [node(700..=889), node(700..=710), node([880, 885, 895]), node(880..=890)] {
+        assert_eq!(standings(1, [slower.clone(), sound()]), [Behind, InStep]);
+        assert_eq!(standings(1, [sound(), slower]), [InStep, Behind]);
+    }
+    assert_eq!(standings(1, [node(880..=900), sound()]), [InStep, InStep]);
+    assert_eq!(standings(1, [down(node(1..=9)), node(1..=8), node([5_000])]), [Unknown, Behind, Unknown]);
+}
+
+#[test]
+fn in_a_split_the_first_node_decides_unless_too_few_agree_with_it() {
+    let (thin, thick) = (|| node([1, 2, 5]), || node([1, 2, 3, 4, 6, 7]));
+    assert_eq!(standings(1, [thin(), thick(), thick()]), [InStep, OtherBranch, OtherBranch]);
+    assert_eq!(standings(1, [thick(), thin()]), [InStep, OtherBranch]);
+    assert_eq!(standings(2, [thin(), thick(), thick()]), [OtherBranch, InStep, InStep]);
+    assert_eq!(standings(1, [node([1]), thin(), thick()]), [Behind, InStep, OtherBranch]);
+}
+
+#[test]
+fn a_branch_outlasts_an_outage_of_its_node_but_not_for_ever() {
+    let (first, spare) = (|| down(node([1, 2, 5])), |head| node((1..=head).filter(|slot| *slot != 5)));
+    assert_eq!(standings(1, [first(), spare(60)]), [Unknown, OtherBranch]);
+    assert_eq!(standings(1, [first(), spare(70)]), [Unknown, InStep]);
+}
+
+#[test]
+fn justified_epochs_show_a_split_before_any_event_and_a_stall_does_not() {
+    let at = |head, epoch| Report {
+        head: Some(Slot(head)),
+        justified: Some((Epoch(epoch), Slot(head))),
+        ..node([])
+    };
+    assert_eq!(standings(1, [at(900, 25), at(905, 27)]), [InStep, OtherBranch]);
+    assert_eq!(standings(1, [at(900, 26), at(905, 27)]), [Behind, InStep]);
+    assert_eq!(standings(1, [at(850, 25), at(905, 27)]), [Behind, InStep]);
+    assert_eq!(standings(1, [at(700, 2), at(905, 27)]), [Behind, InStep]);
+}
+
+fn on(slot: u64) -> Basis {
+    Basis { root: Some(root(slot)), slot: Some(Slot(slot)) }
+}
+
+#[test]
+fn an_older_block_is_the_last_resort_and_only_if_it_is_worth_something() {
+    let both = || belief([node(90..=99), node(90..=98)]);
+    let vote = |is_last_chance| Question::attestation(both(), Slot(100), Duration::ZERO, is_last_chance);
+    assert_eq!(vote(false).grade(NodeId(1), on(99)), Grade::Current(Some(Slot(99))), "it has caught up");
+    assert_eq!(vote(false).grade(NodeId(1), on(98)), Grade::Behind);
+    assert_eq!(vote(true).grade(NodeId(1), on(98)), Grade::Stale(Some(Slot(98))));
+    assert_eq!(vote(true).grade(NodeId(1), on(95)), Grade::Behind, "it lacks the target");
+    assert_eq!(vote(true).grade(NodeId(1), Basis { slot: None, ..on(1) }), Grade::Behind);
+    let block = |oldest| Question::block(both(), Slot(100), Some(Slot(oldest)), Duration::ZERO);
+    assert_eq!(block(99).grade(NodeId(1), on(98)), Grade::Behind);
+    assert_eq!(block(98).grade(NodeId(1), on(98)), Grade::Stale(Some(Slot(98))));
+    assert_eq!(block(98).grade(NodeId(0), on(98)), Grade::Doubtful(Some(Slot(98))), "it reorgs a late block");
+    assert_eq!(block(99).grade(NodeId(0), on(98)), Grade::Stale(Some(Slot(98))));
+}
+
+#[test]
+fn duties_are_judged_by_their_dependent_root() {
+    for (fixed_in, right) in [(3, 96), (2, 64)] {
+        let duties = Question::duties(belief([node(90..=99), node([95])]), Epoch(fixed_in), Duration::ZERO);
+        let of = |dependent, head| Basis { root: Some(root(dependent)), slot: Some(Slot(head)) };
+        assert!(duties.is_settled_by(duties.grade(NodeId(1), of(right, 95))));
+        assert!(matches!(duties.grade(NodeId(0), of(7, 99)), Grade::Doubtful(_)));
+    }
+    let duties = Question::duties(belief([node(90..=99), node([20])]), Epoch(2), Duration::ZERO);
+    assert_eq!(duties.grade(NodeId(1), on(20)), Grade::Behind);
+}
+
+/// After so many milliseconds, a node answers on the block of a slot, or fails.
+type Does = (u64, Option<u64>);
+const SILENT: Does = (4_000, None);
+
+/// Whose answers count, who was asked when, and how long it took: in virtual milliseconds, with a patience of 1,000.
+async fn run(question: Question, nodes: &[Does]) -> (Vec<usize>, Vec<(usize, u128)>, u128) {
+    let (start, asked) = (Instant::now(), RefCell::new(Vec::new()));
+    let ask = |NodeId(place)| {
+        asked.borrow_mut().push((place, start.elapsed().as_millis()));
+        let (after, slot) = nodes[place];
+        async move {
+            sleep(Duration::from_millis(after)).await;
+            slot.map(|slot| (on(slot), slot)).ok_or(())
+        }
+    };
+    let ids = (0..nodes.len()).map(NodeId).collect();
+    let outcome = choose(&question, ids, Duration::from_secs(1), ask, |one, other| one == other).await;
+    let accepted = outcome.accepted.iter().map(|answer| answer.node.0).collect();
+    (accepted, asked.into_inner(), start.elapsed().as_millis())
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_read_moves_on_after_a_failure_or_a_silence_and_a_slow_node_may_still_win() {
+    let read = || Question::read(belief([node([99]), node([99])]));
+    assert_eq!(run(read(), &[(900, Some(99)), (1, Some(99))]).await, (vec![0], vec![(0, 0)], 900));
+    assert_eq!(run(read(), &[(30, None), (20, Some(99))]).await, (vec![1], vec![(0, 0), (1, 30)], 50));
+    assert_eq!(run(read(), &[SILENT, (20, Some(99))]).await, (vec![1], vec![(0, 0), (1, 1_000)], 1_020));
+    assert_eq!(run(read(), &[(1_500, Some(99)), SILENT]).await.2, 1_500);
+    assert_eq!(run(read(), &[(10, None), (10, None)]).await, (vec![], vec![(0, 0), (1, 10)], 20));
+    assert_eq!(run(read(), &[]).await, (vec![], vec![], 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_stalled_node_is_asked_last_and_used_only_when_the_other_has_failed() {
+    let read = || Question::read(belief([node([20]), node([99])]));
+    let asked = vec![(1, 0), (0, 1_000)];
+    assert_eq!(run(read(), &[(1, Some(20)), (2_000, Some(99))]).await, (vec![1, 0], asked.clone(), 2_000));
+    assert_eq!(run(read(), &[(1, Some(20)), SILENT]).await, (vec![0], asked, 4_000));
+}
+
+#[tokio::test(start_paused = true)]
+async fn blocks_of_equals_are_collected_until_the_wait_ends() {
+    let blocks = async |first: Report, nodes: [Does; 2]| {
+        let all = belief([first, node([99]), node([98])]);
+        let question = Question::block(all, Slot(100), Some(Slot(99)), Duration::from_millis(1_250));
+        let (accepted, asked, took) = run(question, &[nodes[0], nodes[1], (1, Some(98))]).await;
+        (accepted, asked.len(), took)
+    };
+    let (sound, quick) = (|| node([99]), (200, Some(99)));
+    assert_eq!(blocks(sound(), [(1_100, Some(99)), quick]).await, (vec![0, 1], 2, 1_100));
+    assert_eq!(blocks(sound(), [(1_300, Some(99)), quick]).await, (vec![1], 2, 1_250));
+    assert_eq!(blocks(sound(), [(100, None), quick]).await, (vec![1], 2, 200));
+    assert_eq!(blocks(Report { is_reliable: false, ..sound() }, [SILENT, quick]).await, (vec![1], 2, 200));
+    assert_eq!(blocks(sound(), [(2_300, Some(99)), SILENT]).await, (vec![0], 3, 2_300), "no orphan");
+    assert_eq!(blocks(sound(), [(100, None), (200, None)]).await, (vec![], 4, 500), "one is asked again");
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_attestation_waits_for_the_head_of_the_slot_and_for_enough_voices() {
+    let vote = async |agreement, nodes: [Does; 2]| {
+        let both = Belief::new(vec![node([99]), node([99])], agreement, 32, NOW);
+        let (accepted, _, took) =
+            run(Question::attestation(both, Slot(100), Duration::from_millis(500), true), &nodes).await;
+        (accepted, took)
+    };
+    assert_eq!(vote(1, [SILENT, (10, Some(100))]).await, (vec![1], 10));
+    assert_eq!(vote(1, [SILENT, (10, Some(99))]).await, (vec![1], 500));
+    assert_eq!(vote(1, [(10, Some(99)), (400, Some(100))]).await, (vec![1, 0], 400));
+    assert_eq!(vote(2, [(900, Some(100)), (10, Some(100))]).await, (vec![0, 1], 900));
+    assert_eq!(vote(2, [SILENT, (10, Some(100))]).await, (vec![], 4_000));
+}
+
+#[test]
+fn the_old_justified_epoch_of_a_node_that_syncs_shows_no_split() {
+    let first = Report { justified: Some((Epoch(25), Slot(840))), is_serving: false, ..node(980..=990) };
+    let spare = Report { justified: Some((Epoch(30), Slot(1_000))), ..node(940..=1_000) };
+    assert_eq!(standings(1, [first, spare]), [Unknown, InStep]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_hiccup_of_the_current_node_does_not_wait_for_the_block_of_a_stalled_one() {
+    for is_serving in [true, false] {
+        hiccup(Report { is_serving, ..node([99]) }).await;
+    }
+}
+
+async fn hiccup(current: Report) {
+    let both = belief([current, node([70])]);
+    let question = Question::block(both, Slot(100), Some(Slot(99)), Duration::from_secs(1));
+    let (start, answers) = (Instant::now(), RefCell::new(vec![(300, Some(99)), (10, None)]));
+    let ask = |NodeId(place)| {
+        let (after, slot) = if place == 0 { answers.borrow_mut().pop().unwrap() } else { (2_000, Some(70)) };
+        async move {
+            sleep(Duration::from_millis(after)).await;
+            slot.map(|slot| (on(slot), slot)).ok_or(())
+        }
+    };
+    let outcome =
+        choose(&question, vec![NodeId(0), NodeId(1)], Duration::from_secs(1), ask, |_, _| false).await;
+    assert_eq!((outcome.accepted[0].value, start.elapsed().as_millis()), (99, 410));
+}
