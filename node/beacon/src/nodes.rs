@@ -17,7 +17,7 @@ use crate::node::chain::slot_now;
 use crate::node::forks::{self, ForkNotice, watch_forks};
 use crate::node::heads::Heads;
 use crate::node::health::Identity;
-use crate::node::optimism::Named;
+use crate::node::optimism::{Named, Vouches};
 use crate::node::requests::RequestKind;
 use crate::node::set::{NodeSet, ReplaceError};
 use crate::node::settings::{Settings, build_nodes};
@@ -262,7 +262,7 @@ impl BeaconNodes {
     #[must_use]
     pub fn is_unverified(&self, root: Root) -> bool {
         match self.supervision().verdicts.of(root) {
-            Validity::Verified => false,
+            Validity::Verified | Validity::AwaitsPayload(_) => false,
             Validity::Optimistic(_) => true,
             Validity::Unknown => {
                 let nodes = self.all();
@@ -270,6 +270,12 @@ impl BeaconNodes {
                     && nodes.iter().all(|node| node.health().verified_head().is_none())
             }
         }
+    }
+
+    /// As [`Self::is_unverified`], for a signature that also vouches for the block's payload. From Gloas on that follows the block.
+    #[must_use]
+    pub fn is_payload_unverified(&self, root: Root) -> bool {
+        matches!(self.supervision().verdicts.of(root), Validity::AwaitsPayload(_)) || self.is_unverified(root)
     }
 
     pub(crate) fn heads(&self) -> &Arc<Heads> {
@@ -388,7 +394,7 @@ impl BeaconNodes {
         call: Call,
         query: impl Into<Query>,
         read: impl Fn(&Reply) -> Result<T, CallError> + Copy,
-        named: impl Fn(&T) -> Named + Copy,
+        named: impl Fn(&T) -> (Named, Vouches) + Copy,
     ) -> Result<T> {
         let (query, supervision) = (&query.into(), self.supervision());
         let ask = |node: Arc<Node>, deadline| async move {
@@ -403,7 +409,7 @@ impl BeaconNodes {
         call: Call,
         query: impl Into<Query>,
         read: impl Fn(&Reply) -> Result<T, CallError> + Copy,
-        named: impl Fn(&T) -> Named + Copy,
+        named: impl Fn(&T) -> (Named, Vouches) + Copy,
         signers: impl Fn(&T) -> usize,
     ) -> Result<T> {
         let (query, supervision) = (&query.into(), self.supervision());

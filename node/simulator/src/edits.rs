@@ -470,7 +470,7 @@ pub const DEFECTS: &[Defect] = &[
         name: "optimistic-head-signed",
         rule: "optimism",
         file: "operator/src/committee/signing/signer.rs",
-        sound: "beacon.is_unverified(head)",
+        sound: "if with_payload { beacon.is_payload_unverified(head) } else { beacon.is_unverified(head) }",
         broken: "false",
         is_masked: false,
     },

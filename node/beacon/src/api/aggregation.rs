@@ -10,7 +10,7 @@ use crate::http::call::Call;
 use crate::http::error::{BeaconError, CallError, Result};
 use crate::http::json::read_object;
 use crate::http::{Reply, Request};
-use crate::node::optimism::Named;
+use crate::node::optimism::{Named, Vouches};
 use crate::nodes::BeaconNodes;
 use types::beacon::{
     AnyAttestation, AnyContribution, Attestation, AttestationElectra, SignedAggregate, SignedContribution,
@@ -50,7 +50,10 @@ impl BeaconNodes {
             answers(&aggregate, slot, data_root, committee)?;
             if voters(&aggregate) == 0 { Err(nothing_collected()) } else { Ok(aggregate) }
         };
-        let named = |aggregate: &Aggregate| Named::Asked(voted_for(aggregate));
+        let named = |aggregate: &Aggregate| {
+            let data = voted_for(aggregate);
+            (Named::Asked(data.beacon_block_root), Vouches::by(data))
+        };
         self.read_fullest(Call::Aggregate, Request::get(path).prefer_ssz(), read, named, voters)
             .await
             .map_err(as_not_found)
@@ -87,7 +90,7 @@ impl BeaconNodes {
             }
             if signers(&contribution) == 0 { Err(nothing_collected()) } else { Ok(contribution) }
         };
-        let named = |_: &AnyContribution| Named::Asked(block_root);
+        let named = |_: &AnyContribution| (Named::Asked(block_root), Vouches::Block);
         self.read_fullest(Call::Contribution, Request::get(path).prefer_ssz(), read, named, signers)
             .await
             .map_err(as_not_found)
@@ -156,11 +159,11 @@ fn as_not_found(mut error: BeaconError) -> BeaconError {
     error
 }
 
-fn voted_for(aggregate: &Aggregate) -> Root {
+fn voted_for(aggregate: &Aggregate) -> &types::beacon::AttestationData {
     match aggregate {
-        Aggregate::Phase0(aggregate) => aggregate.data.beacon_block_root,
-        Aggregate::Electra(ByPreset::Mainnet(aggregate)) => aggregate.data.beacon_block_root,
-        Aggregate::Electra(ByPreset::Minimal(aggregate)) => aggregate.data.beacon_block_root,
+        Aggregate::Phase0(aggregate) => &aggregate.data,
+        Aggregate::Electra(ByPreset::Mainnet(aggregate)) => &aggregate.data,
+        Aggregate::Electra(ByPreset::Minimal(aggregate)) => &aggregate.data,
     }
 }
 

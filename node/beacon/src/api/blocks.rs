@@ -17,7 +17,7 @@ use crate::http::call::Call;
 use crate::http::error::{CallError, NodeName, Result};
 use crate::http::{Encoding, Reply, Request};
 use crate::node::Node;
-use crate::node::optimism::Named;
+use crate::node::optimism::{Named, Vouches};
 use crate::node::relay::RelayState;
 use crate::node::supervise::Query;
 use crate::nodes::BeaconNodes;
@@ -154,7 +154,7 @@ impl BeaconNodes {
                 said: Appraisal::of(reply),
             })
         };
-        let parent = |built: &Built| Named::Head(built.parent());
+        let parent = |built: &Built| (Named::Head(built.parent()), Vouches::Payload);
         let local = BlockRequest { boost: 0, builders: BuilderConfig::default(), ..request.clone() };
         let (wanted, local) = (&request.question(fork)?, &local.question(fork)?);
         let asks_builders = request.boost > 0 || !request.builders.builders.is_empty();

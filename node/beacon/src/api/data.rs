@@ -10,7 +10,7 @@ use crate::http::event::NodeId;
 use crate::http::json::read_object;
 use crate::http::{Reply, Request};
 use crate::node::Node;
-use crate::node::optimism::Named;
+use crate::node::optimism::{Named, Vouches};
 use crate::node::supervise::{Query, Supervision};
 use crate::node::verdicts::Validity;
 use crate::nodes::BeaconNodes;
@@ -129,7 +129,7 @@ impl Fetcher {
         let request = &Query::from(request(*asked));
         let ask = |node: Arc<Node>, deadline| async move {
             let read = |reply: &Reply| read(reply, *asked);
-            let named = |data: &AttestationData| Named::Head(data.beacon_block_root);
+            let named = |data: &AttestationData| (Named::Head(data.beacon_block_root), Vouches::by(data));
             let question =
                 supervision.ask_verified(&node, Call::AttestationData, request, deadline, read, named);
             hold.ask(supervision, &node, question).await

@@ -6,6 +6,7 @@ use crate::http::json::read_json;
 use crate::http::{Reply, Request};
 use crate::node::Node;
 use crate::node::health::Identity;
+use crate::node::verdicts::Validity;
 use crate::nodes::BeaconNodes;
 use futures::future::{join, join_all};
 use serde::Deserialize;
@@ -52,7 +53,12 @@ impl BeaconNodes {
     pub async fn finality(&self) -> Result<Finality> {
         let needed = self.agreement();
         if needed == 1 {
-            return self.read(CALL, finality_request(), read_finality).await;
+            let request = &finality_request();
+            let ask = |node: Arc<Node>, deadline| async move {
+                let read = |reply: &Reply| read_finality(reply, self.awaits_payload(&node));
+                self.supervision().ask(&node, CALL, request, deadline, read).await
+            };
+            return self.read_with(CALL, ask).await;
         }
         let (poll, which) = (self.poll().await?, |finality: &Finality| finality.finalized);
         let agreed = poll.count(which).into_iter().filter(|(_, _, voices)| *voices >= needed);
@@ -117,7 +123,8 @@ impl BeaconNodes {
         let (request, deadline) =
             (&finality_request(), tokio::time::Instant::now() + self.budget(CALL).total);
         let ask = |node: Arc<Node>| async move {
-            let answer = self.supervision().ask(&node, CALL, request, deadline, read_finality).await;
+            let read = |reply: &Reply| read_finality(reply, self.awaits_payload(&node));
+            let answer = self.supervision().ask(&node, CALL, request, deadline, read).await;
             (node, answer)
         };
         let (in_step, behind) =
@@ -169,6 +176,15 @@ impl BeaconNodes {
         Ok([nodes, behind].map(|nodes| nodes.into_iter().map(|(_, node)| node).collect()))
     }
 
+    /// Whether only the payload of a node's head is not verified. The checkpoints do not depend on that.
+    fn awaits_payload(&self, node: &Node) -> bool {
+        let head =
+            Some(node.health()).filter(|it| !it.is_optimistic()).and_then(|it| it.history.newest().copied());
+        head.is_some_and(|head| {
+            matches!(self.supervision().verdicts.of(head.block), Validity::AwaitsPayload(_))
+        })
+    }
+
     fn undecided(&self, poll: Poll, which: fn(&Finality) -> Checkpoint) -> BeaconError {
         let (needed, counted) = (self.agreement(), poll.count(which));
         // Where several checkpoints have enough nodes each, all must come to agree.
@@ -193,9 +209,13 @@ struct FinalityJson {
     data: Finality,
 }
 
-fn read_finality(reply: &Reply) -> Result<Finality, CallError> {
+fn read_finality(reply: &Reply, awaits_payload: bool) -> Result<Finality, CallError> {
     let answer: FinalityJson = read_json(reply)?;
-    if answer.execution_optimistic == Some(true) { Err(CallError::Optimistic) } else { Ok(answer.data) }
+    if answer.execution_optimistic == Some(true) && !awaits_payload {
+        Err(CallError::Optimistic)
+    } else {
+        Ok(answer.data)
+    }
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use crate::http::call::Call;
 use crate::http::error::{CallError, Result};
 use crate::http::json::read_object;
 use crate::http::{Reply, Request};
-use crate::node::optimism::Named;
+use crate::node::optimism::{Named, Vouches};
 use crate::node::supervise::Query;
 use crate::nodes::BeaconNodes;
 use types::beacon::gloas::payload_attestation::{PayloadAttestationData, PayloadAttestationMessage};
@@ -67,7 +67,8 @@ impl BeaconNodes {
         let asked = Request::get(format!("{path}?slot={}", slot.0)).prefer_ssz();
         let before = Request::get(format!("{path}/{}", slot.0)).prefer_ssz();
         let read = |reply: &Reply| observation(reply, slot);
-        let named = |data: &PayloadAttestationData| Named::Head(data.beacon_block_root);
+        // This vote says that a payload came in time, not that it is valid.
+        let named = |data: &PayloadAttestationData| (Named::Head(data.beacon_block_root), Vouches::Block);
         match self.read_verified(call, Query::with_fallback(asked, before), read, named).await {
             Ok(data) => Ok(Some(data)),
             Err(error) if error.is_not_found() => Ok(None),

@@ -38,6 +38,12 @@ pub(crate) fn slot_now(spec: &BeaconSpec) -> Slot {
     Slot(seconds.checked_div(spec.seconds_per_slot).unwrap_or_default())
 }
 
+/// Whether a slot is in Gloas or a later fork.
+pub(crate) fn is_gloas_at(spec: &BeaconSpec, slot: Slot) -> bool {
+    let epoch = slot.0.checked_div(spec.preset.slots_per_epoch());
+    spec.forks.at(types::Epoch(epoch.unwrap_or_default())).is_gloas()
+}
+
 pub(crate) fn genesis_request() -> Request {
     Request::get("/eth/v1/beacon/genesis".into())
 }

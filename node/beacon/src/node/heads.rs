@@ -45,6 +45,7 @@ pub(crate) fn request(block: impl Display) -> Request {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Header {
     pub root: Option<Root>,
+    pub parent: Option<Root>,
     pub slot: Slot,
     pub optimistic: Option<bool>,
     /// It does not say that the block is beside its chain.
@@ -77,6 +78,7 @@ struct SignedJson {
 
 #[derive(Deserialize)]
 struct MessageJson {
+    parent_root: Option<Root>,
     slot: Quoted,
 }
 
@@ -84,6 +86,7 @@ pub(crate) fn read_header(reply: &Reply) -> Result<Header, CallError> {
     let AnswerJson { execution_optimistic, data } = read_json(reply)?;
     Ok(Header {
         root: data.root,
+        parent: data.header.message.parent_root,
         slot: Slot(data.header.message.slot.0),
         optimistic: execution_optimistic,
         is_canonical: data.canonical != Some(false),

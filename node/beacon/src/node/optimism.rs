@@ -2,17 +2,22 @@
 //!
 //! A node that is optimistic is not asked. An answer of another one counts at once if it names a block that is known as verified, as after
 //! its head event; otherwise that node has to confirm the block first.
+//!
+//! From Gloas on a block's payload follows it, and Grandine calls the block optimistic until then. Such a block counts as verified for
+//! everything that does not vouch for that payload.
 
 use crate::http::Reply;
 use crate::http::call::Call;
 use crate::http::error::CallError;
 use crate::node::Node;
+use crate::node::chain::is_gloas_at;
 use crate::node::heads::{self, Header};
 use crate::node::supervise::{Query, Supervision};
 use crate::node::verdicts::Validity;
 use std::fmt::Display;
 use std::sync::Arc;
 use tokio::time::{Instant, sleep, timeout};
+use types::beacon::AttestationData;
 use types::{Root, Slot};
 
 /// Optimistic blocks that a node is asked about in one go.
@@ -29,6 +34,20 @@ pub(crate) enum Named {
     Asked(Root),
 }
 
+/// Whether an answer vouches for the payload of the block that it names. Before Gloas the two are verified together.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Vouches {
+    Block,
+    Payload,
+}
+
+impl Vouches {
+    /// From Gloas on, index 1 says that the head's payload is there.
+    pub fn by(data: &AttestationData) -> Self {
+        if data.index.0 == 0 { Self::Block } else { Self::Payload }
+    }
+}
+
 impl Supervision {
     /// As [`Self::ask_either`], for an answer that will be signed.
     ///
@@ -41,14 +60,20 @@ impl Supervision {
         query: &Query,
         deadline: Instant,
         read: impl Fn(&Reply) -> Result<T, CallError>,
-        named: impl Fn(&T) -> Named,
+        named: impl Fn(&T) -> (Named, Vouches),
     ) -> Result<T, CallError> {
         refuse_optimistic(node)?;
         let answer = self.ask_either(node, call, query, deadline, read).await?;
-        let named = named(&answer);
+        let (named, vouches) = named(&answer);
         let (Named::Head(root) | Named::Asked(root)) = named;
-        if self.verdicts.of(root) != Validity::Verified {
-            Box::pin(self.confirm(node, root, named == Named::Head(root), deadline)).await?;
+        let will_do = || match self.verdicts.of(root) {
+            Validity::Verified => true,
+            Validity::AwaitsPayload(_) => vouches == Vouches::Block,
+            Validity::Unknown | Validity::Optimistic(_) => false,
+        };
+        if !will_do() {
+            let confirmed = Box::pin(self.confirm(node, root, named == Named::Head(root), deadline)).await;
+            confirmed.or_else(|error| if will_do() { Ok(()) } else { Err(error) })?;
         }
         refuse_optimistic(node)?;
         Ok(answer)
@@ -67,8 +92,9 @@ impl Supervision {
         if let Some(header) = header {
             self.heads.note(root, header.slot);
             if header.optimistic == Some(true) {
-                self.verdicts.note(node.id, root, Validity::Optimistic(header.slot));
-                node.doubt();
+                if !self.note_optimistic(node, root, header, deadline).await {
+                    node.doubt();
+                }
                 return unverified;
             }
         }
@@ -77,8 +103,12 @@ impl Supervision {
             Validity::Unknown => {
                 header.filter(|header| is_head || header.is_canonical).and_then(Header::is_verified)
             }
-            Validity::Optimistic(_) if header.is_some_and(|header| !header.is_canonical) => Some(false),
-            Validity::Optimistic(slot) => {
+            Validity::Optimistic(_) | Validity::AwaitsPayload(_)
+                if header.is_some_and(|header| !header.is_canonical) =>
+            {
+                Some(false)
+            }
+            Validity::Optimistic(slot) | Validity::AwaitsPayload(slot) => {
                 let slot = header.map_or(slot, |header| header.slot);
                 self.has_on_its_chain(node, root, slot, deadline).await
             }
@@ -89,6 +119,7 @@ impl Supervision {
                 let sync = self.probe(node, deadline).await?;
                 match self.verdicts.of(root) {
                     Validity::Verified => return Ok(()),
+                    Validity::AwaitsPayload(_) => false,
                     // A head that went back may have left the block behind as invalid.
                     Validity::Optimistic(slot) => is_head && !sync.optimistic && sync.head_slot >= slot,
                     // The report is about the node's chain, and says nothing for or against a block beside it.
@@ -124,13 +155,36 @@ impl Supervision {
         timeout(self.budgets.of(Call::Header).patience, asking).await.ok()?.ok()
     }
 
-    /// Learns the head of an optimistic node, which may have no event stream.
-    pub(super) async fn note_optimistic_head(&self, node: &Node) {
+    /// Learns about a block that a node has called optimistic: a root, or `head`. Returns whether only its own payload is outstanding.
+    pub(super) async fn examine(&self, node: &Node, block: impl Display) -> bool {
         let deadline = Instant::now() + self.budgets.of(Call::Header).total;
-        let header = self.header(node, "head", deadline).await;
-        if let Some(Header { root: Some(root), slot, optimistic: Some(true), .. }) = header {
-            self.verdicts.note(node.id, root, Validity::Optimistic(slot));
+        match self.header(node, block, deadline).await {
+            Some(header @ Header { root: Some(root), optimistic: Some(true), .. }) => {
+                self.note_optimistic(node, root, header, deadline).await
+            }
+            // The payload may have been verified meanwhile.
+            Some(header @ Header { root: Some(root), optimistic: Some(false), .. }) if self.is_gloas() => {
+                self.note_optimistic(node, root, header, deadline).await
+            }
+            Some(_) | None => false,
         }
+    }
+
+    /// Remembers a block that a node has called optimistic. Returns whether only its own payload is outstanding.
+    async fn note_optimistic(&self, node: &Node, root: Root, header: Header, deadline: Instant) -> bool {
+        let is_gloas = self.agreement.spec().is_some_and(|spec| is_gloas_at(&spec, header.slot));
+        // The parent is asked for anew: its head event came before its payload, and says nothing of that.
+        let parent = match header.parent.filter(|_| is_gloas && header.is_canonical) {
+            Some(parent) => self.header(node, parent, deadline).await,
+            None => None,
+        };
+        let awaits_payload = parent.and_then(Header::is_verified) == Some(true);
+        let validity = if awaits_payload { Validity::AwaitsPayload } else { Validity::Optimistic };
+        // Its second event may have overtaken these questions.
+        if !awaits_payload || self.verdicts.of(root) != Validity::Verified {
+            self.verdicts.note(node.id, root, validity(header.slot));
+        }
+        awaits_payload
     }
 }
 

@@ -302,7 +302,7 @@ async fn read_stream(
             return CallError::Malformed(error.to_string());
         }
         for frame in frames.drain(..) {
-            let kind = match EventKind::read(&frame) {
+            let mut kind = match EventKind::read(&frame) {
                 Ok(Some(kind)) => kind,
                 Ok(None) => continue,
                 Err(error) => {
@@ -310,7 +310,12 @@ async fn read_stream(
                     continue;
                 }
             };
-            if let EventKind::Head(head) = &kind {
+            if let EventKind::Head(head) = &mut kind {
+                if head.execution_optimistic && supervision.is_gloas() && supervision.may_ask(node) {
+                    let is_following = !node.health().is_syncing();
+                    head.execution_optimistic =
+                        !(is_following && supervision.examine(node, head.block).await);
+                }
                 if head.execution_optimistic {
                     node.doubt();
                 } else if node.health().verified_head().is_none() {

@@ -30,7 +30,6 @@ use common::sync::Mutex;
 use std::sync::Arc;
 use tokio::sync::{broadcast, watch};
 use tokio::time::{Instant, sleep};
-use types::Epoch;
 
 /// What the supervisors of all nodes share.
 #[derive(Debug)]
@@ -66,10 +65,7 @@ impl Supervision {
 
     /// Whether the chain is in Gloas by our clock.
     pub fn is_gloas(&self) -> bool {
-        self.agreement.spec().is_some_and(|spec| {
-            let epoch = chain::slot_now(&spec).0.checked_div(spec.preset.slots_per_epoch());
-            spec.forks.at(Epoch(epoch.unwrap_or_default())).is_gloas()
-        })
+        self.agreement.spec().is_some_and(|spec| chain::is_gloas_at(&spec, chain::slot_now(&spec)))
     }
 
     /// Asks a node, and before that who it is if it was lost: another chain may have been started at its address, and what it says of
@@ -109,7 +105,10 @@ impl Supervision {
     pub async fn probe(&self, node: &Node, deadline: Instant) -> Result<SyncState, CallError> {
         let asked = std::time::Instant::now();
         let sync = node.ask(Call::Syncing, &state::syncing_request(), deadline, state::read_syncing).await?;
-        let sync = self.agreement.spec().map_or(sync, |spec| sync.at(chain::slot_now(&spec)));
+        let mut sync = self.agreement.spec().map_or(sync, |spec| sync.at(chain::slot_now(&spec)));
+        if sync.optimistic && sync.is_synced() && self.is_gloas() && self.may_ask(node) {
+            sync.optimistic = !Box::pin(self.examine(node, "head")).await;
+        }
         node.health().note_sync(sync, asked, std::time::Instant::now());
         Ok(sync)
     }
@@ -293,10 +292,11 @@ async fn look(supervision: &Supervision, node: &Node, verify: bool, is_warm: &mu
         Ok(sync) if sync.is_synced() && supervision.may_ask(node) => sync,
         Ok(_) | Err(_) => return round,
     };
-    if sync.optimistic {
-        supervision.note_optimistic_head(node).await;
-    } else {
+    if !sync.optimistic {
         supervision.verdicts.news.send_replace(());
+    } else if !supervision.is_gloas() {
+        // It may have no event stream. From Gloas on, the probe has asked.
+        supervision.examine(node, "head").await;
     }
     if !was_warm {
         let deadline = Instant::now() + supervision.budgets.of(Call::Version).total;

@@ -19,6 +19,8 @@ pub(crate) enum Validity {
     Unknown,
     /// A node has it as optimistic, with this slot (0 if nobody told it), and none has verified it.
     Optimistic(Slot),
+    /// From Gloas on: everything under this block of this slot is verified, and its own payload is not.
+    AwaitsPayload(Slot),
     /// The execution client of a node has verified it.
     Verified,
 }
@@ -64,7 +66,7 @@ impl Verdicts {
     pub fn optimistic(&self) -> Vec<(Slot, Root)> {
         let words = self.words.lock();
         let open = |word: &Word| match validity(&words, word.root) {
-            Validity::Optimistic(slot) => Some((slot, word.root)),
+            Validity::Optimistic(slot) | Validity::AwaitsPayload(slot) => Some((slot, word.root)),
             Validity::Unknown | Validity::Verified => None,
         };
         let mut blocks: Vec<_> =
@@ -80,7 +82,8 @@ fn validity(words: &VecDeque<Word>, root: Root) -> Validity {
     if said.clone().any(|validity| validity == Validity::Verified) {
         return Validity::Verified;
     }
-    said.next().unwrap_or(Validity::Unknown)
+    let awaits_payload = said.clone().find(|validity| matches!(validity, Validity::AwaitsPayload(_)));
+    awaits_payload.or(said.next()).unwrap_or(Validity::Unknown)
 }
 
 #[cfg(test)]

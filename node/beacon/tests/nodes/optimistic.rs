@@ -274,6 +274,47 @@ async fn a_passing_optimism_ends_before_the_next_probe() {
     vote(&nodes).await.unwrap();
 }
 
+/// A node in this fork that calls its head optimistic, and the block before too unless that `is_parent_verified`.
+async fn before_the_payload(
+    gloas: &str,
+    is_parent_verified: bool,
+) -> (FakeNode, BeaconNodes, Receiver<BeaconEvent>) {
+    let node = at(17, NEW, &[]).await;
+    node.on(PATH_SPEC, changed(SPEC, "GLOAS_FORK_EPOCH", gloas));
+    let nodes = probed(&[&node], 1).await;
+    let Answer::Json(_, head) = header(NEW, 18, true) else { panic!("no JSON") };
+    let head = Answer::ok(&head.replace(r#""slot""#, &format!(r#""parent_root":"{OLD}","slot""#)));
+    [path(NEW), path("head"), path(18)].iter().for_each(|path| node.on(path, head.clone()));
+    node.on(&path(OLD), header(OLD, 17, !is_parent_verified));
+    node.on(PATH_SYNCING, report(18, 0, OPTIMISTIC));
+    let mut events = nodes.subscribe();
+    announce(&node, &mut events, 18, NEW, UNVERIFIED).await;
+    next_report(&node).await;
+    (node, nodes, events)
+}
+
+#[tokio::test]
+async fn under_gloas_only_a_vote_that_claims_the_payload_waits_for_it() {
+    let (node, nodes, _events) = before_the_payload("1", true).await;
+    assert!(nodes.status().is_ready() && !nodes.is_unverified(NEW));
+    let claim = AttestationData { index: CommitteeIndex(1), ..data(NEW) };
+    node.then(PATH_DATA, [claim, data(NEW)].map(|data| Answer::Ssz(data.as_ssz_bytes())));
+    assert_eq!(refusal(vote(&nodes).await), CallError::Unverified { block: NEW });
+    assert_eq!(vote(&nodes).await.unwrap().data, data(NEW));
+    assert!(nodes.is_payload_unverified(NEW));
+    node.on(&path(18), header(NEW, 18, false));
+    until("the payload is verified", async || !nodes.is_payload_unverified(NEW)).await;
+}
+
+#[tokio::test]
+async fn a_head_stays_optimistic_before_gloas_and_on_an_optimistic_parent() {
+    for (gloas, is_parent_verified) in [("1", false), ("3", true)] {
+        let (_node, nodes, _events) = before_the_payload(gloas, is_parent_verified).await;
+        assert_eq!(refusal(vote(&nodes).await), CallError::Optimistic);
+        assert!(!nodes.status().is_ready() && nodes.is_unverified(NEW));
+    }
+}
+
 #[tokio::test]
 async fn an_optimistic_node_does_not_count_for_the_agreement() {
     let (optimistic, sound) = (at(18, NEW, OPTIMISTIC).await, at(18, NEW, &[]).await);

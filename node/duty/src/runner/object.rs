@@ -65,6 +65,20 @@ pub enum Signable {
 }
 
 impl Signable {
+    /// Returns `true` if this message also vouches for the payload of its head block, which follows that
+    /// block from Gloas on: an aggregate that claims the payload, or a block, which may build on it.
+    #[must_use]
+    pub fn vouches_for_payload(&self) -> bool {
+        use types::preset::ByPreset::{Mainnet, Minimal};
+        if let Self::Aggregate(VersionedAggregate::Gloas(any)) = self {
+            return match &**any {
+                Mainnet(one) => one.aggregate.data.index.0 != 0,
+                Minimal(one) => one.aggregate.data.index.0 != 0,
+            };
+        }
+        matches!(self, Self::Block(_))
+    }
+
     /// Returns the root of the head block that this message refers to: the `beacon_block_root` of an
     /// aggregate or sync contribution, or a block's parent root. Returns `None` for other messages. We do not
     /// sign the message if our beacon nodes have imported that block only optimistically.

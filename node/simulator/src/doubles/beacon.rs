@@ -205,6 +205,10 @@ impl BeaconNodes {
         world::with(|world| world.is_unverified(block))
     }
 
+    pub fn is_payload_unverified(&self, block: Root) -> bool {
+        self.is_unverified(block)
+    }
+
     pub async fn attester_duties(&self, epoch: Epoch, of: &[ValidatorIndex]) -> Answer<AttesterDuties> {
         ask(|world| world.attester_duties(epoch, of)).await
     }

@@ -135,9 +135,11 @@ impl DutySigner {
     }
 
     /// Returns `true` if our beacon nodes have imported this block only optimistically, without a verified
-    /// execution payload.
-    fn is_optimistic(&self, head: Root) -> bool {
-        self.beacon.as_ref().is_some_and(|beacon| beacon.is_unverified(head))
+    /// execution payload. From Gloas on, its own payload counts only `with_payload`.
+    fn is_optimistic(&self, head: Root, with_payload: bool) -> bool {
+        self.beacon.as_ref().is_some_and(|beacon| {
+            if with_payload { beacon.is_payload_unverified(head) } else { beacon.is_unverified(head) }
+        })
     }
 
     /// Returns `true` unless the validator must still wait after its move here from other operators. It waits

@@ -21,11 +21,13 @@ impl DutySigner {
     /// verified its execution payload.
     pub(crate) fn has_optimistic_block(&self, request: &SignRequest) -> bool {
         let blocks = |task: &SigningTask| match task.object {
-            SigningObject::Attestation(data) => [data.beacon_block_root, data.target.root],
-            SigningObject::SyncMessage(block) => [block; 2],
+            SigningObject::Attestation(data) => {
+                [(data.beacon_block_root, data.index.0 != 0), (data.target.root, false)]
+            }
+            SigningObject::SyncMessage(block) => [(block, false); 2],
         };
         let blocks: BTreeSet<_> = request.tasks.iter().flat_map(blocks).collect();
-        blocks.into_iter().any(|block| self.is_optimistic(block))
+        blocks.into_iter().any(|(block, with_payload)| self.is_optimistic(block, with_payload))
     }
 
     /// Waits, for up to a third of a slot, while our beacon nodes report the head or target block as

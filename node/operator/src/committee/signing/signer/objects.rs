@@ -38,8 +38,12 @@ impl DutySigner {
     ) -> impl FnOnce() -> Vec<Vec<SignResult>> + Send + 'static {
         let (vault, now) = (Arc::clone(&self.vault), self.max_signable_slots().blocks);
         let tasks = requests.iter().flat_map(|(_, request)| &request.tasks);
-        let heads = tasks.filter_map(|task| task.object.head_block_root());
-        let unverified: Vec<_> = heads.filter(|head| self.is_optimistic(*head)).collect();
+        let head_of =
+            |task: &SignTask| Some((task.object.head_block_root()?, task.object.vouches_for_payload()));
+        let unverified: Vec<_> = tasks
+            .filter_map(head_of)
+            .filter(|(head, with_payload)| self.is_optimistic(*head, *with_payload))
+            .collect();
         let signer = self.clone();
         let mut moved = Vec::new();
         for (signers, request) in &requests {
@@ -53,7 +57,7 @@ impl DutySigner {
             if matches!(task.object, Signable::Block(_)) && signer.is_owner_paused(&task.public_key) {
                 return Some(WithholdReason::SlashingBrake);
             }
-            if task.object.head_block_root().is_some_and(|head| unverified.contains(&head)) {
+            if head_of(task).is_some_and(|head| unverified.contains(&head)) {
                 return Some(WithholdReason::HeadUnverified);
             }
             // Sign a block only if our copy of the SSV registry is fresh enough to show that the validator is
