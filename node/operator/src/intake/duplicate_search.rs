@@ -12,6 +12,7 @@
 //! this operator alone.
 
 use std::cmp::Reverse;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use network::{InboundMessage, Network, NetworkConfig, NetworkEvent, NetworkHandle, PeerState, Verdict};
@@ -148,28 +149,35 @@ impl DuplicateSearcher {
         }
     }
 
-    /// Returns our committees sorted by number of validators, largest first. We prefer to probe for a
-    /// duplicate instance in a large committee. Peers accept an operator's messages for only two slots per
-    /// validator and epoch, and a probe is least likely to exceed that limit there.
-    fn committees_by_size(&self) -> Vec<CommitteeId> {
-        let directory = self.context.directory.load();
-        let mut own: Vec<_> =
-            directory.own_committees().map(|own| (Reverse(own.validators), own.id)).collect();
-        own.sort_unstable_by_key(|(validators, id)| (*validators, id.0));
-        own.into_iter().map(|(_, id)| id).collect()
+    /// Returns our committees, those with the most active validators first. Peers relay a probe only for a
+    /// committee that has one, so the others are left out unless none has. Peers also accept an operator's
+    /// messages for only two slots per validator and epoch.
+    pub(crate) fn committees_by_size(&self) -> Vec<CommitteeId> {
+        let (directory, epoch) = (self.context.directory.load(), self.context.clock.epoch());
+        let mut active = HashMap::<CommitteeId, usize>::new();
+        for own in directory.operated_validators() {
+            if self.context.statuses.get(&own.public_key).is_some_and(|status| status.attests_in(epoch)) {
+                *active.entry(own.committee).or_default() += 1;
+            }
+        }
+        let mut own: Vec<_> = directory.own_committees().collect();
+        own.retain(|own| active.is_empty() || active.contains_key(&own.id));
+        own.sort_unstable_by_key(|own| (Reverse((active.get(&own.id), own.validators)), own.id.0));
+        own.into_iter().map(|own| own.id).collect()
     }
 
-    /// Returns a committee on whose topic we can probe for a duplicate instance in `slot`. Skips committees
-    /// for which this node has already started consensus in that slot or a later one, as happens if its clock
-    /// was ahead before the restart.
+    /// Returns one committee for each topic on which we can probe for a duplicate instance in `slot`. Skips
+    /// committees for which this node has already started consensus in that slot or a later one, as happens
+    /// if its clock was ahead before the restart.
     ///
     /// Sending a probe does not update the committee's stored last consensus slot. If our clock is ahead now,
     /// that would store a future slot, and the committee's duties would be refused until that slot arrives.
-    async fn committee_to_probe(&self, slot: Slot) -> Option<CommitteeId> {
+    async fn committees_to_probe(&self, slot: Slot) -> Vec<CommitteeId> {
         let committees = self.committees_by_size();
         let last = self.context.signer.last_committee_duty_slots(committees.clone()).await;
-        let found = committees.into_iter().zip(last).find(|(_, last)| last.is_none_or(|last| last < slot));
-        found.map(|(id, _)| id)
+        let unused = committees.into_iter().zip(last).filter(|(_, last)| last.is_none_or(|last| last < slot));
+        let mut topics = BTreeSet::new();
+        unused.map(|(id, _)| id).filter(|id| topics.insert(self.context.topic(slot, *id))).collect()
     }
 }
 
@@ -240,7 +248,10 @@ impl DuplicateSearch<'_> {
         if searcher.context.identity.claimed_slots().is_some_and(|own| !own.contains(slot)) {
             return false;
         }
-        let Some(committee) = searcher.committee_to_probe(slot).await else { return false };
+        let committees = searcher.committees_to_probe(slot).await;
+        if committees.is_empty() {
+            return false;
+        }
         searcher.used.mark_sent(slot);
         // Before sending the probe, store on disk that we sent a message in this slot. Otherwise, after a
         // restart, we would mistake a replay of our probe for a duplicate instance.
@@ -255,7 +266,13 @@ impl DuplicateSearch<'_> {
                 return false;
             }
             let probe = DuplicateProbe { kind: ProbeKind::Question, slot, round };
-            is_out |= probe.publish(&searcher.context, &self.network, committee).await;
+            // An active duplicate listens on all our topics, so any that has a peer will do.
+            for committee in &committees {
+                if probe.publish(&searcher.context, &self.network, *committee).await {
+                    is_out = true;
+                    break;
+                }
+            }
         }
         is_out
     }

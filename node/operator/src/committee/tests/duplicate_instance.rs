@@ -8,6 +8,7 @@ use types::{
 };
 use validation::SeenState;
 
+use super::registered::own_validator;
 use super::*;
 use crate::committee::routes::Mailboxes;
 use crate::intake::duplicate_search::{DuplicateSearcher, SearchOutcome};
@@ -22,6 +23,16 @@ use crate::state::directory::RegistryEntry;
 use crate::state::duty_cache::DutyCache;
 use crate::state::registry_view::GossipRegistryView;
 
+fn active() -> Validator {
+    Validator {
+        public_key: public(50),
+        index: VALIDATOR,
+        status: ValidatorStatus::ActiveOngoing,
+        activation_epoch: Epoch(0),
+        exit_epoch: Epoch::FAR_FUTURE,
+    }
+}
+
 /// The intake of the world's node, which knows the committee and that its validator is at work.
 fn intake(world: &World) -> GossipProcessor {
     let context = &world.context;
@@ -29,13 +40,7 @@ fn intake(world: &World) -> GossipProcessor {
     directory.operators = members().into_iter().collect();
     directory.validators.insert(public(50), RegistryEntry { committee: id(), liquidated: false });
     let statuses = ValidatorStatuses::default();
-    statuses.add(&[Validator {
-        public_key: public(50),
-        index: VALIDATOR,
-        status: ValidatorStatus::ActiveOngoing,
-        activation_epoch: Epoch(0),
-        exit_epoch: Epoch::FAR_FUTURE,
-    }]);
+    statuses.add(&[active()]);
     let registry_view = GossipRegistryView::new(&directory, &statuses);
     context.directory.store(Arc::new(directory));
     let routes = Mailboxes::default();
@@ -302,6 +307,25 @@ async fn a_newcomer_asks_and_takes_silence_for_an_answer() {
     // The clock may turn out to have been ahead: what is written down for a slot to come silences the
     // committee until then.
     assert_eq!(world.vault.last_consensus_slot().unwrap(), None);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_larger_committee_without_a_peer_does_not_hold_up_the_search() {
+    let mut world = World::new().await;
+    let (searcher, _other) = newcomer(&mut world).await;
+    let with = |last| vec![world.own, OperatorId(101), OperatorId(102), OperatorId(last)];
+    let members = (103..).map(with).find(|all| SubnetId::of(SsvFork::Alan, all) != topic().subnet).unwrap();
+    let id = CommitteeId::of(&members);
+    let dead = crate::state::directory::Committee { id, members, validators: 40, ..listed(&world.rsa) };
+    let mut directory = RegistrySnapshot::clone(&world.context.directory.load());
+    directory.committees.insert(id, Arc::new(dead));
+    directory.own.insert(public(50), Arc::new(own_validator(&world)));
+    world.context.directory.store(Arc::new(directory));
+    let mut search = searcher.start_search().await;
+    let searching = async { while search.search_next_slot().await.1 != SearchOutcome::NoDuplicate {} };
+    tokio::time::timeout(Duration::from_secs(60), searching).await.expect("the search ends");
+    world.context.statuses.add(&[active()]);
+    assert_eq!(searcher.committees_by_size(), [super::id()], "nobody relays a probe for the other");
 }
 
 /// It was at work, and left its peers to search under an unknown peer ID.
