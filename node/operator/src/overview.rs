@@ -146,6 +146,13 @@ pub struct Overview {
 }
 
 impl Overview {
+    /// Keeps the search for a duplicate instance from ending, and so duties from starting, while `is_held`.
+    pub fn hold_duplicate_search(&self, is_held: bool) {
+        if let Some(context) = &self.signing {
+            context.identity.duplicate_detector().hold_search(is_held);
+        }
+    }
+
     /// Returns a snapshot of the node's status.
     #[must_use]
     pub fn status(&self) -> Status {

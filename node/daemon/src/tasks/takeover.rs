@@ -16,6 +16,9 @@ use vault::{HistoryBackup, Vault, interchange};
 /// After a silence this long the operator may have worked elsewhere. A node with one validator speaks at least every 13 minutes.
 const LONG_ABSENCE_MILLIS: u64 = 15 * 60 * 1_000;
 
+const PAUSED: &str =
+    "duties are paused until the slashing protection watermarks can be raised to the current slot";
+
 /// Checks an imported history. Call before shares are armed.
 pub(crate) async fn prepare(vault: &Arc<Vault>) -> anyhow::Result<()> {
     let vault = Arc::clone(vault);
@@ -62,20 +65,26 @@ impl Takeover {
         }
         let takeover = Self { vault, armer, slot: Duration::from_millis(chain.network.slot_millis()) };
         while let Err(error) = takeover.raise().await {
-            tracing::warn!(
-                "duties are paused until the slashing protection watermarks can be raised to the current slot: {error:#}"
-            );
+            tracing::warn!("{PAUSED}: {error:#}");
             tokio::time::sleep(takeover.slot).await;
         }
         Ok(Some(takeover))
     }
 
-    /// Keeps the watermarks at the present until the node knows that it is alone. After an error the node must not go on to its duties.
+    /// Keeps the watermarks at the present until the node knows that it is alone. While they cannot be raised, as without a beacon node,
+    /// the search does not end. After an error the node must not go on to its duties.
     pub(crate) async fn finish(self, overview: &Overview) -> anyhow::Result<()> {
+        let mut was_paused = false;
         while overview.status().searching.is_some() {
-            self.raise().await?;
+            let failure = self.raise().await.err();
+            overview.hold_duplicate_search(failure.is_some());
+            if let (Some(error), false) = (&failure, was_paused) {
+                tracing::warn!("{PAUSED}: {error:#}");
+            }
+            was_paused = failure.is_some();
             tokio::time::sleep(self.slot / 4).await;
         }
+        overview.hold_duplicate_search(false);
         Ok(spawn_blocking(move || self.vault.confirm_restore()).await??)
     }
 

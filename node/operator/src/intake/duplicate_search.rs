@@ -201,9 +201,10 @@ impl DuplicateSearch<'_> {
         // replay of one of our own old messages.
         let is_deaf =
             || context.identity.claimed_slots().is_none() && detector.clock_jump_slots(clock.rules()) > 0;
-        let counts = is_due && !searcher.used.may_have_sent_in(slot) && !is_deaf();
+        let counts =
+            is_due && !searcher.used.may_have_sent_in(slot) && !is_deaf() && !detector.is_search_held();
         let found = if counts { self.search_slot(slot).await } else { SearchOutcome::Inconclusive };
-        let found = if is_deaf() { SearchOutcome::Inconclusive } else { found };
+        let found = if is_deaf() || detector.is_search_held() { SearchOutcome::Inconclusive } else { found };
         if detector.has_found_duplicate() {
             std::future::pending::<()>().await;
         }

@@ -159,6 +159,7 @@ pub(crate) struct DuplicateDetector {
     detected: Arc<watch::Sender<Option<DuplicateInstance>>>,
     stage: Arc<watch::Sender<SearchStage>>,
     is_overdue: Arc<AtomicBool>,
+    is_held: Arc<AtomicBool>,
     has_worked: Arc<AtomicBool>,
 }
 
@@ -169,6 +170,7 @@ impl Default for DuplicateDetector {
             detected: Arc::new(watch::Sender::new(None)),
             stage: Arc::new(watch::Sender::new(SearchStage::Active)),
             is_overdue: Arc::default(),
+            is_held: Arc::default(),
             has_worked: Arc::default(),
         }
     }
@@ -259,6 +261,16 @@ impl DuplicateDetector {
     /// Returns `true` if the search for a duplicate instance is taking longer than expected.
     pub(crate) fn is_search_overdue(&self) -> bool {
         self.is_overdue.load(Ordering::Relaxed)
+    }
+
+    /// Sets whether the search for a duplicate instance must go on, whatever it finds.
+    pub(crate) fn hold_search(&self, is_held: bool) {
+        self.is_held.store(is_held, Ordering::Relaxed);
+    }
+
+    /// Returns `true` while the search for a duplicate instance must not end.
+    pub(crate) fn is_search_held(&self) -> bool {
+        self.is_held.load(Ordering::Relaxed)
     }
 
     /// Returns `true` if a duplicate instance of this operator was detected.

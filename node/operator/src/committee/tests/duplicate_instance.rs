@@ -309,6 +309,25 @@ async fn a_newcomer_asks_and_takes_silence_for_an_answer() {
     assert_eq!(world.vault.last_consensus_slot().unwrap(), None);
 }
 
+/// As while the watermarks cannot follow the present.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_search_that_is_held_after_its_probe_does_not_end() {
+    let mut world = World::new().await;
+    let (searcher, mut other) = newcomer(&mut world).await;
+    let (mut search, detector) = (searcher.start_search().await, world.context.identity.duplicate_detector());
+    let searching = async {
+        while search.search_next_slot().await.1 == SearchOutcome::Inconclusive {}
+        detector.is_search_held()
+    };
+    let holding = async {
+        next_probe(&mut other).await;
+        detector.hold_search(true);
+        tokio::time::sleep(Duration::from_millis(2 * world.context.clock.slot_millis())).await;
+        detector.hold_search(false);
+    };
+    assert!(!tokio::join!(searching, holding).0);
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_larger_committee_without_a_peer_does_not_hold_up_the_search() {
     let mut world = World::new().await;
