@@ -177,6 +177,12 @@ impl CommitteeTask {
                     watch.record_first_build_time();
                 }
             }
+            CommitteeEvent::BlockRequestFailed(id) => {
+                if let Some(watch) = self.runs.get_mut(&id).and_then(|run| run.block_watch.as_mut()) {
+                    watch.record_failed_request();
+                }
+                self.drive_runner(id, None, InputOrigin::default()).await;
+            }
             CommitteeEvent::Answer { id, input } => self.feed_input(id, input).await,
             CommitteeEvent::BatchRecombined { id, input, reservation } => {
                 let origin = InputOrigin { submit_reservation: Some(&reservation), ..InputOrigin::default() };

@@ -49,6 +49,8 @@ pub(crate) enum CommitteeEvent {
     /// The block that our beacon node produced pays the wrong fee recipient, so we are requesting another
     /// block.
     BlockRequestedAgain(DutyId),
+    /// All our beacon nodes have failed to build a block.
+    BlockRequestFailed(DutyId),
     /// The result of an effect that ran in the background, as an input for the duty's runner.
     Answer { id: DutyId, input: Input },
     /// The recombined signatures of a committee duty. The reservation makes the next batch of beacon node

@@ -6,13 +6,14 @@
 //! that has the slot's block refuses to build another and would be considered broken. An attempt that has
 //! begun is completed, so that its offers are recorded.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use beacon::{BlockRequest, ProducedBlock};
 use duty::runner::FetchedData;
 use duty::{Input, Warning};
+use tokio::time::Instant;
 use tokio::time::timeout;
 use types::{Address, SignatureBytes, Slot};
 
@@ -28,6 +29,9 @@ use crate::state::directory::OwnValidator;
 
 /// Delay before a failed block request is repeated.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
+/// A leader passes once its requests have failed for 1/24 of a slot (0.5 s of 12 s). A shorter failure may be
+/// a hiccup, and a leader that has passed cannot go back.
+const HICCUP_SLOT_DIVISOR: u64 = 24;
 
 impl EffectExecutor {
     /// Requests a block in the background, and sends the result to the runner.
@@ -41,7 +45,14 @@ impl EffectExecutor {
         let own =
             run.duty.signers.values().find_map(|signer| directory.own_validator(&signer.validator).cloned());
         self.spawn_input_task(id, |context| async move {
-            let note = |error: &str| context.record_beacon_error(scope, error);
+            let first_failure = OnceLock::new();
+            let note = |error: &str| {
+                context.record_beacon_error(scope, error);
+                let failing = first_failure.get_or_init(Instant::now).elapsed();
+                if failing >= Duration::from_millis(context.clock.slot_millis() / HICCUP_SLOT_DIVISOR) {
+                    mailbox.try_send(CommitteeEvent::BlockRequestFailed(id));
+                }
+            };
             // Report the time at which our first block arrived, if we discard it and request another. The
             // report is lost if the mailbox is full; the second block's arrival time is then used.
             let on_retry = || mailbox.try_send(CommitteeEvent::BlockRequestedAgain(id));

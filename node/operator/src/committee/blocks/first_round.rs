@@ -46,6 +46,8 @@ pub enum OwnBlockStatus {
     /// Our beacon node has not returned a block yet.
     #[default]
     Missing,
+    /// This operator leads the first round, and all its beacon nodes have failed to build a block so far.
+    Failed,
     /// The block builds on an outdated parent.
     Stale,
     /// The block pays the wrong fee recipient.
@@ -100,7 +102,11 @@ impl FirstRoundState<'_> {
     /// block although its parent or fee recipient looks wrong.
     pub fn next_action(&self) -> RoundAction {
         match self.held.map_or(RoundAction::Stay, |held| self.action_for_withheld_block(held)) {
-            RoundAction::Stay if self.is_quorum_unreachable() || self.should_leave_expired_round() => {
+            RoundAction::Stay
+                if self.should_pass()
+                    || self.is_quorum_unreachable()
+                    || self.should_leave_expired_round() =>
+            {
                 RoundAction::Leave
             }
             verdict @ (RoundAction::Stay | RoundAction::Release | RoundAction::Leave) => verdict,
@@ -162,6 +168,12 @@ impl FirstRoundState<'_> {
         let are_counted = self.now >= since.saturating_add(self.times.network_delay_ms(2))
             || thresholds.has_partial_quorum(self.heard.left.len().saturating_add(1));
         if is_ready && are_counted { RoundAction::Leave } else { RoundAction::Stay }
+    }
+
+    /// Returns `true` if this operator leads without a block, and the next leader is there to take over.
+    /// Otherwise the others would sit out their timers.
+    fn should_pass(&self) -> bool {
+        self.own_block == OwnBlockStatus::Failed && self.heard.alive.contains(&self.next_leader)
     }
 
     /// Returns `true` if the first QBFT round can no longer reach a decision because operators have left it,

@@ -134,6 +134,14 @@ impl ProposalMonitor {
         self.first_built = Some(self.millis_into_slot());
     }
 
+    /// Records that all our beacon nodes have failed to build a block. The request is still repeated.
+    pub(crate) fn record_failed_request(&mut self) {
+        if self.own_block == OwnBlockStatus::Missing && self.leader(Round::FIRST) == self.context.identity.id
+        {
+            self.own_block = OwnBlockStatus::Failed;
+        }
+    }
+
     /// Records that the round timer has expired. Returns `true` if the first round is still open: then this
     /// [`ProposalMonitor`] decides when to leave it, and the runner must not receive the timeout.
     pub(crate) const fn try_defer_timeout(&mut self) -> bool {
@@ -151,7 +159,8 @@ impl ProposalMonitor {
         if self.is_over || self.withheld_block_has_our_parent() {
             return self.release_withheld_block();
         }
-        if self.held.is_none() && !self.is_overdue && self.heard.left.is_empty() {
+        let has_failed = self.own_block == OwnBlockStatus::Failed;
+        if self.held.is_none() && !has_failed && !self.is_overdue && self.heard.left.is_empty() {
             return ProposalAction::Nothing;
         }
         let (context, slot) = (&self.context, self.scope.slot);

@@ -199,3 +199,14 @@ async fn a_leader_keeps_its_own_block_back_if_that_pays_the_wrong_recipient() {
     assert!(scene.hear(scene.leader(2), QbftMessageType::RoundChange, 2, Vec::new()));
     assert!(matches!(scene.next_action(), Some(Input::SkipFirstRound)));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_a_leader_without_a_block_passes_and_only_to_an_operator_that_is_heard() {
+    for round in [1, 3] {
+        let mut scene = Scene::leading(round).await;
+        scene.watch.record_failed_request();
+        assert!(scene.next_action().is_none());
+        assert!(scene.hear(scene.leader(2), QbftMessageType::Commit, 2, Vec::new()));
+        assert_eq!(matches!(scene.next_action(), Some(Input::SkipFirstRound)), round == 1);
+    }
+}

@@ -480,6 +480,7 @@ impl World {
                 | CommitteeEvent::MaySkip { .. }
                 | CommitteeEvent::RecheckBlock(_)
                 | CommitteeEvent::BlockRequestedAgain(_)
+                | CommitteeEvent::BlockRequestFailed(_)
                 | CommitteeEvent::GasLimit { .. }
                 | CommitteeEvent::Tick { .. }
                 | CommitteeEvent::Done(_)
