@@ -293,7 +293,7 @@ pub const DEFECTS: &[Defect] = &[
         name: "move-ignores-empty-slots",
         rule: "slashing",
         file: "operator/src/safety/handover.rs",
-        sound: "empty <= FREE_EMPTY_SLOTS.max(slots / SLOTS_PER_EMPTY)",
+        sound: "empty <= FREE_EMPTY_SLOTS.max(slots / one_in)",
         broken: "true",
         is_masked: false,
     },

@@ -18,8 +18,7 @@ use crate::live::LEAST_SEEN;
 const LEAST_PRESENT: usize = 900;
 /// After so many epochs a removal is taken to be known everywhere, as operators take it (decision 0044).
 const SETTLED_EPOCHS: u64 = 256;
-/// Operators let a moved validator wait while more than one slot in so many is empty, over about [`COUNTED_BLOCKS`] (decision 0044).
-const EMPTY_ONE_IN: u64 = 16;
+/// Operators count the empty slots among about so many blocks (decision 0044).
 const COUNTED_BLOCKS: u64 = 128;
 
 /// What any doubt means.
@@ -62,7 +61,7 @@ impl Registry {
         let seconds = self.block_time(head).await?.saturating_sub(self.block_time(first).await?);
         let slots = seconds / beacon.spec().await?.seconds_per_slot.max(1);
         let empty = slots.saturating_sub(COUNTED_BLOCKS);
-        if empty > slots / EMPTY_ONE_IN {
+        if empty > slots / self.rules.slots_per_empty() {
             self.out.warn(format_args!(
                 "the chain lacks blocks ({empty} of the last {slots} slots): new operators that run Capstan may take that for a \
                  split, and leave the validators offline for up to {SETTLED_EPOCHS} epochs"

@@ -27,9 +27,6 @@ use vault::SignerId;
 
 use crate::clock::SlotClock;
 
-/// If more than one in this many slots has no block, we suspect a chain split, with the missing proposers
-/// building on another branch. On mainnet about one slot in a hundred is empty.
-const SLOTS_PER_EMPTY: u64 = 16;
 /// A validator that moved here from other operators restarts its waiting period if many slots are empty,
 /// which suggests a chain split. Up to this many empty slots never cause a restart.
 const FREE_EMPTY_SLOTS: u64 = 4;
@@ -91,8 +88,9 @@ impl Handover {
             // waiting period, but signing is still postponed while their proportion is above the limit.
             // Testnets with short epochs are exempt, because there a single empty slot could exceed the
             // limit.
-            let is_in_doubt = empty > slots / SLOTS_PER_EMPTY && network.slots_per_epoch() > SLOTS_PER_EMPTY;
-            (empty <= FREE_EMPTY_SLOTS.max(slots / SLOTS_PER_EMPTY) && is_recent, is_in_doubt)
+            let one_in = network.slots_per_empty();
+            let is_in_doubt = empty > slots / one_in && network.slots_per_epoch() > one_in;
+            (empty <= FREE_EMPTY_SLOTS.max(slots / one_in) && is_recent, is_in_doubt)
         } else {
             (source.is_none_or(|source| source > self.removed), false)
         };

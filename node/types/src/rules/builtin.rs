@@ -27,6 +27,8 @@ pub(super) struct Row {
     bootnodes: &'static [&'static str],
 }
 
+const HOODI: u64 = 560_048;
+
 pub(super) const ROWS: &[Row] = &[
     Row {
         name: "mainnet",
@@ -45,7 +47,7 @@ pub(super) const ROWS: &[Row] = &[
     },
     Row {
         name: "hoodi",
-        chain_id: 560_048,
+        chain_id: HOODI,
         contract: address!("0x58410Bef803ECd7E63B23664C586A6DB72DAf59c"),
         deploy_block: 1_065,
         total_ethereum_validators: 1_107_955,
@@ -101,6 +103,12 @@ impl NetworkRules {
             SHUT_DOWN => Some("the network holesky is shut down: move to hoodi, with a new data directory"),
             _ => None,
         }
+    }
+
+    /// More than one empty slot in this many suggests a chain split. The main network misses about one in a hundred, and Hoodi one in ten.
+    #[must_use]
+    pub const fn slots_per_empty(&self) -> u64 {
+        if self.chain_id == HOODI { 6 } else { 16 }
     }
 
     /// A built-in network.

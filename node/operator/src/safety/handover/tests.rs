@@ -9,16 +9,24 @@ fn network() -> NetworkRules {
 /// The first epoch, counted from the removal, in which a validator attests that was removed and registered in
 /// one block. The chain is told by the slots since then, and by how far the source lies back in each epoch.
 fn begins(has_block: impl Fn(u64) -> bool, lag: impl Fn(u64) -> u64) -> Option<u64> {
-    let (network, first) = (network(), REMOVED * 32);
+    begins_on(&network(), has_block, lag)
+}
+
+fn begins_on(
+    network: &NetworkRules,
+    has_block: impl Fn(u64) -> bool,
+    lag: impl Fn(u64) -> u64,
+) -> Option<u64> {
+    let first = REMOVED * 32;
     let mut newest = BlockPosition { number: 7, slot: Slot(first) };
-    let mut handover = Handover::new(&network, newest, Slot(first));
+    let mut handover = Handover::new(network, newest, Slot(first));
     for since in 1..300 * 32 {
         let (slot, epoch) = (Slot(first + since), since / 32);
         if has_block(since) {
             newest = BlockPosition { number: newest.number + 1, slot };
         }
         let source = Epoch(REMOVED + epoch - lag(epoch));
-        if since % 32 == 5 && epoch >= 2 && handover.may_sign(&network, slot, Some(source), newest) {
+        if since % 32 == 5 && epoch >= 2 && handover.may_sign(network, slot, Some(source), newest) {
             return Some(epoch);
         }
     }
@@ -30,6 +38,14 @@ fn a_whole_chain_costs_no_epoch() {
     assert_eq!(begins(|_| true, |_| 1), Some(2));
     assert_eq!(begins(|slot| slot % 16 != 0, |_| 2), Some(2));
     assert_eq!(begins(|slot| slot > 4, |_| 1), Some(2), "a few empty slots");
+}
+
+#[test]
+fn a_network_that_always_lacks_a_tenth_of_its_blocks_waits_only_for_more() {
+    let on_hoodi =
+        |one_in| begins_on(&NetworkRules::builtin("hoodi").unwrap(), |slot| slot % one_in != 0, |_| 1);
+    assert_eq!(on_hoodi(10), Some(2));
+    assert!(on_hoodi(5) > Some(250) && begins(|slot| slot % 10 != 0, |_| 1) > Some(250));
 }
 
 #[test]
