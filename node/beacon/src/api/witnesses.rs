@@ -60,9 +60,15 @@ impl BeaconNodes {
         None
     }
 
-    /// Which of these validators the nodes that answer within `patience` call slashed. One of whose epoch they differ is in it twice.
-    pub async fn said_slashed(&self, keys: &[PublicKeyBytes], patience: Duration) -> Vec<SaidSlashed> {
-        let (Ok(nodes), Ok(preset)) = (self.usable(CALL), self.preset(CALL)) else { return Vec::new() };
+    /// Which of these validators the nodes call slashed; `None` if none answers. One of whose epoch they differ is in it twice.
+    ///
+    /// After `patience`, slow nodes are waited for only while too few have answered, or too few agree on a slashing.
+    pub async fn said_slashed(
+        &self,
+        keys: &[PublicKeyBytes],
+        patience: Duration,
+    ) -> Option<Vec<SaidSlashed>> {
+        let (nodes, preset) = (self.usable(CALL).ok()?, self.preset(CALL).ok()?);
         // `EPOCHS_PER_SLASHINGS_VECTOR`: so long after a slashing the stake stays locked.
         let locked = match preset {
             PresetName::Mainnet => 8_192,
@@ -72,9 +78,14 @@ impl BeaconNodes {
         for node in &nodes {
             asking.push(self.records(node, keys));
         }
-        let mut counts: BTreeMap<_, usize> = BTreeMap::new();
-        while let Ok(Some(answer)) = timeout_at(end, asking.next()).await {
-            let slashed = answer.into_iter().flatten().map(|one| one.validator).filter(|one| one.slashed);
+        let (mut counts, mut answers, needed) = (BTreeMap::<_, usize>::new(), 0, self.witnesses_needed());
+        loop {
+            let is_open = answers < needed || counts.values().any(|witnesses| *witnesses < needed);
+            let next = if is_open { Ok(asking.next().await) } else { timeout_at(end, asking.next()).await };
+            let Ok(Some(answer)) = next else { break };
+            let Ok(records) = answer else { continue };
+            answers += 1;
+            let slashed = records.into_iter().map(|one| one.validator).filter(|one| one.slashed);
             // A node that names a validator twice is one witness still.
             let said: BTreeMap<_, _> = slashed
                 .map(|one| (one.pubkey, Epoch(one.withdrawable_epoch.0.saturating_sub(locked))))
@@ -86,7 +97,7 @@ impl BeaconNodes {
             }
         }
         let said = |((public_key, epoch), witnesses)| SaidSlashed { public_key, epoch, witnesses };
-        counts.into_iter().map(said).collect()
+        (answers > 0).then(|| counts.into_iter().map(said).collect())
     }
 
     async fn records(&self, node: &Node, ids: &[impl ToString + Sync]) -> Result<Vec<RecordJson>, CallError> {

@@ -119,7 +119,7 @@ async fn a_node_that_refuses_the_topics_keeps_its_heads_and_shows_slashings_in_i
 }
 
 #[tokio::test]
-async fn a_node_is_one_witness_however_often_it_says_so() {
+async fn a_node_is_one_witness_however_often_or_late_it_says_so() {
     let (config, key) = (Config::new(5, 3), PublicKeyBytes([7; 48]));
     let (honest, liar) = (BeaconChain::start(config).await, BeaconChain::start(config).await);
     for (chain, first) in [(&honest, 1), (&liar, 2)] {
@@ -131,7 +131,7 @@ async fn a_node_is_one_witness_however_often_it_says_so() {
     liar.state().validators.push(again);
     let nodes = probed(&[&honest.node, &liar.node], 1).await;
     let asked = [key, PublicKeyBytes([8; 48])];
-    let said = async || nodes.said_slashed(&asked, Duration::from_secs(60)).await;
+    let said = async || nodes.said_slashed(&asked, Duration::ZERO).await.unwrap();
     let by = |witnesses| [SaidSlashed { public_key: key, epoch: Epoch(200), witnesses }];
     assert_eq!(said().await, by(1));
     honest.change(key, |one| (one.status, one.exit_epoch) = ("active_slashed", 8));

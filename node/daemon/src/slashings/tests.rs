@@ -266,6 +266,15 @@ async fn a_status_alone_takes_two_nodes_and_a_recent_slashing() {
 }
 
 #[tokio::test]
+async fn a_status_that_no_node_answers_about_is_not_confirmed() {
+    let world = World::start(1, true).await;
+    world.slash(0, NOW);
+    world.chains[0].node.set_down(true);
+    world.ask().await;
+    assert!(world.notes().starts_with("slashing not confirmed"), "{}", world.notes());
+}
+
+#[tokio::test]
 async fn the_status_of_the_only_node_brakes_once_its_block_is_found() {
     let (world, epoch) = (World::start(1, true).await, NOW - 30);
     world.listen().await;

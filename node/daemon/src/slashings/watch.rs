@@ -37,7 +37,7 @@ pub(super) const LEAST_COST: usize = BUDGET / 64;
 const REUSED: u32 = 12;
 /// Slots that one search of blocks may take.
 const SEARCH_SLOTS: u32 = 4;
-/// Validators in one question, which has a slot for its answers. With one slot for all, a large operator would never hear a slow node.
+/// Validators in one question. With one for all, a large operator would never hear a slow node.
 pub(super) const ASKED_AT_ONCE: usize = 512;
 
 /// A validator of this node.
@@ -297,7 +297,13 @@ impl Watch {
         let (mut keys, mut said) = (Vec::from_iter(doubted.keys().copied()), Vec::new());
         keys.sort_unstable();
         for keys in keys.chunks(ASKED_AT_ONCE) {
-            said.extend(self.beacon.said_slashed(keys, self.slot()).await);
+            // Without an answer, a status that says slashed is not known to be wrong.
+            let by_status =
+                keys.iter().filter(|key| doubted.get(*key).is_some_and(|own| own.is_said_slashed));
+            let unanswered = by_status.map(|key| SaidSlashed { public_key: *key, epoch: now, witnesses: 0 });
+            said.extend(
+                self.beacon.said_slashed(keys, self.slot()).await.unwrap_or_else(|| unanswered.collect()),
+            );
         }
         let (needed, mut unproven) = (self.beacon.witnesses_needed(), Vec::new());
         for one in said {
