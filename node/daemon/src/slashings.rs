@@ -6,6 +6,7 @@
 //! **Bound**: entries for this node's validators only.
 
 mod proof;
+mod second_opinion;
 pub(crate) mod watch;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};

@@ -176,8 +176,19 @@ impl Vault {
     /// # Errors
     /// A database failure, or [`HistoryError::Fenced`]. The pauses then still apply.
     pub fn release_pauses(&self, owner: Address) -> Result<Vec<PublicKeyBytes>> {
+        self.release_pauses_if(|brake| brake.owner == owner)
+    }
+
+    /// As [`Self::release_pauses`], for the pauses that `is_meant` picks.
+    ///
+    /// # Errors
+    /// The same.
+    pub fn release_pauses_if(
+        &self,
+        is_meant: impl Fn(&SlashingPause) -> bool,
+    ) -> Result<Vec<PublicKeyBytes>> {
         let engaged =
-            self.slashing_pauses().into_iter().filter(|brake| brake.owner == owner && !brake.is_released);
+            self.slashing_pauses().into_iter().filter(|brake| is_meant(brake) && !brake.is_released);
         let released: Vec<_> = engaged.map(|brake| SlashingPause { is_released: true, ..brake }).collect();
         self.write_pauses(&released)?;
         self.brakes.merge(&released);

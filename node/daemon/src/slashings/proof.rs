@@ -18,8 +18,10 @@ type Keys = BTreeMap<ValidatorIndex, PublicKeyBytes>;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Verdict {
     Proven,
-    /// A signature is wrong, or a signer does not exist.
+    /// A signature is wrong.
     Forged,
+    /// The beacon nodes do not know a signer: it does not exist, or they lag.
+    UnknownSigner,
     /// The beacon nodes do not answer, or do not agree, about the co-signers' keys.
     Open,
 }
@@ -41,6 +43,9 @@ pub(super) async fn judge(
     }
     if !others.is_empty() {
         let Some(agreed) = beacon.agreed_keys(&others).await else { return Verdict::Open };
+        if agreed.len() < others.len() {
+            return Verdict::UnknownSigner;
+        }
         keys.extend(agreed);
     }
     let check = move || slashing.messages().iter().all(|one| is_signed(one, &keys, &chain).unwrap_or(false));

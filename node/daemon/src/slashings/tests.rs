@@ -55,6 +55,7 @@ fn ours(said_slashed: &[u64]) -> Vec<Own> {
 
 struct World {
     chains: Vec<BeaconChain>,
+    beacon: BeaconNodes,
     rules: Arc<ChainRules>,
     slashings: Arc<Slashings>,
     watch: Arc<Watch>,
@@ -92,8 +93,15 @@ impl World {
         let active = Arc::clone(&is_active);
         let may_write = move || active.load(Ordering::Relaxed);
         let clock = SlotClock::new(Arc::clone(&rules));
-        let watch = Arc::new(Watch::new(beacon, clock, Arc::clone(&slashings), list, may_write));
-        Self { chains, rules, slashings, watch, ours, is_active, _folder: folder }
+        let watch = Arc::new(Watch::new(beacon.clone(), clock, Arc::clone(&slashings), list, may_write));
+        Self { chains, beacon, rules, slashings, watch, ours, is_active, _folder: folder }
+    }
+
+    /// Leaves only these in `beacon.urls`.
+    async fn configure(&self, nodes: &[usize]) {
+        let urls = nodes.iter().map(|node| self.chains[*node].url().to_owned()).collect();
+        let slot = Duration::from_secs(SECONDS_PER_SLOT);
+        self.beacon.replace(self.beacon.try_others(&Settings::new(urls, slot), slot).await.unwrap());
     }
 
     async fn listen(&self) {
@@ -216,13 +224,13 @@ async fn without_the_setting_or_after_a_day_a_slashing_is_reported_and_stops_nob
 async fn wrong_signatures_and_a_wrong_index_stop_nobody() {
     let world = World::start(1, true).await;
     let honest = || world.attestation(&[0], number(0), NOW, 1);
-    for forged in [
-        world.attestation(&[0], number(STRANGER), NOW, 2),
-        world.attestation(&[0, STRANGER], number(STRANGER), NOW, 2),
-        world.attestation(&[0, 99], number(0), NOW, 2),
+    for (forged, verdict) in [
+        (world.attestation(&[0], number(STRANGER), NOW, 2), Verdict::Forged),
+        (world.attestation(&[0, STRANGER], number(STRANGER), NOW, 2), Verdict::Forged),
+        (world.attestation(&[0, 99], number(0), NOW, 2), Verdict::UnknownSigner),
     ] {
-        assert_eq!(world.judge([honest(), forged.clone()]).await, Some(Verdict::Forged));
-        assert_eq!(world.judge([forged, honest()]).await, Some(Verdict::Forged));
+        assert_eq!(world.judge([honest(), forged.clone()]).await, Some(verdict));
+        assert_eq!(world.judge([forged, honest()]).await, Some(verdict));
     }
     // The beacon node has given our validator the index of a stranger that is truly slashed.
     let misled = Ours::from([(ValidatorIndex(STRANGER), ours(&[])[0])]);
@@ -232,12 +240,42 @@ async fn wrong_signatures_and_a_wrong_index_stop_nobody() {
     assert_eq!((world.braked(), world.notes()), ([false; 2], String::new()));
 }
 
+/// With it as a co-signer's key, the secret 77 signs for validator 0 too.
+fn rogue_key() -> PublicKeyBytes {
+    let (liars, victims) = (secret(77).public_key(), secret(number(0)).public_key());
+    let minus_one = Scalar::from(0).minus(Scalar::ONE);
+    bls::PublicKey::combine([(&liars, Scalar::ONE), (&victims, minus_one)]).unwrap().to_bytes()
+}
+
+#[tokio::test]
+async fn a_brake_on_the_word_of_the_only_node_ends_when_its_successor_refutes_it() {
+    let world = World::start(2, true).await;
+    world.chains[0].change(key(STRANGER), |one| one.key = rogue_key());
+    world.configure(&[0]).await;
+    world.judge([1, 2].map(|head| world.attestation(&[0, STRANGER], 77, NOW, head))).await;
+    world.judge(world.double_vote(&[2, 4], &[2], NOW)).await;
+    for (nodes, braked) in [(&[0][..], [true; 2]), (&[0, 1], [true; 2]), (&[1], [false, true])] {
+        world.configure(nodes).await;
+        world.ask().await;
+        assert_eq!(world.braked(), braked, "with the nodes {nodes:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_successor_that_does_not_know_a_co_signer_yet_ends_no_brake() {
+    let world = World::start(2, true).await;
+    world.chains[1].state().validators.truncate(4);
+    world.configure(&[0]).await;
+    world.judge(world.double_vote(&[2, 4], &[2], NOW)).await;
+    world.configure(&[1]).await;
+    world.ask().await;
+    assert_eq!(world.braked(), [false, true]);
+}
+
 #[tokio::test]
 async fn a_key_that_one_node_makes_up_for_a_co_signer_proves_nothing() {
     let world = World::start(2, true).await;
-    let (liars, victims) = (secret(77).public_key(), secret(number(0)).public_key());
-    let minus_one = Scalar::from(0).minus(Scalar::ONE);
-    let rogue = bls::PublicKey::combine([(&liars, Scalar::ONE), (&victims, minus_one)]).unwrap().to_bytes();
+    let rogue = rogue_key();
     world.chains[0].change(key(STRANGER), |one| one.key = rogue);
     let forged = || [1, 2].map(|head| world.attestation(&[0, STRANGER], 77, NOW, head));
     assert_eq!(world.judge(forged()).await, Some(Verdict::Open));

@@ -21,6 +21,7 @@ use types::{Address, Epoch, PublicKeyBytes, Slot, ValidatorIndex};
 
 use super::Slashings;
 use super::proof::{self, Verdict};
+use super::second_opinion::SecondOpinion;
 use crate::node::RunningNode;
 
 /// An older slashing engages no brake: it does not show that keys sign in two places now. About 27 hours.
@@ -72,6 +73,7 @@ pub(super) struct Asked {
     /// When all validators were last asked about.
     polled: Option<Epoch>,
     searched: Option<Epoch>,
+    rechecked: Option<Epoch>,
     has_failed_to_save: bool,
 }
 
@@ -84,6 +86,7 @@ pub(super) struct Watch {
     may_write: Box<dyn Fn() -> bool + Send + Sync>,
     /// Locked before [`Slashings::found`] where both are needed.
     suspects: Mutex<HashMap<PublicKeyBytes, Suspect>>,
+    second_opinion: SecondOpinion,
 }
 
 /// Runs until the node stops.
@@ -145,7 +148,15 @@ impl Watch {
         may_write: impl Fn() -> bool + Send + Sync + 'static,
     ) -> Self {
         let (ours, may_write) = (Box::new(ours), Box::new(may_write));
-        Self { beacon, clock, slashings, ours, may_write, suspects: Mutex::default() }
+        Self {
+            beacon,
+            clock,
+            slashings,
+            ours,
+            may_write,
+            suspects: Mutex::default(),
+            second_opinion: SecondOpinion::default(),
+        }
     }
 
     fn slot(&self) -> Duration {
@@ -217,17 +228,25 @@ impl Watch {
         // The person who is called must know that one beacon node could have made this up.
         let is_one_word = self.beacon.witnesses_needed() == 1 && has_co_signers(&heard.slashing, ours);
         let proof = if is_one_word { "signatures, under the only beacon node's keys" } else { "signatures" };
-        let verdict = timeout(epoch, proof::judge(heard.slashing, key, &self.beacon, chain)).await;
+        let verdict =
+            timeout(epoch, proof::judge(Arc::clone(&heard.slashing), key, &self.beacon, chain)).await;
         let verdict = verdict.unwrap_or(Verdict::Open);
         let source = heard.node.as_ref().map_or("a block", |(_, name)| name.as_str());
         let (validator, validators) = (accused.first().map(|one| one.key.to_string()), accused.len());
         match verdict {
             Verdict::Proven => {
+                if is_one_word && is_recent {
+                    // A brake from before a restart has other evidence.
+                    let earlier: HashSet<_> =
+                        self.slashings.brakes().iter().map(|one| one.validator).collect();
+                    let keys = accused.iter().map(|one| one.key).filter(|key| !earlier.contains(key));
+                    self.second_opinion.keep(heard.slashing, ours, keys.collect(), &self.beacon);
+                }
                 accused.iter().for_each(|one| self.believe(one, is_recent, proof));
                 // `ask` tries again, and tells of a failure.
                 let _unsaved = self.save().await;
             }
-            Verdict::Forged => {
+            Verdict::Forged | Verdict::UnknownSigner => {
                 tracing::warn!(
                     source,
                     validator,
@@ -329,6 +348,9 @@ impl Watch {
         asked.has_failed_to_save = saved.is_err();
         asked.unproven = unproven.iter().map(|one| one.public_key).collect();
         self.note_unconfirmed(&unproven);
+        if asked.rechecked.replace(now) != Some(now) {
+            self.second_opinion.ask(&self.beacon, self.clock.rules(), &self.slashings).await;
+        }
         if !unproven.is_empty() && asked.searched.replace(now) != Some(now) {
             let _next_epoch = timeout(self.slot() * SEARCH_SLOTS, self.search(&unproven)).await;
         }
