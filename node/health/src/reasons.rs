@@ -814,7 +814,11 @@ reasons! {
     "shares_unproven" SharesUnproven { waiting: usize, proven: usize, detail: String } => {
         is: Note, fault: ThisMachine, stops: SomeDuties, urgency: Ticket, fitness: Eligible,
         explains: [],
-        says: ("{} waiting for a proof, {proven} proven: {detail}", counted(*waiting, "share")),
+        says: (
+            "{} waiting for a proof, {proven} proven: {detail}{}",
+            counted(*waiting, "share"),
+            if *proven > 0 { ". If an owner removes such a validator, the proven shares of all other owners wait too" } else { "" }
+        ),
         remedy: "Add a source with proofs to checkpoint.sources, or a client with old receipts to execution.history_urls. See CHECKPOINTS.md.",
     }
     /// Only a checkpoint says where an owner's fees go.
