@@ -107,6 +107,8 @@ pub struct Request {
     blobs_included: bool,
     builder_url: Option<HeaderValue>,
     max_body: usize,
+    /// No duty waits for it, so its failure says nothing against the node.
+    pub(crate) is_optional: bool,
 }
 
 impl Request {
@@ -119,6 +121,7 @@ impl Request {
             blobs_included: false,
             builder_url: None,
             max_body: MAX_BODY,
+            is_optional: false,
         }
     }
 
@@ -151,6 +154,11 @@ impl Request {
     pub const fn prefer_ssz(mut self) -> Self {
         self.prefer_ssz = true;
         self
+    }
+
+    /// The same request, whose failure is not held against the node if it `is_optional`.
+    pub(crate) fn optional_if(&self, is_optional: bool) -> Self {
+        Self { is_optional, ..self.clone() }
     }
 
     /// Takes an answer of up to so many bytes, in place of [`MAX_BODY`].

@@ -128,6 +128,9 @@ impl Node {
         self.requests.note(kind, started.elapsed());
         match &result {
             Ok(_) => self.health().note_answer(call.tells_latency().then(|| started.elapsed())),
+            Err(error) if request.is_optional => {
+                tracing::debug!(node = %self.name, %call, %error, "optional beacon node call failed");
+            }
             Err(error) => self.note_failure(call, error),
         }
         result

@@ -226,6 +226,7 @@ impl BeaconNodes {
             root: (roots == DependentRoots::MustMatch).then_some(duties.dependent_root),
             slot: node.health().head_slot,
         };
+        let request = &request.optional_if(epoch > self.epoch_of(call, self.slot_now(call)?)?);
         let ask = |node: Arc<Node>, deadline| async move {
             self.supervision().ask(&node, call, request, deadline, read).await
         };

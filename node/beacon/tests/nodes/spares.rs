@@ -209,3 +209,11 @@ async fn a_source_in_the_target_epoch_does_not_displace_valid_attestation_data()
     let answer = nodes.attestation_data(Slot(18), CommitteeIndex(0), None).await.unwrap();
     assert_eq!(answer.data.source.epoch, Epoch(1));
 }
+
+#[tokio::test]
+async fn a_failed_question_about_an_epoch_to_come_is_not_held_against_the_node() {
+    let (all, nodes) = start(&[(MAIN, 20)], 1).await;
+    all[0].on("/eth/v1/validator/duties/proposer/", refusal(500, "not yet"));
+    nodes.proposer_duties(Epoch(nodes.status().slot.unwrap().0 / 8 + 2)).await.unwrap_err();
+    assert_eq!(nodes.status().nodes[0].failed_permille, 0);
+}

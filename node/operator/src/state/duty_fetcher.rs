@@ -70,6 +70,12 @@ enum RequestKind {
     PayloadVotes,
     /// The proposer duties needed for proposer preferences, from Gloas on.
     Preferences,
+    // Duties to come have loops of their own: an unanswered question about them must not hold up the present.
+    NextAttesters,
+    NextProposers,
+    NextSyncCommittee,
+    NextPayloadVotes,
+    NextPreferences,
     Recipients,
     /// Subscriptions to the attestation and sync committee subnets of our duties.
     Subscriptions,
@@ -101,6 +107,11 @@ impl DutyFetcher {
             self.request_loop(&wakeups, RequestKind::SyncCommittees),
             self.request_loop(&wakeups, RequestKind::PayloadVotes),
             self.request_loop(&wakeups, RequestKind::Preferences),
+            self.request_loop(&wakeups, RequestKind::NextAttesters),
+            self.request_loop(&wakeups, RequestKind::NextProposers),
+            self.request_loop(&wakeups, RequestKind::NextSyncCommittee),
+            self.request_loop(&wakeups, RequestKind::NextPayloadVotes),
+            self.request_loop(&wakeups, RequestKind::NextPreferences),
             self.request_loop(&wakeups, RequestKind::Recipients),
             self.request_loop(&wakeups, RequestKind::Subscriptions),
         );
@@ -152,12 +163,27 @@ impl DutyFetcher {
             let was_woken =
                 self.wait_for_wakeup(wakeups.wakeup_for(kind), std::mem::take(&mut has_failed)).await;
             let epoch = self.clock.epoch();
+            let next = epoch.next();
             let done = match kind {
-                RequestKind::Attesters => self.update_attesters(epoch).await,
-                RequestKind::Proposers => self.update_proposers(epoch).await,
-                RequestKind::SyncCommittees => self.update_sync_committees(epoch).await,
-                RequestKind::PayloadVotes => self.update_ptc_duties(epoch).await,
-                RequestKind::Preferences => self.update_preference_duties(epoch).await,
+                RequestKind::Attesters => self.fetch_attesters(epoch).await,
+                RequestKind::Proposers => self.fetch_proposers(epoch).await,
+                RequestKind::SyncCommittees => self.ensure_sync_duties(epoch).await,
+                RequestKind::PayloadVotes => self.fetch_ptc_duties(epoch).await,
+                RequestKind::Preferences => self.fetch_preference_duties(epoch).await,
+                RequestKind::NextSyncCommittee => self.prefetch_sync_duties(epoch).await,
+                RequestKind::NextAttesters
+                | RequestKind::NextProposers
+                | RequestKind::NextPayloadVotes
+                | RequestKind::NextPreferences
+                    if !self.is_past_mid_epoch(epoch) =>
+                {
+                    continue;
+                }
+                RequestKind::NextAttesters => self.fetch_attesters(next).await,
+                RequestKind::NextPreferences => self.fetch_preference_duties(next).await,
+                RequestKind::NextPayloadVotes if self.is_gloas(epoch) => self.fetch_ptc_duties(next).await,
+                RequestKind::NextPayloadVotes => ignore_early(kind, self.fetch_ptc_duties(next).await),
+                RequestKind::NextProposers => ignore_early(kind, self.fetch_proposers(next).await),
                 // An observer only reads: its beacon nodes need not prepare duties for the observed
                 // validators.
                 RequestKind::Recipients | RequestKind::Subscriptions if self.directory.load().is_observer => {
@@ -171,7 +197,15 @@ impl DutyFetcher {
                     tracing::warn!(page = ?kind, %error, "duties could not be updated; retrying");
                     has_failed = true;
                 }
-                Ok(()) if matches!(kind, RequestKind::Attesters | RequestKind::SyncCommittees) => {
+                Ok(())
+                    if matches!(
+                        kind,
+                        RequestKind::Attesters
+                            | RequestKind::NextAttesters
+                            | RequestKind::SyncCommittees
+                            | RequestKind::NextSyncCommittee
+                    ) =>
+                {
                     wakeups.wakeup_for(RequestKind::Subscriptions).notify_one();
                 }
                 Ok(()) | Err(_) => {}
@@ -271,56 +305,23 @@ impl DutyFetcher {
         sync_request_epochs(network, epoch).into_iter().flat_map(of_period).collect()
     }
 
-    /// Fetches the attester duties of `epoch` and, in its second half, of the next epoch.
-    async fn update_attesters(&self, epoch: Epoch) -> Result<(), BeaconError> {
-        self.fetch_attesters(epoch).await?;
-        if self.is_past_mid_epoch(epoch) {
-            self.fetch_attesters(epoch.saturating_add(1)).await?;
+    /// Fetches the sync committee duties of the period after that of `epoch`, when it is near.
+    async fn prefetch_sync_duties(&self, epoch: Epoch) -> Result<(), BeaconError> {
+        match sync_request_epochs(&self.clock.rules().network, epoch).get(1) {
+            Some(next) => self.ensure_sync_duties(*next).await,
+            None => Ok(()),
         }
-        Ok(())
     }
 
-    /// Fetches the proposer duties of `epoch` and, in its second half, of the next epoch.
-    async fn update_proposers(&self, epoch: Epoch) -> Result<(), BeaconError> {
-        self.fetch_proposers(epoch).await?;
-        if self.is_past_mid_epoch(epoch) {
-            self.prefetch_proposers(epoch.saturating_add(1)).await;
-        }
-        Ok(())
-    }
-
-    /// Fetches the sync committee duties of the current period, and of the next one when it is near.
-    async fn update_sync_committees(&self, epoch: Epoch) -> Result<(), BeaconError> {
-        for epoch in sync_request_epochs(&self.clock.rules().network, epoch) {
-            self.ensure_sync_duties(epoch).await?;
-        }
-        Ok(())
-    }
-
-    /// Returns the epochs for which to fetch Gloas duties: `epoch`, and the next one once half of `epoch` has
-    /// passed. Epochs before the Gloas fork are left out.
-    fn gloas_duty_epochs(&self, epoch: Epoch) -> impl Iterator<Item = Epoch> + use<> {
-        let next = self.is_past_mid_epoch(epoch).then(|| epoch.saturating_add(1));
-        let rules = Arc::clone(self.clock.rules());
-        std::iter::once(epoch).chain(next).filter(move |epoch| rules.beacon.fork_at(*epoch).is_gloas())
-    }
-
-    /// Fetches the payload attestation duties. Errors before the Gloas fork are ignored, because not every
-    /// beacon node serves the first Gloas epoch in advance.
-    async fn update_ptc_duties(&self, now: Epoch) -> Result<(), BeaconError> {
-        for epoch in self.gloas_duty_epochs(now) {
-            match self.fetch_ptc_duties(epoch).await {
-                Err(error) if !self.clock.rules().beacon.fork_at(now).is_gloas() => {
-                    tracing::debug!(%epoch, %error, "payload attestation duties are not known yet");
-                }
-                done => done?,
-            }
-        }
-        Ok(())
+    fn is_gloas(&self, epoch: Epoch) -> bool {
+        self.clock.rules().beacon.fork_at(epoch).is_gloas()
     }
 
     /// Fetches our payload attestation (PTC) duties of `epoch`, unless they are already cached.
     async fn fetch_ptc_duties(&self, epoch: Epoch) -> Result<(), BeaconError> {
+        if !self.is_gloas(epoch) {
+            return Ok(());
+        }
         let asked = self.statuses.own_indices(&self.directory.load(), |status| status.attests_in(epoch));
         if asked.is_empty() || self.duty_cache.has_ptc_duties(epoch, &asked, self.cache_policy()) {
             return Ok(());
@@ -332,12 +333,10 @@ impl DutyFetcher {
 
     /// Fetches the proposer duties needed for proposer preferences. For the first Gloas epoch, this happens
     /// in the epoch before the fork.
-    async fn update_preference_duties(&self, now: Epoch) -> Result<(), BeaconError> {
-        for epoch in self.gloas_duty_epochs(now) {
-            if !self.duty_cache.has_preference_duties(epoch) {
-                let duties = self.beacon.proposers_to_prefer(epoch).await?;
-                self.duty_cache.put_preference_duties(epoch, duties);
-            }
+    async fn fetch_preference_duties(&self, epoch: Epoch) -> Result<(), BeaconError> {
+        if self.is_gloas(epoch) && !self.duty_cache.has_preference_duties(epoch) {
+            let duties = self.beacon.proposers_to_prefer(epoch).await?;
+            self.duty_cache.put_preference_duties(epoch, duties);
         }
         Ok(())
     }
@@ -362,15 +361,6 @@ impl DutyFetcher {
             self.duty_cache.put_proposers(epoch, duties);
         }
         Ok(())
-    }
-
-    /// Prefetches the next epoch's proposers, so that its first slot needs no request. Errors are ignored,
-    /// because not every beacon node serves them in advance. If the early response was wrong, the epoch's
-    /// first head event marks it as stale.
-    async fn prefetch_proposers(&self, epoch: Epoch) {
-        if let Err(error) = self.fetch_proposers(epoch).await {
-            tracing::debug!(%epoch, %error, "the proposers of the next epoch are not known yet");
-        }
     }
 
     /// Fetches our attester duties of `epoch`, unless the cache already holds a duty for every active
@@ -411,6 +401,16 @@ impl DutyFetcher {
         self.duty_cache.put_sync_duties(self.clock.sync_period_of(epoch), asked, duties.duties);
         Ok(())
     }
+}
+
+/// Ignores the failure of a request that not every beacon node serves in advance: the next epoch's proposers,
+/// and the payload attestation duties of the first Gloas epoch. They are asked for again in their epoch.
+#[allow(clippy::unnecessary_wraps, reason = "it stands where other requests return their result")]
+fn ignore_early(kind: RequestKind, result: Result<(), BeaconError>) -> Result<(), BeaconError> {
+    if let Err(error) = result {
+        tracing::debug!(page = ?kind, %error, "the duties of the next epoch are not known yet");
+    }
+    Ok(())
 }
 
 /// Ignores the error, with a warning, if every beacon node rejected the request as invalid. The request then

@@ -106,6 +106,35 @@ fn fetcher_of(own: PublicKeyBytes, beacon: BeaconNodes) -> DutyFetcher {
 }
 
 #[tokio::test]
+async fn an_unanswered_question_about_the_next_epoch_holds_up_none_about_this_one() {
+    const PROPOSERS: &str = "/eth/v1/validator/duties/proposer/";
+    let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
+    let own = secret(50).public_key().to_bytes();
+    let (node, now) = (beacon_node(own).await, format!("{PROPOSERS}10"));
+    node.on(&now, Answer::ok(NO_DUTIES));
+    let settings = Settings::new(vec![node.url.clone()], Duration::from_secs(12));
+    let (beacon, _) = BeaconNodes::connect(&settings, Expectations::default()).await.unwrap();
+    let genesis = unix_millis() / 1_000 - 10 * 384 - 200;
+    let rules = Arc::new(chain_rules(mainnet(), genesis, Root::repeat_byte(9), &[], &[]));
+    let fetcher = DutyFetcher { clock: Arc::new(SlotClock::new(rules)), ..fetcher_of(own, beacon) };
+    let (cache, wake) = (Arc::clone(&fetcher.duty_cache), Arc::clone(&fetcher.wake_fetcher));
+    tokio::spawn(fetcher.run());
+    node.wait_for(&format!("{PROPOSERS}11"), 1).await;
+    until("the proposers are known", async || cache.has_proposers(Epoch(10))).await;
+    let reorg = Head {
+        slot: types::Slot(330),
+        block: Root::ZERO,
+        epoch_transition: false,
+        previous_duty_dependent_root: Root::ZERO,
+        current_duty_dependent_root: Root::ZERO,
+        execution_optimistic: false,
+    };
+    cache.invalidate(Epoch(10), &reorg);
+    wake.notify_one();
+    tokio::time::timeout(Duration::from_secs(30), node.wait_for(&now, 2)).await.expect("asked again");
+}
+
+#[tokio::test]
 async fn among_several_owners_a_removal_causes_no_request() {
     const RECIPIENTS: &str = "/eth/v1/validator/prepare_beacon_proposer";
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
