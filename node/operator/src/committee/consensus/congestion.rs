@@ -24,6 +24,8 @@ use crate::state::ranks::PriorityTier;
 const STEPS_PER_ROUND: u32 = 4;
 /// Congestion ends after this many quick rounds without a slow message.
 const CALM_ROUNDS: u32 = 2;
+/// Go nodes since April 2026 neither take nor relay a round that is further behind the clock than this.
+const RELAYED_ROUNDS_BEHIND: u64 = 2;
 
 /// When a message was last sent slowly. Tiers are kept apart, so that strangers' clusters cannot delay the
 /// round changes of working ones.
@@ -54,22 +56,35 @@ impl Context {
         // Faster operators wait in the first slow round. If they need this node, half of it is still left.
         let left = self.time_left(run.id, Round(timeouts.quick_rounds).next())?;
         let may_wait = round > run.missed_round && left > Duration::from_millis(timeouts.slow_ms / 2);
-        let is_congested = self.was_slow(run, self.quick_round() * CALM_ROUNDS);
-        (may_wait && is_congested).then(|| self.quick_round() / STEPS_PER_ROUND)
+        let may_wait = may_wait && self.is_relayed(run.id, round);
+        (may_wait && self.is_congested(run)).then(|| self.quick_round() / STEPS_PER_ROUND)
     }
 
-    /// Returns the quick round that `message` asks for, if it has ended while this node was slow. The second
-    /// round is tried all the same, because other slow operators wait in it when the first leader is dead.
+    /// Returns the quick round that `message` asks for, if this node is too slow for it. The second round is
+    /// tried while the first is still relayed, because other slow operators wait in it when the first leader
+    /// is dead. After that, a congested node joins none: peers would drop the round before it is finished.
     pub(crate) fn missed_round(&self, run: &DutyRun, message: &qbft::UnsignedMessage) -> Option<Round> {
         if message.message.msg_type != MsgType::Consensus || !self.was_slow(run, self.all_quick_rounds()) {
             return None;
         }
         let QbftMessage { msg_type, round, .. } = QbftMessage::from_ssz_bytes(&message.message.data).ok()?;
-        let later_quick_rounds = 3..=self.clock.rules().network.timeouts.quick_rounds;
+        let is_early = self.is_relayed(run.id, Round::FIRST);
+        let later_quick_rounds =
+            if is_early { 3 } else { 2 }..=self.clock.rules().network.timeouts.quick_rounds;
         let is_missed = msg_type == QbftMessageType::RoundChange
             && later_quick_rounds.contains(&round.get())
-            && self.time_left(run.id, round)?.is_zero();
+            && (self.time_left(run.id, round)?.is_zero() || (!is_early && self.is_congested(run)));
         is_missed.then_some(round)
+    }
+
+    /// Returns `true` while all peers still pass on the messages of `round`.
+    fn is_relayed(&self, id: DutyId, round: Round) -> bool {
+        let last = Round(round.get().saturating_add(RELAYED_ROUNDS_BEHIND));
+        self.time_left(id, last).is_none_or(|left| !left.is_zero())
+    }
+
+    fn is_congested(&self, run: &DutyRun) -> bool {
+        self.was_slow(run, self.quick_round() * CALM_ROUNDS)
     }
 
     fn was_slow(&self, run: &DutyRun, within: Duration) -> bool {

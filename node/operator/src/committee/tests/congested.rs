@@ -97,9 +97,9 @@ async fn a_round_lasts_until_messages_leave_in_time_again() {
 async fn rounds_that_are_over_are_neither_asked_for_nor_waited_in() {
     let (mut world, round_changes) = after_proposal(9, ROUND / 2).await;
     run_through_quick_rounds(&mut world).await;
-    assert_eq!(*round_changes.borrow(), [2, 9]);
+    assert_eq!(*round_changes.borrow(), [9]);
     assert!(!waits(&world, 8));
-    assert!(world.context.drops.counts().contains(&("outbox_late", 6)));
+    assert!(world.context.drops.counts().contains(&("outbox_late", 7)));
 }
 
 #[tokio::test]
@@ -108,13 +108,27 @@ async fn afterwards_it_joins_the_round_of_the_clock() {
     pass(ROUND * 2).await;
     run_through_quick_rounds(&mut world).await;
     // The sixth round ends about now.
-    assert!(matches!(round_changes.borrow()[..], [2, 7, 8, 9] | [2, 6, 7, 8, 9]), "{round_changes:?}");
+    assert!(matches!(round_changes.borrow()[..], [7, 8, 9] | [6, 7, 8, 9]), "{round_changes:?}");
+}
+
+#[tokio::test]
+async fn once_the_first_round_is_dropped_it_goes_to_the_slow_round() {
+    let (mut world, round_changes) = after_proposal(4, ROUND / 2).await;
+    run_through_quick_rounds(&mut world).await;
+    assert_eq!(*round_changes.borrow(), [9]);
 }
 
 #[tokio::test]
 async fn timeouts_wait_until_the_middle_of_the_slow_round() {
-    assert!(waits(&after_proposal(12, ROUND / 2).await.0, 1));
-    assert!(!waits(&after_proposal(14, ROUND / 2).await.0, 1));
+    assert!(waits(&after_proposal(12, ROUND / 2).await.0, 7));
+    assert!(!waits(&after_proposal(14, ROUND / 2).await.0, 7));
+}
+
+#[tokio::test]
+async fn a_round_is_not_waited_in_once_go_nodes_drop_it() {
+    assert!(waits(&after_proposal(2, ROUND / 2).await.0, 1));
+    let (world, _) = after_proposal(4, ROUND / 2).await;
+    assert!(!waits(&world, 1) && waits(&world, 3));
 }
 
 #[tokio::test]
@@ -131,7 +145,7 @@ async fn slow_messages_of_a_lower_tier_change_nothing_for_working_clusters() {
 
 /// The others may have no quorum without it.
 #[tokio::test]
-async fn it_joins_every_round_that_is_not_over() {
+async fn early_in_the_slot_it_joins_every_round() {
     let (mut world, round_changes) = after_proposal(0, ROUND / 2).await;
     run_through_quick_rounds(&mut world).await;
     assert_eq!(*round_changes.borrow(), Vec::from_iter(2..=9));
