@@ -50,6 +50,8 @@ pub(crate) struct Node {
     pub forgot: Notify,
     /// Notified when it did not take them.
     pub refused: Notify,
+    /// Notified when its stream of heads was found silent: the other streams probably are too.
+    pub went_silent: Notify,
     /// The slot of the head that its event stream told last.
     pub told: watch::Sender<Option<Slot>>,
 }
@@ -67,6 +69,7 @@ impl Node {
             trouble: Notify::new(),
             forgot: Notify::new(),
             refused: Notify::new(),
+            went_silent: Notify::new(),
             told: watch::Sender::new(None),
         }
     }

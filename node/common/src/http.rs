@@ -15,6 +15,11 @@ use crate::{Unusable, tls};
 /// `Retry-After` is heeded up to this time.
 const LONGEST_WAIT: Duration = Duration::from_secs(3600);
 
+/// An HTTP/2 connection that has been quiet for this long is pinged, and closed if that takes longer than [`PING_TIMEOUT`]. All requests share
+/// it, and a request's timeout leaves it open, so nothing else would end one that a balancer or tunnel has lost.
+const PING_AFTER: Duration = Duration::from_secs(5);
+const PING_TIMEOUT: Duration = Duration::from_secs(10);
+
 /// Why a body was not read.
 #[derive(Debug, thiserror::Error)]
 pub enum BodyError {
@@ -40,6 +45,10 @@ pub fn client() -> Result<ClientBuilder, Unusable> {
 pub fn client_with(tls: Option<ClientConfig>) -> ClientBuilder {
     let agent = concat!("capstan/", env!("CARGO_PKG_VERSION"));
     let client = ClientBuilder::new().no_proxy().redirect(redirect::Policy::none()).user_agent(agent);
+    let client = client
+        .http2_keep_alive_interval(PING_AFTER)
+        .http2_keep_alive_timeout(PING_TIMEOUT)
+        .http2_keep_alive_while_idle(true);
     match tls {
         Some(tls) => client.use_preconfigured_tls(tls),
         None => client.danger_accept_invalid_certs(true),
@@ -100,6 +109,17 @@ fn parse_pause(value: &str) -> Option<Duration> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn a_silent_http2_connection_is_closed() {
+        let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
+        let server = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let client = client_with(None).http2_prior_knowledge().build().unwrap();
+        let asking = client.get(format!("http://{}", server.local_addr().unwrap())).send();
+        let (answer, _open) =
+            tokio::join!(tokio::time::timeout(Duration::from_secs(60), asking), server.accept());
+        answer.expect("the connection is given up").unwrap_err();
+    }
 
     #[test]
     fn a_pause_is_given_in_seconds_or_by_date_and_has_a_bound() {

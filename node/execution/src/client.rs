@@ -14,9 +14,9 @@ use futures::future::join_all;
 use jsonrpsee::core::client::{BatchResponse, ClientT, Error as RpcError, Subscription, SubscriptionClientT};
 use jsonrpsee::core::params::{ArrayParams, BatchRequestBuilder};
 use jsonrpsee::core::traits::ToRpcParams;
-use jsonrpsee::http_client::{HeaderMap, HeaderValue, HttpClient, HttpClientBuilder};
+use jsonrpsee::http_client::{HeaderMap, HeaderValue, HttpClientBuilder};
 use jsonrpsee::rpc_params;
-use jsonrpsee::ws_client::WsClientBuilder;
+use jsonrpsee::ws_client::{PingConfig, WsClientBuilder};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use types::timings::Timings;
@@ -27,6 +27,7 @@ use crate::clients::Other;
 use crate::error::CallError;
 use crate::limits::Limits;
 use crate::pacer::Pacer;
+use crate::pool::Pool;
 use crate::query::Query;
 use crate::socket::Socket;
 use crate::wire::{Header, RawLog, Receipt};
@@ -37,6 +38,8 @@ const MAX_RESPONSE_BYTES: u32 = 128 * 1024 * 1024;
 const MAX_RANGE_BYTES: u32 = 16 * 1024 * 1024;
 /// For opening a WebSocket, however long its calls may take.
 const CONNECT_WITHIN: Duration = Duration::from_secs(30);
+/// Between two pings on a WebSocket. One that stays silent for three of these, or the timeout of a call, is opened again.
+const PING_EVERY: Duration = Duration::from_secs(10);
 /// Between two reports of a long reading.
 const REPORT_EVERY: Duration = Duration::from_secs(10);
 /// New heads that may wait unread; beyond it the subscription ends, which is noticed and answered by a reconnect.
@@ -61,7 +64,7 @@ impl Counter {
 }
 
 enum Transport {
-    Http(HttpClient),
+    Http(Pool),
     Ws(Box<Socket>),
 }
 
@@ -140,17 +143,24 @@ impl Client {
                 .set_headers(headers)
                 .request_timeout(timeout)
                 .connection_timeout(timeout.min(CONNECT_WITHIN))
+                .enable_ws_ping(
+                    PingConfig::new().ping_interval(PING_EVERY).inactive_limit(timeout.max(PING_EVERY * 3)),
+                )
                 .max_response_size(MAX_RESPONSE_BYTES)
                 .max_buffer_capacity_per_subscription(HEADS_WAITING);
             (Transport::Ws(Box::new(Socket::open(builder, url, secrets.clone()).await?)), None)
         } else {
             let http = |most_bytes| {
-                let builder = HttpClientBuilder::default()
-                    .with_custom_cert_store(tls.clone())
-                    .set_headers(headers.clone())
-                    .request_timeout(timeout)
-                    .max_response_size(most_bytes);
-                builder.build(url.as_str()).map(Transport::Http)
+                let (tls, headers, url) = (tls.clone(), headers.clone(), url.clone());
+                let build = move || {
+                    HttpClientBuilder::default()
+                        .with_custom_cert_store(tls.clone())
+                        .set_headers(headers.clone())
+                        .request_timeout(timeout)
+                        .max_response_size(most_bytes)
+                        .build(url.as_str())
+                };
+                Pool::new(Box::new(build)).map(Transport::Http)
             };
             (http(MAX_RESPONSE_BYTES)?, Some(http(MAX_RANGE_BYTES)?))
         };
@@ -219,7 +229,10 @@ impl Client {
             self.wait_for_turn(1).await;
             let began = Instant::now();
             let answer = match transport {
-                Transport::Http(client) => client.request(method, parameters.clone()).await,
+                Transport::Http(pool) => {
+                    let parameters = parameters.clone();
+                    pool.ask(|client| async move { client.request(method, parameters).await }).await
+                }
                 Transport::Ws(socket) => socket.client().await?.request(method, parameters.clone()).await,
             };
             self.counter.request(method, began);
@@ -273,8 +286,8 @@ impl Client {
         method: &str,
         questions: Vec<ArrayParams>,
     ) -> Result<Vec<Result<R, CallError>>, CallError> {
-        let client = match &self.transport {
-            Transport::Http(client) => client,
+        let pool = match &self.transport {
+            Transport::Http(pool) => pool,
             // The refusal of a whole batch has no id that fits, which would end the connection. Single calls need not wait for each other here.
             Transport::Ws(socket) => {
                 let client = socket.client().await?;
@@ -288,7 +301,8 @@ impl Client {
             let unreadable = |error: serde_json::Error| CallError::Unreadable(error.to_string());
             batch.insert(method, question).map_err(unreadable)?;
         }
-        let answers: BatchResponse<'_, R> = self.understood(client.batch_request(batch).await)?;
+        let answers: BatchResponse<'_, R> =
+            self.understood(pool.ask(|client| async move { client.batch_request(batch).await }).await)?;
         if answers.len() != count {
             return Err(CallError::Unreadable("incomplete batch response".to_owned()));
         }

@@ -14,6 +14,7 @@ mod hosted;
 mod limits;
 mod pacer;
 mod parts;
+mod pool;
 mod portion;
 mod query;
 pub mod reading;

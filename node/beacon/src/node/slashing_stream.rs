@@ -57,7 +57,11 @@ pub(crate) async fn keep_open(node: &Node, supervision: &Supervision, out: &mpsc
     let (budgets, mut was_refused) = (&supervision.budgets, false);
     loop {
         node.until_usable().await;
-        let Err(ended) = read_stream(node, supervision, out).await;
+        // Slashings are too rare for their absence to show a dead connection.
+        let Err(ended) = tokio::select! {
+            ended = read_stream(node, supervision, out) => ended,
+            () = node.went_silent.notified() => continue,
+        };
         let is_refused = ended.is_final() || matches!(ended, CallError::Status { status: 500, .. });
         if is_refused && !was_refused {
             tracing::info!(node = %node.name, reason = %ended, "the beacon node refuses slashing events: slashings are seen in its blocks only");

@@ -159,6 +159,8 @@ async fn keep_open(node: &Node, supervision: &Supervision, deliver: &impl Fn(Bea
             if !watch.has_heard {
                 topics.reverse();
                 note_deaf(node);
+            } else {
+                node.went_silent.notify_waiters();
             }
             watch = StreamWatch::new(node.health().head_slot);
         }

@@ -140,3 +140,19 @@ async fn a_node_is_one_witness_however_often_or_late_it_says_so() {
     let keys = async |index| nodes.agreed_keys(&[ValidatorIndex(index)].into()).await;
     assert_eq!((keys(0).await, keys(1).await), (None, Some([(ValidatorIndex(1), key)].into())));
 }
+
+#[tokio::test]
+async fn the_stream_of_slashings_is_opened_again_when_that_of_heads_goes_silent() {
+    let node = FakeNode::start().await;
+    let mut settings = settings(&[&node]);
+    let (budgets, soon) = (&mut settings.budgets, Duration::from_millis(10));
+    (budgets.probe, budgets.events_look, budgets.events_deaf) = (soon, soon, soon);
+    let (nodes, _) = BeaconNodes::connect(&settings, ANYTHING).await.unwrap();
+    let (_slashings, mut events) = (nodes.slashings(), nodes.subscribe());
+    node.wait_for(PATH_EVENTS, 2).await;
+    node.send_event(&head_event(18, &Root::ZERO.to_string()));
+    events.recv().await.unwrap();
+    node.on(PATH_SYNCING, report(19, 0, &[]));
+    let opened = || node.seen(PATH_EVENTS).iter().filter(|seen| seen.query.contains("slashing")).count();
+    until("it is opened again", async || opened() == 2).await;
+}

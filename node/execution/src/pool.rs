@@ -1,0 +1,80 @@
+//! HTTP connections that are given up together after a timeout. The library sends no HTTP/2 pings and keeps a connection whose request
+//! has timed out, so one that a balancer has lost would be used for ever.
+
+use common::sync::Mutex;
+use jsonrpsee::core::client::Error as RpcError;
+use jsonrpsee::http_client::HttpClient;
+
+type Build = Box<dyn Fn() -> Result<HttpClient, RpcError> + Send + Sync>;
+
+pub(crate) struct Pool {
+    build: Build,
+    client: Mutex<HttpClient>,
+}
+
+impl Pool {
+    pub(crate) fn new(build: Build) -> Result<Self, RpcError> {
+        Ok(Self { client: Mutex::new(build()?), build })
+    }
+
+    /// Makes a request. Those under way keep their connections.
+    pub(crate) async fn ask<R, F>(&self, request: impl FnOnce(HttpClient) -> F) -> Result<R, RpcError>
+    where
+        F: Future<Output = Result<R, RpcError>>,
+    {
+        let client = self.client.lock().clone();
+        let answer = request(client).await;
+        if matches!(answer, Err(RpcError::RequestTimeout)) {
+            *self.client.lock() = (self.build)()?;
+        }
+        answer
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+    use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+    use std::time::Duration;
+
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::{TcpListener, TcpStream};
+
+    use crate::{CallError, Client};
+
+    /// Answers the first request, once two connections are open. The first two connections are silent after that.
+    async fn serve(mut stream: TcpStream, accepted: Arc<AtomicUsize>) {
+        let (mut text, mut chunk) = (String::new(), [0; 1024]);
+        while !text.ends_with('}') {
+            let read = stream.read(&mut chunk).await.unwrap();
+            text.push_str(str::from_utf8(&chunk[..read]).unwrap());
+        }
+        while accepted.load(Relaxed) < 2 {
+            tokio::task::yield_now().await;
+        }
+        let asked: serde_json::Value = serde_json::from_str(&text[text.find('{').unwrap()..]).unwrap();
+        let body = format!(r#"{{"jsonrpc":"2.0","id":{},"result":"0x1"}}"#, asked["id"]);
+        let answer = format!("HTTP/1.1 200 OK\r\ncontent-length: {}\r\n\r\n{body}", body.len());
+        stream.write_all(answer.as_bytes()).await.unwrap();
+        std::future::pending::<()>().await;
+    }
+
+    #[tokio::test]
+    async fn after_a_timeout_no_older_connection_is_used() {
+        let server = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://{}", server.local_addr().unwrap()).parse().unwrap();
+        tokio::spawn(async move {
+            let accepted = Arc::new(AtomicUsize::new(0));
+            while let Ok((stream, _)) = server.accept().await {
+                accepted.fetch_add(1, Relaxed);
+                tokio::spawn(serve(stream, Arc::clone(&accepted)));
+            }
+        });
+        let timeout = Duration::from_secs(5);
+        let client =
+            Client::connect(&url, "".into(), Arc::default(), Default::default(), timeout).await.unwrap();
+        tokio::try_join!(client.chain_id(), client.chain_id()).unwrap();
+        assert!(matches!(client.chain_id().await, Err(CallError::Timeout)));
+        assert_eq!(client.chain_id().await.unwrap(), 1);
+    }
+}
