@@ -51,6 +51,7 @@ pub fn main() -> ExitCode {
         Ok(()) => cli.run(),
         Err(_) => Err(anyhow::anyhow!("TLS provider installed twice; this is a bug")),
     };
+    daemon::logging::finish();
     let exit = result.map_or_else(|error| out.failure(&error), |()| Exit::Ok);
     if stays_down && matches!(exit, Exit::Usage | Exit::Decide) {
         out.note(format_args!(

@@ -33,6 +33,7 @@ pub fn stop_on_signals() -> anyhow::Result<CancellationToken> {
         token.cancel();
         let name = either(&mut interrupt, &mut terminate).await;
         tracing::warn!(signal = name, "stopped immediately");
+        crate::logging::finish();
         std::process::exit(1);
     });
     Ok(stop)

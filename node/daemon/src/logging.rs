@@ -1,7 +1,13 @@
 //! Log lines: on standard error, as text or JSON, filtered as configured.
+//!
+//! A thread of its own writes them, so that a reader that stalls stops no duty.
+//!
+//! **Bound**: [`QUEUED_LINES`] wait. Further ones are dropped and counted.
 
 use std::io::IsTerminal;
 
+use common::sync::Mutex;
+use tracing_appender::non_blocking::{ErrorCounter, NonBlockingBuilder, WorkerGuard};
 use tracing_subscriber::prelude::*;
 use tracing_subscriber::{EnvFilter, Registry, reload};
 
@@ -11,6 +17,22 @@ use crate::errors::usage;
 /// What strangers can make the libraries say, line by line, is counted instead (`dropped` in the status), and the store tells of its engine's failures once. The configured filter may ask for more.
 /// At debug level, the WebSocket client prints its address with key and login.
 const QUIET: &str = "discv5=error,async_nats=off,sled=off,jsonrpsee-client=warn";
+
+/// Some 5 MB.
+const QUEUED_LINES: usize = 16_384;
+
+/// The writer's count of dropped lines, and its thread.
+static WRITER: std::sync::OnceLock<(ErrorCounter, Mutex<Option<WorkerGuard>>)> = std::sync::OnceLock::new();
+
+/// How many lines were dropped because the log was not read.
+pub(crate) fn dropped_lines() -> u64 {
+    WRITER.get().map_or(0, |(dropped, _)| dropped.dropped_lines() as u64)
+}
+
+/// Ends logging, and waits up to a second for the lines that are not written yet. Call before the process exits.
+pub fn finish() {
+    drop(WRITER.get().and_then(|(_, thread)| thread.lock().take()));
+}
 
 /// Changes what the process logs.
 pub struct LogFilter(reload::Handle<EnvFilter, Registry>);
@@ -60,8 +82,13 @@ fn filter(level: &str) -> anyhow::Result<EnvFilter> {
 pub fn start(section: &LogSection) -> anyhow::Result<LogFilter> {
     let (filter, handle) = reload::Layer::new(filter(&section.level)?);
     let filtered = tracing_subscriber::registry().with(filter);
+    let (writer, thread) = NonBlockingBuilder::default()
+        .buffered_lines_limit(QUEUED_LINES)
+        .thread_name("log")
+        .finish(std::io::stderr());
+    WRITER.get_or_init(|| (writer.error_counter(), Mutex::new(Some(thread))));
     // The node outlives its terminal, and reporting a failed write there would panic.
-    let lines = tracing_subscriber::fmt::layer().with_writer(std::io::stderr).log_internal_errors(false);
+    let lines = tracing_subscriber::fmt::layer().with_writer(writer).log_internal_errors(false);
     let started = match section.format {
         LogFormat::Text => filtered.with(lines.with_ansi(std::io::stderr().is_terminal())).try_init(),
         LogFormat::Json => filtered.with(lines.json().flatten_event(true)).try_init(),

@@ -136,6 +136,7 @@ impl View {
         let mut all: Vec<(String, u64)> =
             conductor.drops.iter().map(|(reason, count)| (format!("operator_{reason}"), *count)).collect();
         all.push(("journal_writes".to_owned(), conductor.journal_writes_left_out));
+        all.push(("log_lines".to_owned(), crate::logging::dropped_lines()));
         all.push(("beacon_events".to_owned(), self.node.beacon.status().events_dropped));
         if let Some(known) = known {
             let counts = *known.network.drops().borrow();

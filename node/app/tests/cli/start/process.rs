@@ -3,6 +3,8 @@
 use std::io::{Read, Write};
 use std::net::TcpStream;
 
+use test_support::Process;
+
 use super::Node;
 use crate::run::place;
 use crate::support::nowhere;
@@ -128,4 +130,22 @@ fn a_start_closes_the_network_key_to_all_but_its_group() {
     std::fs::set_permissions(place.path("network.key"), open).unwrap();
     Node::start(&place).until("answering");
     assert_eq!(crate::support::mode(&place.path("network.key")), 0o660);
+}
+
+#[test]
+fn a_node_whose_log_is_not_read_goes_on() {
+    let place = place(nowhere());
+    let (_reader, mut writer) = std::io::pipe().unwrap();
+    let log = writer.try_clone().unwrap();
+    // More than any pipe holds, so this never ends.
+    std::thread::spawn(move || writer.write_all(&vec![b'\n'; 1 << 24]));
+    let _node = Process(place.command(&["run", "--config", "capstan.toml"]).stderr(log).spawn().unwrap());
+    let is_alive = || {
+        let (mut connection, mut answer) = (TcpStream::connect((place.address, 26000)).ok()?, String::new());
+        connection.set_read_timeout(Some(std::time::Duration::from_secs(5))).ok()?;
+        connection.write_all(b"GET /livez HTTP/1.0\r\nHost: localhost\r\n\r\n").ok()?;
+        connection.read_to_string(&mut answer).ok().filter(|_| answer.contains("alive"))
+    };
+    let pause = || std::thread::sleep(std::time::Duration::from_millis(100));
+    assert!((0..300).inspect(|_| pause()).any(|_| is_alive().is_some()));
 }
