@@ -24,9 +24,10 @@ const CRATES: [(&str, &str); 4] = [
     ),
 ];
 
-/// Rules of other crates that need no connection: what `beacon` makes of wrong dates, which shares `registry` proves or holds back after a checkpoint, and
+/// Rules of other crates that need no connection: which beacon node is believed, what `beacon` makes of wrong dates, which shares `registry` proves or holds back after a checkpoint, and
 /// how `daemon` takes over after a restore. Each with its name here, what `crate` means in it, and the names that mean something else.
-const FILES: [(&str, &str, &str, &str); 4] = [
+const FILES: [(&str, &str, &str, &str); 5] = [
+    ("belief", "beacon/src/belief.rs", "doubles::beacon::inside", "doubles::tokio"),
     ("sightings", "beacon/src/node/sightings.rs", "doubles::beacon::inside", ""),
     ("word", "registry/src/state/word.rs", "doubles::registry::inside", ""),
     ("receipts", "registry/src/state/receipts.rs", "doubles::registry::inside", ""),
@@ -54,11 +55,19 @@ fn main() -> Result<()> {
         modules += &format!("#[path = {:?}]\npub mod {name};\n", out.join(name).join("src/lib.rs"));
     }
     for (name, file, root, imports) in FILES {
-        println!("cargo::rerun-if-changed=../{file}");
-        let mut text = as_module(&fs::read_to_string(Path::new("..").join(file))?, root, imports);
-        edited += edit(Path::new(file), &mut text)?;
-        let target = out.join(name).with_extension("rs");
-        fs::write(&target, text)?;
+        let (source, target) = (Path::new("..").join(file), out.join(name).join("mod.rs"));
+        let folder = source.with_extension("");
+        let parts = if folder.is_dir() { sources(&folder)? } else { Vec::new() };
+        fs::create_dir_all(out.join(name))?;
+        for part in parts.iter().filter(|part| !part.ends_with("tests.rs")).chain([&source]) {
+            println!("cargo::rerun-if-changed={}", part.display());
+            let mut text = as_module(&fs::read_to_string(part)?, root, imports);
+            edited += edit(part.strip_prefix("..")?, &mut text)?;
+            fs::write(
+                part.strip_prefix(&folder).map_or(target.clone(), |part| out.join(name).join(part)),
+                text,
+            )?;
+        }
         modules += &format!("#[path = {target:?}]\npub mod {name};\n");
     }
     if edited != edits::PROBES.len() + edits::DEFECTS.len() + edits::GO_SWITCHES.len() {

@@ -108,7 +108,7 @@ const bench = (words, minutes, crates = ["app", "bench"]) =>
 /** It compiles these sources without depending on their crates: see node/simulator/build.rs. */
 const SIMULATOR = {
   crates: ["simulator"],
-  paths: ["qbft/src", "duty/src", "vault/src", "operator/src", "beacon/src/node/sightings.rs", "registry/src/state/word.rs", "registry/src/state/receipts.rs", "daemon/src/tasks/takeover.rs"].map((file) => `node/${file}`),
+  paths: ["qbft/src", "duty/src", "vault/src", "operator/src", "beacon/src/belief.rs", "beacon/src/belief", "beacon/src/node/sightings.rs", "registry/src/state/word.rs", "registry/src/state/receipts.rs", "daemon/src/tasks/takeover.rs"].map((file) => `node/${file}`),
   build: ["cargo", "build", "--locked", "--workspace", "--bin", "simulate"],
 };
 const SEEDS = 25_000;
@@ -187,6 +187,7 @@ const SLICES = {
     },
   ],
   ...Object.fromEntries([1, 2, 3, 4].map(seeds).map((step) => [step.name, [step]])),
+  laws: [script("laws", 28, "scripts/simulate --laws 0..2500", { ...SIMULATOR, closing: /^\d+ violations$/ })],
   searches: [script("defects", 20, "scripts/simulate --defects", SIMULATOR), script("models", 14, "scripts/models", { tested: ["models"], paths: ["node/duty/tests/common"] })],
   mutants: [script("mutants", 30, "scripts/mutants", { tested: ["qbft", "vault", "duty", "operator"] })],
   inputs: [

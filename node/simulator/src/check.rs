@@ -5,6 +5,7 @@ mod builders;
 mod checkpoints;
 mod exemptions;
 mod leaders;
+mod overload;
 mod premises;
 
 use std::cell::RefCell;
@@ -21,9 +22,10 @@ use crate::invariants::Invariant;
 use crate::invariants::possible::Owed;
 use crate::scenario::{Change, Choice, Fault, Kind, Reorg, Scenario, Setup};
 use crate::search::{Search, seeds_with};
-use crate::{executor, fixture, history, injection, theory};
+use crate::{executor, fixture, history, injection, laws, theory};
 
 const SEEDS: u64 = 1_500;
+const LAW_SEEDS: u64 = 100;
 /// Each injected defect must be found within so many seeds.
 const DEFECT_SEEDS: u64 = 10_000;
 
@@ -111,7 +113,7 @@ const NEEDS: [(&str, &[&str]); 49] = [
 
 /// Runs the tests whose name has the text `only`.
 pub fn all(search: Search, fixtures: &Path, only: &str) -> Result<()> {
-    let tests: [(&str, &dyn Fn() -> Result<()>); 22] = [
+    let tests: [(&str, &dyn Fn() -> Result<()>); 24] = [
         ("the same seed gives the same trace", &same_trace),
         ("ready tasks run in every order", &task_orders),
         ("seeds give valid scenarios, and mistakes in a file are refused", &|| validation(fixtures)),
@@ -137,6 +139,8 @@ pub fn all(search: Search, fixtures: &Path, only: &str) -> Result<()> {
         ("a leader that is back leads again", &leaders::leads_again),
         ("the leader after a dead one waits for its own head", &leaders::waits_for_its_head),
         ("blocks are owed and judged as worked out on paper", &blocks::fates),
+        ("overloaded operators attest late, also through Go nodes", &overload::recovery),
+        ("a spare or a neighbour costs no duty", &|| laws::run(search, 0..LAW_SEEDS)),
         ("the first seeds pass, with every kind of duty and few exemptions", &|| first_seeds(search)),
     ];
     let tests: Vec<_> = tests.into_iter().filter(|(name, _)| name.contains(only)).collect();
@@ -297,7 +301,7 @@ pub fn defects(search: Search) -> Result<()> {
     let mut missed = Vec::new();
     println!("| Defect | Rule | First seed | Invariant |\n|---|---|---|---|");
     let single = injection::defects()
-        .filter(|defect| !defect.is_masked)
+        .filter(|defect| !defect.is_masked && ![laws::RULE, overload::RULE].contains(&defect.rule))
         .map(|defect| (std::slice::from_ref(&defect.name), defect.rule, None));
     let combined = COMBINATIONS.into_iter().map(|(names, rule, invariant)| (names, rule, Some(invariant)));
     for (names, rule, only) in single.chain(combined) {
@@ -321,7 +325,7 @@ pub fn defects(search: Search) -> Result<()> {
         println!("| `{}` | {rule} | {seed} | {:?}{alone} |", names.join("` + `"), violation.invariant);
     }
     ensure!(missed.is_empty(), "not found within {DEFECT_SEEDS} seeds: {missed:?}");
-    Ok(())
+    laws::find_defects(search, 0..SEEDS)
 }
 
 fn first_seeds(search: Search) -> Result<()> {

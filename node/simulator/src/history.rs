@@ -30,6 +30,7 @@ pub struct History {
     pub totals: Totals,
     pub builders: world::builders::Heard,
     pub on_chain: world::OnChain,
+    pub results: world::results::Results,
 }
 
 /// Makes a panic within a history a violation, also one that the product catches.
@@ -85,8 +86,9 @@ pub fn run(scenario: &Scenario, injection: Injection) -> History {
     }
     let builders = world::with(|world| std::mem::take(&mut world.builders));
     let on_chain = world::with(|world| std::mem::take(&mut world.on_chain));
+    let results = world::with(|world| std::mem::take(&mut world.results));
     WORLD.set(None);
-    History { violation: VIOLATION.take(), totals, builders, on_chain }
+    History { violation: VIOLATION.take(), totals, builders, on_chain, results }
 }
 
 fn run_until(ms: u64, hosts: usize, events: &mut u64) {

@@ -22,7 +22,7 @@ pub fn defects() -> impl Iterator<Item = &'static Defect> {
 pub struct Injection {
     /// One bit for each place in [`DEFECTS`].
     defects: u128,
-    /// Violations of other invariants are ignored, so that the history goes on until this one breaks.
+    /// Violations of other invariants, but for a panic, are ignored, so that the history goes on until this one breaks.
     only: Option<Invariant>,
 }
 
@@ -47,6 +47,6 @@ impl Injection {
     }
 
     pub fn checks(self, invariant: Invariant) -> bool {
-        self.only.is_none_or(|only| only == invariant)
+        self.only.is_none_or(|only| [only, Invariant::NoPanic].contains(&invariant))
     }
 }

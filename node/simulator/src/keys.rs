@@ -11,7 +11,7 @@ use crypto::rsa::OperatorPrivateKey;
 use rand::SeedableRng;
 use types::{OperatorId, PublicKeyBytes, Root, SignatureBytes};
 
-use crate::scenario::{Committee, SIZES, VALIDATORS};
+use crate::scenario::{Committee, NEIGHBOURS, SIZES};
 
 thread_local! {
     /// Whether this thread's history uses real BLS and RSA.
@@ -35,7 +35,7 @@ pub struct Key {
 static KEYS: LazyLock<BTreeMap<(u64, Option<Holder>), Key>> = LazyLock::new(|| {
     let mut rng = rand_chacha::ChaCha8Rng::seed_from_u64(0);
     let mut keys = BTreeMap::new();
-    for validator in 0..VALIDATORS {
+    for validator in 0..NEIGHBOURS.end {
         let mut keep = |holder, secret: SecretKey| {
             let public = secret.public_key();
             keys.insert(
@@ -44,7 +44,12 @@ static KEYS: LazyLock<BTreeMap<(u64, Option<Holder>), Key>> = LazyLock::new(|| {
             );
         };
         let whole = SecretKey::from_scalar(crypto::field::Scalar::random(&mut rng)).expect("not zero");
-        for committee in SIZES.map(Committee::first).into_iter().chain([Committee::SECOND]) {
+        let others = if NEIGHBOURS.contains(&validator) {
+            [4, 7].map(Committee::sharing_last_of).to_vec()
+        } else {
+            vec![Committee::SECOND]
+        };
+        for committee in SIZES.map(Committee::first).into_iter().chain(others) {
             let operators: Vec<_> = committee.operators().map(OperatorId).collect();
             let shares = crypto::shamir::split(&whole, &operators, committee.quorum(), &mut rng);
             for share in shares.expect("a valid committee") {

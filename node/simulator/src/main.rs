@@ -14,6 +14,7 @@ mod history;
 mod injection;
 mod invariants;
 mod keys;
+mod laws;
 mod mixer;
 mod probes;
 mod report;
@@ -59,6 +60,9 @@ struct Arguments {
     /// Inject each defect in turn, and print the first seed that finds it; fails if one is not found
     #[arg(long, group = "mode")]
     defects: bool,
+    /// Check the two laws on the pairs of histories of these seeds
+    #[arg(long, group = "mode", value_name = "A..B", value_parser = seeds)]
+    laws: Option<Range<u64>>,
     /// Run the bounded set of CI
     #[arg(long, group = "mode")]
     check: bool,
@@ -115,6 +119,9 @@ fn run(arguments: Arguments) -> Result<()> {
         injection: Injection::of(&defects),
         keep_going: arguments.keep_going,
     };
+    if let Some(seeds) = arguments.laws {
+        return laws::run(search, seeds);
+    }
     match (arguments.seeds, arguments.replay) {
         (Some(seeds), _) => {
             let words: Vec<_> = arguments.with.iter().map(String::as_str).collect();
@@ -161,6 +168,9 @@ fn replay(file: &Path, injection: Injection) -> Result<()> {
         .with_ansi(false)
         .log_internal_errors(false)
         .init();
+    let is_of_a_law = !scenario.beacon_nodes.is_empty() || scenario.neighbour.is_some();
+    let injection =
+        if is_of_a_law { injection.checking_only(invariants::Invariant::NoSlashing) } else { injection };
     let history = history::run(&scenario, injection);
     if let Some(violation) = history.violation {
         bail!("{violation}; trace {:016x}", history.totals.trace);

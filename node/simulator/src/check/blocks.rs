@@ -31,6 +31,8 @@ fn committee(gloas: Activation, client: Client, building_ms: u64) -> Scenario {
         incidents: Vec::new(),
         registry: Vec::new(),
         lost_registry: Vec::new(),
+        beacon_nodes: Vec::new(),
+        neighbour: None,
         settings: Vec::new(),
         setups: (1..=4).map(|operator| Setup { operator, client, building_ms, ..Setup::default() }).collect(),
         reorg: None,

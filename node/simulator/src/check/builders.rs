@@ -35,6 +35,8 @@ fn scenario(gloas: Activation, size: u64, settings: Vec<Settings>, incidents: Ve
         incidents,
         registry: Vec::new(),
         lost_registry: Vec::new(),
+        beacon_nodes: Vec::new(),
+        neighbour: None,
         settings,
         setups: Vec::new(),
         reorg: None,

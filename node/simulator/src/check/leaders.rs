@@ -24,7 +24,7 @@ const KINDS: [Kind; 3] = [Kind::SyncMessage, Kind::Block, Kind::Contribution];
 type Times = BTreeMap<Kind, u64>;
 
 /// A vote in every slot, and a block in the judged one.
-fn scenario(size: u64, gloas: Activation) -> Scenario {
+pub(super) fn scenario(size: u64, gloas: Activation) -> Scenario {
     Scenario {
         noise: 0,
         size,
@@ -40,6 +40,8 @@ fn scenario(size: u64, gloas: Activation) -> Scenario {
         incidents: Vec::new(),
         registry: Vec::new(),
         lost_registry: Vec::new(),
+        beacon_nodes: Vec::new(),
+        neighbour: None,
         settings: Vec::new(),
         setups: Vec::new(),
         reorg: None,

@@ -13,6 +13,7 @@ use types::beacon::{
 };
 use types::{Address, BeaconFork, CommitteeIndex, Epoch, PublicKeyBytes, Root, Slot, ValidatorIndex};
 
+use super::beacon_nodes as several;
 use super::common::time::unix_micros;
 use super::tokio::time::{Instant, timeout};
 use crate::executor::{self, draw, now, sleep_until};
@@ -20,11 +21,17 @@ use crate::scenario::{Fault, SLOT_MS};
 use crate::world::submissions::Submitted;
 use crate::world::{self, World, blocks};
 
-type Answer<T> = Result<T, BeaconError>;
+pub(super) type Answer<T> = Result<T, BeaconError>;
 
-/// The private names that [`crate::product::sightings`] takes from its crate.
+/// The private names that [`crate::product::sightings`] and [`crate::product::belief`] take from their crate.
 pub mod inside {
+    pub(crate) use crate::product::belief;
+
     pub mod http {
+        pub mod event {
+            pub use ::beacon::{Head, NodeId};
+        }
+
         pub mod clock_offset {
             pub use ::beacon::ClockOffset;
         }
@@ -47,7 +54,7 @@ pub struct BeaconEvent {
 }
 
 pub struct Status {
-    pub nodes: [NodeStatus; 1],
+    pub nodes: Vec<NodeStatus>,
     pub is_ready: bool,
 }
 
@@ -57,6 +64,7 @@ impl Status {
     }
 }
 
+#[derive(Clone, Copy)]
 pub struct NodeStatus {
     pub head_slot: Option<Slot>,
     pub syncing: Option<bool>,
@@ -80,7 +88,7 @@ pub struct Submission {
 }
 
 /// For what the simulated node does not serve, and for everything while it fails.
-const fn unavailable<T>() -> Answer<T> {
+pub(super) const fn unavailable<T>() -> Answer<T> {
     Err(BeaconError::NoUsableNode { call: Call::Syncing, nodes: Vec::new() })
 }
 
@@ -111,6 +119,16 @@ async fn own_block(slot: u64) {
     while let Some((due_ms, mut news)) = world::with(|world| world.awaited_block(slot)) {
         let _ = timeout(Duration::from_micros(due_ms * 1_000 - now()), news.changed()).await;
     }
+}
+
+async fn build(request: &BlockRequest) -> Answer<(AnyProposedBlock, Option<OwnPayload>)> {
+    // What the node learns while it builds is too late for this block.
+    let Some(built) = ask_verified(|world| world.build(request.slot, request.randao, None)).await? else {
+        return unavailable();
+    };
+    sleep_until(now() + world::with(|world| world.scenario.setup(world.operator()).building_ms) * 1_000)
+        .await;
+    Ok(built)
 }
 
 /// For fee recipients and preferences.
@@ -145,6 +163,9 @@ impl BeaconNodes {
     }
 
     pub fn subscribe(&self) -> mpsc::Receiver<BeaconEvent> {
+        if several::are_listed() {
+            return several::subscribe();
+        }
         let past = world::with(|world| world.past_heads());
         let (events, receiver) = mpsc::channel(8 + past.len());
         for (first_byte_unix_micros, head) in past {
@@ -210,10 +231,16 @@ impl BeaconNodes {
     }
 
     pub async fn attester_duties(&self, epoch: Epoch, of: &[ValidatorIndex]) -> Answer<AttesterDuties> {
+        if several::are_listed() {
+            return several::attester_duties(epoch, of).await;
+        }
         ask(|world| world.attester_duties(epoch, of)).await
     }
 
     pub async fn proposer_duties(&self, epoch: Epoch) -> Answer<ProposerDuties> {
+        if several::are_listed() {
+            return several::proposer_duties(epoch).await;
+        }
         ask(|world| world.proposer_duties(epoch)).await
     }
 
@@ -235,6 +262,9 @@ impl BeaconNodes {
         _: CommitteeIndex,
         _: Option<NodeId>,
     ) -> Answer<DataAnswer> {
+        if several::are_listed() {
+            return Ok(DataAnswer { data: several::attestation_data(slot).await? });
+        }
         let refusals = [Fault::BeaconOptimistic, Fault::DataRefused];
         ask_unless(&refusals, |world| DataAnswer { data: world.attestation_data(slot) }).await
     }
@@ -259,23 +289,29 @@ impl BeaconNodes {
 
     pub async fn produce_block(&self, request: &BlockRequest) -> Answer<ProducedBlock> {
         world::with(|world| world.ask_builders(request));
-        // What the node learns while it builds is too late for this block.
-        let built = ask_verified(|world| world.build(request.slot, request.randao)).await?;
-        let Some((proposal, payload)) = built else { return unavailable() };
-        sleep_until(now() + world::with(|world| world.scenario.setup(world.operator()).building_ms) * 1_000)
-            .await;
+        let (proposal, payload) = if several::are_listed() {
+            several::produce_block(request).await?
+        } else {
+            build(request).await?
+        };
         Ok(ProducedBlock { proposal, payload: payload.map(Box::new), offers: Vec::new(), node: "simulated" })
     }
 
     pub async fn submit_attestations(&self, _: BeaconFork, votes: Attestations<'_>) -> Answer<Submission> {
         match votes {
-            Attestations::Single(votes) => submit(votes).await,
+            Attestations::Single(votes) => {
+                let done = submit(votes).await?;
+                world::with(|world| votes.iter().for_each(|vote| world.judge_attestation(vote)));
+                Ok(done)
+            }
             Attestations::Committee(_) => unavailable(),
         }
     }
 
     pub async fn submit_sync_messages(&self, all: &[SyncCommitteeMessage]) -> Answer<Submission> {
-        submit(all).await
+        let done = submit(all).await?;
+        world::with(|world| all.iter().for_each(|message| world.judge_sync_message(message)));
+        Ok(done)
     }
 
     pub async fn submit_aggregates(&self, _: BeaconFork, all: &[SignedAggregate]) -> Answer<Submission> {

@@ -2,6 +2,7 @@
 //! a clock, a thread, a socket, a file or a source of randomness, or is too slow.
 
 pub mod beacon;
+mod beacon_nodes;
 pub mod common;
 pub mod crypto;
 pub mod journal;

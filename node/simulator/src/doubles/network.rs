@@ -9,7 +9,8 @@ use bytes::Bytes;
 use tokio::sync::{mpsc, watch};
 use types::{NetworkRules, SsvFork, SubnetId};
 
-use crate::executor::Host;
+use crate::executor::{Host, now, sleep_until};
+use crate::scenario::{Fault, Incident};
 use crate::world;
 pub use crate::world::gossip::Delivery as Receipt;
 
@@ -86,6 +87,9 @@ impl NetworkHandle {
 
     /// The simulated network has delays of its own.
     pub async fn publish_all(&self, messages: Vec<(Topic, Bytes)>, _: bool) -> Vec<Result<(), PublishError>> {
+        let slowness = |one: &Incident| if let Fault::Overloaded { ms } = one.fault { ms } else { 0 };
+        let ms: u64 = world::with(|world| world.incidents_at(world::now_ms()).map(slowness).sum());
+        sleep_until(now() + ms * 1_000).await;
         messages.into_iter().map(|(topic, data)| world::with(|world| world.publish(topic, data))).collect()
     }
 

@@ -38,7 +38,7 @@ pub trait Armer {
 
 pub struct ValidatorSet {
     pub block: BlockRef,
-    /// All validators have one owner.
+    /// That of every owner.
     pub fee_recipient: Address,
     pub own_operator: Option<OperatorId>,
     pub operators: BTreeMap<OperatorId, Arc<OperatorRow>>,

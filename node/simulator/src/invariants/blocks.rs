@@ -103,6 +103,7 @@ impl World {
         }
         let ms = self.ms_into(slot);
         if self.reaches_the_network() && ms >= -CLOCK_DISPARITY_MS {
+            self.judge_block(root, proposer, slot);
             self.blocks.published.entry(slot).or_insert(Published { root, proposer, ms, envelope_ms: None });
             self.blocks.news.send_replace(());
         }

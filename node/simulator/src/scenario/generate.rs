@@ -91,6 +91,8 @@ impl Scenario {
             incidents: Vec::new(),
             registry: Vec::new(),
             lost_registry: Vec::new(),
+            beacon_nodes: Vec::new(),
+            neighbour: None,
             settings: Vec::new(),
             setups: Vec::new(),
             reorg: None,

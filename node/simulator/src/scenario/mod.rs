@@ -8,6 +8,7 @@ mod chain;
 mod checkpoints;
 mod generate;
 mod healing;
+mod pairs;
 mod premises;
 mod proposals;
 mod restores;
@@ -23,6 +24,7 @@ use types::{Epoch, Slot};
 pub use self::chain::{Chain, Split};
 pub use self::checkpoints::{DISGUISED, Lie, MOVED, Proofs};
 pub use self::healing::TAKEOVER;
+pub use self::pairs::{BeaconNode, NEIGHBOURS, Neighbour};
 pub use self::premises::{Conflict, Premise, Risk};
 pub use self::proposals::{CLOCK_DISPARITY_MS, Client, Reorg, Setup};
 
@@ -75,6 +77,11 @@ pub struct Scenario {
     /// The slot of the block in which the owner names another fee recipient.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub new_recipient: Option<u64>,
+    /// In the order of `beacon.urls`. An operator that has none here has one, with the faults of `incidents`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub beacon_nodes: Vec<BeaconNode>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub neighbour: Option<Neighbour>,
 }
 
 /// What some operators have in `[proposals]` and `[consensus]`.
@@ -108,7 +115,7 @@ pub enum Choice {
     SyncCommittee,
     /// A restarted node searches for another copy of itself first.
     SecondCopySearch,
-    /// Operators pass on what they accept to those who missed it.
+    /// Operators pass on what they accept to those who missed it. All messages go through Go nodes, which drop old rounds.
     Relay,
     /// One message in ten comes twice.
     Repetition,
@@ -285,6 +292,10 @@ pub enum Fault {
         trusts: bool,
         was_away: bool,
     },
+    /// Sending a message takes so long. No seed draws it.
+    Overloaded {
+        ms: u64,
+    },
     /// The process gets no time, and then goes on where it was.
     Frozen,
     /// The machine does not reach etcd. A write that is under way may still arrive.
@@ -321,6 +332,11 @@ impl Committee {
     /// The committee that has all validators at first, and all traitors.
     pub const fn first(size: u64) -> Self {
         Self { from: 1, size }
+    }
+
+    /// The last operator of the first committee, and three that are in no other.
+    pub const fn sharing_last_of(size: u64) -> Self {
+        Self { from: size, size: 4 }
     }
 
     pub const fn operators(self) -> Range<u64> {

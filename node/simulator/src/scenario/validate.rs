@@ -43,6 +43,7 @@ impl Scenario {
         for incident in &self.incidents {
             self.validate_incident(incident).with_context(|| format!("{incident:?}"))?;
         }
+        ensure!(self.neighbour.is_none() || self.size <= 7, "a neighbour needs a size of 4 or 7");
         self.validate_registry()?;
         self.validate_split()?;
         self.validate_checkpoints()?;

@@ -22,8 +22,8 @@ use crate::executor::host;
 use crate::keys::Key;
 use crate::product::sightings::Times;
 use crate::scenario::{
-    Activation, Choice, Conduct, Duty, Fault, Incident, Kind, NEXT_EPOCH, Reorg, SLOT_MS, SLOTS_PER_EPOCH,
-    Scenario, VALIDATORS,
+    Activation, BeaconNode, Choice, Conduct, Duty, Fault, Incident, Kind, NEXT_EPOCH, Reorg, SLOT_MS,
+    SLOTS_PER_EPOCH, Scenario, VALIDATORS,
 };
 
 /// The slots and rounds of the public networks, with epochs of eight slots.
@@ -84,7 +84,7 @@ impl World {
                 exit_epoch: if exits { Epoch(self.scenario.epoch + 100) } else { Epoch::FAR_FUTURE },
             }
         };
-        keys.iter().filter_map(Key::find).map(status).collect()
+        keys.iter().filter_map(Key::find).filter(|key| self.is_deposited(key.validator)).map(status).collect()
     }
 
     fn duties(
@@ -103,6 +103,7 @@ impl World {
             .filter_map(move |validator| Some((validator, scenario.regular_vote(validator, epoch)?)));
         due.map(|&Duty { slot, validator, .. }| (validator, scenario.slot(slot)))
             .chain(regular)
+            .chain(super::neighbour::votes(scenario, epoch).filter(move |_| kind == Kind::Attestation))
             .map(|(validator, slot)| (Key::of_validator(validator).bytes(), ValidatorIndex(validator), slot))
     }
 
@@ -269,7 +270,14 @@ impl World {
             score: Some(()),
             clock: (!is_wrong_date).then_some(offset),
         };
-        Status { nodes: [node], is_ready: !self.is_beacon_down() && !self.suffers(Fault::BeaconOptimistic) }
+        let one_of_several = |its: &BeaconNode| NodeStatus {
+            head_slot: Some(self.scenario.any_slot(self.head_at(its, i64::MAX))),
+            syncing: (!its.down_ms.contains(&now_ms())).then_some(false),
+            ..node
+        };
+        let mut nodes: Vec<_> = self.beacon_nodes().iter().map(one_of_several).collect();
+        nodes.extend(nodes.is_empty().then_some(node));
+        Status { nodes, is_ready: !self.is_beacon_down() && !self.suffers(Fault::BeaconOptimistic) }
     }
 
     /// The block of this slot, if the beacon node has it.

@@ -10,7 +10,7 @@ use types::{Address, ChainRules, Epoch, OperatorId, Root};
 
 use super::proposals::{FIRST_RECIPIENT, NEW_RECIPIENT};
 use super::receipts::Offer;
-use super::{now_ms, now_slot, with};
+use super::{neighbour, now_ms, now_slot, with};
 use crate::doubles::crypto::bls::SecretKey;
 use crate::doubles::registry::{
     ArmFailed, Armer, Arming, BlockRef, ExitRequest, Member, Move, OperatorRow, RecipientChange,
@@ -24,8 +24,8 @@ use crate::product::receipts::NO_VALIDATOR;
 use crate::product::vault::{self, EncryptedShare, SecretShare, SignerId, Vault, WatermarkFloor};
 use crate::product::word::{UnprovenShares, Word};
 use crate::scenario::{
-    Change, Choice, Committee, DISGUISED, EXIT_DELAY, Fault, Kind, Lie, MOVED, Proofs, SLOT_MS, Scenario,
-    VALIDATORS,
+    Change, Choice, Committee, DISGUISED, EXIT_DELAY, Fault, Kind, Lie, MOVED, Neighbour, Proofs, SLOT_MS,
+    Scenario, VALIDATORS,
 };
 
 /// A node reads a block so long after the start of its slot at most, in microseconds.
@@ -103,6 +103,10 @@ impl Follower {
         follower.take_checkpoint(slot)?;
 
         let shares = (0..VALIDATORS).filter_map(|validator| follower.share(validator, slot));
+        let shares = shares.chain(neighbour::shares(&follower.scenario, operator));
+        if follower.scenario.neighbour == Some(Neighbour::Braked) {
+            vault.pause_owner(neighbour::OWNER, Key::of_validator(VALIDATORS).bytes());
+        }
         if now() == 0 {
             follower.arm_long_ago(vault, shares)?;
         } else if stored.is_some() {
@@ -370,7 +374,7 @@ impl Follower {
             let committee = of.operators().map(member).collect();
             Some((key, Arc::new(ValidatorRow { key, owner: Address::ZERO, committee, liquidated: false })))
         };
-        let set = ValidatorSet {
+        let mut set = ValidatorSet {
             block: block(self.cursor(slot)),
             fee_recipient: self.fee_recipient(slot),
             own_operator: Some(OperatorId(self.operator)),
@@ -381,6 +385,7 @@ impl Follower {
                 .filter_map(|place| Some((place.validator, self.fault(&place)?)))
                 .collect(),
         };
+        neighbour::register(&self.scenario, self.operator, &mut set);
         self.directories.send_replace(self.builder.build(&set));
     }
 

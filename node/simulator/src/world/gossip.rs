@@ -11,7 +11,7 @@ use super::{CLOCK_SPREAD, World, now_ms, with};
 use crate::doubles::network::{InboundMessage, NetworkEvent, PeerId, PublishError, Topic, Verdict};
 use crate::executor::{self, Host, draw, host, now};
 use crate::invariants::{Invariant, require};
-use crate::scenario::{Choice, Fault, SLOT_MS, Spread};
+use crate::scenario::{Choice, Client, Fault, SLOT_MS, Spread};
 
 /// A set of hosts, one bit each.
 pub type Hosts = u64;
@@ -30,6 +30,8 @@ struct Message {
     data: Bytes,
     is_commit: bool,
     is_decision: bool,
+    /// From then on Go nodes neither take nor relay it.
+    outdated_ms: u64,
     /// Whether an honest operator made it.
     is_honest: bool,
     author: Host,
@@ -78,6 +80,9 @@ pub fn consensus_step(message: &types::SsvMessage) -> Option<QbftMessage> {
 impl World {
     /// The current host's node publishes.
     pub fn publish(&mut self, topic: Topic, data: Bytes) -> Result<(), PublishError> {
+        if self.scenario.neighbour.is_some() && self.is_deserted(topic) {
+            return Err(PublishError::NoPeers);
+        }
         if let Some(conduct) = self.here().conduct {
             self.betray(
                 conduct,
@@ -103,6 +108,8 @@ impl World {
         let about = step.as_ref().map(|step| (step.msg_type, step.height, step.round, step.data_round));
         tracing::debug!(role = ?id.role(), ?signers, ?about, "sent");
         (id, signers, about, data.len()).hash(&mut self.trace);
+        let outdated_ms =
+            step.as_ref().filter(|_| signers.len() == 1).and_then(|step| self.outdated_ms(id.role(), step));
         let is_commit = step.is_some_and(|step| step.msg_type == QbftMessageType::Commit);
         let is_honest = self.here().conduct.is_none();
         let Gossip { messages, by_bytes } = &mut self.gossip;
@@ -116,6 +123,7 @@ impl World {
                 data,
                 is_commit,
                 is_decision: signers.len() > 1,
+                outdated_ms: outdated_ms.unwrap_or(u64::MAX),
                 is_honest,
                 author: host(),
                 is_of_earlier_run: false,
@@ -126,6 +134,15 @@ impl World {
             messages.len() - 1
         });
         Delivery { message, from: host(), is_repetition: false }
+    }
+
+    /// When the estimated round is more than two after that of a step, in true Unix milliseconds. Proposers are exempt.
+    fn outdated_ms(&self, role: RunnerRole, step: &QbftMessage) -> Option<u64> {
+        let due = self.rules.network.votes_due_millis(self.rules.forks_at(step.height).beacon);
+        let base = if role == RunnerRole::Committee { due } else { 2 * due };
+        let last = step.round.get().saturating_add(2).min(20);
+        let end = base + last.min(8) * 2_000 + last.saturating_sub(8) * 120_000;
+        (role != RunnerRole::Proposer).then(|| self.rules.slot_start_millis(step.height).saturating_add(end))
     }
 
     /// Puts a message on the links to these hosts, after `delay` microseconds.
@@ -177,6 +194,11 @@ impl World {
 
     fn arrive(&mut self, receipt: Delivery) {
         let received_at = UNIX_EPOCH + Duration::from_micros(self.wall_clock());
+        let meets_go =
+            self.scenario.has(Choice::Relay) || self.scenario.setup(self.operator()).client == Client::Go;
+        if meets_go && self.true_clock() / 1_000 >= self.gossip.messages[receipt.message].outdated_ms {
+            return;
+        }
         let (machine, message) = (&self.machines[host()], &mut self.gossip.messages[receipt.message]);
         let is_new = receipt.is_repetition || message.seen & 1 << host() == 0;
         if let Some(process) = &machine.process

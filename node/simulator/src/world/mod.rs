@@ -2,6 +2,7 @@
 //!
 //! A thread has one world. No task of the product runs while it is borrowed.
 
+mod beacon_nodes;
 pub mod blocks;
 pub mod builders;
 pub mod chain;
@@ -9,9 +10,11 @@ pub mod contract;
 pub mod disk;
 pub mod gossip;
 pub mod group;
+pub mod neighbour;
 pub mod process;
 pub mod proposals;
 mod receipts;
+pub mod results;
 mod sectors;
 pub mod signer;
 pub mod submissions;
@@ -31,6 +34,7 @@ use crate::invariants::blocks::Blocks;
 use crate::invariants::exemption::Exemption;
 use crate::invariants::{consensus, duplicate_instance, readiness, repetition, slashing};
 use crate::mixer::Mixer;
+use crate::product::belief::HeadHistory;
 use crate::product::sightings::Sightings;
 use crate::scenario::{Choice, Conduct, EQUIPPED, Fault, Incident, Kind, SLOT_MS, SPARE, Scenario, Settings};
 
@@ -58,6 +62,7 @@ pub struct World {
     pub etcd: group::Etcd,
     pub signer: Option<signer::Signer>,
     pub on_chain: OnChain,
+    pub results: results::Results,
     pub blocks: Blocks,
     pub builders: builders::Heard,
     pub consensus: consensus::Transcript,
@@ -87,6 +92,8 @@ pub struct Machine {
     pub readiness: readiness::Record,
     /// When its process saw the beacon node reach which slot.
     pub sightings: Sightings,
+    /// What each of several beacon nodes has announced to its process.
+    pub heads: BTreeMap<usize, HeadHistory>,
     /// Of its beacon node.
     pub memory: proposals::Memory,
     pub disk: disk::Disk,
@@ -118,6 +125,7 @@ impl World {
             spoken: duplicate_instance::Spoken::default(),
             readiness: readiness::Record::default(),
             sightings: Sightings::default(),
+            heads: BTreeMap::new(),
             memory: proposals::Memory::new(scenario),
             disk: disk::Disk::new(scenario),
             journal: DutyLog::default(),
@@ -137,6 +145,7 @@ impl World {
             etcd: group::Etcd::default(),
             signer: scenario.has(Choice::RemoteSigner).then(|| signer::Signer::new(scenario)),
             on_chain: OnChain::new(),
+            results: results::Results::new(),
             blocks: Blocks::default(),
             builders: builders::Heard::default(),
             consensus: consensus::Transcript::default(),

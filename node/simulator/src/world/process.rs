@@ -235,6 +235,7 @@ pub fn kill() {
         machine.peer_memory = Default::default();
         machine.readiness = Default::default();
         machine.sightings = Default::default();
+        machine.heads.clear();
         machine.disk.recover();
         if machine.conduct == Some(Conduct::LyingDisk) {
             machine.disk.restore();

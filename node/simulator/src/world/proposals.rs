@@ -76,11 +76,12 @@ impl World {
         began.into_iter().any(|ms| self.here().memory.refusals.insert(ms))
     }
 
-    /// Another block for every request; `None` if the RANDAO reveal is not of the proposer that the node knows.
+    /// Another block for every request, on `parent` or on the node's head; `None` if the RANDAO reveal is not of the proposer that the node knows.
     pub fn build(
         &mut self,
         slot: Slot,
         randao_reveal: SignatureBytes,
+        parent: Option<Root>,
     ) -> Option<(AnyProposedBlock, Option<OwnPayload>)> {
         let duties = self.proposer_duties(self.rules.network.epoch_of(slot));
         let proposer = duties.duties.iter().find(|duty| duty.slot == slot)?.validator_index;
@@ -104,7 +105,8 @@ impl World {
         };
         let payee = if conduct == Some(Conduct::PaysStranger) { STRANGER } else { told.unwrap_or_default() };
         let is_local = !has_builder && !conduct.is_some_and(Conduct::lies_about_blocks);
-        let parent_root = self.parent(slot, if conduct == Some(Conduct::OldParent) { 8 } else { 0 });
+        let parent_root = parent
+            .unwrap_or_else(|| self.parent(slot, if conduct == Some(Conduct::OldParent) { 8 } else { 0 }));
         let state_root = super::chain::root(now(), host() as u64);
         let draft = Draft { fork, slot, proposer, randao_reveal, parent_root, state_root, payee, is_local };
         let (block, payload) = blocks::block(&draft);
