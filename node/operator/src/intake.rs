@@ -25,6 +25,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, UNIX_EPOCH};
 
 use arc_swap::ArcSwap;
+use futures::future::{BoxFuture, FutureExt};
 use network::{InboundMessage, NetworkEvent, NetworkHandle, Verdict};
 use qbft::CommitteeKeys;
 use tokio::sync::mpsc;
@@ -188,6 +189,10 @@ impl MessageHandler for GossipProcessor {
     /// Returns the priority tier of the cluster or committee that the message id belongs to.
     fn priority_tier(&self, id: &MessageId) -> PriorityTier {
         self.context.ranks.table().message_priority(&self.context.directory.load(), id)
+    }
+
+    fn own_attestations(&self) -> Option<BoxFuture<'static, ()>> {
+        self.context.precedence.attestations_in_progress().map(FutureExt::boxed)
     }
 
     /// Validates a gossip message, reports the verdict to the network and delivers it to its committee.

@@ -6,6 +6,9 @@
 //! its own threads, so a flood of relayed messages never stalls our duties, nor the reverse. Two more lanes,
 //! served after our other duties, hold the messages of clusters with a lower [`PriorityTier`].
 //!
+//! The relay lane of other duties pauses while we attest. Most relayed messages are selection proofs, which
+//! arrive just then and are not needed for several seconds.
+//!
 //! The lane is chosen from unverified bytes. A peer that forges them only gets its fair share of that lane.
 //!
 //! **Bound**: [`BOUNDS`] for each lane of our duties, [`RELAY_BOUNDS`] for each relay lane.
@@ -13,6 +16,7 @@
 use std::sync::Arc;
 
 use common::sync::Mutex;
+use futures::future::BoxFuture;
 use types::{MessageId, RunnerRole};
 use validation::claimed_id;
 
@@ -37,6 +41,12 @@ pub trait MessageHandler: Send + Sync + 'static {
     /// every such message, so it must be cheap.
     fn priority_tier(&self, _id: &MessageId) -> PriorityTier {
         PriorityTier::Established
+    }
+
+    /// If our own attestations are in progress, returns a future that ends when they do, or after a short
+    /// time. Called for every relayed message that can wait, so it must be cheap.
+    fn own_attestations(&self) -> Option<BoxFuture<'static, ()>> {
+        None
     }
 
     /// Validates and processes a gossip message. Runs on the crypto pool.
@@ -171,6 +181,11 @@ impl<P: MessageHandler> ValidationQueue<P> {
         true
     }
 
+    /// Returns what this relay lane must wait for before its next message, if anything.
+    fn pause(&self) -> Option<BoxFuture<'static, ()>> {
+        if self.priority == Priority::First { None } else { self.handler.own_attestations() }
+    }
+
     /// Handles one message from each higher-priority validation queue that this queue's threads also serve.
     fn serve_urgent_queues(&self) {
         for lane in &self.urgent_queues {
@@ -185,16 +200,27 @@ struct ValidationJob<P: MessageHandler>(Arc<ValidationQueue<P>>);
 
 impl<P: MessageHandler> ValidationJob<P> {
     /// Validates the gossip messages in this job's queue. Stops after [`MAX_MESSAGES_PER_JOB`] if they are
-    /// for our duties. If we only relay them, continues until the queue is empty.
+    /// for our duties. If we only relay them, continues until the queue is empty or the lane must pause.
     fn run(self) {
-        let lane = &self.0;
+        let lane = Arc::clone(&self.0);
         // Enter the Tokio runtime, because the message handler may spawn tasks.
         let _within = lane.runtime.enter();
         if !lane.urgent_queues.is_empty() {
             // A thread that validates relayed messages may run until its queue is empty. This does not starve
             // the higher-priority queues, because it serves them after each of its own messages.
             lane.serve_urgent_queues();
-            while lane.handle_next_message() {
+            loop {
+                if let Some(pause) = lane.pause() {
+                    // The job keeps its place during the pause, so that new messages start no further one.
+                    lane.runtime.spawn(async move {
+                        pause.await;
+                        drop(self);
+                    });
+                    return;
+                }
+                if !lane.handle_next_message() {
+                    return;
+                }
                 lane.serve_urgent_queues();
                 // While few relayed messages are queued, yield the CPU core after each one, because a thread
                 // that validates messages for our own duties may be waiting for it. We do not lower this

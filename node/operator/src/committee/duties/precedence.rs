@@ -74,16 +74,24 @@ impl SigningThrottle {
         });
     }
 
-    /// Waits while top-priority committees are attesting, for at most 1/12 of a slot.
-    pub(crate) async fn yield_to_attestations(&self) {
+    /// If top-priority committees are attesting, returns a future that ends when they are done, at the latest
+    /// 1/12 of a slot after they began.
+    pub(crate) fn attestations_in_progress(&self) -> Option<impl Future<Output = ()> + use<>> {
         let end = |attesting: &Option<AttestingCommittees>| {
             let attesting = attesting.as_ref()?;
             (!attesting.committees.is_empty()).then_some(attesting.until)
         };
-        let until = end(&self.attesting.borrow());
-        if let Some(until) = until {
-            let mut attesting = self.attesting.subscribe();
+        let until = end(&self.attesting.borrow()).filter(|until| Instant::now() < *until)?;
+        let mut attesting = self.attesting.subscribe();
+        Some(async move {
             let _ = timeout_at(until, attesting.wait_for(|attesting| end(attesting).is_none())).await;
+        })
+    }
+
+    /// Waits while top-priority committees are attesting, for at most 1/12 of a slot.
+    pub(crate) async fn yield_to_attestations(&self) {
+        if let Some(attestations) = self.attestations_in_progress() {
+            attestations.await;
         }
     }
 
@@ -150,6 +158,7 @@ mod tests {
         precedence.acquire_permit(PriorityTier::Last).await;
         precedence.acquire_permit(PriorityTier::Last).await;
         assert_eq!(began.elapsed(), Duration::from_secs(1));
+        assert!(precedence.attestations_in_progress().is_none(), "a paused relay lane would spin");
     }
 
     #[tokio::test]

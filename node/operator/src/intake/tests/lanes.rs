@@ -3,7 +3,8 @@
 use std::sync::Mutex;
 use std::time::Duration;
 
-use tokio::sync::mpsc;
+use futures::future::{BoxFuture, FutureExt};
+use tokio::sync::{mpsc, watch};
 use tokio::time::timeout;
 use types::{
     ByteList, CommitteeId, DomainType, Encode, List, MessageId, MsgType, OperatorId, PublicKeyBytes,
@@ -201,4 +202,46 @@ async fn a_peer_with_too_many_selection_proofs_loses_its_newest_without_a_search
     }
     let dropped: Vec<_> = std::iter::from_fn(|| flooded.outcomes.try_recv().ok()).collect();
     assert!(!dropped.is_empty() && !dropped.contains(&Outcome::Dropped { is_own: true }));
+}
+
+/// Attests until told otherwise. Reports each message that it handles, and each pause as `None`.
+struct Attesting {
+    attests: watch::Receiver<bool>,
+    told: mpsc::Sender<Option<RunnerRole>>,
+}
+
+impl MessageHandler for Attesting {
+    type Message = RunnerRole;
+
+    fn is_own(&self, _: &MessageId) -> bool {
+        false
+    }
+
+    fn own_attestations(&self) -> Option<BoxFuture<'static, ()>> {
+        let mut attests = Some(self.attests.clone()).filter(|attests| *attests.borrow())?;
+        self.told.try_send(None).unwrap();
+        Some(async move { drop(attests.wait_for(|attests| !attests).await) }.boxed())
+    }
+
+    fn handle(&self, role: RunnerRole) {
+        self.told.try_send(Some(role)).unwrap();
+    }
+
+    fn dropped(&self, _: RunnerRole, _: ExceededLimit) {
+        panic!("the queue has room");
+    }
+}
+
+#[tokio::test]
+async fn relayed_selection_proofs_wait_for_our_attestations_and_relayed_blocks_do_not() {
+    let ((end, attests), (told, mut handled)) = (watch::channel(true), mpsc::channel(8));
+    let gate = ValidationQueues::new(Attesting { attests, told }, CryptoPool::start().unwrap());
+    let mut next = async || timeout(TIMEOUT, handled.recv()).await.unwrap().unwrap();
+    for role in [RunnerRole::Aggregator, RunnerRole::Proposer, RunnerRole::Committee] {
+        let id = MessageId::validator(DomainType([0; 4]), role, &PublicKeyBytes([1; 48]));
+        gate.enqueue(b"peer", &message(id, 0), role);
+        assert_eq!(next().await, Some(role).filter(|role| *role != RunnerRole::Aggregator));
+    }
+    end.send(false).unwrap();
+    assert_eq!(next().await, Some(RunnerRole::Aggregator));
 }
