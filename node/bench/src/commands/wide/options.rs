@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use anyhow::{Context, Result, bail};
 use types::SsvFork;
 
-const USAGE: &str = "usage: scripts/bench wide [relay | first-start | committees | large | strangers | scale]... [--boole] [--slots N] [--quiet N] \
+const USAGE: &str = "usage: scripts/bench wide [relay | first-start | committees | large | strangers | scale]... [--boole] [--apart] [--slots N] [--quiet N] \
     [--warm-up N] [--slot-seconds N] [--validators N] [--strangers N] [--subnets N] [--peers N] [--program CAPSTAN] \
     [--folder FOLDER]";
 
@@ -44,6 +44,8 @@ const PEERS: usize = 60;
 pub struct Options {
     pub parts: Vec<Part>,
     pub fork: SsvFork,
+    /// In a part with gossip, all peers share the last core, and operator 1 has the others to itself.
+    pub apart: bool,
     /// Slots that are measured; in a part with gossip, the loud ones.
     pub slots: Option<u64>,
     /// Slots that are measured before the strangers speak.
@@ -69,6 +71,7 @@ impl Options {
         let mut options = Self {
             parts: Vec::new(),
             fork: SsvFork::Alan,
+            apart: false,
             slots: None,
             quiet: None,
             warm_up: None,
@@ -88,6 +91,7 @@ impl Options {
             };
             match name.as_str() {
                 "--boole" => options.fork = SsvFork::Boole,
+                "--apart" => options.apart = true,
                 "--slots" => options.slots = Some(count()?.try_into()?),
                 "--quiet" => options.quiet = Some(count()?.try_into()?),
                 "--warm-up" => options.warm_up = Some(count()?.try_into()?),
@@ -125,6 +129,7 @@ impl Options {
     pub fn is_default(&self) -> bool {
         self.has_default_size()
             && self.fork == SsvFork::Alan
+            && !self.apart
             && self.warm_up.is_none()
             && self.program.is_none()
     }
@@ -153,7 +158,7 @@ mod tests {
         for line in counts.map(|name| format!("--{name} 9")) {
             assert!(!read(&line).unwrap().is_default(), "{line}");
         }
-        for line in ["--boole", "--program capstan"] {
+        for line in ["--boole", "--apart", "--program capstan"] {
             assert!(!read(line).unwrap().is_default(), "{line}");
         }
     }

@@ -112,6 +112,9 @@ pub fn measure(size: Size, options: &Options, out: &mut impl Write) -> Result<Me
     let measured = tokio::runtime::Runtime::new()?.block_on(async {
         let stage = Stage::start(cast, options, out).await?;
         stage.ready(out).await?;
+        if options.apart {
+            stage.move_peers_to_last_core()?;
+        }
         // A new node listens for a duplicate instance of itself under another peer id, for up to three slots.
         // Those would overfill the own committee's mesh.
         stage.world.until(FIRST_VOTES).await?;

@@ -2,6 +2,7 @@
 
 use std::io::Write;
 use std::path::PathBuf;
+use std::process::Command;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -136,6 +137,22 @@ impl Stage {
     pub fn ensure_others_run(&self) -> Result<()> {
         for (operator, node) in (2..).zip(&self.others) {
             ensure!(!node.has_ended(), "operator {operator} has ended: --folder keeps its log");
+        }
+        Ok(())
+    }
+
+    /// Confines this process and the other nodes to the last core, and operator 1 to the rest. What still
+    /// delays operator 1 is then its own work.
+    pub fn move_peers_to_last_core(&self) -> Result<()> {
+        let last = std::thread::available_parallelism()?.get() - 1;
+        ensure!(last > 0, "--apart needs two cores");
+        let peers = self.others.iter().map(Node::pid).chain([std::process::id()]);
+        let own = (self.node.pid(), format!("0-{}", last - 1));
+        for (pid, cores) in peers.map(|pid| (pid, last.to_string())).chain([own]) {
+            let arguments = ["--all-tasks", "--cpu-list", "--pid", &cores, &pid.to_string()];
+            let output = Command::new("taskset").args(arguments).output();
+            let output = output.context("cannot run taskset: apt-get install util-linux")?;
+            ensure!(output.status.success(), "taskset: {}", String::from_utf8_lossy(&output.stderr).trim());
         }
         Ok(())
     }
