@@ -139,8 +139,10 @@ pub(crate) async fn answer<V: NodeView>(node: Node<V>, query: RewardsQuery) -> R
 pub(crate) fn register(registry: &mut Registry, newest: Option<(Epoch, Sums)>) {
     let Some((epoch, sums)) = newest else { return };
     gauge(registry, "rewards_epoch", "Latest epoch for which rewards were fetched", epoch.get());
+    let help = "Whether the rewards of all validators are known for the latest rewards epoch";
+    gauge(registry, "rewards_known", help, u64::from(sums.unknown == 0));
     let help = "Whether the rewards and payments of all validators are known for the latest rewards epoch, and agree with the balances";
-    gauge(registry, "rewards_known", help, u64::from(sums.state() == State::Known));
+    gauge(registry, "rewards_checked", help, u64::from(sums.state() == State::Known));
     let parts = |count: fn(Tally) -> u64| {
         by("part", Part::ALL.map(|part| (part.name(), count(sums.parts.get(part)))))
     };
@@ -157,7 +159,7 @@ pub(crate) fn register(registry: &mut Registry, newest: Option<(Epoch, Sums)>) {
             u64::try_from(wei.0 / WEI_PER_GWEI).unwrap_or(u64::MAX),
         );
     }
-    let has_whole = !sums.validators().has_only_unknown();
+    let has_whole = !sums.has_only_unknown();
     let Some(mut gwei) = sums.gwei.filter(|_| has_whole) else { return };
     signed_gauge(registry, "rewards_earned_gwei", "Rewards earned in the latest rewards epoch", gwei.earned);
     signed_gauge(registry, "rewards_ideal_gwei", "Ideal rewards in the latest rewards epoch", gwei.ideal);

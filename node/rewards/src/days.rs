@@ -53,9 +53,10 @@ impl Row {
     }
 
     fn sums(self) -> (u64, Sums) {
-        let Self(index, [known, unchecked, unknown], parts, packed, missed, received_wei) = self;
-        let parts = Parts::of(parts.map(|[known, unchecked, unknown]| Tally { known, unchecked, unknown }));
-        (index, Sums { known, unknown, gwei: unpack(packed, missed), unchecked, received_wei, parts })
+        let Self(index, whole, parts, packed, missed, received_wei) = self;
+        let tally = |[known, unchecked, unknown]: [u64; 3]| Tally { known, unchecked, unknown };
+        let parts = Parts::of(parts.map(tally));
+        (index, Sums::of_tallies(tally(whole), parts, unpack(packed, missed), received_wei))
     }
 }
 

@@ -106,8 +106,8 @@ impl Entry {
 impl Sums {
     /// Those of one validator in one epoch, with the states in the order of [`Part::ALL`].
     pub(crate) fn of_states(states: [State; 4], gwei: Option<Amounts>, received_wei: Option<Wei>) -> Self {
-        let Tally { known, unchecked, unknown } = Tally::of_one(states[0].max(states[1]).max(states[2]));
-        Self { known, unknown, gwei, unchecked, received_wei, parts: Parts::of(states.map(Tally::of_one)) }
+        let whole = Tally::of_one(states[0].max(states[1]).max(states[2]));
+        Self::of_tallies(whole, Parts::of(states.map(Tally::of_one)), gwei, received_wei)
     }
 }
 

@@ -8,7 +8,7 @@ use std::io::{self, BufRead, BufReader, ErrorKind, Read};
 
 use journal::Wei;
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use types::{Address, Root};
 
 use crate::entry::{Account, Entry, Estimates, Figure};
@@ -38,8 +38,19 @@ pub(crate) struct Summary {
 pub(crate) struct Cluster {
     pub owner: Address,
     pub operators: Vec<u64>,
+    #[serde(serialize_with = "write_sums", deserialize_with = "read_sums")]
     pub sums: Sums,
     pub blocks: Vec<BlockRewards>,
+}
+
+/// In a file, `known` counts only the validators that were checked, as 1.0.0-rc.1 writes and reads it.
+fn write_sums<S: Serializer>(sums: &Sums, file: S) -> Result<S::Ok, S::Error> {
+    Sums { known: sums.checked, ..sums.clone() }.serialize(file)
+}
+
+fn read_sums<'de, D: Deserializer<'de>>(file: D) -> Result<Sums, D::Error> {
+    let Sums { known, unchecked, unknown, parts, gwei, received_wei, .. } = Sums::deserialize(file)?;
+    Ok(Sums::of_tallies(Tally { known, unchecked, unknown }, parts, gwei, received_wei))
 }
 
 /// For each cluster of a first line, its validators by index.
@@ -129,7 +140,7 @@ impl Cluster {
         let paid = u64::try_from(self.proposers().len()).unwrap_or(u64::MAX).min(unchecked);
         let told = Tally { known: 0, unchecked, unknown };
         let payments = Tally { known: 0, unchecked: unchecked - paid, unknown: unknown.saturating_add(paid) };
-        (self.sums.known, self.sums.unchecked) = (0, unchecked);
+        (self.sums.checked, self.sums.unchecked) = (0, unchecked);
         self.sums.parts = Parts::of([told, told, told, payments]);
         self.sums.received_wei = (payments.unchecked > 0).then_some(Wei(0));
         self.blocks.iter_mut().for_each(settle_states);

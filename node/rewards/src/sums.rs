@@ -91,13 +91,16 @@ pub struct Parts {
 /// The rewards of some validators in some epochs.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Sums {
-    /// Validators wholly included in `gwei` and checked against their balances, each counted once per epoch.
+    /// Validators wholly included in `gwei`, each counted once per epoch: the sum of `checked` and `unchecked`.
     pub known: u64,
     /// Validators of which `gwei` lacks a part or all, because the beacon nodes' data was incomplete or contradictory.
     pub unknown: u64,
     /// The amounts; null if none is known. A part counts as 0 where `parts` says that it is unknown.
     pub gwei: Option<Amounts>,
-    /// Validators wholly included in `gwei`, but not checked against their balances.
+    /// Those of `known` that were checked against their balances.
+    #[serde(default)]
+    pub checked: u64,
+    /// Those of `known` that were not checked against their balances.
     #[serde(default)]
     pub unchecked: u64,
     /// Fees and MEV that arrived at the owners' fee recipients; null if none is known. Not included in `gwei`, and incomplete if `parts.payments` has unknown ones.
@@ -288,12 +291,6 @@ impl Tally {
         Self { known, unchecked, unknown }
     }
 
-    /// Whether there are validators, and none of them has a number.
-    #[must_use]
-    pub const fn has_only_unknown(self) -> bool {
-        self.unknown > 0 && self.known == 0 && self.unchecked == 0
-    }
-
     /// The worst state of any validator.
     #[must_use]
     pub const fn state(self) -> State {
@@ -407,7 +404,32 @@ impl Sums {
     /// The validators by the worst state of their three parts on the beacon chain.
     #[must_use]
     pub const fn validators(&self) -> Tally {
-        Tally { known: self.known, unchecked: self.unchecked, unknown: self.unknown }
+        Tally { known: self.checked, unchecked: self.unchecked, unknown: self.unknown }
+    }
+
+    /// Sums with these counts of validators.
+    pub(crate) fn of_tallies(
+        Tally { known: checked, unchecked, unknown }: Tally,
+        parts: Parts,
+        gwei: Option<Amounts>,
+        received_wei: Option<Wei>,
+    ) -> Self {
+        Self {
+            known: checked.saturating_add(unchecked),
+            unknown,
+            gwei,
+            checked,
+            unchecked,
+            received_wei,
+            parts,
+        }
+    }
+
+    /// Whether there are validators, and none of them is wholly included.
+    #[must_use]
+    pub const fn has_only_unknown(&self) -> bool {
+        // A node of 1.0.0-rc.1 leaves the unchecked out of `known`.
+        self.unknown > 0 && self.known == 0 && self.unchecked == 0
     }
 
     /// What the fee recipients received, unless it would be a 0 made only of those who had nothing to receive.
@@ -426,6 +448,7 @@ impl Sums {
     pub fn add(&mut self, more: &Self) {
         self.known = self.known.saturating_add(more.known);
         self.unknown = self.unknown.saturating_add(more.unknown);
+        self.checked = self.checked.saturating_add(more.checked);
         self.unchecked = self.unchecked.saturating_add(more.unchecked);
         self.parts.attestations.add(more.parts.attestations);
         self.parts.sync_committee.add(more.parts.sync_committee);

@@ -15,6 +15,7 @@ use crate::sums::{Amounts, BlockRewards, DayRewards, EpochRewards, Part, Payload
 /// Characters of a text that are shown.
 const MAX_TEXT: usize = 400;
 const UNKNOWN: &str = "unknown";
+const INCOMPLETE: &str = "the beacon node's data is incomplete for some validators";
 const SUMS: [&str; 9] = [
     "earned_eth",
     "ideal_eth",
@@ -87,7 +88,7 @@ fn sums(sums: Option<&Sums>) -> Vec<Cell> {
     let nothing = Amounts::default();
     // An epoch without validators is known to have paid nothing.
     let gwei = sums.and_then(|sums| sums.gwei.as_ref().or((sums.unknown == 0).then_some(&nothing)));
-    let whole = gwei.filter(|_| sums.is_some_and(|sums| !sums.validators().has_only_unknown()));
+    let whole = gwei.filter(|_| sums.is_some_and(|sums| !sums.has_only_unknown()));
     // Most validators have no block and no seat. Their 0 must not stand for those who had.
     let of = |part, amount: fn(&Amounts) -> i64| {
         gwei.map(amount)
@@ -113,19 +114,35 @@ fn income(sums: Option<&Sums>) -> Vec<Cell> {
     vec![wei(received), number(payments.unknown), number(sums.unchecked), number(payments.unchecked)]
 }
 
-/// Plainly `final` only if every figure is there and checked.
-fn state(is_final: bool, sums: &Sums, unknown_epochs: u64, is_part: bool) -> String {
+/// What is missing or unchecked in `sums`.
+fn flaws(sums: &Sums) -> impl Iterator<Item = &'static str> {
     let is_unchecked = sums.unchecked > 0 || Part::ALL.iter().any(|part| sums.parts.get(*part).unchecked > 0);
     let flaws = [
-        (is_final && is_part, "only a part of the period"),
-        (unknown_epochs > 0, "some epochs are unknown"),
-        (sums.unknown > 0, "the beacon node's data is incomplete for some validators"),
-        (sums.parts.payments.unknown > 0, "some payments are unknown"),
-        (is_unchecked, "unchecked against balances"),
+        (sums.unknown > 0).then_some(INCOMPLETE),
+        (sums.parts.payments.unknown > 0).then_some("some payments are unknown"),
+        is_unchecked.then_some("unchecked against balances"),
     ];
-    let flaws: Vec<_> = flaws.into_iter().filter_map(|(has, flaw)| has.then_some(flaw)).collect();
-    let state = if is_final { "final" } else { "not final yet" };
-    if flaws.is_empty() { state.to_owned() } else { format!("{state}, but {}", flaws.join(", and ")) }
+    flaws.into_iter().flatten()
+}
+
+fn state(is_final: bool, flaws: impl IntoIterator<Item = &'static str>) -> Cell {
+    let (state, flaws) = (if is_final { "final" } else { "not final yet" }, Vec::from_iter(flaws));
+    Cell::Text(if flaws.is_empty() {
+        state.to_owned()
+    } else {
+        format!("{state}, but {}", flaws.join(", and "))
+    })
+}
+
+/// Plainly `final` only if the period is whole, and every figure of it is there and checked.
+fn period_state(one: &DayRewards, is_part: bool) -> Cell {
+    let Some(sums) = &one.sums else { return text("no epoch has a record") };
+    let is_final = one.open_epochs == 0;
+    let gaps = [
+        (is_final && is_part).then_some("only a part of the period"),
+        (one.unknown_epochs > 0).then_some("some epochs are unknown"),
+    ];
+    state(is_final, gaps.into_iter().flatten().chain(flaws(sums)))
 }
 
 /// Whether the epoch before a row of `range`, or the one after it, begins in the same day or month.
@@ -138,13 +155,25 @@ fn is_part(row: &DayRewards, range: &Rewards) -> Option<bool> {
     Some(lacks_start || is_inside(row.time.saturating_add(row.epochs().saturating_mul(epoch_seconds))))
 }
 
+/// Plainly `final` if no validator's rewards are missing. Scripts select rows by that, so payments and checks have their own column.
 fn epoch_state(one: &EpochRewards) -> Cell {
     let Some(sums) = &one.sums else { return text(one.unknown_because.as_deref().unwrap_or(UNKNOWN)) };
+    state(one.is_final, (sums.unknown > 0).then_some(INCOMPLETE))
+}
+
+/// Plainly `checked` if every reward and payment is there and agrees with a balance.
+fn epoch_checks(one: &EpochRewards) -> Cell {
+    let Some(sums) = &one.sums else { return Cell::Unknown };
+    let flaws = Vec::from_iter(flaws(sums));
+    if flaws.is_empty() {
+        // The first releases check nothing, and do not say so.
+        return if sums.parts.attestations.known == sums.known { text("checked") } else { Cell::Unknown };
+    }
     let reasons = one
         .unknown_parts
         .iter()
         .map(|it| format!("{}: {}", it.part.name(), printable(&it.why, " ", MAX_TEXT)));
-    let all: Vec<_> = std::iter::once(state(one.is_final, sums, 0, false)).chain(reasons).collect();
+    let all: Vec<_> = std::iter::once(flaws.join(", and ")).chain(reasons).collect();
     Cell::Text(all.join(". "))
 }
 
@@ -184,10 +213,11 @@ impl RewardTable {
     pub fn by_epoch(all: &Rewards) -> Self {
         let rows = all.epochs.iter().map(|one| {
             let (first, all) = (vec![number(one.epoch), time(one.time)], one.sums.as_ref());
-            [first, sums(all), vec![epoch_state(one)], income(all), vec![number(one.epochs())]].concat()
+            let last = vec![number(one.epochs()), epoch_checks(one)];
+            [first, sums(all), vec![epoch_state(one)], income(all), last].concat()
         });
         Self {
-            head: [&["epoch", "time"][..], &SUMS, &["state"], &INCOME, &["epochs"]].concat(),
+            head: [&["epoch", "time"][..], &SUMS, &["state"], &INCOME, &["epochs", "checks"]].concat(),
             rows: rows.collect(),
         }
     }
@@ -215,9 +245,7 @@ impl RewardTable {
     fn of_periods(name: &'static str, periods: &[DayRewards], range: &Rewards) -> Self {
         let rows = periods.iter().map(|one| {
             let (first, all) = (vec![text(&one.day), time(one.time)], one.sums.as_ref());
-            let is_part = is_part(one, range).unwrap_or(true);
-            let state = all.map(|sums| state(one.open_epochs == 0, sums, one.unknown_epochs, is_part));
-            let state = text(state.as_deref().unwrap_or("no epoch has a record"));
+            let state = period_state(one, is_part(one, range).unwrap_or(true));
             let epochs = [one.epochs(), one.unknown_epochs, one.first_epoch, one.last_epoch].map(number);
             [first, sums(all), vec![state], income(all), epochs.to_vec()].concat()
         });

@@ -296,7 +296,7 @@ async fn a_missing_table_and_a_missing_validator() {
     world.votes(&[], &[[14, 26, 14, 0], [-15, -28, 0, 0]]);
     let all = world.rewards().await;
     assert_eq!(earned_and_ideal(&all), [Some((1_054, 1_054)), Some((-48, 1_069)), Some((0, 0))]);
-    assert_eq!((all.total.known, all.total.unchecked, all.total.unknown), (0, 2, 1));
+    assert_eq!((all.total.known, all.total.unchecked, all.total.unknown), (2, 2, 1));
 }
 
 #[tokio::test]

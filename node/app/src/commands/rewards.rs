@@ -235,9 +235,7 @@ fn headline(all: &Rewards) -> String {
     let (total, payments) = (&all.total, all.total.parts.payments);
     let mut text = format!("epochs {first} to {last}: ");
     text += &match &total.gwei {
-        Some(_) if total.validators().has_only_unknown() => {
-            "no validator's rewards are wholly known".to_owned()
-        }
+        Some(_) if total.has_only_unknown() => "no validator's rewards are wholly known".to_owned(),
         Some(it) => {
             format!("earned {} of {} ETH, lost {}", ether(it.earned), ether(it.ideal), ether(it.lost()))
         }

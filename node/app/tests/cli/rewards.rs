@@ -116,8 +116,9 @@ fn a_spreadsheet_gets_numbers_named_unknowns_and_no_formula() {
     let (_runtime, url) = start(sums());
     let (_, text) = run(&url, "--epochs 2 --csv");
     let rows: Vec<_> = text.lines().map(|row| row.splitn(3, ',').last().unwrap()).collect();
-    let known = "-0.000000003,0.000000010,0.000000013,-0.000000003,0.000000000,0.000000000,0.000000070,1,0,\"final\",0.000000000000000000,0,0,0,1";
-    let unknown = format!("{}\"'=cmd|\"\"a\"\",=1  [2J\",{}1", "unknown,".repeat(9), "unknown,".repeat(4));
+    let known = "-0.000000003,0.000000010,0.000000013,-0.000000003,0.000000000,0.000000000,0.000000070,1,0,\"final\",0.000000000000000000,0,0,0,1,\"checked\"";
+    let unknown =
+        format!("{}\"'=cmd|\"\"a\"\",=1  [2J\",{}1,unknown", "unknown,".repeat(9), "unknown,".repeat(4));
     assert_eq!(rows[1..], [&unknown, known]);
     let (_, text) = run(&url, "--epochs 2 --csv --by operator");
     assert_eq!(
@@ -155,12 +156,12 @@ fn metrics_have_no_amounts_for_an_unknown_epoch() {
     };
     let parts = ["attestations", "blocks", "payments", "sync_committee"];
     let parts = parts.map(|part| format!("unknown_validators{{part=\"{part}\"}} 1")).join(", ");
-    assert_eq!(series(Sums::of_one(None)), format!("epoch 600, known 0, {parts}"));
+    assert_eq!(series(Sums::of_one(None)), format!("epoch 600, known 0, checked 0, {parts}"));
     let amounts = "earned_gwei -3, ideal_gwei 10, lost_gwei{cause=\"not_decided\"} 13, missed_payloads_gwei{cause=\"not_decided\"} 70, lost_by_operator_gwei{operator=\"4\"} 9";
-    assert_eq!(series(sums()), format!("epoch 600, known 1, received_gwei 0, {amounts}"));
-    let mut unchecked = Sums { known: 0, unchecked: 1, ..sums() };
+    assert_eq!(series(sums()), format!("epoch 600, known 1, checked 1, received_gwei 0, {amounts}"));
+    let mut unchecked = Sums { checked: 0, unchecked: 1, ..sums() };
     (unchecked.parts.blocks.known, unchecked.parts.blocks.unchecked) = (0, 1);
-    let flaw = "known 0, unchecked_validators{part=\"blocks\"} 1";
+    let flaw = "known 1, checked 0, unchecked_validators{part=\"blocks\"} 1";
     assert_eq!(series(unchecked), format!("epoch 600, {flaw}, received_gwei 0, {amounts}"));
 }
 

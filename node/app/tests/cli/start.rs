@@ -12,6 +12,7 @@ mod journal;
 mod process;
 mod released;
 mod released_data;
+mod released_values;
 mod report;
 mod signer;
 

@@ -112,7 +112,8 @@ fn an_unknown_part_is_no_number_and_spoils_no_other() {
     for all in
         [books.read(Epoch(0), &each), ask(&books, 0, Range { by_day: true, ..Range::default() }, &each).0]
     {
-        assert_eq!((all.total.known, all.total.unchecked, all.total.unknown, earned(&all)), (1, 1, 1, 23));
+        assert_eq!((all.total.checked, all.total.unchecked, all.total.unknown, earned(&all)), (1, 1, 1, 23));
+        assert_eq!((all.total.known, all.validators[2].sums.known), (2, 1));
         let rows = cells(&RewardTable::by_validator(&all));
         let names = "earned_eth attestations_eth sync_committee_eth unknown_validators unchecked_validators";
         assert_eq!(of(&rows[1], names), ["unknown", "0.000000007", "unknown", "1", "0"]);
@@ -122,12 +123,17 @@ fn an_unknown_part_is_no_number_and_spoils_no_other() {
             ["0.500000000000000001", "2026-01-30T00:00:00.000Z", "2026-01-30T06:00:00.000Z"]
         );
     }
-    let state = |index| {
+    let cell = |index, column: &str| {
         let all = books.read(Epoch(0), &Filter { indices: vec![index], ..Filter::default() });
-        cells(&RewardTable::by_epoch(&all))[0]["state"].clone()
+        cells(&RewardTable::by_epoch(&all))[0][column].clone()
     };
-    assert_eq!([state(1), state(3)], ["final", "final, but unchecked against balances"]);
-    assert!(state(2).ends_with("some validators. sync_committee: node 1 is contradicted"), "{}", state(2));
+    let incomplete = "final, but the beacon node's data is incomplete for some validators";
+    assert_eq!([1, 2, 3].map(|index| cell(index, "state")), ["final", incomplete, "final"]);
+    assert_eq!([1, 3].map(|index| cell(index, "checks")), ["checked", "unchecked against balances"]);
+    assert!(cell(2, "checks").ends_with("some validators. sync_committee: node 1 is contradicted"));
+    let file = fs::read_to_string(books.path(Epoch(0), true)).unwrap();
+    let unchecked = r#""sums":{"known":0,"unknown":0,"gwei":{"earned":11,"#;
+    assert!(file.contains(unchecked), "the previous release reads it: {file}");
 }
 
 #[test]
@@ -144,7 +150,7 @@ fn a_released_file_is_unchecked_and_its_estimates_leave_the_columns_of_facts() {
 
     let books = started(&folder);
     let all = books.read(Epoch(4), &Filter::default());
-    assert_eq!((all.total.known, all.total.unchecked, all.total.unknown, earned(&all)), (0, 2, 1, 90));
+    assert_eq!((all.total.known, all.total.unchecked, all.total.unknown, earned(&all)), (2, 2, 1, 90));
     let whole = cells(&RewardTable::by_epoch(&all));
     assert_eq!(of(&whole[0], "received_eth unknown_payments"), ["unknown", "2"], "the others' 0 is no sum");
     assert_eq!(books.read(Epoch(4), &Filter { each_validator: true, ..Filter::default() }).total, all.total);

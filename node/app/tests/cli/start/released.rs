@@ -19,7 +19,7 @@ use crate::released::calls;
 use crate::run::place;
 use crate::support::{Place, nowhere};
 
-const ARCHIVES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/data");
+pub const ARCHIVES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/data");
 pub const CONFIG: &str = "released/operator-1/capstan.toml";
 pub const DATA: &str = "released/operator-1/data";
 /// All releases ran on a local chain with these validators.

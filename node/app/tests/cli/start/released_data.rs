@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 
 use super::released::*;
+use super::released_values::keeps_its_values;
 use super::{Node, PATIENCE};
 use crate::support::Place;
 
@@ -128,35 +129,16 @@ fn a_released_backup_is_restored_whole() {
 }
 
 #[test]
-fn released_rewards_open_whole() {
-    let place = unpacked("0ad72088");
-    let all = place.json(&["rewards", "--data-dir", DATA, "--from-epoch", "0"]);
-    let each = place.json(&["rewards", "--data-dir", DATA, "--from-epoch", "0", "--by", "validator"]);
-    assert_eq!(each["total"], all["total"]);
-    let mut blocks = 0;
-    for file in fs::read_dir(place.path(DATA).join("rewards")).unwrap().map(|file| file.unwrap().path()) {
-        let epoch: usize = file.file_stem().unwrap().to_str().unwrap().parse().unwrap();
-        let summary: Value =
-            serde_json::from_str(fs::read_to_string(&file).unwrap().lines().next().unwrap()).unwrap();
-        let clusters = summary["clusters"].as_array().unwrap();
-        let sum = |field: &str| {
-            clusters.iter().map(|one| one.pointer(field).unwrap().as_i64().unwrap()).sum::<i64>()
-        };
-        let told = &all["epochs"][epoch];
-        assert_eq!(told["sums"]["unchecked"], sum("/sums/known"));
-        assert_eq!(told["is_final"], file.extension().is_none());
-        for amount in ["earned", "attestations", "sync_committee", "blocks", "ideal"] {
-            assert_eq!(told["sums"]["gwei"][amount], sum(&format!("/sums/gwei/{amount}")), "{epoch}");
-        }
-        for block in clusters.iter().flat_map(|one| one["blocks"].as_array().unwrap()) {
-            let told =
-                all["blocks"].as_array().unwrap().iter().find(|one| one["slot"] == block["slot"]).unwrap();
-            assert!(block.as_object().unwrap().iter().all(|(name, value)| told[name] == *value), "{told}");
-            blocks += 1;
-        }
+fn released_rewards_and_duties_keep_their_values() {
+    for commit in ["0ad72088", "5cfcd341"] {
+        let (epochs, duties) = keeps_its_values(&archive(commit));
+        assert!(epochs >= 6 && duties > 96, "{commit}: {epochs} epochs, {duties} duties");
     }
-    assert_eq!(blocks, 12);
+}
 
+#[test]
+fn the_third_releases_backup_lacks_nothing() {
+    let place = unpacked("0ad72088");
     fs::remove_dir_all(place.path(DATA)).unwrap();
     assert_eq!(place.json(&["restore", "released/backup.tar", "--config", CONFIG])["missing"], json!([]));
 }

@@ -1,0 +1,111 @@
+//! Releases store rewards and duty records in the JSON of their own answers. So their data say which values they gave, and every later
+//! program must give the same.
+
+use std::fs;
+use std::path::Path;
+
+use serde_json::Value;
+
+use super::released::{ARCHIVES, DATA, journal_rows, unpack};
+use crate::support::Place;
+
+/// `answer` has every value of `released`, in the same place. It may have more fields.
+fn assert_has(answer: &Value, released: &Value, path: &str) {
+    match released {
+        Value::Object(fields) => {
+            fields
+                .iter()
+                .for_each(|(name, field)| assert_has(&answer[name], field, &format!("{path}.{name}")));
+        }
+        Value::Array(items) => {
+            assert_eq!(answer.as_array().map(Vec::len), Some(items.len()), "{path}");
+            items
+                .iter()
+                .enumerate()
+                .for_each(|(at, item)| assert_has(&answer[at], item, &format!("{path}[{at}]")));
+        }
+        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {
+            assert_eq!(answer, released, "{path}");
+        }
+    }
+}
+
+fn find<'a>(all: &'a Value, like: &Value, keys: &[&str]) -> &'a Value {
+    let found = all.as_array().unwrap().iter().find(|one| keys.iter().all(|key| one[key] == like[key]));
+    found.unwrap_or_else(|| panic!("no answer for {like}"))
+}
+
+/// Returns how many epochs were compared.
+fn rewards_keep_their_values(place: &Place) -> usize {
+    let files: Vec<_> = fs::read_dir(place.path(DATA).join("rewards")).into_iter().flatten().collect();
+    for file in files.iter().map(|file| file.as_ref().unwrap().path()) {
+        let (epoch, is_final) = (file.file_stem().unwrap().to_str().unwrap(), file.extension().is_none());
+        let stored: Value =
+            serde_json::from_str(fs::read_to_string(&file).unwrap().lines().next().unwrap()).unwrap();
+        let call = ["rewards", "--data-dir", DATA, "--from-epoch", epoch, "--to-epoch", epoch];
+        let (answer, clusters) = (place.json(&call), stored["clusters"].as_array().unwrap());
+        for cluster in clusters {
+            assert_has(
+                &find(&answer["clusters"], cluster, &["owner", "operators"])["sums"],
+                &cluster["sums"],
+                epoch,
+            );
+            for block in cluster["blocks"].as_array().unwrap() {
+                let mut block = block.clone();
+                // It is stored as 0, and computed for an answer.
+                block.as_object_mut().unwrap().remove("time");
+                assert_has(find(&answer["blocks"], &block, &["slot"]), &block, epoch);
+            }
+        }
+        assert_eq!(answer["epochs"][0]["is_final"], is_final, "{epoch}");
+        assert_eq!(place.json(&[&call[..], &["--by", "validator"]].concat())["total"], answer["total"]);
+
+        let sum = |field: &str| {
+            clusters.iter().map(|one| one["sums"].pointer(field).unwrap().as_i64().unwrap()).sum()
+        };
+        let amounts = ["earned", "ideal"].map(|name| rewards::ether(sum(&format!("/gwei/{name}"))));
+        let state = if is_final { "\"final\"" } else { "\"not final yet\"" };
+        let csv = place.run(&[&call[..], &["--csv"]].concat()).stdout;
+        let cells: Vec<_> = csv.lines().nth(1).unwrap().split(',').collect();
+        assert_eq!(
+            [cells[2], cells[3], cells[10], cells[11]],
+            [&amounts[0], &amounts[1], "0", state],
+            "{epoch}"
+        );
+    }
+    files.len()
+}
+
+/// Compares the duties of every eighth slot, and returns how many.
+fn duties_keep_their_values(place: &Place) -> usize {
+    if !place.path(DATA).join("journal").exists() {
+        return 0;
+    }
+    let rows = journal_rows(&place.path(DATA)).into_iter().filter(|((table, _), _)| table == "duties");
+    let stored: Vec<Value> = rows.map(|(_, row)| serde_json::from_slice(&row).unwrap()).collect();
+    let mut compared = 0;
+    let slots = stored.chunk_by(|one, other| one["slot"] == other["slot"]);
+    for duties in slots.step_by(8) {
+        let slot = duties[0]["slot"].to_string();
+        let answer = place.json(&["duty", &slot, "--data-dir", DATA]);
+        for duty in duties.iter().filter(|duty| duty["outcome"] != "running") {
+            assert_has(find(&answer["duties"], duty, &["role", "validator_index"]), duty, &slot);
+            compared += 1;
+        }
+    }
+    compared
+}
+
+/// Returns how many epochs and how many duties were compared.
+pub fn keeps_its_values(archive: &Path) -> (usize, usize) {
+    eprintln!("{}", archive.display());
+    let place = unpack(archive);
+    (rewards_keep_their_values(&place), duties_keep_their_values(&place))
+}
+
+#[test]
+fn the_data_of_every_release_gives_the_values_that_it_gave() {
+    let archives = fs::read_dir(ARCHIVES).unwrap().map(|file| file.unwrap().path());
+    let compared: Vec<_> = archives.map(|archive| keeps_its_values(&archive)).collect();
+    assert!(compared.iter().any(|(epochs, duties)| *epochs >= 6 && *duties > 96), "{compared:?}");
+}
