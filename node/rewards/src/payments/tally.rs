@@ -8,6 +8,8 @@ use types::Address;
 use crate::entry::Figure;
 
 pub(crate) const WEI_PER_GWEI: u128 = 1_000_000_000;
+/// 1 ETH: few blocks pay as much, and few stakes are less.
+const LIKE_A_STAKE: u128 = WEI_PER_GWEI * 1_000_000_000;
 
 /// What the execution client says of an account.
 #[derive(Debug, Clone, Copy)]
@@ -54,7 +56,9 @@ pub(super) fn paid(
     let (fees, sent) = (fees(block, account), payments(block, account));
     // Whoever names the owner as coinbase needs no transaction to pay, so a last one counts only if the offer says so.
     let is_top_up = offered.is_some_and(|offered| offered > fees && offered >= fees.saturating_add(sent));
-    if is_coinbase && sent > 0 && offered.is_none() {
+    let is_doubtful =
+        if is_coinbase { sent > 0 && offered.is_none() } else { may_be_deposit(block, account, offered) };
+    if is_doubtful {
         return unknown("the last transaction may or may not be a payment for the block");
     }
     let shown = if is_coinbase && !is_top_up { fees } else { fees.saturating_add(sent) };
@@ -101,16 +105,17 @@ pub(super) fn paid(
         };
     };
     let all = shown.saturating_add(rest);
-    // What its own call of a contract brings back, as from a sale of tokens, is no payment.
-    let has_called = block.transactions.iter().any(|one| {
-        one.runs_code && (one.from == account || (one.to == Some(account) && !one.input.is_empty()))
-    });
-    if offered == Some(all)
-        || (is_coinbase && !has_called)
-        || forwarder.is_some_and(|last| last.value == rest)
-    {
+    // A tip and a customer's deposit look alike, so only the offer or the builder's own transaction makes the rest a payment.
+    let is_forwarded = forwarder.is_some_and(|last| last.from == block.coinbase && last.value == rest);
+    let is_shown_sure = shown > 0
+        && match offered {
+            Some(offered) => !is_coinbase || offered <= shown,
+            // The rest may be the payment, and a stranger's transfer a deposit.
+            None => is_coinbase || from_stranger(block, account).is_none(),
+        };
+    if offered == Some(all) || is_forwarded {
         Figure::Known(all)
-    } else if shown > 0 && (!is_coinbase || offered == Some(shown)) {
+    } else if is_shown_sure {
         Figure::Unchecked(shown)
     } else {
         unknown(&format!("contracts sent {rest} wei, which may or may not be for the block"))
@@ -147,6 +152,23 @@ fn payments(block: &Transfers, account: Address) -> u128 {
     };
     let all = block.transactions.iter().rev().enumerate().filter(is_payment);
     all.map(|(_, one)| one.value).fold(0, u128::saturating_add)
+}
+
+/// Whether the last transaction, which somebody other than the coinbase sent to the account, may be no payment for the block: it exceeds
+/// the offer; or without an offer, it calls a function, follows a payment of the coinbase or has the size of a stake.
+fn may_be_deposit(block: &Transfers, account: Address, offered: Option<u128>) -> bool {
+    let sent = payments(block, account);
+    from_stranger(block, account).is_some_and(|last| match offered {
+        Some(offered) => sent > offered,
+        None => !last.input.is_empty() || last.value < sent || sent >= LIKE_A_STAKE,
+    })
+}
+
+/// The last transaction, if it brings the account ether from somebody other than the coinbase.
+fn from_stranger(block: &Transfers, account: Address) -> Option<&Transfer> {
+    block.transactions.last().filter(|last| {
+        last.to == Some(account) && ![account, block.coinbase].contains(&last.from) && last.value > 0
+    })
 }
 
 fn names(transaction: &Transfer, account: Address) -> bool {

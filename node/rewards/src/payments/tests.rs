@@ -126,6 +126,14 @@ async fn a_payment_is_told_from_all_else_that_a_block_does_to_the_account() {
         (OWNER, OWNER, vec![pays(OWNER)], Some(FEE + 500), Known(FEE + 500), Unchecked(FEE + 500)),
         (OWNER, BUILDER, vec![gift, spending, pays(OWNER)], Some(999), Known(500), Unchecked(500)),
         (OWNER, BUILDER, vec![other, gift], None, Known(70), Unchecked(70)),
+        (OWNER, BUILDER, vec![(STRANGER, OWNER, 32 * 10_u128.pow(18), None)], None, unknown(), unknown()),
+        (OWNER, BUILDER, vec![through(BUILDER, OWNER), gift], None, unknown(), Unchecked(70)),
+        (OWNER, BUILDER, vec![other, gift], Some(70), Known(70), Unchecked(70)),
+        (OWNER, BUILDER, vec![other, gift], Some(9), unknown(), unknown()),
+        (OWNER, BUILDER, vec![pays(OWNER), gift], None, unknown(), unknown()),
+        (VAULT, BUILDER, vec![(STRANGER, VAULT, 70, Some(STRANGER))], None, unknown(), unknown()),
+        (VAULT, BUILDER, vec![through(STRANGER, VAULT)], None, unknown(), unknown()),
+        (VAULT, BUILDER, vec![through(STRANGER, VAULT)], Some(500), Known(500), unknown()),
         (OWNER, BUILDER, vec![through(BUILDER, OWNER)], None, Known(500), unknown()),
         (OWNER, BUILDER, vec![through(STRANGER, OWNER), pays(OWNER)], None, Unchecked(500), Unchecked(500)),
         (OWNER, BUILDER, vec![through(STRANGER, OWNER), other], Some(999), unknown(), unknown()),
@@ -154,10 +162,22 @@ async fn a_payment_is_told_from_all_else_that_a_block_does_to_the_account() {
     let before = balance();
     let tipped = mine(anvil.rpc, OWNER, &[(STRANGER, TIPPER, 500, None), other]);
     let gain = balance() - before;
-    assert_eq!(paid(&anvil.url, &claim(&[OWNER], None, tipped)).await, Known(gain));
+    assert_eq!(paid(&anvil.url, &claim(&[OWNER], Some(gain), tipped)).await, Known(gain));
+    let fees = paid(&anvil.url, &claim(&[OWNER], None, tipped)).await;
+    assert_eq!(fees, Unchecked(gain - 500), "the tip may be a deposit");
     assert_eq!(paid(&pruned, &claim(&[OWNER], Some(gain), tipped)).await, unknown());
     let sold = mine(anvil.rpc, OWNER, &[through(OWNER, OWNER)]);
-    assert_eq!(paid(&anvil.url, &claim(&[OWNER], None, sold)).await, unknown());
+    let fees = paid(&pruned, &claim(&[OWNER], None, sold)).await;
+    assert_eq!(paid(&anvil.url, &claim(&[OWNER], None, sold)).await, fees);
+}
+
+#[tokio::test]
+async fn a_deposit_through_a_contract_is_no_income_of_the_vault_whose_block_it_is() {
+    let anvil = chain();
+    let block = mine(anvil.rpc, VAULT, &[(STRANGER, FORWARDER, 32 * 10_u128.pow(18), Some(VAULT))]);
+    let fees = paid(&pruned(anvil.rpc), &claim(&[VAULT], None, block)).await.value().unwrap();
+    assert_eq!(paid(&anvil.url, &claim(&[VAULT], None, block)).await, Figure::Unchecked(fees));
+    assert_eq!(paid(&anvil.url, &claim(&[VAULT], Some(fees), block)).await, Figure::Unchecked(fees));
 }
 
 #[tokio::test]
