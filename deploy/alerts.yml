@@ -172,7 +172,7 @@ groups:
             {{ if $at }} {{ end }}{{ $cause.Labels.code }}{{ end }}
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanstandbynobodyactive'
 
-      # Every part that has no rule of its own, and nodes of a version without causes.
+      # Every part that has no rule of its own, the loss of all committees, and nodes of a version without causes.
       - alert: CapstanNotReady
         expr: >-
           capstan:paging_part{
@@ -180,6 +180,7 @@ groups:
             part!~"standby|committee|validator_slashed|slashing_brake"
           }
           or capstan:paging_part{part="standby"} unless on (instance, job) capstan_standby_lease_held == 0
+          or capstan:paging_part{part="committee"} and on (instance, job) capstan_cause{code="no_committee_works", is_obstacle="true"}
           or capstan_ready == 0 unless on (instance, job) capstan_cause
         for: 5m
         keep_firing_for: 5m
@@ -232,6 +233,7 @@ groups:
         expr: >-
           max without (state, acknowledged) (capstan:dead_committee{common_operator=""})
           and on (instance, job) count by (instance, job) (capstan:dead_committee{common_operator=""}) <= 3
+          unless on (instance, job) ALERTS{alertname="CapstanNotReady", alertstate="firing", part="committee"}
         for: 10m
         keep_firing_for: 5m
         labels: { severity: page }
@@ -246,8 +248,11 @@ groups:
       # One page for all the committees that lack the same operator, and one for more than three others.
       - alert: CapstanCommitteesDown
         expr: >-
-          count without (committee, operators, owner, state, acknowledged) (capstan:dead_committee{common_operator!=""})
-          or count without (committee, operators, owner, state, acknowledged) (capstan:dead_committee{common_operator=""}) > 3
+          (
+            count without (committee, operators, owner, state, acknowledged) (capstan:dead_committee{common_operator!=""})
+            or count without (committee, operators, owner, state, acknowledged) (capstan:dead_committee{common_operator=""}) > 3
+          )
+          unless on (instance, job) ALERTS{alertname="CapstanNotReady", alertstate="firing", part="committee"}
         for: 10m
         keep_firing_for: 5m
         labels: { severity: page }

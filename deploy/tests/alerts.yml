@@ -576,8 +576,7 @@ tests:
     interval: 1m
     input_series:
       - { series: 'capstan_cause{job="capstan", instance="a", code="committee_no_quorum", fault="other_operators", urgency="page", is_obstacle="false", is_root="true"}', values: '_x12 1x27 stale' }
-      - { series: 'capstan_cause{job="capstan", instance="a", code="no_committee_works", fault="not_known", urgency="page", is_obstacle="true", is_root="false"}', values: '_x12 1x27 stale' }
-      - { series: 'capstan_ready{job="capstan", instance="a"}', values: '1x11 0x27 1x40' }
+      - { series: 'capstan_ready{job="capstan", instance="a"}', values: '1x80' }
       - { series: 'capstan_committee_validators{job="capstan", instance="a", committee="0x01", operators="1,7,11,21", owner="0xa1", state="no_quorum", acknowledged="false"}', values: '_x12 2x27 stale' }
       # Its first failures come before the node knows.
       - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="attester", outcome="failed", reason="no_proposal"}', values: '0x10 10 20x70' }
@@ -600,6 +599,27 @@ tests:
               description: "`capstan status` says who is missing. Contact them and the owner. If it stays dead, add it to committees.acknowledged."
               code: "committee_no_quorum"
               runbook_url: "file:///usr/share/doc/capstan/ALERTS.md#capstancommitteewithoutquorum"
+
+  - name: the loss of all committees pages after five minutes and once; at an observer it pages as the committee
+    interval: 1m
+    input_series:
+      - { series: 'capstan_cause{job="capstan", instance="a", code="committee_no_quorum", fault="other_operators", urgency="page", is_obstacle="false", is_root="true"}', values: '1x30' }
+      - { series: 'capstan_cause{job="capstan", instance="a", code="no_committee_works", fault="not_known", urgency="page", is_obstacle="true", is_root="false"}', values: '1x30' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="a", committee="0x01", state="no_quorum", acknowledged="false"}', values: '2x30' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="a", committee="0x02", state="no_quorum", acknowledged="false", common_operator="7"}', values: '2x30' }
+      - { series: 'capstan_cause{job="capstan", instance="observer", code="committee_no_quorum", fault="other_operators", urgency="page", is_obstacle="false", is_root="true"}', values: '1x30' }
+      - { series: 'capstan_cause{job="capstan", instance="observer", code="no_committee_works", fault="not_known", urgency="page", is_obstacle="false", is_root="false"}', values: '1x30' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="observer", committee="0x01", state="no_quorum", acknowledged="false"}', values: '2x30' }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{alertname="CapstanNotReady", instance="a"}', value: 1 }
+      - expr: 'count by (alertname, instance) (max_over_time(ALERTS{alertstate="firing"}[1d]))'
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="CapstanNotReady", instance="a"}', value: 1 }
+          - { labels: '{alertname="CapstanCommitteeWithoutQuorum", instance="observer"}', value: 1 }
 
   - name: a committee that changes between two kinds of death is one page
     interval: 1m

@@ -267,13 +267,13 @@ class Run {
     await net.stopOperator(3);
     net.startOperator(3, { env: { CAPSTAN__BEACON__URLS: await startOddBeacon(net.layout.beaconUrl, "tells of no duties"), CAPSTAN__PROPOSALS__BUILDER: "false" } });
     const first = net.slot + 1;
-    await this.claimAlerts({ CapstanForkAhead: 3, CapstanBeaconNodeFailing: [3, /^duties_refused$/], CapstanCommitteeWithoutQuorum: [1, /^committee_/], CapstanOperatorMissing: 1, SSVValidatorPerformance: null });
+    await this.claimAlerts({ CapstanForkAhead: 3, CapstanBeaconNodeFailing: [3, /^duties_refused$/], CapstanNotReady: [1, /^committee_/], CapstanOperatorMissing: 1, SSVValidatorPerformance: null });
     await this.claimAlerts({ CapstanCommitteeWithoutQuorum: OBSERVER });
     await net.reach(first + 18);
-    const dead = (await this.prometheus.firing()).filter(({ alertname, instance }) => alertname === "CapstanCommitteeWithoutQuorum" && instance === "1");
+    const dead = (await this.prometheus.firing()).filter(({ alertname, instance }) => alertname === "CapstanCommitteeWithoutQuorum" && instance === String(OBSERVER));
     const isNamed = dead.length === 1 && dead[0].operators === FUNDED.operators.join() && dead[0].owner.toLowerCase() === net.state.accounts[FUNDED.account].toLowerCase();
-    net.report.check("operator 1 is paged for the dead committee, with its owner", isNamed, JSON.stringify(dead));
-    await this.claimHeldBack(1, ["CapstanNotReady"]);
+    net.report.check("the observer is paged for the dead committee, with its owner", isNamed, JSON.stringify(dead));
+    await this.claimHeldBack(1, ["CapstanCommitteeWithoutQuorum"]);
     await this.claimHeldBack(3, ["CapstanNotReady", "CapstanNoDuties"]);
     await claimSameLedger(net, { operator: 1, cluster: FUNDED, slots: { first, last: first + 7 }, outcome: "failed" });
   }
