@@ -35,7 +35,7 @@ function tags(cause) {
 function causeBlock(cause, at) {
   const { code, fault, explained_by: root } = cause;
   const attributes = { "data-level": levelOf(cause), "data-code": code, "data-fault": fault, "data-operators": cause.operators.join(",") };
-  const text = short(cause.sentence);
+  const text = short(cause.consequence ?? cause.sentence);
   if (root) return make("li", { ...attributes, "data-explained-by": root }, para(`Because of ${root}: ${text}`));
   return make("li", at ? attributes : { ...attributes, id: "first-cause" }, make("p", { class: "sentence" }, sentence(text)), advice(cause.remedy), tags(cause));
 }

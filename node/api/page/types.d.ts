@@ -42,6 +42,7 @@ export interface Cause {
   urgency: string;
   is_obstacle: boolean;
   explained_by: string | null;
+  consequence?: string | null;
   operators: number[];
   committee: string | null;
 }

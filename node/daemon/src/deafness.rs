@@ -61,9 +61,11 @@ impl Deafness {
             let look = watch.look(now, facts);
             let deaf = look.troubles.iter().filter(|one| one.code() == api::SubnetProblem::Deaf);
             let deaf: BTreeSet<_> = deaf.map(|one| one.topic.subnet).collect();
-            let is_alone = *network.connected().borrow() == 0;
             if let Some(overview) = overview {
-                overview.record_isolated_subnets(fork, |subnet| is_alone || deaf.contains(&subnet));
+                overview.record_isolated_subnets(fork, |subnet| deaf.contains(&subnet));
+                if *network.connected().borrow() == 0 {
+                    overview.record_no_peers();
+                }
             }
             self.replace(look.troubles);
             if !look.seek.is_empty() {

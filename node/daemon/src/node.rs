@@ -9,6 +9,7 @@ mod reasons;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
+use std::time::Instant;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
 use beacon::BeaconNodes;
@@ -56,8 +57,10 @@ pub struct RunningNode {
     pub acknowledged: Arc<ArcSwap<BTreeSet<CommitteeId>>>,
     /// Free space where the databases are.
     pub disks: Disks,
-    /// What made duties fail last.
-    pub aftermath: Mutex<health::Aftermath>,
+    /// When the node started.
+    pub started: Instant,
+    /// When each of its causes began.
+    pub timeline: Mutex<health::Timeline>,
     /// The lock on the network key's file.
     pub key_lock: KeyLock,
     /// Cancelled when the node stops.

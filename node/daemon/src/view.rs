@@ -370,7 +370,7 @@ impl NodeView for View {
 #[must_use]
 pub fn causes(report: &Report) -> Vec<api::Cause> {
     let shown =
-        |Cause { code, sentence, is_obstacle, explained_by, operators, committee, .. }: &Cause| api::Cause {
+        |Cause { code, sentence, is_obstacle, explained_by, consequence, operators, committee, .. }: &Cause| api::Cause {
             code: code.to_string(),
             sentence: sentence.clone(),
             remedy: code.remedy().to_owned(),
@@ -379,6 +379,7 @@ pub fn causes(report: &Report) -> Vec<api::Cause> {
             urgency: code.urgency().name().to_owned(),
             is_obstacle: *is_obstacle,
             explained_by: explained_by.map(|root| root.to_string()),
+            consequence: consequence.clone(),
             operators: operators.iter().copied().map(OperatorId::get).collect(),
             committee: committee.map(|committee| hex(&committee.0)),
         };

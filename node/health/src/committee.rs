@@ -95,6 +95,16 @@ impl Evidence {
         newest.is_none_or(|slot| *slot < due) && newest.unwrap_or(&self.first).saturating_add(PATIENCE) <= now
     }
 
+    /// Whether more operators fell silent than a quorum can spare, while this node went on hearing another. It was not deaf then.
+    #[must_use]
+    pub fn saw_quorum_end(&self, members: &[OperatorId], own: Option<OperatorId>) -> bool {
+        let others = || members.iter().filter(|member| Some(**member) != own);
+        let last_word = |member| self.heard.get(member).copied().unwrap_or(self.first);
+        let newest = others().map(last_word).max().unwrap_or_default();
+        let gone = others().filter(|member| last_word(member).saturating_add(PATIENCE / 2) <= newest).count();
+        members.len().saturating_sub(gone) < Thresholds::of_size(members.len()).quorum_len()
+    }
+
     /// Notes that an operator spoke about the vote of a slot.
     pub fn hear(&mut self, operator: OperatorId, slot: Slot) {
         let newest = self.heard.get(&operator).copied();

@@ -1,6 +1,7 @@
 //! Why a node or a committee does not work. The status, the metrics, `doctor` and the election of a standby group all take it from here.
 //!
 //! A guard that finds something returns a [`Reason`]. [`judge`] sorts all of them into a [`Report`]: obstacles and notes, the root cause first.
+//! A running node judges through a [`Timeline`], which knows what began when.
 //! What holds for every reason of a kind, such as its remedy, is told by its [`Code`]. [`committee`] defines the health of one committee.
 //!
 //! A new reason is its guard and one entry in `reasons.rs`. Why so: `node/decisions/0152-one-truth-about-health.md`.
@@ -17,6 +18,7 @@ mod report;
 mod terms;
 #[cfg(test)]
 mod tests;
+mod timeline;
 
 pub use aftermath::Aftermath;
 pub use declare::UnknownCode;
@@ -24,3 +26,4 @@ pub use evidence::{Awaited, ClockOffset, Disk, Failures, LIVENESS_FLAGS, MOVED_W
 pub use reasons::{Code, Reason};
 pub use report::{Cause, Report, judge};
 pub use terms::{Fault, Fitness, Role, Stops, Urgency};
+pub use timeline::{Moment, Timeline};

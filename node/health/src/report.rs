@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use types::{CommitteeId, OperatorId};
 
 use crate::reasons::further;
-use crate::{Code, Fitness, Reason, Role};
+use crate::{Code, Fault, Fitness, Reason, Role};
 
 /// Of a code that strangers can multiply, so many reasons are named. One more cause counts the rest.
 const NAMED: usize = 3;
@@ -22,6 +22,8 @@ pub struct Cause {
     pub is_obstacle: bool,
     /// The root cause that it follows from, which stands before it in the report. `None` if it is a root cause itself.
     pub explained_by: Option<Code>,
+    /// How it is told under that root cause. Its sentence ends with advice, which misleads where another party has to act.
+    pub consequence: Option<String>,
     /// What it means for a standby group.
     pub fitness: Fitness,
     /// The operators that it blames.
@@ -39,6 +41,7 @@ impl Cause {
             sentence,
             is_obstacle: code.is_obstacle(role),
             explained_by: None,
+            consequence: None,
             fitness: Fitness::Eligible,
             operators: Vec::new(),
             committee: None,
@@ -59,7 +62,7 @@ impl Report {
     #[must_use]
     pub fn of(mut causes: Vec<Cause>) -> Self {
         causes.sort_by_key(|cause| cause.code);
-        let roots = roots(&causes, |cause| cause.code, |_, _| true);
+        let roots = roots(&causes, |cause| cause.code, |_, _| Some(0));
         arrange(causes, &roots, |_| None)
     }
 
@@ -104,19 +107,26 @@ impl Report {
 pub fn judge(mut reasons: Vec<Reason>, role: Role) -> Report {
     reasons.sort_by_key(Reason::code);
     reasons.dedup();
+    let roots = roots(&reasons, Reason::code, |cause, effect| cause.explains(effect).then_some(0));
+    report(&reasons, &roots, role)
+}
+
+/// The report of reasons that are ordered by code, and have these [`roots`].
+pub(crate) fn report(reasons: &[Reason], roots: &[usize], role: Role) -> Report {
     let cause = |reason: &Reason| Cause {
         fitness: reason.fitness(),
         operators: reason.operators(),
         committee: reason.committee().map(|committee| committee.id),
         ..Cause::new(reason.code(), String::new(), role)
     };
-    let roots = roots(&reasons, Reason::code, Reason::explains);
     // Of hundreds of committees only a few are named, so only those are put into words.
-    arrange(reasons.iter().map(cause).collect(), &roots, |place| reasons.get(place).map(Reason::to_string))
+    arrange(reasons.iter().map(cause).collect(), roots, |place| reasons.get(place).map(Reason::to_string))
 }
 
 /// For each of these, which are ordered by code, the place of its root cause: its own if nothing explains it.
-fn roots<T>(all: &[T], code: fn(&T) -> Code, fits: fn(&T, &T) -> bool) -> Vec<usize> {
+///
+/// `onset` says when the first began, if it explains the second. Of several causes the earliest counts.
+pub(crate) fn roots<T>(all: &[T], code: fn(&T) -> Code, onset: impl Fn(&T, &T) -> Option<u64>) -> Vec<usize> {
     let mut roots: Vec<usize> = Vec::with_capacity(all.len());
     for kind in all.chunk_by(|one, other| code(one) == code(other)) {
         // Chosen once for a code, since there may be many committees.
@@ -124,11 +134,8 @@ fn roots<T>(all: &[T], code: fn(&T) -> Code, fits: fn(&T, &T) -> bool) -> Vec<us
         let candidates: Vec<(&T, usize)> =
             all.iter().zip(roots.iter().copied()).filter(|(earlier, _)| may_explain(earlier)).collect();
         for one in kind {
-            let root = candidates
-                .iter()
-                .find(|(earlier, _)| fits(earlier, one))
-                .map_or(roots.len(), |(_, root)| *root);
-            roots.push(root);
+            let fitting = candidates.iter().filter_map(|(earlier, root)| Some((onset(earlier, one)?, *root)));
+            roots.push(fitting.min_by_key(|(began, _)| *began).map_or(roots.len(), |(_, root)| root));
         }
     }
     roots
@@ -166,7 +173,15 @@ fn arrange(causes: Vec<Cause>, roots: &[usize], words: impl Fn(usize) -> Option<
             }
         }
     };
-    Report { causes: ranked.into_iter().filter_map(fold).collect() }
+    Report { causes: ranked.into_iter().filter_map(fold).map(with_consequence).collect() }
+}
+
+fn with_consequence(cause: Cause) -> Cause {
+    let words = |root: Code| {
+        let misleads = ![root.fault(), Fault::Nobody].contains(&cause.code.fault());
+        if misleads { cause.code.meaning().to_owned() } else { cause.sentence.clone() }
+    };
+    Cause { consequence: cause.explained_by.map(words), ..cause }
 }
 
 /// Counts one more, and returns how many there are now.

@@ -24,6 +24,8 @@ pub struct Cause {
     pub is_obstacle: bool,
     /// The code of the root cause that it follows from, which stands earlier in the list; null for a root cause.
     pub explained_by: Option<String>,
+    /// What to show under that root cause: the sentence, without advice that would mislead there. Null for a root cause.
+    pub consequence: Option<String>,
     /// The operators to contact.
     pub operators: Vec<u64>,
     /// The committee that it is about, 0x-hex.

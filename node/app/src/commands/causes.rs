@@ -3,7 +3,7 @@
 use std::fmt;
 
 use api::Cause;
-use health::{Code, Fault, Urgency};
+use health::Urgency;
 use types::text::printable;
 
 /// The causes that nothing explains, the first cause first.
@@ -27,14 +27,9 @@ pub(super) fn needs_remedy(root: &Cause, all: &[Cause]) -> bool {
     is_obstructing(root, all) || root.urgency != Urgency::None.name()
 }
 
-/// A consequence's own sentence ends with advice. Where that is about another party than its cause, only what is the matter is said.
-pub(super) fn words<'a>(cause: &'a Cause, all: &[Cause]) -> &'a str {
-    let root = roots(all).find(|root| cause.explained_by.as_ref() == Some(&root.code));
-    let misleads = root.is_some_and(|root| root.fault != cause.fault && cause.fault != Fault::Nobody.name());
-    match cause.code.parse::<Code>() {
-        Ok(code) if misleads => code.meaning(),
-        Ok(_) | Err(_) => &cause.sentence,
-    }
+/// The node's words for a cause or a consequence.
+pub(super) fn words(cause: &Cause) -> &str {
+    cause.consequence.as_ref().unwrap_or(&cause.sentence)
 }
 
 /// Writes a root cause after `lead`, then its remedy and its consequences.
@@ -46,7 +41,7 @@ pub(super) fn write(f: &mut fmt::Formatter<'_>, lead: &str, root: &Cause, all: &
         line(format!("    -> {}", root.remedy))?;
     }
     consequences(root, all)
-        .try_for_each(|cause| line(format!("    and so: {} [{}]", words(cause, all), cause.code)))
+        .try_for_each(|cause| line(format!("    and so: {} [{}]", words(cause), cause.code)))
 }
 
 #[cfg(test)]

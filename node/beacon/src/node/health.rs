@@ -83,6 +83,8 @@ pub struct Health {
     pub told_at: Option<Instant>,
     /// When it last called a block optimistic, unless a sync report asked for since has said that it is not.
     pub optimistic_at: Option<Instant>,
+    /// When its sync reports turned from a verified head to an optimistic one.
+    pub turned_optimistic_at: Option<Instant>,
     /// Its head when it began to say that its execution client is offline.
     pub offline_head: Option<Slot>,
     /// When it was seen at which slot.
@@ -193,7 +195,9 @@ impl Health {
     /// It answered the syncing probe. After a restart on a shorter chain the head may go back. What the node said after it was `asked` stands.
     pub fn note_sync(&mut self, sync: SyncState, asked: Instant, now: Instant) {
         self.first_probed_at.get_or_insert(now);
-        self.sync = Some(sync);
+        let was_verified = self.sync.replace(sync).is_some_and(|it| it.is_synced() && !it.optimistic);
+        self.turned_optimistic_at =
+            if was_verified { Some(now) } else { self.turned_optimistic_at }.filter(|_| sync.optimistic);
         let told_since = self.head_slot.filter(|_| self.told_at.is_some_and(|at| at > asked));
         self.head_slot = told_since.max(Some(sync.head_slot));
         self.optimistic_at =
@@ -312,6 +316,13 @@ impl Health {
         self.is_usable() && self.failures > 0 && self.sync.is_some_and(|sync| self.why_unfit(sync).is_none())
     }
 
+    /// Whether nothing speaks against it but a head that turned optimistic less than `grace` ago. Some nodes say so while they import any block.
+    pub fn is_briefly_optimistic(&self, now: Instant, grace: Duration) -> bool {
+        self.is_usable()
+            && self.sync.is_some_and(|sync| sync.is_synced() && !sync.execution_offline)
+            && self.turned_optimistic_at.is_some_and(|at| now.saturating_duration_since(at) < grace)
+    }
+
     fn why_unfit(&self, sync: SyncState) -> Option<String> {
         // A node whose verified head still moves has an execution client, whatever it says.
         let stands_still = self.offline_head >= Some(sync.head_slot) || sync.distance > STALLED;
@@ -415,5 +426,19 @@ pub(crate) mod tests {
             node.note_answer(None);
         }
         assert!(node.failed_permille < 125, "{}", node.failed_permille);
+    }
+
+    #[test]
+    fn a_head_is_briefly_optimistic_only_after_a_verified_one() {
+        let (mut node, began, slot) = (synced(10), Instant::now(), Duration::from_secs(12));
+        let optimistic = SyncState { optimistic: true, ..node.sync.unwrap() };
+        for seconds in [0, 5, 12] {
+            let now = began + Duration::from_secs(seconds);
+            node.note_sync(optimistic, now, now);
+            assert_eq!(node.is_briefly_optimistic(now, slot), seconds < 12);
+        }
+        let mut fresh = Health { sync: None, ..synced(10) };
+        fresh.note_sync(optimistic, began, began);
+        assert!(!fresh.is_briefly_optimistic(began, slot));
     }
 }

@@ -43,7 +43,7 @@ pub struct NodeStatus {
     pub not_ready_because: Option<String>,
     /// It is not ready only because its first answers are still to come.
     pub is_awaited: bool,
-    /// It is not ready only because a call has just failed, and it is being probed.
+    /// It is not ready only because a call has just failed or its head has just turned optimistic, and it is being probed.
     pub is_doubted: bool,
     /// The newest head seen at it.
     pub head_slot: Option<Slot>,
@@ -126,7 +126,9 @@ impl NodeStatus {
             version: health.version.clone(),
             not_ready_because,
             is_awaited: health.is_awaited(),
-            is_doubted: score.is_some() && health.is_doubted(),
+            is_doubted: score.is_some()
+                && (health.is_doubted()
+                    || health.is_briefly_optimistic(Instant::now(), supervision.budgets.probe)),
             head_slot: health.head_slot,
             standing: belief.standing(node.id, last_slot),
             syncing: health.sync.map(|sync| !sync.is_synced()),

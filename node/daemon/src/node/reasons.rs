@@ -1,6 +1,6 @@
 //! Collects the reasons of all parts. Which of them are obstacles, and which comes first, is for [`health`] to say.
 
-use health::{Code, Disk, Reason, Report, Role, judge};
+use health::{Code, Disk, Moment, Reason, Report, Role, judge};
 
 use super::{Known, RunningNode};
 use crate::readiness::{self, Registration};
@@ -77,11 +77,15 @@ impl RunningNode {
     /// Adds the election's reasons to `reasons`, and judges them all.
     pub(crate) fn judged(&self, mut reasons: Vec<Reason>) -> Report {
         reasons.extend(self.standby.iter().flat_map(|member| member.status().reasons));
-        if let Some(known) = self.known.load_full() {
-            let mut aftermath = self.aftermath.lock();
-            let recovering = aftermath.look(&reasons, known.clock.slot());
-            reasons.extend(recovering);
-        }
-        judge(reasons, if self.fingerprint.is_some() { Role::Operator } else { Role::Observer })
+        let role = if self.fingerprint.is_some() { Role::Operator } else { Role::Observer };
+        let Some(known) = self.known.load_full().filter(|_| !self.stop.is_cancelled()) else {
+            return judge(reasons, role);
+        };
+        let now = Moment {
+            slot: known.clock.slot(),
+            millis: u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX),
+            slot_millis: known.clock.rules().network.slot_millis(),
+        };
+        self.timeline.lock().judge(reasons, role, now)
     }
 }

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Instant;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
 use beacon::BeaconNodes;
@@ -88,7 +89,8 @@ pub(super) async fn open(setup: &Setup, mut ports: Ports, tasks: &mut Tasks) -> 
         acknowledged: Arc::new(ArcSwap::from_pointee(config.committees.acknowledged())),
         operator_names: ArcSwap::from_pointee(names),
         disks: Disks::watch(&config.data_dir)?,
-        aftermath: Mutex::default(),
+        started: Instant::now(),
+        timeline: Mutex::default(),
         key_lock,
         stop: stop.clone(),
     });

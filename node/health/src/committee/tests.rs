@@ -86,6 +86,12 @@ fn a_node_that_was_deaf_names_nobody_until_two_more_duties_have_passed() {
 }
 
 #[test]
+fn the_end_of_a_quorum_is_seen_only_by_a_node_that_still_hears_somebody() {
+    let saw = |heard| evidence(heard).saw_quorum_end(&MEMBERS, Some(OperatorId(1)));
+    assert_eq!([[85, 85, 103], [85, 103, 103], [85, 85, 86]].map(saw), [true, false, false]);
+}
+
+#[test]
 fn the_node_is_unready_only_when_no_committee_works_or_may_yet() {
     for (states, is_early, is_ready) in [
         (&[][..], false, true),

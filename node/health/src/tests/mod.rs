@@ -3,4 +3,5 @@
 mod causes;
 mod examples;
 mod properties;
+mod timeline;
 mod written;

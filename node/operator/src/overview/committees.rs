@@ -31,6 +31,12 @@ impl Overview {
         self.guards.committees.set_muted_committees(committees);
     }
 
+    /// Records that this node has no peers, so that operators who fall silent now are not reported as
+    /// offline. Call once per slot while it has none.
+    pub fn record_no_peers(&self) {
+        self.guards.quorums.record_no_peers(&self.directory.load(), self.clock.slot());
+    }
+
     /// Records the subnets on which this node is probably cut off from gossip, so that the operators
     /// of our committees there are not reported as offline. If our clock is so wrong that valid messages fail
     /// validation, all subnets count. Call once per slot.

@@ -162,6 +162,20 @@ impl QuorumMonitor {
         }
     }
 
+    /// Records that this node has no peers. Committees that it saw lose their quorum before keep that
+    /// verdict, so that their offline operators are still named.
+    pub(crate) fn record_no_peers(&self, directory: &RegistrySnapshot, now: Slot) {
+        for Committee { id, members, .. } in directory.own_committees().map(|one| &**one) {
+            self.update_activity(*id, |activity| {
+                let (evidence, own) = (&mut activity.evidence, directory.operator);
+                let health = evidence.judge(members, own, activity.duties.offline_cutoff_slot(now), now);
+                if health.state != State::NoQuorum || !evidence.saw_quorum_end(members, own) {
+                    evidence.deaf_at = Some(now);
+                }
+            });
+        }
+    }
+
     /// Records that this node left a consensus round in `slot` early because its leader was offline.
     /// `together` is `true` if enough other operators did so too.
     pub(crate) fn record_leader_skip(&self, committee: CommitteeId, slot: Slot, together: bool) {

@@ -35,7 +35,7 @@ pub(super) fn check(status: &Status) -> Vec<Finding> {
     }
     let is_note =
         |cause: &&Cause| !cause.is_obstacle && (cause.explained_by.is_some() || !is_obstructing(cause, all));
-    findings.extend(all.iter().filter(is_note).map(|cause| note(cause, all)));
+    findings.extend(all.iter().filter(is_note).map(note));
     findings
 }
 
@@ -55,9 +55,9 @@ fn readiness(status: &Status) -> Finding {
 }
 
 /// What is as it should be, such as a new operator without validators, is no warning.
-fn note(cause: &Cause, all: &[Cause]) -> Finding {
+fn note(cause: &Cause) -> Finding {
     let is_harmless = cause.fault == Fault::Nobody.name() && cause.urgency == Urgency::None.name();
-    with_remedy(Grade::Warning.when(!is_harmless).of("note", words(cause, all), NOTE), cause)
+    with_remedy(Grade::Warning.when(!is_harmless).of("note", words(cause), NOTE), cause)
 }
 
 fn with_remedy(found: Finding, cause: &Cause) -> Finding {

@@ -255,3 +255,17 @@ fn what_is_not_ours_is_forgotten_and_whoever_has_no_duty_takes_no_place() {
     assert_eq!(shortages(&watch, &directory, Slot(100)), []);
     assert!(watch.0.lock().is_empty());
 }
+
+#[test]
+fn losing_all_peers_does_not_hide_operators_that_were_seen_to_die_before() {
+    for (last_speakers, state) in [(&[4][..], State::NoQuorum), (&[], State::NotHeard)] {
+        let ((directory, id), watch) = (directory(), QuorumMonitor::default());
+        undecided(&watch, 1..10, 1, &[2, 3, 4]);
+        undecided(&watch, 10..30, 1, last_speakers);
+        for slot in (30..50).map(Slot) {
+            watch.record_duty(id, slot);
+            watch.record_no_peers(&directory, slot);
+            assert_eq!(health(&watch, &directory, slot.next()).unwrap().state, state);
+        }
+    }
+}
