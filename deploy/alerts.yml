@@ -584,7 +584,13 @@ groups:
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstansharesnotready'
 
       - alert: CapstanShareUnusable
-        expr: capstan_validators{state="share_unusable"} > 0 unless on (instance, job) capstan_cause{code="history_failed"}
+        expr: >-
+          (
+            capstan_validators{state="share_unusable"} - on (instance, job) group_left capstan_shares_awaiting_proof
+            or capstan_validators{state="share_unusable"}
+          ) > 0
+          unless on (instance, job) capstan_cause{code="history_failed"}
+          unless on (instance, job) (capstan_cause{code=~"shares_unproven|checkpoint_audit"} unless on (instance, job) capstan_cause{code="share_unusable"})
         for: 10m
         labels: { severity: ticket }
         annotations:

@@ -839,3 +839,16 @@ tests:
         exp_samples:
           - { labels: '{alertname="CapstanHistoryFailed", instance="disk"}', value: 1 }
           - { labels: '{alertname="CapstanNotReady", instance="fork"}', value: 1 }
+
+  - name: shares that wait for a proof raise no ticket about their owner, and hide none
+    interval: 1m
+    input_series:
+      - { series: 'capstan_validators{job="capstan", instance="waits", state="share_unusable"}', values: '96x20' }
+      - { series: 'capstan_shares_awaiting_proof{job="capstan", instance="waits"}', values: '96x20' }
+      - { series: 'capstan_validators{job="capstan", instance="both", state="share_unusable"}', values: '97x20' }
+      - { series: 'capstan_shares_awaiting_proof{job="capstan", instance="both"}', values: '96x20' }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="CapstanShareUnusable", instance="both"}', value: 1 }

@@ -303,6 +303,9 @@ pub struct ValidatorsStatus {
     /// Shares that cannot attest because their slashing protection watermarks are ahead of the chain.
     #[serde(default)]
     pub blocked_shares: usize,
+    /// Shares from a checkpoint that wait for a proof. Their state is `share_unusable`, though nothing is known to be wrong with them.
+    #[serde(default)]
+    pub awaiting_proof: usize,
     /// Validators whose status no beacon node has reported. Their state is `not_yet_active`, though they may be active.
     #[serde(default)]
     pub unknown: usize,

@@ -38,6 +38,11 @@ pub(crate) fn register(registry: &mut Registry, status: &Status) {
         ("starved", "Whether CPU starvation is affecting duties", lag.is_starved.into()),
         ("shares_waiting", "Shares that cannot be activated yet", count(validators.waiting_shares)),
         (
+            "shares_awaiting_proof",
+            "Shares from a checkpoint that wait for a proof; their state is share_unusable",
+            count(validators.awaiting_proof),
+        ),
+        (
             "shares_blocked",
             "Shares whose slashing protection watermarks are ahead of the chain",
             count(validators.blocked_shares),

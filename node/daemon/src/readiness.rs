@@ -74,17 +74,17 @@ pub fn fork_reason(fork: &ForkNotice) -> Reason {
 }
 
 /// All of them notes: anybody can register a validator with a share that nobody can use, and an owner may let a cluster run dry.
-/// The shares of `stopped` cannot sign for a failed write, which has its own reason and is no owner's fault.
+/// The shares of `blameless` wait for a proof or for the disk, which have their own reasons and are no owner's fault.
 pub(crate) fn of_validators(
     validators: &[Validator],
-    stopped: &HashSet<String>,
+    blameless: &HashSet<String>,
     is_at_work: bool,
 ) -> Vec<Reason> {
     let mut slashed = validators.iter().filter(|one| one.is_slashed_here());
     let first_slashed = slashed.next().map(|one| one.public_key.clone());
     let found = [
         first_slashed.map(|first| Reason::ValidatorSlashed { first, more: slashed.count() }),
-        in_state(validators.iter().filter(|one| !stopped.contains(&one.public_key)), "share_unusable")
+        in_state(validators.iter().filter(|one| !blameless.contains(&one.public_key)), "share_unusable")
             .map(|(named, more, first_because)| Reason::ShareUnusable { named, more, first_because }),
         in_state(validators.iter(), "liquidated")
             .map(|(named, more, first_because)| Reason::ClusterLiquidated { named, more, first_because }),

@@ -13,7 +13,7 @@ mod results;
 mod standby_group;
 mod upcoming;
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use api::{
@@ -92,11 +92,11 @@ impl Known {
 impl View {
     /// The validators, explained with what the conductor knows of their shares.
     fn described(&self, conductor: &operator::Status) -> Vec<Validator> {
-        self.described_with_stopped(conductor).0
+        self.described_with_blameless(conductor).0
     }
 
-    /// With the keys of those whose share has stopped after a failed write.
-    fn described_with_stopped(&self, conductor: &operator::Status) -> (Vec<Validator>, HashSet<String>) {
+    /// With the causes of those whose share is unusable through no fault of their owner, by key.
+    fn described_with_blameless(&self, conductor: &operator::Status) -> (Vec<Validator>, HashMap<String, operator::ConditionCause>) {
         let (Some(known), Some(overview)) = (self.node.known.load_full(), self.node.overview.load_full())
         else {
             return Default::default();
@@ -115,11 +115,10 @@ impl View {
             Validator { committee_state, ..validator(one, &set, active) }
         };
         let all = self.node.slashings.validators(&overview);
-        let stopped = all
-            .iter()
-            .filter(|one| one.cause == operator::ConditionCause::Unusable(operator::UnusableShare::Stopped));
-        let stopped = stopped.map(|one| one.public_key.to_string()).collect();
-        (all.into_iter().map(describe).collect(), stopped)
+        let stopped = operator::ConditionCause::Unusable(operator::UnusableShare::Stopped);
+        let blameless = all.iter().filter(|one| one.cause == stopped || one.cause.awaits_proof());
+        let blameless = blameless.map(|one| (one.public_key.to_string(), one.cause)).collect();
+        (all.into_iter().map(describe).collect(), blameless)
     }
 
     /// The names of this operator and of those in its committees.
@@ -154,12 +153,12 @@ impl NodeView for View {
         let (known, conductor, beacon) =
             (self.node.known.load_full(), self.node.conductor(), self.node.beacon.status());
         let known = known.as_deref();
-        let (validators, stopped) =
-            conductor.as_ref().map(|conductor| self.described_with_stopped(conductor)).unwrap_or_default();
+        let (validators, blameless) =
+            conductor.as_ref().map(|conductor| self.described_with_blameless(conductor)).unwrap_or_default();
         let is_at_work = conductor.is_some() && known.is_some_and(|known| known.operator().is_some());
         let brake = self.node.slashings.status(&validators);
         let mut reasons = self.node.reasons(known, conductor.as_ref());
-        reasons.extend(readiness::of_validators(&validators, &stopped, is_at_work));
+        reasons.extend(readiness::of_validators(&validators, &blameless.keys().cloned().collect(), is_at_work));
         reasons.extend(slashings::reasons(&brake));
         // Only here, on the API's threads: it asks the file system.
         reasons
@@ -191,6 +190,7 @@ impl NodeView for View {
                 by_state: by_state(&validators),
                 waiting_shares: status.waiting_shares,
                 blocked_shares: status.blocked_shares,
+                awaiting_proof: blameless.values().filter(|cause| cause.awaits_proof()).count(),
                 unknown: status.unknown_validators,
                 slashed: validators.iter().filter(|one| one.is_slashed_here()).count(),
             },

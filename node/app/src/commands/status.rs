@@ -287,6 +287,7 @@ impl fmt::Display for ValidatorsText<'_> {
         write!(f, "{mine}, {} can sign", plural(ready.saturating_sub(blocked_shares), "share"))?;
         let troubles = [
             (waiting_shares, "not activated yet"),
+            (self.0.awaiting_proof, "more waiting for a proof"),
             (blocked_shares, "with watermarks ahead of the chain"),
             (unknown, "with no status from a beacon node"),
             (slashed, "SLASHED"),
@@ -443,6 +444,8 @@ mod tests {
     fn shares_that_cannot_sign_and_failures_are_counted_apart() {
         let well = ValidatorsStatus { mine: 5, ready: 5, ..ValidatorsStatus::default() };
         assert_eq!(ValidatorsText(&well).to_string(), "5, 5 shares can sign");
+        let unproven = ValidatorsStatus { awaiting_proof: 96, ..ValidatorsStatus::default() };
+        assert_eq!(ValidatorsText(&unproven).to_string(), "0, 0 shares can sign, 96 more waiting for a proof");
         let status = Status {
             validators: ValidatorsStatus { blocked_shares: 2, slashed: 1, ..well },
             results: api::Results { judged: 9, failed_here: 4, ..api::Results::default() },

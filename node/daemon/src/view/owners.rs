@@ -21,7 +21,7 @@ impl Known {
         for row in self.accounting.rows(&set, &self.selection) {
             let ((owner, subnets), members) = (owners.entry(row.owner).or_default(), row.operators());
             count(&mut owner.validators, true);
-            count(&mut owner.unusable_shares, set.share_fault(&row.key).is_some());
+            count(&mut owner.unusable_shares, set.share_fault(&row.key).is_some_and(|fault| !fault.waits()));
             let committee = CommitteeId::of(&members);
             if clusters.insert((row.owner, committee)) {
                 let rank = overview.cluster_priority(committee, row.owner);

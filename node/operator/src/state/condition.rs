@@ -119,6 +119,13 @@ impl ConditionCause {
         }
     }
 
+    /// Returns `true` if our key share waits for a proof or for the audit of a checkpoint. Nothing is known
+    /// to be wrong with it.
+    #[must_use]
+    pub const fn awaits_proof(self) -> bool {
+        matches!(self, Self::Unusable(UnusableShare::Share(fault)) if fault.waits())
+    }
+
     /// Converts a validator's beacon chain status to the reason why it does or does not have duties.
     const fn from_status(known: Validator) -> Self {
         match known.status {
@@ -339,11 +346,16 @@ fn log_slashings(slashed: &[&AssignedValidator]) {
     }
 }
 
-/// Logs the validators whose condition changed: one line for each that is not ready, and one line in total
-/// for all that became ready.
+/// Logs the validators whose condition changed: one line for all that became ready, one for all that wait
+/// for a proof, and one line for each of the others.
 fn log_changes(changed: &[AssignedValidator]) {
     let (ready, others): (Vec<&AssignedValidator>, Vec<&AssignedValidator>) =
         changed.iter().partition(|one| one.cause.condition() == ValidatorCondition::Ready);
+    let (waiting, others): (Vec<&AssignedValidator>, Vec<&AssignedValidator>) =
+        others.into_iter().partition(|one| one.cause.awaits_proof());
+    if !waiting.is_empty() {
+        tracing::info!(shares = waiting.len(), "shares are waiting for a proof");
+    }
     for one in others.iter().take(MAX_LOGGED_VALIDATORS) {
         let (validator, state) = (one.public_key, one.cause.condition().name());
         match one.cause.condition() {
@@ -360,7 +372,7 @@ fn log_changes(changed: &[AssignedValidator]) {
     }
     let unnamed = others.len().saturating_sub(MAX_LOGGED_VALIDATORS);
     if unnamed > 0 {
-        tracing::warn!(
+        tracing::info!(
             validators = unnamed,
             "more validators changed state; `capstan validators` lists them"
         );
