@@ -78,7 +78,9 @@ types::named_enum! {
         Decided => "decided",
         /// A quorum of partial signatures was there.
         PostQuorum => "post_quorum",
-        /// A beacon node took the signed object.
+        /// The signed object was sent to the beacon nodes.
+        Sent => "sent",
+        /// A beacon node took the signed object. For a builder's block that includes the relay's time.
         Submitted => "submitted",
     }
 }
@@ -95,6 +97,7 @@ impl Station {
             Self::Proposal => micros.proposal,
             Self::Decided => micros.decided,
             Self::PostQuorum => micros.post_quorum,
+            Self::Sent => micros.submit_start,
             Self::Submitted => micros.submitted,
         }
     }

@@ -219,17 +219,18 @@ fn write_counts(f: &mut fmt::Formatter<'_>, title: &str, counts: &[Count]) -> fm
     Ok(())
 }
 
-const HEADER: [(&str, usize); 7] = [
+const HEADER: [(&str, usize); 8] = [
     ("slot", 8),
     ("duty", 27),
     ("validator", 9),
     ("outcome", 12),
-    ("submitted", 9),
+    ("sent", 8),
+    ("accepted", 8),
     ("block", 8),
     ("why", 0),
 ];
 
-fn cells(record: &DutyRecord) -> [String; 7] {
+fn cells(record: &DutyRecord) -> [String; 8] {
     let reason = record.reason.iter().map(String::as_str);
     let why: Vec<&str> = reason.chain(record.warnings.iter().map(String::as_str)).collect();
     [
@@ -237,6 +238,7 @@ fn cells(record: &DutyRecord) -> [String; 7] {
         record.role.name().to_owned(),
         record.validator_index.to_string(),
         record.outcome.name().to_owned(),
+        record.micros.submit_start.map(seconds).unwrap_or_default(),
         record.micros.submitted.map(seconds).unwrap_or_default(),
         record.included.map(|included| included.slot.to_string()).unwrap_or_default(),
         why.join(", "),

@@ -180,10 +180,15 @@ fn ending(record: &DutyRecord) -> String {
     match record.outcome {
         Outcome::Running => "still running".to_owned(),
         Outcome::NotSelected => "not selected".to_owned(),
-        Outcome::Submitted => match record.micros.submitted {
-            Some(micros) => format!("submitted {} into the slot", seconds(micros)),
-            None => "submitted".to_owned(),
-        },
+        Outcome::Submitted => {
+            match (record.micros.submit_start.map(seconds), record.micros.submitted.map(seconds)) {
+                (Some(sent), Some(accepted)) => {
+                    format!("submitted: sent {sent} into the slot, accepted at {accepted}")
+                }
+                (None, Some(accepted)) => format!("submitted: accepted {accepted} into the slot"),
+                (_, None) => "submitted".to_owned(),
+            }
+        }
         Outcome::Failed => {
             let reason = record.reason.as_deref().unwrap_or("reason not recorded");
             let phase = record.room.as_deref().unwrap_or_default();

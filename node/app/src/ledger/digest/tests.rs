@@ -42,7 +42,7 @@ fn the_sums_balance_and_the_most_frequent_reason_comes_first() {
     );
     assert!(text.contains("       2  not_decided: There was a proposal"), "{text}");
     assert!(
-        text.contains("40        attester                     6          submitted     0.960 s\n"),
+        text.contains("40        attester                     6          submitted     0.945 s   0.960 s\n"),
         "{text}"
     );
 }

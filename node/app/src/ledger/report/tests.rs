@@ -28,7 +28,7 @@ attestation of validator 7 (operators 1, 2, 3 and 4; this node is operator 2): F
   what to do
     Contact the operators listed as missing or late. If this node is listed, `capstan duty` shows what it waited for.
 
-attestation of validator 6 (operators 1, 2, 3 and 4; this node is operator 2): submitted 0.960 s into the slot
+attestation of validator 6 (operators 1, 2, 3 and 4; this node is operator 2): submitted: sent 0.945 s into the slot, accepted at 0.960 s
   Not seen in a block so far; the node checks blocks for one epoch, while it is running.
   what this node did
       0.800 s  started, on the head event
