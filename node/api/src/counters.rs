@@ -55,6 +55,8 @@ pub struct Counters {
     pub shares_unusable: u64,
     /// Proposals that turned out to be lost only in the finalized chain.
     pub lost_at_finality: u64,
+    /// API requests that were refused for their token, by reason.
+    pub refused_requests: Counts,
 }
 
 /// How many went each way.
@@ -103,6 +105,8 @@ pub(crate) fn register(registry: &mut Registry, all: &Counters) {
     counters(registry, "ssv_event_syncer_handler_events_failed", "Malformed contract events", rows);
     counter(registry, "ssv_validator_validators_removed", "Validators removed", all.validators_removed);
     counter(registry, "ssv_validator_errors", "Validators whose share cannot sign", all.shares_unusable);
+    let help = "API requests that were refused for a missing or wrong token";
+    counters(registry, "capstan_api_refused", help, by("reason", all.refused_requests.clone()));
 }
 
 fn register_network(registry: &mut Registry, all: &Counters) {

@@ -18,7 +18,7 @@ use crate::http::answer::Refusal;
 use crate::http::node::Node;
 use crate::http::params::NoParams;
 use crate::http::table::RouteTable;
-use crate::token::Token;
+use crate::token::SharedToken;
 use crate::view::NodeView;
 
 /// Readers that stream or wait at a time; further ones are refused.
@@ -29,7 +29,7 @@ const MAX_FOLLOWERS: usize = 64;
 pub struct Events {
     /// The log and its subscribers.
     pub deliveries: Deliveries,
-    pub(crate) token: Option<Token>,
+    pub(crate) token: SharedToken,
     stop: CancellationToken,
     followers: Arc<Semaphore>,
 }
@@ -37,7 +37,7 @@ pub struct Events {
 impl Events {
     /// Without a `token`, the routes that change something are off. `stop` ends the open streams, for which the server would wait for ever.
     #[must_use]
-    pub fn new(deliveries: Deliveries, token: Option<Token>, stop: CancellationToken) -> Self {
+    pub fn new(deliveries: Deliveries, token: SharedToken, stop: CancellationToken) -> Self {
         Self { deliveries, token, stop, followers: Arc::new(Semaphore::new(MAX_FOLLOWERS)) }
     }
 

@@ -65,6 +65,6 @@ pub use peers::{Peer, Peers};
 pub use reasons::{Reason, Reasons};
 pub use server::{Opener, Server, ServerError, connections};
 pub use slots::{SlotSummary, Slots};
-pub use token::Token;
+pub use token::{SharedToken, Token};
 pub use validators::{MAX_VALIDATORS, VALIDATOR_STATES};
 pub use view::{NodeView, ViewError};

@@ -18,7 +18,7 @@ use self::access::Access;
 use self::requests::{BODY_TURNS, Requests, Routes, TURNS};
 use self::threads::Threads;
 use crate::routes;
-use crate::token::Token;
+use crate::token::SharedToken;
 use crate::view::NodeView;
 pub use common::connections;
 use common::connections::Limits;
@@ -109,10 +109,10 @@ impl Server {
         Self { access: Access { allowed_hosts, ..self.access }, ..self }
     }
 
-    /// With a token, a caller that lacks it gets only the probes, without reasons; from a server for metrics those too.
+    /// If the token is required, a caller that lacks it gets only the probes, without reasons; from a server for metrics those too.
     #[must_use]
-    pub fn with_token(self, token: Option<Token>) -> Self {
-        Self { access: Access { token, ..self.access }, ..self }
+    pub fn with_token(self, token: SharedToken, requires_token: bool) -> Self {
+        Self { access: Access { token, requires_token, ..self.access }, ..self }
     }
 
     /// With these settings, it speaks HTTPS only.

@@ -2,13 +2,18 @@
 
 use std::fmt;
 use std::hint::black_box;
+use std::net::IpAddr;
+use std::sync::Arc;
 
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
+use common::sync::Mutex;
 use sha2::{Digest, Sha256};
+use tokio_util::sync::CancellationToken;
 use zeroize::Zeroizing;
 
+use crate::counters::Counts;
 use crate::http::answer::Refusal;
 use crate::view::NodeView;
 
@@ -65,15 +70,68 @@ impl Token {
 
     /// Whether a request may change something. No login counts: a browser would add it to another site's form.
     pub(crate) fn authorize(view: &impl NodeView, headers: &HeaderMap) -> Result<(), Refusal> {
-        let Some(expected) = view.events().and_then(|events| events.token) else {
+        let Some(expected) = view.events().and_then(|events| events.token.get()) else {
             let has_token = headers.contains_key(header::AUTHORIZATION);
             return Err(Refusal::new(
                 if has_token { StatusCode::FORBIDDEN } else { StatusCode::UNAUTHORIZED },
-                "this route is disabled: set api.token_file and restart the node",
+                "this route is disabled: set api.token_file and run `capstan reload`",
             ));
         };
         let why = "this route requires the token from api.token_file, as `Authorization: Bearer TOKEN`";
         if expected.is_bearer(headers) { Ok(()) } else { Err(Refusal::new(StatusCode::UNAUTHORIZED, why)) }
+    }
+}
+
+/// The token in force, and the requests that were refused for it. Clones share both.
+#[derive(Debug, Clone, Default)]
+pub struct SharedToken(Arc<Mutex<TokenState>>);
+
+#[derive(Debug, Default)]
+struct TokenState {
+    token: Option<Token>,
+    replaced: CancellationToken,
+    missing: u64,
+    wrong: u64,
+}
+
+impl SharedToken {
+    /// Puts another token in force, and returns whether it differs.
+    pub fn replace(&self, token: Option<Token>) -> bool {
+        let mut state = self.0.lock();
+        let differs = std::mem::replace(&mut state.token, token) != token;
+        if differs {
+            std::mem::take(&mut state.replaced).cancel();
+        }
+        differs
+    }
+
+    /// The refused requests, by reason.
+    #[must_use]
+    pub fn refusals(&self) -> Counts {
+        let state = self.0.lock();
+        Counts::from([("missing_token", state.missing), ("wrong_token", state.wrong)])
+    }
+
+    pub(crate) fn get(&self) -> Option<Token> {
+        self.0.lock().token
+    }
+
+    /// Is cancelled when the token that is in force now is replaced.
+    pub(crate) fn replaced(&self) -> CancellationToken {
+        self.0.lock().replaced.clone()
+    }
+
+    /// The log turns repeated warnings into a count, whatever their `from`.
+    pub(crate) fn count_refusal(&self, has_token: bool, from: IpAddr) {
+        let mut state = self.0.lock();
+        let count = if has_token { &mut state.wrong } else { &mut state.missing };
+        *count = count.saturating_add(1);
+        drop(state);
+        if has_token {
+            tracing::warn!(%from, "API request refused: wrong token; give the caller that of api.token_file");
+        } else {
+            tracing::warn!(%from, "API request refused: no token; give the caller that of api.token_file");
+        }
     }
 }
 

@@ -1,6 +1,7 @@
 //! What protects the API, and what a configuration leaves open.
 
 use std::net::IpAddr;
+use std::path::Path;
 use std::sync::Arc;
 
 use api::Token;
@@ -24,16 +25,23 @@ impl ApiAccess {
     /// # Errors
     /// One cannot be used.
     pub fn read(api: &ApiSection) -> anyhow::Result<Self> {
-        let token = api.token_file.as_deref().filter(|_| api.require_token).map(events::token).transpose()?;
-        if token.as_ref().is_some_and(|token| is_placeholder(token)) {
-            return Err(usage(
-                "api.token_file holds an unexpanded variable, which anyone can guess: generate a token with `openssl rand -hex 32`",
-            ));
-        }
+        let token =
+            api.token_file.as_deref().filter(|_| api.require_token).map(required_token).transpose()?;
         let files = api.tls_cert_file.as_deref().zip(api.tls_key_file.as_deref());
         let tls = files.map(|(chain, key)| tls::server::config(chain, key, "the API")).transpose()?;
-        Ok(Self { token: token.map(|text| Token::new(&text)), tls })
+        Ok(Self { token, tls })
     }
+}
+
+/// The token in a file, for an API that answers nobody without it.
+pub(crate) fn required_token(file: &Path) -> anyhow::Result<Token> {
+    let text = events::token(file)?;
+    if is_placeholder(&text) {
+        return Err(usage(
+            "api.token_file holds an unexpanded variable, which anyone can guess: generate a token with `openssl rand -hex 32`",
+        ));
+    }
+    Ok(Token::new(&text))
 }
 
 /// Whether the whole token is what a shell, a template or a reader was to fill in. A random one may hold any of these signs.

@@ -61,6 +61,8 @@ pub struct RunningNode {
     pub started: Instant,
     /// When each of its causes began.
     pub timeline: Mutex<health::Timeline>,
+    /// The token of the API.
+    pub token: api::SharedToken,
     /// The lock on the network key's file.
     pub key_lock: KeyLock,
     /// Cancelled when the node stops.

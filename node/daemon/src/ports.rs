@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use api::{Opener, Server};
+use api::{Opener, Server, SharedToken};
 
 use crate::api_access::{self, ApiAccess};
 use crate::config::NodeConfig;
@@ -14,6 +14,7 @@ use crate::view::View;
 #[derive(Default)]
 pub(crate) struct Ports {
     access: Option<ApiAccess>,
+    pub token: SharedToken,
     api: Option<(Opener, SocketAddr)>,
     metrics: Option<Opener>,
 }
@@ -23,15 +24,17 @@ impl Ports {
     pub(crate) async fn listen(&mut self, config: &NodeConfig, tasks: &mut Tasks) -> anyhow::Result<()> {
         let access = self.access.take().map_or_else(|| ApiAccess::read(&config.api), Ok)?;
         let ApiAccess { token, tls } = self.access.insert(access);
+        self.token.replace(*token);
+        let with_token = |server: Server| server.with_token(self.token.clone(), config.api.require_token);
         if self.api.is_none() {
             let server = Server::bind((config.api.listen, config.api.port).into()).await?;
             let (address, hosts) = (server.address(), config.api.allowed_hosts.clone());
-            let server = server.with_allowed_hosts(hosts).with_token(*token).with_tls(tls.clone());
+            let server = with_token(server).with_allowed_hosts(hosts).with_tls(tls.clone());
             self.api = Some((run("api", server, tasks), address));
             api_access::warnings(config).iter().for_each(|warning| tracing::warn!("{warning}"));
         }
         if let Some(address) = config.metrics.address().filter(|_| self.metrics.is_none()) {
-            let server = Server::bind_for_metrics(address).await?.with_token(*token);
+            let server = with_token(Server::bind_for_metrics(address).await?);
             self.metrics = Some(run("metrics", server, tasks));
         }
         Ok(())

@@ -6,6 +6,7 @@
 //! for its turn gives way to a new connection: there is always room for `/livez`.
 
 use std::io;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -53,9 +54,9 @@ impl Requests {
         Self { routes, access, work, turns, body_turns }
     }
 
-    pub(super) async fn answer(self: Arc<Self>, request: Request, place: Place) -> Response {
+    pub(super) async fn answer(self: Arc<Self>, request: Request, place: Place, from: IpAddr) -> Response {
         let route = |request| self.try_answer(request, place).map(IntoResponse::into_response);
-        self.access.guard(request, route).await
+        self.access.guard(request, from, route).await
     }
 
     async fn try_answer(&self, request: Request, place: Place) -> Result<Response, Refusal> {

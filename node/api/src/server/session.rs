@@ -24,7 +24,8 @@ pub(super) async fn run(
     tls: Option<Arc<ServerConfig>>,
     requests: Arc<Requests>,
 ) {
-    let answer = move |request, place| Arc::clone(&requests).answer(request, place);
+    let from = connection.from.ip();
+    let answer = move |request, place| Arc::clone(&requests).answer(request, place, from);
     let Some(tls) = tls else { return connection.serve(stream, answer).await };
     let (began, mut first) = (Instant::now(), [0_u8]);
     let Ok(Ok(1)) = timeout(HANDSHAKE_TIMEOUT, stream.peek(&mut first)).await else { return };

@@ -14,8 +14,9 @@ use crate::output::Output;
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 The running node rereads its configuration file, as on SIGHUP, and reloads beacon.urls,
-beacon.agreement, execution.urls, log.level and the event subscribers. New clients are tested
-first; if anything is wrong, nothing changes. Other changes are listed: they need a restart.
+beacon.agreement, execution.urls, log.level, the API token and the event subscribers. New
+clients are tested first; if anything is wrong, nothing changes. Other settings and files that
+have changed are listed: they need a restart.
 
 Example:
   capstan reload --config capstan.toml

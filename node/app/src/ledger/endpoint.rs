@@ -47,7 +47,8 @@ impl Endpoint {
     pub(crate) fn client(self, given: Option<&str>, max_answer: usize) -> anyhow::Result<Client> {
         const MISSING: &str =
             "API token required: pass --token-file, or the node's --config without --api-url";
-        const WRONG: &str = "wrong API token: the node expects what api.token_file held when it started";
+        const WRONG: &str =
+            "wrong API token: the node expects what api.token_file held at its last start or reload";
         let (client, advice) = match (self, given) {
             (Self::Url(url), Some(token)) => (Client::with_token(url, max_answer, token)?, WRONG.to_owned()),
             // The login may be a proxy's, which has its own words.

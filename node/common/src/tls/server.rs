@@ -47,6 +47,14 @@ pub fn config(chain: &Path, key: &Path, purpose: &'static str) -> Result<Arc<Ser
     Ok(Arc::new(builder.with_no_client_auth().with_cert_resolver(certificate)))
 }
 
+/// Whether the files can be served.
+///
+/// # Errors
+/// As [`config`].
+pub fn check(chain: &Path, key: &Path) -> Result<(), Unusable> {
+    read(chain, key).map(drop)
+}
+
 impl ResolvesServerCert for Certificate {
     fn resolve(&self, _: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         Some(Arc::clone(&self.0.lock()))

@@ -4,6 +4,7 @@
 
 pub mod client;
 mod drain;
+mod named_files;
 pub mod reload;
 pub(crate) mod server;
 

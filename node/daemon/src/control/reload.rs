@@ -15,6 +15,8 @@ use tokio::task::spawn_blocking;
 use types::{Address, NetworkRules};
 use url::Url;
 
+use super::named_files::NamedFiles;
+use crate::api_access::required_token;
 use crate::config::{KEYS, Layers, Loaded, NodeConfig, Row, load};
 use crate::errors::usage;
 use crate::events::EventSettings;
@@ -24,28 +26,30 @@ use crate::operator_names::NamesFile;
 use crate::setup::{beacon_settings, execution_urls, watches_relays};
 
 /// The settings that need no restart.
-pub const RELOADABLE: [&str; 9] = [
+pub const RELOADABLE: [&str; 10] = [
     "execution.urls",
     "execution.audit_requests_per_s",
     "beacon.urls",
     "beacon.agreement",
     "log.level",
     "events.subscribers_file",
+    "api.token_file",
     "api.operator_names_file",
     "operator.serve_last",
     "committees.acknowledged",
 ];
 /// How long a new client has to answer.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
+const TOKEN_IS_A_CREDENTIAL: &str =
+    "api.token_file is a credential, which systemd copies at the start: restart to replace the token";
 
 /// The configuration in force, and where to read it again.
 pub struct Reloader {
     layers: Layers,
-    at_start: Vec<Row>,
+    at_start: Arc<Loaded>,
+    files: NamedFiles,
     /// As at the start, but for what reloads have changed.
     in_force: Loaded,
-    /// The addresses of `execution.history_urls`, `checkpoint.sources` and `traces.urls` at the start.
-    addresses_at_start: [Vec<String>; 3],
     /// As at the start: `proposals.builder` needs a restart.
     watches_relays: bool,
     config: NodeConfig,
@@ -61,7 +65,7 @@ pub struct Reloader {
 pub struct Reloaded {
     /// Changed settings that are in force now.
     changed: Vec<String>,
-    /// Changed settings that are not.
+    /// Changed settings that are not, and those whose file has changed.
     needs_restart: Vec<String>,
     /// Settings that the file cannot change, with the flag or variable that sets them.
     overridden: Vec<String>,
@@ -76,16 +80,11 @@ impl Reloader {
     /// For a node that starts with `loaded`.
     pub fn new(layers: Layers, loaded: Loaded, rules: Arc<NetworkRules>, filter: LogFilter) -> Result<Self> {
         let execution = watch::Sender::new(execution_urls(&loaded.config)?);
-        let addresses_at_start = [
-            loaded.config.execution.history_urls.clone(),
-            loaded.config.checkpoint.sources.clone(),
-            loaded.config.traces.urls.clone(),
-        ];
         Ok(Self {
             layers,
-            addresses_at_start,
+            files: NamedFiles::read(&loaded.rows, &RELOADABLE),
             in_force: loaded.clone(),
-            at_start: loaded.rows,
+            at_start: Arc::new(loaded.clone()),
             watches_relays: watches_relays(&loaded.config),
             serve_last: watch::Sender::new(loaded.config.operator.served_last()),
             audit_pace: watch::Sender::new(loaded.config.execution.audit_requests_per_s),
@@ -133,6 +132,18 @@ impl Reloader {
         let read =
             move || load(&layers).and_then(|loaded| Ok((EventSettings::read(&loaded.config)?, loaded)));
         let (events, Loaded { config: new, rows }) = spawn_blocking(read).await??;
+        let (files, at_start, token_file) =
+            (self.files.clone(), Arc::clone(&self.at_start), new.api.token_file.clone());
+        let is_credential = token_file.as_deref().is_some_and(common::credentials::holds);
+        let requires_token = at_start.config.api.require_token;
+        let read = move || {
+            (
+                files.changes(&at_start.config),
+                token_file.filter(|_| requires_token).map(|file| required_token(&file)),
+            )
+        };
+        let (files, required) = spawn_blocking(read).await?;
+        let token = required.transpose()?.or(events.token);
         let (old, urls) = (&self.config, execution_urls(&new)?);
         if new.execution.urls != old.execution.urls {
             test_execution_clients(&urls, &self.rules).await?;
@@ -151,6 +162,9 @@ impl Reloader {
         // First, as it writes to the journal and so may still fail.
         let subscribers = events.replace_subscribers(node).await?;
         self.filter.set(&new.log.level)?;
+        // Until a restart drops `api.require_token`, the API needs a token.
+        let keeps_token = token.is_none() && requires_token;
+        let has_new_token = !keeps_token && node.token.replace(token);
         node.operator_names.store(Arc::clone(&names));
         if let Some(nodes) = beacon_nodes {
             node.beacon.replace(nodes);
@@ -171,6 +185,7 @@ impl Reloader {
             new.beacon.agreement != old.beacon.agreement,
             new.log.level != old.log.level,
             new.events.subscribers_file != old.events.subscribers_file,
+            has_new_token,
             names != old_names,
             new.operator.served_last() != old.operator.served_last(),
             new.committees.acknowledged() != old.committees.acknowledged(),
@@ -184,14 +199,21 @@ impl Reloader {
         self.config = new;
         let value =
             |rows: &[Row], key: &str| rows.iter().find(|row| row.key == key).map(|row| row.value.clone());
-        let [history_urls, sources, receivers] = &self.addresses_at_start;
+        let (now, start) = (&self.config, &self.at_start.config);
         let waits = |key: &&str| match *key {
-            "execution.history_urls" => self.config.execution.history_urls != *history_urls,
-            "checkpoint.sources" => self.config.checkpoint.sources != *sources,
-            "traces.urls" => self.config.traces.urls != *receivers,
-            _ => !RELOADABLE.contains(key) && value(&rows, key) != value(&self.at_start, key),
+            "execution.history_urls" => now.execution.history_urls != start.execution.history_urls,
+            "checkpoint.sources" => now.checkpoint.sources != start.checkpoint.sources,
+            "traces.urls" => now.traces.urls != start.traces.urls,
+            "standby.etcd_urls" => now.standby.etcd_urls != start.standby.etcd_urls,
+            "signer.web3signer_url" => now.signer.web3signer_url != start.signer.web3signer_url,
+            "proposals.builders" => now.proposals.builders != start.proposals.builders,
+            "api.token_file" => keeps_token,
+            _ if RELOADABLE.contains(key) => false,
+            _ => files.changed.contains(key) || value(&rows, key) != value(&self.at_start.rows, key),
         };
+        files.problems.iter().for_each(|problem| tracing::warn!("{problem}"));
         let overridden = rows.iter().filter(|row| RELOADABLE.contains(&row.key) && row.overrides_file());
+        let notes = names.problem().into_iter().chain(is_credential.then_some(TOKEN_IS_A_CREDENTIAL));
         Ok(Reloaded {
             changed: RELOADABLE
                 .iter()
@@ -202,7 +224,7 @@ impl Reloader {
             needs_restart: KEYS.iter().map(|key| key.path).filter(waits).map(str::to_owned).collect(),
             overridden: overridden.map(|row| format!("{} ({})", row.key, row.source)).collect(),
             subscribers,
-            warnings: names.problem().map(str::to_owned).into_iter().collect(),
+            warnings: notes.map(str::to_owned).chain(files.problems).collect(),
         })
     }
 }

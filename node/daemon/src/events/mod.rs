@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
-use api::Token;
+use api::{SharedToken, Token};
 use common::files;
 use duty::{FailureReason, Warning};
 use events::delivery::{Deliveries, Subscriber};
@@ -35,7 +35,7 @@ const LAST_DELIVERY: Duration = Duration::from_secs(1);
 pub struct EventSettings {
     retention: Retention,
     subscribers: Vec<Subscriber>,
-    token: Option<Token>,
+    pub(crate) token: Option<Token>,
 }
 
 impl EventSettings {
@@ -70,16 +70,22 @@ impl EventSettings {
         Ok(count)
     }
 
-    /// Opens the log. Open streams end when `stop` is cancelled.
+    /// Opens the log, and puts the token in force. Open streams end when `stop` is cancelled.
     pub async fn open(
         self,
         journal: &Arc<JournalDb>,
         rules: &NetworkRules,
+        token: &SharedToken,
         stop: &CancellationToken,
     ) -> anyhow::Result<api::Events> {
         let log = EventLog::open(Arc::clone(journal), rules, self.retention)?;
         let deliveries = log.blocking(|log| Deliveries::open(log.clone(), self.subscribers)).await;
-        Ok(api::Events::new(deliveries.context("cannot set up event subscribers")?, self.token, stop.clone()))
+        token.replace(self.token);
+        Ok(api::Events::new(
+            deliveries.context("cannot set up event subscribers")?,
+            token.clone(),
+            stop.clone(),
+        ))
     }
 }
 

@@ -48,5 +48,6 @@ pub(super) async fn collect(running: &RunningNode) -> Counters {
         validators_removed: entered(ValidatorCondition::Removed),
         shares_unusable: entered(ValidatorCondition::ShareUnusable),
         lost_at_finality: running.lost_at_finality.load(Ordering::Relaxed),
+        refused_requests: running.token.refusals(),
     }
 }

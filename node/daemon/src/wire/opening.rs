@@ -75,7 +75,7 @@ pub(super) async fn open(setup: &Setup, mut ports: Ports, tasks: &mut Tasks) -> 
 
     let beacon = BeaconNodes::start(&setup.beacon(), setup.expectations(chain))?;
     let stakes = Beacon::new(beacon.clone());
-    let events = event_settings.open(&journal, rules, stop).await?;
+    let events = event_settings.open(&journal, rules, &ports.token, stop).await?;
     let node = Arc::new(RunningNode {
         fingerprint: public_key.as_ref().map(OperatorPublicKey::fingerprint),
         beacon,
@@ -91,6 +91,7 @@ pub(super) async fn open(setup: &Setup, mut ports: Ports, tasks: &mut Tasks) -> 
         disks: Disks::watch(&config.data_dir)?,
         started: Instant::now(),
         timeline: Mutex::default(),
+        token: ports.token.clone(),
         key_lock,
         stop: stop.clone(),
     });

@@ -160,6 +160,41 @@ fn commands_find_token_and_certificate_also_after_a_renewal() {
 }
 
 #[test]
+fn a_reload_takes_a_new_token_and_names_the_files_that_need_a_restart() {
+    const NEW: &str = "the-token-after-the-leak";
+    let place = secured();
+    let mut node = answering(&place);
+    let reload = || capstan(&place, "reload --config capstan.toml");
+    let way = format!("--noproxy * --cacert api.pem --resolve node.test:26000:{}", place.address);
+    let follow = format!("-q -sSiN -m 50 {way} --oauth2-bearer {TOKEN} {URL}/v1/events/stream");
+    let mut stream = Command::new("curl");
+    let mut stream = stream.args(follow.split(' ')).current_dir(place.path("")).stdout(Stdio::piped()).spawn().unwrap();
+    stream.stdout.as_mut().unwrap().read_exact(&mut [0; 12]).unwrap();
+
+    place.write("api.token", "${CAPSTAN_API_TOKEN}", 0o600);
+    ends(&reload(), 2, "nothing was reloaded");
+    place.write("api.token", NEW, 0o600);
+    ends(&reload(), 0, "changed: api.token_file\n");
+    assert!(stream.wait().unwrap().success(), "the old token's stream ends");
+    for _ in 0..5 {
+        curl(&place, 401, &format!("--oauth2-bearer {TOKEN} {URL}/v1/status"));
+    }
+    curl(&place, 200, &format!("--oauth2-bearer {NEW} -X POST {URL}/v1/events/test"));
+    assert!(node.until("API request refused: wrong token").contains("from=127."));
+    let metrics = curl(&place, 200, &format!("--oauth2-bearer {NEW} {URL}/metrics"));
+    assert!(metrics.contains("capstan_api_refused_total{reason=\"wrong_token\"} 5"), "{metrics}");
+
+    edit(&place, "operator.pass", |text| text + "\n");
+    edit(&place, "capstan.toml", |text| text.replace("token_file = 'api.token'\nrequire_token = true\n", ""));
+    place.write("api.key", "", 0o600);
+    let said = reload();
+    ends(&said, 0, "needs a restart: operator.password_file, api.token_file, api.require_token\n");
+    ends(&said, 0, "still serving the previous certificate");
+    curl(&place, 401, &format!("{URL}/v1/status"));
+    node.stop();
+}
+
+#[test]
 fn a_token_goes_to_no_other_server() {
     let place = secured();
     let told = |headers: HeaderMap| async move {

@@ -1,0 +1,74 @@
+//! The files that settings name and only a start reads, so that a reload can tell which of them have changed.
+
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use common::tls;
+use sha2::{Digest, Sha256};
+use zeroize::Zeroizing;
+
+use crate::config::{Key, Kind, NodeConfig, Row};
+
+/// The node follows these files by itself.
+const FOLLOWED: [&str; 4] =
+    ["api.tls_cert_file", "api.tls_key_file", "dkg.tls_cert_file", "dkg.tls_key_file"];
+
+/// Each file by its setting, with the digest that it had at the start.
+#[derive(Debug, Clone)]
+pub(super) struct NamedFiles(Vec<(&'static str, PathBuf, [u8; 32])>);
+
+/// What has become of the files.
+#[derive(Debug, Default)]
+pub(super) struct Changes {
+    /// The settings whose files differ.
+    pub changed: Vec<&'static str>,
+    /// Why files cannot be used any more.
+    pub problems: Vec<String>,
+}
+
+impl NamedFiles {
+    /// Reads the files of all settings but the `reloadable` ones. Blocks.
+    pub(super) fn read(rows: &[Row], reloadable: &[&str]) -> Self {
+        let is_meant = |row: &&Row| {
+            Key::find(row.key).is_some_and(|key| key.kind == Kind::Path)
+                && !reloadable.contains(&row.key)
+                && !FOLLOWED.contains(&row.key)
+        };
+        let read =
+            |row: &Row| Some((row.key, PathBuf::from(&row.value), digest(Path::new(&row.value)).ok()?));
+        Self(rows.iter().filter(is_meant).filter_map(read).collect())
+    }
+
+    /// Compares them with the start, at which the node had `config`. Blocks.
+    pub(super) fn changes(&self, NodeConfig { api, dkg, .. }: &NodeConfig) -> Changes {
+        let mut changes = Changes::default();
+        for (key, path, at_start) in &self.0 {
+            match digest(path) {
+                Ok(now) => changes.changed.extend((now != *at_start).then_some(key)),
+                Err(error) => {
+                    changes
+                        .problems
+                        .push(format!("{key} {}: {error}; the next start needs it", path.display()));
+                }
+            }
+        }
+        let served = [
+            api.tls_cert_file.as_ref().zip(api.tls_key_file.as_ref()),
+            dkg.tls_cert_file.as_ref().zip(dkg.tls_key_file.as_ref()).filter(|_| dkg.enabled),
+        ];
+        let unusable =
+            served.into_iter().flatten().filter_map(|(chain, key)| tls::server::check(chain, key).err());
+        changes
+            .problems
+            .extend(unusable.map(|error| format!("{error}; still serving the previous certificate")));
+        changes
+    }
+}
+
+/// Fails for a directory, a socket, and a pipe, which can be read only once.
+fn digest(path: &Path) -> io::Result<[u8; 32]> {
+    if !path.metadata()?.is_file() {
+        return Err(io::Error::other("not a regular file"));
+    }
+    Ok(Sha256::digest(&*Zeroizing::new(fs::read(path)?)).into())
+}
