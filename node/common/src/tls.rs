@@ -2,6 +2,7 @@
 //!
 //! The public authorities are built in, so that a container image needs no certificate store. No process-wide TLS provider is needed.
 
+pub mod expiry;
 mod pinned;
 #[cfg(feature = "server")]
 pub mod server;

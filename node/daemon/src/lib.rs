@@ -7,6 +7,7 @@
 pub mod api_access;
 pub mod arithmetic;
 pub mod audit;
+pub mod certificates;
 pub mod checkpoints;
 pub mod config;
 pub mod control;

@@ -702,6 +702,13 @@ reasons! {
         says: ("{detail}"),
         remedy: "Before the fork, upgrade what the sentence in `capstan status` names. See FORKS.md.",
     }
+    /// One of the node's own TLS certificates expires within 14 days, or has expired.
+    "certificate_expiring" CertificateExpiring { file: String, date: String, has_expired: bool } => {
+        is: Note, fault: ThisMachine, stops: Nothing, urgency: Ticket, fitness: Eligible,
+        explains: [],
+        says: ("the certificate in {file} {} at {date}: renew it", if *has_expired { "expired" } else { "expires" }),
+        remedy: "Renew it. The API and ceremonies take the new file by themselves; for the signer or etcd, restart the node.",
+    }
     /// Another process uses this node's network key.
     "network_key_shared" NetworkKeyShared { detail: String } => {
         is: Note, fault: ThisMachine, stops: SomeDuties, urgency: Ticket, fitness: Eligible,

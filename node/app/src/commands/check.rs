@@ -192,7 +192,9 @@ pub(super) fn settings(config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding
     let open = api_access::warnings(config)
         .into_iter()
         .map(|why| Finding::good("API access", format!("warning: {why}")));
-    age.into_iter().chain(unusable).chain(open).collect()
+    let ending = daemon::certificates::reasons().into_iter();
+    let ending = ending.map(|why| Finding::good("certificate", format!("warning: {why}")));
+    age.into_iter().chain(unusable).chain(open).chain(ending).collect()
 }
 
 /// If another node has it. An observer's start is refused then.

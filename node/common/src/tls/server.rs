@@ -14,7 +14,7 @@ use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 use rustls::{Error, ServerConfig};
 
-use super::{read_pem, unusable};
+use super::{expiry, read_pem, unusable};
 use crate::Unusable;
 use crate::sync::Mutex;
 
@@ -36,7 +36,7 @@ struct Certificate(Mutex<Arc<CertifiedKey>>);
 /// A file cannot be read, or the two do not belong together.
 pub fn config(chain: &Path, key: &Path, purpose: &'static str) -> Result<Arc<ServerConfig>, Unusable> {
     let stamps = [chain, key].map(stamp);
-    let certificate = Arc::new(Certificate(Mutex::new(read(chain, key)?)));
+    let certificate = Arc::new(Certificate(Mutex::new(take(chain, key)?)));
     let (followed, chain, key) = (Arc::downgrade(&certificate), chain.to_owned(), key.to_owned());
     thread::Builder::new()
         .name("certificate".to_owned())
@@ -71,7 +71,7 @@ fn follow(certificate: &Weak<Certificate>, chain: &Path, key: &Path, mut served:
         if now == served || now.contains(&None) {
             continue;
         }
-        match read(chain, key) {
+        match take(chain, key) {
             Ok(renewed) => {
                 tracing::info!(file = %chain.display(), "serving a renewed certificate for {purpose}");
                 *certificate.0.lock() = renewed;
@@ -84,6 +84,13 @@ fn follow(certificate: &Weak<Certificate>, chain: &Path, key: &Path, mut served:
             Err(_) => {}
         }
     }
+}
+
+/// Reads a pair in order to serve it.
+fn take(chain: &Path, key: &Path) -> Result<Arc<CertifiedKey>, Unusable> {
+    let pair = read(chain, key)?;
+    pair.cert.iter().take(1).for_each(|certificate| expiry::record_der(chain, certificate));
+    Ok(pair)
 }
 
 fn stamp(path: &Path) -> Stamp {

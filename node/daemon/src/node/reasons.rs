@@ -4,7 +4,7 @@ use health::{Code, Disk, Moment, Reason, Report, Role, judge};
 
 use super::{Known, RunningNode};
 use crate::readiness::{self, Registration};
-use crate::{checkpoints, reach};
+use crate::{certificates, checkpoints, reach};
 
 impl Known {
     fn reasons(&self, conductor: Option<&operator::Status>) -> Vec<Reason> {
@@ -70,6 +70,7 @@ impl RunningNode {
         );
         reasons.extend(self.disks.latest().into_iter().filter_map(Disk::reason));
         reasons.extend(self.log.failure().map(|why| Reason::JournalFailed { why }));
+        reasons.extend(certificates::reasons());
         reasons.extend(known.map_or_else(|| vec![Reason::Starting], |known| known.reasons(conductor)));
         reasons
     }

@@ -28,6 +28,7 @@ pub fn tls<T>(files: [(&str, &Path); 3], build: impl Fn(&Tls<'_>) -> Result<T, T
     };
     let [authorities, certificate, key] =
         files.map(|file| text::read_pem(file.1).map_err(|error| unusable(file, &error)));
+    certificate.iter().for_each(|pem| common::tls::expiry::record(files[1].1, pem));
     build(&Tls { authorities: &authorities?, certificate: &certificate?, key: &key? }).map_err(|error| {
         let file = match error {
             TlsError::Authorities => files[0],

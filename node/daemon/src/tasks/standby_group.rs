@@ -66,6 +66,9 @@ pub fn group(section: &StandbySection, rules: &NetworkRules, key: &OperatorPubli
     let authorities = pem("ca_file", section.ca_file.as_deref())?;
     let own =
         pem("cert_file", section.cert_file.as_deref())?.zip(pem("key_file", section.key_file.as_deref())?);
+    if let Some((file, (certificate, _))) = section.cert_file.as_deref().zip(own.as_ref()) {
+        common::tls::expiry::record(file, certificate);
+    }
     let identity =
         own.map(|(certificate, key)| Zeroizing::new([certificate.as_str(), key.as_str()].join("\n")));
     let tls = Tls {

@@ -128,6 +128,9 @@ pub(super) fn example(code: Code) -> Reason {
         C::DiskUnmeasured => R::DiskUnmeasured { path: "/data".to_owned() },
         C::ClockDrifting => R::ClockDrifting { offset: offset(-200) },
         C::ForkAhead => R::ForkAhead { detail },
+        C::CertificateExpiring => {
+            R::CertificateExpiring { file: "api.pem".to_owned(), date: "DATE".to_owned(), has_expired: false }
+        }
         C::NetworkKeyShared => R::NetworkKeyShared { detail },
         C::SpareBeaconNodeDown => R::SpareBeaconNodeDown { name, why },
         C::BeaconNodeOutdated => R::BeaconNodeOutdated { detail },

@@ -168,7 +168,8 @@ fn a_reload_takes_a_new_token_and_names_the_files_that_need_a_restart() {
     let way = format!("--noproxy * --cacert api.pem --resolve node.test:26000:{}", place.address);
     let follow = format!("-q -sSiN -m 50 {way} --oauth2-bearer {TOKEN} {URL}/v1/events/stream");
     let mut stream = Command::new("curl");
-    let mut stream = stream.args(follow.split(' ')).current_dir(place.path("")).stdout(Stdio::piped()).spawn().unwrap();
+    let mut stream =
+        stream.args(follow.split(' ')).current_dir(place.path("")).stdout(Stdio::piped()).spawn().unwrap();
     stream.stdout.as_mut().unwrap().read_exact(&mut [0; 12]).unwrap();
 
     place.write("api.token", "${CAPSTAN_API_TOKEN}", 0o600);
@@ -191,6 +192,21 @@ fn a_reload_takes_a_new_token_and_names_the_files_that_need_a_restart() {
     ends(&said, 0, "needs a restart: operator.password_file, api.token_file, api.require_token\n");
     ends(&said, 0, "still serving the previous certificate");
     curl(&place, 401, &format!("{URL}/v1/status"));
+    node.stop();
+}
+
+#[test]
+fn a_certificate_near_its_end_is_a_cause_until_it_is_renewed() {
+    let place = secured();
+    tool(&place, "openssl req -x509 -key api.key -subj /CN=node -days 13 -out api.pem");
+    ends(&capstan(&place, "run --config capstan.toml --check"), 1, "api.pem expires at");
+    let mut node = answering(&place);
+    let is_named =
+        || capstan(&place, "status --config capstan.toml").stdout.contains("[certificate_expiring]");
+    assert!(is_named());
+    tool(&place, "openssl req -x509 -key api.key -subj /CN=node -days 15 -out api.pem");
+    node.until("serving a renewed certificate");
+    assert!(!is_named());
     node.stop();
 }
 
