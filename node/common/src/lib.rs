@@ -28,6 +28,9 @@ pub use report::Reporter;
 pub use safe_url::SafeUrl;
 pub use secrets::Secrets;
 
+/// The `name:` of a warning that the log must not fold into a count: a change of state, or the only record about a validator.
+pub const NEVER_FOLDED: &str = "never folded";
+
 /// An argument, a setting or a file that its user must correct: trying again does not help. The message names the cause and the remedy.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]

@@ -4,13 +4,18 @@
 //!
 //! **Bound**: [`QUEUED_LINES`] wait. Further ones are dropped and counted.
 
+mod repeats;
+
 use std::io::IsTerminal;
+use std::sync::LazyLock;
+use std::time::{Duration, Instant};
 
 use common::sync::Mutex;
 use tracing_appender::non_blocking::{ErrorCounter, NonBlockingBuilder, WorkerGuard};
 use tracing_subscriber::prelude::*;
 use tracing_subscriber::{EnvFilter, Registry, reload};
 
+use self::repeats::Repeats;
 use crate::config::{LogFormat, LogSection};
 use crate::errors::usage;
 
@@ -24,6 +29,10 @@ const QUEUED_LINES: usize = 16_384;
 /// The writer's count of dropped lines, and its thread.
 static WRITER: std::sync::OnceLock<(ErrorCounter, Mutex<Option<WorkerGuard>>)> = std::sync::OnceLock::new();
 
+static REPEATS: LazyLock<Repeats> = LazyLock::new(Repeats::default);
+/// How often the counts of repeated warnings are looked at.
+const COUNT_INTERVAL: Duration = Duration::from_secs(5);
+
 /// How many lines were dropped because the log was not read.
 pub(crate) fn dropped_lines() -> u64 {
     WRITER.get().map_or(0, |(dropped, _)| dropped.dropped_lines() as u64)
@@ -31,6 +40,7 @@ pub(crate) fn dropped_lines() -> u64 {
 
 /// Ends logging, and waits up to a second for the lines that are not written yet. Call before the process exits.
 pub fn finish() {
+    REPEATS.log_counts(None);
     drop(WRITER.get().and_then(|(_, thread)| thread.lock().take()));
 }
 
@@ -81,7 +91,13 @@ fn filter(level: &str) -> anyhow::Result<EnvFilter> {
 /// The filter cannot be read, or logging was started before.
 pub fn start(section: &LogSection) -> anyhow::Result<LogFilter> {
     let (filter, handle) = reload::Layer::new(filter(&section.level)?);
-    let filtered = tracing_subscriber::registry().with(filter);
+    let filtered = tracing_subscriber::registry().with(filter).with(REPEATS.clone());
+    std::thread::Builder::new().name("log counts".to_owned()).spawn(|| {
+        loop {
+            std::thread::sleep(COUNT_INTERVAL);
+            REPEATS.log_counts(Some(Instant::now()));
+        }
+    })?;
     let (writer, thread) = NonBlockingBuilder::default()
         .buffered_lines_limit(QUEUED_LINES)
         .thread_name("log")

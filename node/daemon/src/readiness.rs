@@ -168,7 +168,7 @@ pub(crate) fn beacon_obstacle(all: &beacon::Status) -> Option<Reason> {
         |node: &beacon::NodeStatus| node.optimistic == Some(true) && node.syncing == Some(false);
     let unready = || all.nodes.iter().filter(|node| node.not_ready_because.is_some());
     Some(if unready().all(|node| node.is_awaited) {
-        Reason::Connecting { detail }
+        Reason::Connecting { detail: "connecting to the beacon nodes".to_owned() }
     } else if unready().all(lacks_execution) {
         Reason::BeaconOptimistic { detail }
     } else {

@@ -9,4 +9,5 @@ pub mod remote_signer;
 mod schedule_change;
 pub mod spare_clients;
 pub mod standby_group;
+pub(crate) mod status_log;
 pub(crate) mod takeover;

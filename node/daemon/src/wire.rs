@@ -19,6 +19,7 @@ use crate::control::server::{Controlled, ExitCodeOf};
 use crate::lifecycle::Tasks;
 use crate::ports::Ports;
 use crate::setup::Setup;
+use crate::tasks::status_log;
 use crate::{events, slashings};
 
 /// A node that has opened nothing but its HTTP ports.
@@ -68,6 +69,7 @@ async fn start_tasks(
     let opened = opening::open(&setup, ports, tasks).await?;
     let node = &opened.node;
     tasks.start("events", |stop| events::run(Arc::clone(node), stop));
+    tasks.start_cancellable("status log", status_log::run(Arc::clone(node)));
     let reloadable = Reloadable::of(&reloader);
     let control = Arc::new(Controlled {
         node: Arc::clone(node),

@@ -342,7 +342,7 @@ reasons! {
     "seeking_peers" SeekingPeers => {
         is: Obstacle, fault: Nobody, stops: AllDuties, urgency: Page, fitness: Unable,
         explains: [&[C::TrustedPeersMissing]],
-        says: ("{}", Reason::NoPeers),
+        says: ("looking for the first peer"),
         remedy: "Wait. After a few slots without a peer, this becomes `no_peers`.",
     }
     /// The search for a duplicate instance of this operator hears none of its committees.

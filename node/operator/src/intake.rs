@@ -269,9 +269,11 @@ async fn queue_gossip(
                 let (peer, data) = (message.from.to_bytes(), message.data.clone());
                 gate.enqueue(&peer, &data, message);
             }
-            NetworkEvent::PeerConnected { peer } => tracing::info!(%peer, "peer connected"),
+            NetworkEvent::PeerConnected { peer } => {
+                tracing::debug!(target: "network", %peer, "peer connected");
+            }
             NetworkEvent::PeerDisconnected { peer, reason } => {
-                tracing::info!(%peer, ?reason, "peer disconnected");
+                tracing::debug!(target: "network", %peer, ?reason, "peer disconnected");
             }
             NetworkEvent::PeerRefused { peer, reason } => tracing::debug!(%peer, ?reason, "peer refused"),
             NetworkEvent::PeerSubscribed { .. } | NetworkEvent::PeerUnsubscribed { .. } => {}

@@ -112,6 +112,17 @@ impl DuplicateSearchTrigger {
             || self.slots_without_peers > MAX_ABSENCE_SLOTS
             || (self.probe_skipped && has_committee)
     }
+
+    /// Names the event after which the search is repeated, for the log.
+    const fn occasion(&self, slept: u64) -> &'static str {
+        if slept >= MAX_ABSENCE_SLOTS {
+            "a pause of the process"
+        } else if self.probe_skipped {
+            "the first validator"
+        } else {
+            "slots without peers"
+        }
+    }
 }
 
 /// The scheduler's next step: to wait for a slot to begin, or to run a slot's duties.
@@ -184,7 +195,8 @@ impl DutyScheduler {
             let peers = *self.context.network.connected().borrow();
             let has_committee = self.context.directory.load().own_committees().next().is_some();
             if self.searcher.is_some() && risk.needs_search(slept, peers, has_committee) {
-                tracing::warn!(%slot, slept, peers, "a duplicate instance of this operator may have started: checking before duties resume");
+                let after = risk.occasion(slept);
+                tracing::info!(%slot, after, "checking for a duplicate instance before duties resume");
                 self.fail_slot_duties(slot, Some(SEARCHING)).await;
                 (first, risk) = self.wait_for_first_slot().await;
                 next = first;

@@ -366,7 +366,7 @@ impl Keeper {
         let Ok(validator) = PublicKeyBytes::try_from(public_key.as_slice()) else { return };
         let Some(why) = self.state.shares.get(&validator).and_then(|row| row.fault) else { return };
         tracing::warn!(
-            %validator, %why,
+            name: common::NEVER_FOLDED, %validator, %why,
             "this operator's share of the validator cannot be used: the owner must remove the validator and register it again with new key shares"
         );
     }

@@ -185,7 +185,7 @@ impl Service {
         let allow = |request: SignRequest| {
             let request: Request = request.typed(self.network.preset).map_err(|_| NOT_UNDERSTOOD)?;
             if let Message::Object(_, NonSlashable::Exit(exit)) = &request.message {
-                tracing::warn!(validator = %exit.validator_index, allowed = self.signs_exits, "a node requested a voluntary exit");
+                tracing::warn!(name: common::NEVER_FOLDED, validator = %exit.validator_index, allowed = self.signs_exits, "a node requested a voluntary exit");
                 if !self.signs_exits {
                     return Err("it runs with --refuse-exits");
                 }

@@ -136,6 +136,8 @@ fn the_interface_answers_while_the_beacon_node_is_waited_for() {
     let place = place(nowhere());
     let mut node = Node::start(&place);
     node.until("beacon node is not ready");
+    let line = node.until("node is not ready: ");
+    assert!(line.contains("WARN") && line.contains("cause=beacon_unavailable"), "{line}");
     let (status, why) = (node.status(), node.why_not_ready());
     assert!(
         why.contains(&format!("{}: genesis: no connection", nowhere())) && why.contains("beacon.urls"),

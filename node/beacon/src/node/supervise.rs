@@ -343,7 +343,7 @@ fn report(supervision: &Supervision, node: &Node, before: Seen) -> Seen {
         }
         Some(why) => {
             if before != Seen::NotReady {
-                tracing::warn!(node = %node.name, why, "beacon node is not ready; retrying");
+                tracing::warn!(name: common::NEVER_FOLDED, node = %node.name, why, "beacon node is not ready; retrying");
             }
             Seen::NotReady
         }

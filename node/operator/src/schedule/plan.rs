@@ -336,7 +336,7 @@ impl PlanInputs<'_> {
             if (self.may_propose)(own.share, slot) || !(self.may_propose)(own.share, after_waiting) {
                 plans.committee_plan_mut(own, duty.validator_index).proposals.push((&duty).into());
             } else if slot > Slot(0) {
-                tracing::warn!(%slot, validator = %duty.validator_index, "proposal skipped: a new or restored share signs no block yet");
+                tracing::warn!(name: common::NEVER_FOLDED, %slot, validator = %duty.validator_index, "proposal skipped: a new or restored share signs no block yet");
             }
         }
     }

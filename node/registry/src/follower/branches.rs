@@ -325,7 +325,7 @@ fn log_difference(difference: &Difference, is_same_chain: bool) {
         for (validators, what) in [(added, "was missing"), (removed, "was removed"), (changed, "has changed")]
         {
             for validator in validators {
-                tracing::warn!(%validator, "registry repair: a validator {what}");
+                tracing::warn!(name: common::NEVER_FOLDED, %validator, "registry repair: a validator {what}");
             }
         }
     }

@@ -53,7 +53,7 @@ impl Keeper {
                 continue;
             };
             tracing::warn!(
-                validator = %place.validator,
+                name: common::NEVER_FOLDED, validator = %place.validator,
                 "duplicate share, not signing: the share belongs to another validator; the owner must create new key shares"
             );
             let after = Some(Arc::new(ShareRow {

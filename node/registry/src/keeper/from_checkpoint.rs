@@ -169,7 +169,7 @@ impl Keeper {
                     .copied()
                     .or_else(|| (!combines()).then_some(ShareFault::NotCombining));
                 if let Some(why) = fault {
-                    tracing::warn!(validator = %row.key, %why, "this operator's share of the validator cannot be used");
+                    tracing::warn!(name: common::NEVER_FOLDED, validator = %row.key, %why, "this operator's share of the validator cannot be used");
                 }
                 let stored = ShareRow { usable: fault.is_none(), ciphertext: ciphertext.to_vec(), fault };
                 candidate.state.absorb(&Change::Share(Changed::added(row.key, Arc::new(stored))));

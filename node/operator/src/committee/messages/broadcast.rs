@@ -121,7 +121,7 @@ impl Broadcaster {
             match message {
                 Ok(message) => signed.push((id, scope, message)),
                 Err(error) => {
-                    tracing::error!(slot = %id.slot, committee = %self.committee, %error, "cannot sign outgoing message");
+                    tracing::warn!(slot = %id.slot, committee = %self.committee, %error, "cannot sign outgoing message");
                     self.context.record_warning(scope, Warning::NotPublished);
                 }
             }
