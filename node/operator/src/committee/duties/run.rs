@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use duty::{CommitteeKeys, DutyEnd, FailureReason, Input, Step};
+use duty::{CommitteeKeys, DutyEnd, FailureReason, Input, Stage, Step};
 use types::{BeaconRole, CommitteeId, MessageId, PublicKeyBytes, Round, RunnerRole, Slot, ValidatorIndex};
 
 use crate::committee::attestations::batches::BatchReservations;
@@ -106,8 +106,8 @@ pub(crate) struct DutyRun {
     /// All committees sign and recombine their attestations in shared batches. These reservations make those
     /// batches wait for this duty's request.
     pub reservations: BatchReservations,
-    /// Whether our partial signatures for a committee duty are still being made. The duty is kept until they
-    /// are published, even if the other operators have completed it by then.
+    /// Whether our post-consensus partial signatures are still being made. The duty is kept until they are
+    /// published, even if the other operators have completed it by then: SSV's performance score counts them.
     pub is_signing: bool,
     /// The latest QBFT round that this node has skipped, or is about to skip, because its leader is offline.
     pub skipped: Round,
@@ -244,7 +244,10 @@ impl DutyRun {
     /// Feeds one input to the runner, and updates the duty's progress flags from that input.
     pub(crate) fn step(&mut self, input: Input) -> Step {
         self.has_consensus_answer |= matches!(input, Input::ConsensusPermitted(_));
-        self.is_signing &= !matches!(input, Input::CommitteeDutySigned(_) | Input::GiveUp);
+        self.is_signing &= !matches!(
+            input,
+            Input::CommitteeDutySigned(_) | Input::Signed { stage: Stage::Post, .. } | Input::GiveUp
+        );
         self.has_data |= matches!(input, Input::AttestationData(Some(_)));
         // Our signer refused every partial signature, so this duty needs a full quorum from the other
         // operators, which takes longer. Release its reservations, so that the batches shared with other

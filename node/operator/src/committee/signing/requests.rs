@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use common::Backoff;
 use duty::runner::ShareSignRequest;
-use duty::{DutyEnd, Input, SignRequest, WithholdReason};
+use duty::{DutyEnd, Input, SignRequest, Stage, WithholdReason};
 use tokio::time::Instant;
 use types::{BeaconRole, RunnerRole, Slot, ValidatorIndex};
 
@@ -54,7 +54,8 @@ impl EffectExecutor {
 
     /// Requests the partial signatures of a duty's objects: anything but attestations and sync committee
     /// messages, such as a block, a selection proof or an exit.
-    pub(crate) fn request_partials(&self, run: &DutyRun, request: ShareSignRequest) {
+    pub(crate) fn request_partials(&self, run: &mut DutyRun, request: ShareSignRequest) {
+        run.is_signing |= request.stage == Stage::Post;
         let DutyRun { id, scope, duty: ScheduledDuty { rank, .. }, .. } = *run;
         let (signers, mailbox) = (Arc::clone(&run.duty.signers), self.mailbox.clone());
         let is_sign_only = run.duty.runner.is_sign_only();

@@ -1,5 +1,7 @@
 //! Aggregates are of the attestations that the committee decided.
 
+use duty::Stage;
+use duty::runner::ShareSignRequest;
 use test_support::until;
 use types::TreeHash;
 use types::beacon::{AnyContribution, AttestationData};
@@ -80,4 +82,24 @@ async fn an_answer_from_before_our_attestations_is_not_shared() {
         !asked.is_empty() && asked.iter().all(|query| query.contains("subcommittee_index=1")),
         "{asked:?}"
     );
+}
+
+/// The three others can complete an aggregate before our signer answers, and the score counts our signature.
+#[tokio::test(flavor = "multi_thread")]
+async fn an_ended_duty_is_kept_for_our_post_consensus_signature() {
+    for (stage, is_kept) in [(Stage::Post, true), (Stage::Pre, false)] {
+        let mut world = World::new().await;
+        let (id, prepare) = (world.id(), world.assignment());
+        world.committee.open(prepare).await;
+        let CommitteeTask { interpreter, runs, .. } = &mut world.committee;
+        let run = runs.get_mut(&id).unwrap();
+        let request = ShareSignRequest { stage, slot: id.slot, tasks: Vec::new() };
+        interpreter.run_effect(run, Effect::Sign(request), InputOrigin::default()).await;
+        drop(run.duty.runner.step(Input::GiveUp));
+
+        world.committee.drive_runner(id, None, InputOrigin::default()).await;
+        assert_eq!(world.committee.runs.contains_key(&id), is_kept, "{stage:?}");
+        while !matches!(world.open_answer().await, Input::Signed { .. }) {}
+        assert!(!world.committee.runs.contains_key(&id), "{stage:?}");
+    }
 }
