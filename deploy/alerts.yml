@@ -229,11 +229,15 @@ groups:
             unless on (instance, job, committee) capstan_committee_validators{acknowledged="true"}
           )
 
+      # The loss of all committees holds back a new page of these two, but does not end one that is open.
       - alert: CapstanCommitteeWithoutQuorum
         expr: >-
           max without (state, acknowledged) (capstan:dead_committee{common_operator=""})
           and on (instance, job) count by (instance, job) (capstan:dead_committee{common_operator=""}) <= 3
-          unless on (instance, job) ALERTS{alertname="CapstanNotReady", alertstate="firing", part="committee"}
+          unless on (instance, job) (
+            ALERTS{alertname="CapstanNotReady", alertstate="firing", part="committee"}
+            unless on (instance, job) ALERTS{alertname="CapstanCommitteeWithoutQuorum", alertstate="firing"}
+          )
         for: 10m
         keep_firing_for: 5m
         labels: { severity: page }
@@ -252,7 +256,10 @@ groups:
             count without (committee, operators, owner, state, acknowledged) (capstan:dead_committee{common_operator!=""})
             or count without (committee, operators, owner, state, acknowledged) (capstan:dead_committee{common_operator=""}) > 3
           )
-          unless on (instance, job) ALERTS{alertname="CapstanNotReady", alertstate="firing", part="committee"}
+          unless on (instance, job) (
+            ALERTS{alertname="CapstanNotReady", alertstate="firing", part="committee"}
+            unless on (instance, job) ALERTS{alertname="CapstanCommitteesDown", alertstate="firing"}
+          )
         for: 10m
         keep_firing_for: 5m
         labels: { severity: page }
@@ -598,6 +605,16 @@ groups:
           description: "`capstan validators --state share_unusable` names them with the cause. The owner has to register them again."
           code: share_unusable
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanshareunusable'
+
+      - alert: CapstanScoreLow
+        expr: min without (window) (capstan_score_estimate_percent) < 98.5
+        for: 1h
+        keep_firing_for: 30m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The estimated score of {{ $labels.instance }} is {{ $value }} %"
+          description: "A verified operator needs more than 98 %. `capstan status` names the steps, committees and hours that cost most."
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanscorelow'
 
       - alert: CapstanRunwayLow
         expr: capstan_cluster_runway_days < 30

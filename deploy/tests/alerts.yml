@@ -621,6 +621,19 @@ tests:
           - { labels: '{alertname="CapstanNotReady", instance="a"}', value: 1 }
           - { labels: '{alertname="CapstanCommitteeWithoutQuorum", instance="observer"}', value: 1 }
 
+  - name: the page of a dead committee stays open while the others are lost too
+    interval: 1m
+    input_series:
+      - { series: 'capstan_cause{job="capstan", instance="a", code="committee_no_quorum", fault="other_operators", urgency="page", is_obstacle="false", is_root="true"}', values: '1x60' }
+      - { series: 'capstan_cause{job="capstan", instance="a", code="no_committee_works", fault="not_known", urgency="page", is_obstacle="true", is_root="false"}', values: '_x20 1x40' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="a", committee="0x01", state="no_quorum", acknowledged="false"}', values: '2x60' }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 50m
+        exp_samples:
+          - { labels: '{alertname="CapstanNotReady"}', value: 1 }
+          - { labels: '{alertname="CapstanCommitteeWithoutQuorum"}', value: 1 }
+
   - name: a committee that changes between two kinds of death is one page
     interval: 1m
     input_series:
@@ -852,3 +865,15 @@ tests:
         eval_time: 20m
         exp_samples:
           - { labels: '{alertname="CapstanShareUnusable", instance="both"}', value: 1 }
+
+  - name: a score below 98.5 in either window is one ticket
+    interval: 1m
+    input_series:
+      - { series: 'capstan_score_estimate_percent{job="capstan", instance="low", window="day"}', values: '98.4x70' }
+      - { series: 'capstan_score_estimate_percent{job="capstan", instance="low", window="month"}', values: '99.9x70' }
+      - { series: 'capstan_score_estimate_percent{job="capstan", instance="well", window="day"}', values: '98.5x70' }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 70m
+        exp_samples:
+          - { labels: '{alertname="CapstanScoreLow", instance="low", severity="ticket"}', value: 1 }

@@ -53,6 +53,7 @@ export const EXPECTED = {
     await demandChart(page, "rewards-chart", { unit: /%/, columns: 28, unknown: 0, marked: 0 });
     await demandChart(page, "latency-chart", { unit: /ms/, columns: 14, unknown: 0, marked: 0 });
     assert.doesNotMatch(await page.locator("#rewards").innerText(), /known/);
+    await demandText(page, "#score", /estimate.*99\.75 % in 24 hours.*99\.90 % in 30 days; 10 days counted.*lead0\.25.*101 \(North rack\).*Hour from/s);
     await demandText(page, "#upcoming", /Proposal in 2 min.*9123474.*Sync committeevalidator 1200001 until/s);
     await demandText(page, "#blocks-table", /9123443.*in the chain, by a builder0\.052700 ETH offerednot read yet.*9123163.*0\.046000 ETH/s);
     assert.equal(await page.locator("#blocks-table tr").count(), 6, "the blocks of days are shown under a range of hours");

@@ -1,6 +1,6 @@
 // Answers of nodes that do not exist, one for each state that the page must be readable in.
 import { createHash } from "node:crypto";
-/** @import { Amounts, BeaconNode, Cause, Cluster, Committee, Disk, Duty, Epoch, Peer, Reason, RewardedBlock, Slot, Status, Validator } from "../../node/api/page/types.d.ts" */
+/** @import { Amounts, BeaconNode, Cause, Cluster, Committee, Disk, Duty, Epoch, Peer, Reason, RewardedBlock, ScoreWindow, Slot, Status, Validator } from "../../node/api/page/types.d.ts" */
 
 /** A node as the page sees it. @typedef {{ status: Status, slots: Slot[], committees: Committee[], clusters?: Cluster[], rewards?: Accounts, peers: Peer[], validators: Validator[], duties: Duty[], latency?: (slot: number) => number }} Sample */
 /** `epoch` takes how many epochs one lies before the newest; an answer has `atOnce` of them at most. @typedef {{ epoch: (age: number) => Omit<Epoch, "epoch">, blocks: RewardedBlock[], atOnce?: number }} Accounts */
@@ -111,6 +111,17 @@ function byState(validators) {
   return counts;
 }
 
+/** @param {number} epochs @param {number} lost @returns {ScoreWindow} */
+const scoreWindow = (epochs, lost) => ({
+  percent: 100 - lost,
+  is_low: lost > 1.5,
+  first_epoch: NEWEST - epochs + 1,
+  last_epoch: NEWEST,
+  steps: [{ step: "lead", lost }],
+  committees: [{ operators: [42, 101, 102, 103], lost }],
+  periods: [{ time: Math.floor(NOW / 3_600_000) * 3600, lost }],
+});
+
 /** @param {Validator[]} validators @param {Partial<Status>} [changes] @returns {Status} */
 const status = (validators, changes = {}) => ({
   version: "0.1.0",
@@ -119,6 +130,7 @@ const status = (validators, changes = {}) => ({
   causes: [],
   operator_names: { by_id: { 101: "North rack", 103: "Basement", 109: "Harbour #2", 117: "Second site" }, problem: null },
   upcoming: { proposals: [{ slot: SLOT + 11, validator_index: 1_200_001 }], proposals_known_until: SLOT + 24, sync_committees: [{ ...PERIOD, validators: [1_200_001] }] },
+  score: { day: scoreWindow(225, 0.25), month: scoreWindow(2250, 0.1) },
   disks: [disk()],
   operator: { id: 42 },
   registry: { block: 21_345_678, head_block: 21_345_678, client: "ws://127.0.0.1:8546", digest: hex(7), completeness: { is_proven: true, proven_block: 21_345_678, holes: 0, repaired: 0, snapshot: null } },

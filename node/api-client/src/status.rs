@@ -3,6 +3,7 @@
 mod causes;
 mod names;
 mod parts;
+mod score;
 mod subnets;
 mod upcoming;
 
@@ -14,6 +15,7 @@ use serde::{Deserialize, Serialize};
 pub use self::causes::{Cause, Disk};
 pub use self::names::OperatorNames;
 pub use self::parts::*;
+pub use self::score::{CommitteeLoss, Percent, PeriodLoss, Score, ScoreWindow, StepLoss};
 pub use self::subnets::{SubnetProblem, TroubledSubnet};
 pub use self::upcoming::{SyncPeriod, Upcoming, UpcomingProposal};
 
@@ -58,6 +60,9 @@ pub struct Status {
     /// Proposals that failed at this node since it started.
     #[serde(default)]
     pub failed_proposals: u64,
+    /// The estimate of the operator's score; null until an epoch of duties is over, and on an observer.
+    #[serde(default)]
+    pub score: Option<Score>,
     /// Whether the process gets enough CPU time.
     #[serde(default)]
     pub lag: Lag,

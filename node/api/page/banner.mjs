@@ -7,6 +7,7 @@ import { factFindings } from "./facts.mjs";
 import { node } from "./node.mjs";
 import { isWhole } from "./parts.mjs";
 import { lossFindings } from "./rewards.mjs";
+import { scoreFindings } from "./score.mjs";
 import { clock, nameOf, operators, plural, sentence, short, span } from "./words.mjs";
 import { dutyFindings } from "./working.mjs";
 /** @import { Cause, Status } from "./types.d.ts" */
@@ -41,7 +42,7 @@ function causeBlock(cause, at) {
 }
 
 /** What the figures show, and the status has no cause for. @param {Status} status */
-const findings = (status) => [...dutyFindings(), ...committeeFindings(), ...factFindings(status), ...lossFindings(), ...clusterFindings()];
+const findings = (status) => [...dutyFindings(), ...committeeFindings(), ...factFindings(status), ...lossFindings(), ...scoreFindings(status), ...clusterFindings()];
 
 /** @param {Status | null} status null unless the node answers */
 function showCauses(status) {

@@ -14,6 +14,7 @@ import { doubtParts, part, updateParts } from "./parts.mjs";
 import { lookAtPeers } from "./peers.mjs";
 import { onRange } from "./range.mjs";
 import { lookAtRewards } from "./rewards.mjs";
+import { showScore } from "./score.mjs";
 import { lookAtHistory, lookAtSlots } from "./slots.mjs";
 import { showUpcoming } from "./upcoming.mjs";
 import { lookAtValidators } from "./validators.mjs";
@@ -38,6 +39,7 @@ const rewards = part(["rewards", "income"], async () => {
 });
 part(["blocks"], lookAtBlocks, rewards, slots);
 part(["operators", "committees"], lookAtCommittees);
+part(["score"], showScore);
 part(["upcoming"], showUpcoming);
 part(["beacon"], showBeaconNodes);
 part(["chain"], showMachine);

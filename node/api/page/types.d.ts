@@ -77,6 +77,16 @@ export interface Upcoming {
   sync_committees: { from_slot: number; to_slot: number; validators: number[] }[];
 }
 
+export interface ScoreWindow {
+  percent: number;
+  is_low: boolean;
+  first_epoch: number;
+  last_epoch: number;
+  steps: { step: string; lost: number }[];
+  committees: { operators: number[]; lost: number }[];
+  periods: { time: number; lost: number }[];
+}
+
 export interface Status {
   version: string;
   network: string;
@@ -87,6 +97,7 @@ export interface Status {
   slot_millis?: number;
   genesis_time?: number;
   upcoming?: Upcoming;
+  score?: { day: ScoreWindow; month: ScoreWindow } | null;
   operator_names?: { by_id: Record<string, string>; problem: string | null };
   disks?: Disk[];
   signer?: { address: string; is_up: boolean; problem: string | null } | null;

@@ -29,6 +29,7 @@ mod reasons;
 mod rewards;
 mod routes;
 mod safety;
+mod score;
 mod series;
 mod server;
 mod signer;
@@ -51,6 +52,7 @@ pub use api_client::{
     Standby, StandbyMachine, Standing, Status, StoppedOwner, SubnetProblem, TroubledSubnet, TrustedPeer,
     Validator, Validators, ValidatorsStatus, WrongBlocks,
 };
+pub use api_client::{CommitteeLoss, Percent, PeriodLoss, Score, ScoreWindow, StepLoss};
 pub use api_client::{OperatorNames, SyncPeriod, Upcoming, UpcomingProposal};
 pub use checkpoints::Checkpoints;
 pub use clusters::{Cluster, Clusters, DeclaredFee, LOW_RUNWAY_DAYS};

@@ -14,7 +14,7 @@ use crate::series::{by, count, gauge, gauges};
 use crate::view::NodeView;
 use crate::{
     beacon_nodes, clusters, committees, counters, events, figures, forks, go_metrics, health, owners,
-    rewards, safety, signer, standby, validators,
+    rewards, safety, score, signer, standby, validators,
 };
 
 const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
@@ -144,6 +144,7 @@ fn register_status(registry: &mut Registry, status: &Status) {
     health::register(registry, status);
     beacon_nodes::register(registry, &status.beacon.nodes);
     safety::register(registry, &status.safety);
+    score::register(registry, status.score.as_ref());
     signer::register(registry, status.signer.as_ref());
     standby::register(registry, status.standby.as_ref());
     forks::register(registry, &status.forks);

@@ -27,7 +27,7 @@ macro_rules! files {
 const FILES: &[(&str, &str, &str)] = files!(
     "answers" "banner" "beacon" "blocks" "causes" "chart" "clusters" "committees" "duty" "elements" "facts"
     "grid" "latency" "machine" "node" "page" "participation" "parts" "peers" "proposals" "range" "rewards"
-    "slots" "trends" "upcoming" "validators" "words" "working"
+    "score" "slots" "trends" "upcoming" "validators" "words" "working"
 );
 
 /// A file without indentation, empty lines and lines that are one comment. `scripts/page.d/server.mjs` has the same rule, so that the

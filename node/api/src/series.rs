@@ -44,6 +44,11 @@ pub(crate) fn signed_gauges(
     registry.register(name, help, Rows(MetricType::Gauge, rows.collect()));
 }
 
+pub(crate) fn fractional_gauges(registry: &mut Registry, name: &str, help: &str, rows: Vec<(Labels, f64)>) {
+    let rows = rows.into_iter().map(|(labels, value)| (labels, ConstGauge::new(value)));
+    registry.register(name, help, Rows(MetricType::Gauge, rows.collect()));
+}
+
 pub(crate) fn counter(registry: &mut Registry, name: &str, help: &str, value: u64) {
     registry.register(name, help, ConstCounter::new(value));
 }

@@ -30,6 +30,7 @@ pub mod reach;
 mod readiness;
 pub mod rehearsal;
 pub mod rewards;
+mod score;
 pub mod setup;
 pub mod slashings;
 pub mod tasks;

@@ -61,6 +61,8 @@ pub struct RunningNode {
     pub started: Instant,
     /// When each of its causes began.
     pub timeline: Mutex<health::Timeline>,
+    /// The estimate of the operator's score, once there is one.
+    pub score: ArcSwapOption<api::Score>,
     /// The token of the API.
     pub token: api::SharedToken,
     /// The lock on the network key's file.

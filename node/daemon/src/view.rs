@@ -96,7 +96,10 @@ impl View {
     }
 
     /// With the causes of those whose share is unusable through no fault of their owner, by key.
-    fn described_with_blameless(&self, conductor: &operator::Status) -> (Vec<Validator>, HashMap<String, operator::ConditionCause>) {
+    fn described_with_blameless(
+        &self,
+        conductor: &operator::Status,
+    ) -> (Vec<Validator>, HashMap<String, operator::ConditionCause>) {
         let (Some(known), Some(overview)) = (self.node.known.load_full(), self.node.overview.load_full())
         else {
             return Default::default();
@@ -158,7 +161,11 @@ impl NodeView for View {
         let is_at_work = conductor.is_some() && known.is_some_and(|known| known.operator().is_some());
         let brake = self.node.slashings.status(&validators);
         let mut reasons = self.node.reasons(known, conductor.as_ref());
-        reasons.extend(readiness::of_validators(&validators, &blameless.keys().cloned().collect(), is_at_work));
+        reasons.extend(readiness::of_validators(
+            &validators,
+            &blameless.keys().cloned().collect(),
+            is_at_work,
+        ));
         reasons.extend(slashings::reasons(&brake));
         // Only here, on the API's threads: it asks the file system.
         reasons
@@ -203,6 +210,7 @@ impl NodeView for View {
             },
             results: results::status(&status.results),
             failed_proposals: status.failed_proposals,
+            score: self.node.score.load().as_deref().cloned(),
             lag: api::Lag { millis: status.lag.millis, is_starved: status.lag.is_starved },
             history_failure: status.history_failure.clone(),
             journal_failure: self.node.log.failure(),
@@ -369,20 +377,28 @@ impl NodeView for View {
 /// A report as the API shows it.
 #[must_use]
 pub fn causes(report: &Report) -> Vec<api::Cause> {
-    let shown =
-        |Cause { code, sentence, is_obstacle, explained_by, consequence, operators, committee, .. }: &Cause| api::Cause {
-            code: code.to_string(),
-            sentence: sentence.clone(),
-            remedy: code.remedy().to_owned(),
-            fault: code.fault().name().to_owned(),
-            stops: code.stops().name().to_owned(),
-            urgency: code.urgency().name().to_owned(),
-            is_obstacle: *is_obstacle,
-            explained_by: explained_by.map(|root| root.to_string()),
-            consequence: consequence.clone(),
-            operators: operators.iter().copied().map(OperatorId::get).collect(),
-            committee: committee.map(|committee| hex(&committee.0)),
-        };
+    let shown = |Cause {
+                     code,
+                     sentence,
+                     is_obstacle,
+                     explained_by,
+                     consequence,
+                     operators,
+                     committee,
+                     ..
+                 }: &Cause| api::Cause {
+        code: code.to_string(),
+        sentence: sentence.clone(),
+        remedy: code.remedy().to_owned(),
+        fault: code.fault().name().to_owned(),
+        stops: code.stops().name().to_owned(),
+        urgency: code.urgency().name().to_owned(),
+        is_obstacle: *is_obstacle,
+        explained_by: explained_by.map(|root| root.to_string()),
+        consequence: consequence.clone(),
+        operators: operators.iter().copied().map(OperatorId::get).collect(),
+        committee: committee.map(|committee| hex(&committee.0)),
+    };
     report.causes.iter().map(shown).collect()
 }
 

@@ -1,5 +1,7 @@
 //! `capstan status`: whether a running node can do its duties, and how far it has come.
 
+mod score;
+
 use std::fmt;
 
 use api::{
@@ -275,6 +277,7 @@ impl fmt::Display for StatusText<'_> {
         for api::WrongBlocks { leader, flaw, count } in &self.0.safety.wrong_blocks {
             writeln!(f, "            operator {leader} proposed {} ({flaw})", plural(*count, "WRONG block"))?;
         }
+        self.0.score.iter().try_for_each(|score| score::write(f, score))?;
         write!(f, "registry    {}", RegistryText(registry))
     }
 }
@@ -445,7 +448,10 @@ mod tests {
         let well = ValidatorsStatus { mine: 5, ready: 5, ..ValidatorsStatus::default() };
         assert_eq!(ValidatorsText(&well).to_string(), "5, 5 shares can sign");
         let unproven = ValidatorsStatus { awaiting_proof: 96, ..ValidatorsStatus::default() };
-        assert_eq!(ValidatorsText(&unproven).to_string(), "0, 0 shares can sign, 96 more waiting for a proof");
+        assert_eq!(
+            ValidatorsText(&unproven).to_string(),
+            "0, 0 shares can sign, 96 more waiting for a proof"
+        );
         let status = Status {
             validators: ValidatorsStatus { blocked_shares: 2, slashed: 1, ..well },
             results: api::Results { judged: 9, failed_here: 4, ..api::Results::default() },
@@ -516,6 +522,30 @@ operator ";
         assert!(!StatusText(&status).to_string().contains("operators:"));
         status.operator_names.by_id.insert(2, "Bob".to_owned());
         assert!(StatusText(&status).to_string().contains("\n    operators: 2 (Bob), 3\n"));
+    }
+
+    #[test]
+    fn the_score_is_called_an_estimate_and_the_worse_window_has_its_losses() {
+        let lost = api::Percent(2.5);
+        let day = api::ScoreWindow {
+            percent: api::Percent(97.5),
+            is_low: true,
+            steps: vec![api::StepLoss { step: "absent".into(), lost }],
+            committees: vec![api::CommitteeLoss { operators: vec![1, 2, 3, 4], lost }],
+            periods: vec![api::PeriodLoss { time: 7_200, lost }],
+            ..api::ScoreWindow::default()
+        };
+        let month =
+            api::ScoreWindow { percent: api::Percent(99.9), last_epoch: 899, ..api::ScoreWindow::default() };
+        let text =
+            StatusText(&Status { score: Some(api::Score { day, month }), ..Status::default() }).to_string();
+        let expected = "
+score       estimate: 97.50 % (LOW) in 24 hours, 99.90 % in 30 days (900 epochs counted)
+            points lost in 24 hours, by step: absent (2.50)
+            points lost in 24 hours, by committee: 1,2,3,4 (2.50)
+            points lost in 24 hours, by hour: 02:00 UTC (2.50)
+";
+        assert!(text.contains(expected), "{text}");
     }
 
     #[test]

@@ -91,6 +91,7 @@ pub(super) async fn open(setup: &Setup, mut ports: Ports, tasks: &mut Tasks) -> 
         disks: Disks::watch(&config.data_dir)?,
         started: Instant::now(),
         timeline: Mutex::default(),
+        score: ArcSwapOption::empty(),
         token: ports.token.clone(),
         key_lock,
         stop: stop.clone(),

@@ -36,7 +36,7 @@ use crate::tasks::spare_clients::SpareClients;
 use crate::tasks::standby_group::Candidate;
 use crate::tasks::{ceremonies, journal_upkeep, takeover};
 use crate::traces::{self, Exporter, Receivers};
-use crate::{audit, events, rewards};
+use crate::{audit, events, rewards, score};
 
 /// The steps of a start are logged under one target.
 const LOG_TARGET: &str = "daemon::wire";
@@ -278,9 +278,14 @@ impl<'a> Wiring<'a> {
         known
     }
 
-    /// Starts the books of rewards, and the accounts of stakes and funds.
-    pub(super) fn start_bookkeeping(&mut self, known: &Known, beacon: Beacon) {
-        let Known { accounting, registry, selection, .. } = known;
+    /// Starts the score, the books of rewards, and the accounts of stakes and funds.
+    pub(super) fn start_bookkeeping(&mut self, known: &Arc<Known>, beacon: Beacon) {
+        let Known { accounting, registry, selection, .. } = &**known;
+        if !selection.is_observer() {
+            let data_dir = self.setup.config.data_dir.clone();
+            self.tasks
+                .start_cancellable("score", score::run(Arc::clone(self.node), Arc::clone(known), data_dir));
+        }
         let urls = || self.reloadable.execution_urls.clone();
         let rules = || Arc::clone(&self.setup.rules);
         self.tasks.start("rewards", |stop| rewards::run(Arc::clone(self.node), urls(), stop));

@@ -61,6 +61,8 @@ const WITHOUT_CAUSE = [
   /^CapstanSubnet/,
   // Only one committee has duties when operators die.
   /^CapstanCommitteesDown$/,
+  // It may come after any of the faults, and stays for a day.
+  /^CapstanScoreLow$/,
   // These are for what no other rule tells, and every cause here has its rule.
   /^Capstan(RegistryTooOld|NoDuties|KeepsFailing|NeedsAttention)$/,
 ];
