@@ -1,5 +1,7 @@
 //! The command tree.
 
+mod groups;
+
 use anyhow::Context;
 use clap::error::{ContextKind, ContextValue};
 use clap::{Parser, Subcommand};
@@ -55,7 +57,8 @@ pub(crate) const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (", env!("
     propagate_version = true,
     subcommand_required = true,
     arg_required_else_help = true,
-    max_term_width = 100
+    max_term_width = 100,
+    help_template = groups::template()
 )]
 #[command(after_long_help = "\
 Set up an operator:
@@ -83,7 +86,7 @@ pub enum Command {
     Doctor(DoctorArgs),
     /// Try Capstan alongside a running SSV node, without its keys
     Trial(Box<TrialArgs>),
-    /// Reload a running node's clients, log level and webhooks
+    /// Reload a running node's clients, log level, token and webhooks
     Reload(ReloadArgs),
     /// Stop a running node when no block proposal is due
     Drain(DrainArgs),

@@ -57,7 +57,7 @@ fn every_leaf_teaches_with_an_example() {
     for words in pages() {
         let args: Vec<&str> = words.iter().map(String::as_str).chain(["--help"]).collect();
         let shown = place.run(&args).stdout;
-        let is_leaf = !shown.contains("\nCommands:\n");
+        let is_leaf = !words.is_empty() && !shown.contains("\nCommands:\n");
         assert!(!is_leaf || shown.contains("Example"), "{words:?} has no example");
         let long = shown.lines().find(|line| line.chars().count() > 100 && !line.starts_with("Usage:"));
         assert_eq!(long, None, "{words:?}");
