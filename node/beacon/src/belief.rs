@@ -59,7 +59,7 @@ impl HeadHistory {
         Some(*slots.iter().min()?..=*slots.iter().max()?)
     }
 
-    /// Whether each node has gone on without a block of the other. A node that lags or has missed events never does that.
+    /// Whether each node has gone on without a block of the other. A node that only lags never does that.
     fn has_forked_from(&self, other: &Self) -> bool {
         let unshared = self.unshared_slots(other).zip(other.unshared_slots(self));
         unshared.is_some_and(|(ours, theirs)| ours.start() <= theirs.end() && theirs.start() <= ours.end())
