@@ -2,6 +2,7 @@
 
 mod causes;
 mod names;
+mod owner_rules;
 mod parts;
 mod score;
 mod subnets;
@@ -14,6 +15,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::causes::{Cause, Disk};
 pub use self::names::OperatorNames;
+pub use self::owner_rules::OwnerRules;
 pub use self::parts::*;
 pub use self::score::{CommitteeLoss, Percent, PeriodLoss, Score, ScoreWindow, StepLoss};
 pub use self::subnets::{SubnetProblem, TroubledSubnet};
@@ -63,6 +65,9 @@ pub struct Status {
     /// The estimate of the operator's score; null until an epoch of duties is over, and on an observer.
     #[serde(default)]
     pub score: Option<Score>,
+    /// The builder settings in force that differ for single owners.
+    #[serde(default)]
+    pub owner_rules: Vec<OwnerRules>,
     /// Whether the process gets enough CPU time.
     #[serde(default)]
     pub lag: Lag,

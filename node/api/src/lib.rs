@@ -53,7 +53,7 @@ pub use api_client::{
     Validator, Validators, ValidatorsStatus, WrongBlocks,
 };
 pub use api_client::{CommitteeLoss, Percent, PeriodLoss, Score, ScoreWindow, StepLoss};
-pub use api_client::{OperatorNames, SyncPeriod, Upcoming, UpcomingProposal};
+pub use api_client::{OperatorNames, OwnerRules, SyncPeriod, Upcoming, UpcomingProposal};
 pub use checkpoints::Checkpoints;
 pub use clusters::{Cluster, Clusters, DeclaredFee, LOW_RUNWAY_DAYS};
 pub use committees::{Committee, Committees, Member};

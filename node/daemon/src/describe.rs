@@ -119,6 +119,6 @@ pub fn secrets(config: &NodeConfig) -> Secrets {
     let sources = config.checkpoint.sources.iter().filter(|source| source.contains("://"));
     let urls = lists.into_iter().flatten().chain(sources).chain(&config.signer.web3signer_url);
     urls.for_each(|url| secrets.add_url(url));
-    config.proposals.builders.iter().for_each(|builder| secrets.add_url(&builder.0.url));
+    config.proposals.all_builders().for_each(|builder| secrets.add_url(&builder.url));
     secrets
 }

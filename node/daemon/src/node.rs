@@ -55,6 +55,8 @@ pub struct RunningNode {
     pub operator_names: ArcSwap<NamesFile>,
     /// The committees that the operator knows to be dead.
     pub acknowledged: Arc<ArcSwap<BTreeSet<CommitteeId>>>,
+    /// The builder settings of single owners.
+    pub owner_rules: operator::RulesByOwner,
     /// Free space where the databases are.
     pub disks: Disks,
     /// When the node started.

@@ -109,6 +109,7 @@ impl Setup {
             gloas_delay_millis: section.gloas_delay_ms,
             min_bid: section.min_bid_gwei,
             builders: section.builders.iter().map(|entry| entry.0.clone()).collect(),
+            owners: section.by_owner().into(),
         }
     }
 

@@ -211,6 +211,13 @@ impl NodeView for View {
             results: results::status(&status.results),
             failed_proposals: status.failed_proposals,
             score: self.node.score.load().as_deref().cloned(),
+            owner_rules: self
+                .node
+                .owner_rules
+                .all()
+                .iter()
+                .map(|(owner, rules)| crate::config::OwnerSection::shown(*owner, rules))
+                .collect(),
             lag: api::Lag { millis: status.lag.millis, is_starved: status.lag.is_starved },
             history_failure: status.history_failure.clone(),
             journal_failure: self.node.log.failure(),

@@ -34,6 +34,7 @@ mod state;
 mod tasks;
 
 pub use clock::{SlotClock, unix_micros, unix_millis};
+pub use committee::blocks::owner_rules::{OwnerRules, RulesByOwner};
 pub use committee::blocks::settings::{AuthData, DEFAULT_GAS_LIMIT, DirectBuilder, ProposalConfig};
 pub use conductor::{OperatorInputs, OperatorService, SafetyConfig, StartError};
 pub use health::LIVENESS_FLAGS;

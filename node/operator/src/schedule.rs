@@ -463,12 +463,13 @@ impl DutyScheduler {
         let mut proposals = self.preferences.filter_unstarted(slot, self.duty_cache.proposals_after(slot));
         proposals.retain(|(_, duty)| !forks.iter().any(|fork| fork.forbids(self.epoch_of(duty.slot))));
         let plans = plan::plan_preferences(&self.plan_inputs(snapshot), &proposals);
-        for (duty, preferences) in plans.values().flat_map(|plan| &plan.preferences) {
+        let planned = plans.values().flat_map(|plan| plan.preferences.iter().map(move |one| (plan, one)));
+        for (plan, (duty, preferences)) in planned {
             // Log the gas limit and fee recipient. A quorum of operators must sign the same two values, so
             // operators need to compare them if the duty fails.
             tracing::info!(
                 proposal = %duty.slot, validator = %duty.validator_index, gas_limit = preferences.target_gas_limit,
-                fee_recipient = %preferences.fee_recipient, follows_committee = self.context.proposals.gas_limit.is_none(),
+                fee_recipient = %preferences.fee_recipient, follows_committee = plan.follows_gas_limit.contains(&duty.validator_index),
                 "proposer preferences scheduled for builders"
             );
             self.preferences.mark_started(duty.slot, duty.validator_index, preferences.dependent_root);
@@ -530,6 +531,11 @@ impl DutyScheduler {
                 && known.get(&message.pubkey).is_some_and(|validator| validator.attests_in(ahead))
         });
         due.retain(|registration| directory.operates_validator(&registration.message.pubkey));
+        // A reload may have turned builders off for an owner.
+        due.retain(|registration| {
+            let own = directory.own_validator(&registration.message.pubkey);
+            own.is_some_and(|own| context.proposals.for_owner(own.owner).builder)
+        });
         if !due.is_empty() {
             tokio::spawn(async move {
                 let failure = match context.beacon.register_validators(&due).await {

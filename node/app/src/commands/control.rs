@@ -14,9 +14,10 @@ use crate::output::Output;
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 The running node rereads its configuration file, as on SIGHUP, and reloads beacon.urls,
-beacon.agreement, execution.urls, log.level, the API token and the event subscribers. New
-clients are tested first; if anything is wrong, nothing changes. Other settings and files that
-have changed are listed: they need a restart.
+beacon.agreement, execution.urls, execution.audit_requests_per_s, log.level, proposals.owners,
+operator.serve_last, committees.acknowledged, the API's token and operator names, and the event
+subscribers. New clients are tested first; if anything is wrong, nothing changes. Other settings
+and files that have changed are listed: they need a restart.
 
 Example:
   capstan reload --config capstan.toml

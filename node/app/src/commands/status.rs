@@ -277,6 +277,9 @@ impl fmt::Display for StatusText<'_> {
         for api::WrongBlocks { leader, flaw, count } in &self.0.safety.wrong_blocks {
             writeln!(f, "            operator {leader} proposed {} ({flaw})", plural(*count, "WRONG block"))?;
         }
+        for (place, rules) in self.0.owner_rules.iter().enumerate() {
+            writeln!(f, "{:12}for {rules}", if place == 0 { "proposals" } else { "" })?;
+        }
         self.0.score.iter().try_for_each(|score| score::write(f, score))?;
         write!(f, "registry    {}", RegistryText(registry))
     }

@@ -27,11 +27,11 @@ pub(super) fn of(config: &NodeConfig) -> Vec<String> {
     doubt("standby.name", config.standby.name.as_deref().and_then(|name| of_text(name, has_placeholder)));
     doubt("traces.service_name", of_text(&config.traces.service_name, has_placeholder));
 
-    let is_odd = proposals.gas_limit.is_some_and(|limit| !GAS_LIMITS.contains(&limit));
-    doubt(
-        "proposals.gas_limit",
-        is_odd.then_some("is far from any public network's: give it in gas, such as 60000000"),
-    );
+    let odd_limit = |limit: u64| {
+        (!GAS_LIMITS.contains(&limit))
+            .then_some("is far from any public network's: give it in gas, such as 60000000")
+    };
+    doubt("proposals.gas_limit", proposals.gas_limit.and_then(odd_limit));
     let in_wei = |gwei: u64| {
         (MOST_GWEI..u64::MAX)
             .contains(&gwei)
@@ -39,6 +39,10 @@ pub(super) fn of(config: &NodeConfig) -> Vec<String> {
     };
     doubt("proposals.min_bid_gwei", in_wei(proposals.min_bid_gwei));
     doubt("proposals.builders", builders().filter_map(|builder| builder.min_bid).find_map(in_wei));
+    for (position, entry) in proposals.owners.iter().enumerate() {
+        doubt(&format!("proposals.owners[{position}].gas_limit"), entry.rules.gas_limit.and_then(odd_limit));
+        doubt(&format!("proposals.owners[{position}]"), entry.rules.min_bid.and_then(in_wei));
+    }
 
     let is_for_peers =
         config.standby.etcd_urls.iter().any(|url| url.trim_end_matches('/').ends_with(":2380"));

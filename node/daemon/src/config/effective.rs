@@ -166,6 +166,7 @@ fn read(key: &Key, value: &Value, base: &Path) -> Result<(String, ValueKind), Fa
             Err(why) => Err(Fault::Entry { text: item.to_owned(), why }),
         }),
         Kind::Builders => super::builders::read(value),
+        Kind::OwnerRules => super::owners::read(value),
         Kind::Hosts => read_list(&items()?, |position, item| {
             let name = item.trim().trim_end_matches('.');
             let fits = |letter: char| letter.is_ascii_alphanumeric() || "-._".contains(letter);
@@ -229,7 +230,8 @@ fn read_one(key: &Key, value: &Value, base: &Path) -> Result<String, Fault> {
         | Kind::Peers
         | Kind::Hosts
         | Kind::Observed(_)
-        | Kind::Builders => Ok(text),
+        | Kind::Builders
+        | Kind::OwnerRules => Ok(text),
         Kind::Word(words) => {
             // A word of the key itself comes before another's name for one.
             let spellings = [text.trim().to_lowercase(), spelling::word(&text)];
@@ -278,7 +280,8 @@ fn items(kind: Kind, value: &Value) -> Result<Vec<String>, Fault> {
             | Kind::Number(..)
             | Kind::Ip
             | Kind::Host
-            | Kind::Builders => &[],
+            | Kind::Builders
+            | Kind::OwnerRules => &[],
         };
         text.split(separators).filter(|item| !item.trim().is_empty()).map(str::to_owned).collect::<Vec<_>>()
     };

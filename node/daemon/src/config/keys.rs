@@ -31,6 +31,8 @@ pub enum Kind {
     Observed(Observed),
     /// A list of builders, each an address or a table; in variables addresses separated by commas.
     Builders,
+    /// A list of tables, each with an owner and its builder settings; in variables as TOML on one line.
+    OwnerRules,
 }
 
 impl Kind {
@@ -44,7 +46,8 @@ impl Kind {
             | Self::Peers
             | Self::Hosts
             | Self::Observed(_)
-            | Self::Builders => true,
+            | Self::Builders
+            | Self::OwnerRules => true,
             Self::Text | Self::Word(_) | Self::Path | Self::Number(..) | Self::Ip | Self::Host => false,
         }
     }
@@ -155,6 +158,7 @@ pub const KEYS: &[Key] = &[
     Key::new("proposals.gloas_delay_ms", Kind::Number(0, MAX_DELAY_MS / 2)),
     Key::new("proposals.min_bid_gwei", Kind::Number(0, u64::MAX)).or("0"),
     Key::new("proposals.builders", Kind::Builders).or(""),
+    Key::new("proposals.owners", Kind::OwnerRules).or(""),
     Key::new("consensus.skip_silent_leaders", YES_NO).or("true"),
     Key::new("safety.doppelganger", YES_NO).or("false"),
     Key::new("safety.second_copy", YES_NO).or("true"),

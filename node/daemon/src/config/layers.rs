@@ -267,6 +267,12 @@ fn may_hold_hash(key: &Key) -> bool {
 }
 
 fn from_text(key: &Key, text: &str, origin: &str) -> Value {
+    if key.kind == Kind::OwnerRules
+        && let Ok(mut table) = FileFormat::Toml.parse(Some(&origin.to_owned()), &format!("all = {text}"))
+        && let Some(value) = table.remove("all")
+    {
+        return value;
+    }
     if key.kind.is_list() {
         // People also write the list as it stands in the file.
         let inner = text.trim().strip_prefix('[').and_then(|text| text.strip_suffix(']')).unwrap_or(text);

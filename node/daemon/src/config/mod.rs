@@ -13,6 +13,7 @@ pub mod go_node;
 mod keys;
 mod layers;
 mod observer;
+mod owners;
 mod p2p;
 mod paths;
 mod problem;
@@ -21,7 +22,7 @@ mod signer;
 pub(crate) mod spelling;
 mod standby;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
 
@@ -31,6 +32,7 @@ use types::{Address, CommitteeId};
 
 pub use self::builders::BuilderSection;
 pub use self::checkpoint::CheckpointSection;
+pub use self::owners::OwnerSection;
 pub use self::signer::SignerSection;
 pub use self::standby::StandbySection;
 pub use effective::Row;
@@ -188,6 +190,22 @@ pub struct ProposalsSection {
     pub min_bid_gwei: u64,
     /// Builders to ask directly, from Gloas on.
     pub builders: Vec<BuilderSection>,
+    /// Builder settings that differ for single owners.
+    pub owners: Vec<OwnerSection>,
+}
+
+impl ProposalsSection {
+    /// The builder settings of single owners.
+    #[must_use]
+    pub fn by_owner(&self) -> BTreeMap<Address, operator::OwnerRules> {
+        self.owners.iter().map(|entry| (entry.owner, entry.rules.clone())).collect()
+    }
+
+    /// The direct builders of all owners.
+    pub(crate) fn all_builders(&self) -> impl Iterator<Item = &operator::DirectBuilder> {
+        let of_owners = self.owners.iter().flat_map(|entry| entry.rules.builders.iter().flatten());
+        self.builders.iter().map(|entry| &entry.0).chain(of_owners)
+    }
 }
 
 /// `[consensus]`

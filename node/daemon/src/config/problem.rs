@@ -69,6 +69,8 @@ pub(super) enum Fault {
     Url { position: usize, schemes: &'static [&'static str], hint: &'static str },
     #[error("[{position}] cannot be used: {why}")]
     Source { position: usize, why: &'static str },
+    #[error("[{position}] cannot be used: {why}")]
+    Table { position: usize, why: String },
     #[error("cannot be used: {0}")]
     Sources(api_client::checkpoints::SourcesError),
     #[error("is not a digest: give the 0x and 64 hex digits that `capstan checkpoint show` prints")]

@@ -135,6 +135,15 @@ pub(super) fn check(config: &NodeConfig, rows: &[Row]) -> Result<(), Vec<Problem
     if !config.proposals.builder && !config.proposals.builders.is_empty() {
         problems.push(value("proposals.builders", Fault::Needs("proposals.builder = true")));
     }
+    for (position, entry) in config.proposals.owners.iter().enumerate() {
+        let has_builders = entry.rules.builders.as_ref().is_some_and(|all| !all.is_empty());
+        if has_builders && !entry.rules.builder.unwrap_or(config.proposals.builder) {
+            problems.push(value(
+                "proposals.owners",
+                Fault::Source { position, why: "builders needs builder = true" },
+            ));
+        }
+    }
     let graffiti = config.proposals.graffiti.len();
     if graffiti > MAX_GRAFFITI {
         problems.push(value("proposals.graffiti", Fault::TooLong { given: graffiti, limit: MAX_GRAFFITI }));

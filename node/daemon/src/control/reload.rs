@@ -26,7 +26,7 @@ use crate::operator_names::NamesFile;
 use crate::setup::{beacon_settings, execution_urls, watches_relays};
 
 /// The settings that need no restart.
-pub const RELOADABLE: [&str; 10] = [
+pub const RELOADABLE: [&str; 11] = [
     "execution.urls",
     "execution.audit_requests_per_s",
     "beacon.urls",
@@ -37,6 +37,7 @@ pub const RELOADABLE: [&str; 10] = [
     "api.operator_names_file",
     "operator.serve_last",
     "committees.acknowledged",
+    "proposals.owners",
 ];
 /// How long a new client has to answer.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -176,6 +177,7 @@ impl Reloader {
         self.audit_pace.send_if_modified(|was| std::mem::replace(was, pace) != pace);
         self.serve_last.send_replace(new.operator.served_last());
         node.acknowledged.store(Arc::new(new.committees.acknowledged()));
+        node.owner_rules.replace(new.proposals.by_owner());
 
         // Rows hide the paths and passwords of addresses, so the values themselves are compared.
         let differs = [
@@ -189,6 +191,7 @@ impl Reloader {
             names != old_names,
             new.operator.served_last() != old.operator.served_last(),
             new.committees.acknowledged() != old.committees.acknowledged(),
+            new.proposals.owners != old.proposals.owners,
         ];
         let in_force = &mut self.in_force;
         in_force.rows.retain(|row| !RELOADABLE.contains(&row.key));
@@ -196,6 +199,7 @@ impl Reloader {
         in_force.config.execution.urls.clone_from(&new.execution.urls);
         in_force.config.execution.audit_requests_per_s = pace;
         in_force.config.beacon.urls.clone_from(&new.beacon.urls);
+        in_force.config.proposals.owners.clone_from(&new.proposals.owners);
         self.config = new;
         let value =
             |rows: &[Row], key: &str| rows.iter().find(|row| row.key == key).map(|row| row.value.clone());

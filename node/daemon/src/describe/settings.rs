@@ -54,7 +54,8 @@ fn shown(key: &Key, row: &Row) -> String {
         | Kind::Peers
         | Kind::Hosts
         | Kind::Observed(_)
-        | Kind::Builders => value.to_owned(),
+        | Kind::Builders
+        | Kind::OwnerRules => value.to_owned(),
         Kind::Path if row.source == "default" || key.path.ends_with("dir") => value.to_owned(),
         Kind::Path => path(value).to_owned(),
         Kind::Sources => {

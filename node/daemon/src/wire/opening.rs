@@ -87,6 +87,7 @@ pub(super) async fn open(setup: &Setup, mut ports: Ports, tasks: &mut Tasks) -> 
         slashings: Arc::new(Slashings::new(config.safety.slashing_brake && signs)),
         lost_at_finality: 0.into(),
         acknowledged: Arc::new(ArcSwap::from_pointee(config.committees.acknowledged())),
+        owner_rules: config.proposals.by_owner().into(),
         operator_names: ArcSwap::from_pointee(names),
         disks: Disks::watch(&config.data_dir)?,
         started: Instant::now(),

@@ -360,7 +360,10 @@ impl<'a> Wiring<'a> {
             registry,
             log,
             safety: self.setup.safety(),
-            proposals: self.setup.proposals(),
+            proposals: operator::ProposalConfig {
+                owners: self.node.owner_rules.clone(),
+                ..self.setup.proposals()
+            },
             skips_silent_leaders: self.setup.config.consensus.skip_silent_leaders,
             serve_last: self.reloadable.serve_last,
         };

@@ -4,6 +4,7 @@ pub(crate) mod check;
 pub(crate) mod direct_builders;
 pub(crate) mod fetch;
 pub(crate) mod first_round;
+pub(crate) mod owner_rules;
 pub(crate) mod publish;
 pub(crate) mod record;
 pub(crate) mod request_times;

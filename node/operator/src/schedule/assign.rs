@@ -92,7 +92,8 @@ impl RunnerFactory<'_> {
         }
         for duty in &mut assigned.at_once {
             let poll = self.gas_limit_votes(&duty.runner);
-            duty.gas_limit_votes = if plan.follows_gas_limit {
+            duty.gas_limit_votes = if duty.signers.keys().any(|index| plan.follows_gas_limit.contains(index))
+            {
                 poll
             } else {
                 poll.and_then(GasLimitVotes::with_fixed_gas_limit)
@@ -162,7 +163,8 @@ impl RunnerFactory<'_> {
             domains: domains_for(self.rules, network.epoch_of(duty.slot)),
         };
         let auth = |data| Signable::RequestAuth(BuilderRequestAuth { data, slot: duty.slot });
-        let auths = plan.auth_data.iter().filter(|_| preferences.is_some()).cloned().map(auth);
+        let auth_data = plan.auth_data.get(&duty.validator_index).filter(|_| preferences.is_some());
+        let auths = auth_data.into_iter().flatten().cloned().map(auth);
         let objects = preferences.map(Signable::Preferences).into_iter().chain(auths).collect();
         match SignOnlyRunner::new(setup, duty.clone(), objects) {
             Ok(runner) => {

@@ -9,7 +9,7 @@
 //! * aggregates of a newly registered validator, for which none of the operators attests yet;
 //! * blocks of a key share that slashing protection does not yet allow to sign.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
 use beacon::{ProposerDuty, Validator};
@@ -62,10 +62,10 @@ pub(crate) struct DutyPlan {
     pub preferences: Vec<(ValidatorDuty, ProposerPreferences)>,
     /// The data that a proposer signs, along with its proposer preferences, to authenticate itself to the
     /// builders that it contacts directly.
-    pub auth_data: Vec<AuthData>,
-    /// `true` if this node has no gas limit configured, so its registrations and proposer preferences adopt
-    /// the one that the other operators sign.
-    pub follows_gas_limit: bool,
+    pub auth_data: HashMap<ValidatorIndex, Vec<AuthData>>,
+    /// The validators for which no gas limit is configured. Their registrations and proposer preferences
+    /// adopt the one that the other operators sign.
+    pub follows_gas_limit: HashSet<ValidatorIndex>,
     /// The validators of all duties in this plan.
     pub own: HashMap<ValidatorIndex, Arc<OwnValidator>>,
 }
@@ -81,7 +81,7 @@ impl DutyPlan {
         self.payload_attestations.extend(other.payload_attestations);
         self.preferences.extend(other.preferences);
         self.auth_data.extend(other.auth_data);
-        self.follows_gas_limit |= other.follows_gas_limit;
+        self.follows_gas_limit.extend(other.follows_gas_limit);
         self.own.extend(other.own);
     }
 
@@ -134,19 +134,20 @@ pub(crate) fn plan_preferences(
         let Some(own) = inputs.own_attesting_validator(&duty.public_key, epoch) else {
             continue;
         };
+        let settings = inputs.proposals.for_owner(own.owner);
         let preferences = ProposerPreferences {
             dependent_root: *dependent_root,
             proposal_slot: duty.slot,
             validator_index: duty.validator_index,
             fee_recipient: own.fee_recipient,
-            target_gas_limit: inputs.proposals.gas_limit_at(&inputs.rules.network, epoch),
+            target_gas_limit: settings.gas_limit_at(&inputs.rules.network, epoch),
         };
         let role = BeaconRole::ProposerPreferences;
         let entry = ValidatorDuty::without_committee(role, own.public_key, duty.validator_index, duty.slot);
         let plan = plans.committee_plan_mut(own, duty.validator_index);
         plan.preferences.push((entry, preferences));
-        plan.auth_data = inputs.proposals.builder_auth_data();
-        plan.follows_gas_limit = inputs.proposals.gas_limit.is_none();
+        plan.auth_data.insert(duty.validator_index, settings.builder_auth_data());
+        plan.follows_gas_limit.extend(settings.gas_limit.is_none().then_some(duty.validator_index));
     }
     plans.0
 }
@@ -353,13 +354,16 @@ impl PlanInputs<'_> {
     }
 
     /// Returns our validators that register with builders. These are not liquidated, and will be active in
-    /// [`REGISTRATION_EPOCHS`] epochs. Empty if builders are disabled.
+    /// [`REGISTRATION_EPOCHS`] epochs, and builders are enabled for their owner.
     fn validators_to_register(
         &self,
         now: Slot,
     ) -> impl Iterator<Item = (&Arc<OwnValidator>, ValidatorIndex)> {
         let ahead = self.epoch_of(now).saturating_add(REGISTRATION_EPOCHS);
-        let running = self.directory.own_validators().filter(|own| self.proposals.builder && !own.liquidated);
+        let running = self
+            .directory
+            .own_validators()
+            .filter(|own| !own.liquidated && self.proposals.for_owner(own.owner).builder);
         running.filter_map(move |own| {
             let validator =
                 self.statuses.get(&own.public_key).filter(|validator| validator.attests_in(ahead))?;
@@ -388,11 +392,11 @@ impl PlanInputs<'_> {
         if !RunnerRole::ValidatorRegistration.exists_in(self.rules.forks_at(slot)) {
             return;
         }
-        let network = &self.rules.network;
+        let (network, settings) = (&self.rules.network, self.proposals.for_owner(own.owner));
         let epoch_start = network.first_slot(self.epoch_of(slot));
         let registration = ValidatorRegistration {
             fee_recipient: own.fee_recipient,
-            gas_limit: self.proposals.gas_limit_at(network, self.epoch_of(now)),
+            gas_limit: settings.gas_limit_at(network, self.epoch_of(now)),
             timestamp: self.rules.slot_start_millis(epoch_start) / 1_000,
             pubkey: own.public_key,
         };
@@ -400,7 +404,7 @@ impl PlanInputs<'_> {
             ValidatorDuty::without_committee(BeaconRole::ValidatorRegistration, own.public_key, index, slot);
         let plan = plans.committee_plan_mut(own, index);
         plan.registrations.push((duty, registration));
-        plan.follows_gas_limit = self.proposals.gas_limit.is_none();
+        plan.follows_gas_limit.extend(settings.gas_limit.is_none().then_some(index));
     }
 }
 

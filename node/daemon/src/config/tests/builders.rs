@@ -81,3 +81,39 @@ fn the_go_nodes_builders_are_taken_over_with_their_terms() {
     assert_eq!(full.public_keys, [10, 11].map(|byte| types::PublicKeyBytes([byte; 48])));
     assert_eq!((full.max_execution_payment, full.min_bid, full.boost_factor), (3, Some(0), Some(u64::MAX)));
 }
+
+const POOL: &str = "0x00000000000000000000000000000000000000a1";
+
+#[test]
+fn an_owners_rules_are_the_same_from_a_file_and_from_a_variable() {
+    let rules = "builder_boost_factor = 90, builders = ['https://user:hidden@a.example']";
+    let tables =
+        with(&format!("[[proposals.owners]]\nowner = '{POOL}'\n{}", rules.replace(", ", "\n"))).unwrap();
+    let folder = tempfile::tempdir().unwrap();
+    let environment =
+        vec![variable("CAPSTAN__PROPOSALS__OWNERS", &format!("[{{ owner = '{POOL}', {rules} }}]"))];
+    let inline = load(&Layers { environment, ..layers(folder.path(), FILE) }).unwrap();
+    assert_eq!(tables.config.proposals.owners, inline.config.proposals.owners);
+    let row = inline.rows.iter().find(|row| row.key == "proposals.owners").unwrap();
+    assert_eq!(row.value, format!("{POOL} builder_boost_factor=90 builders=[https://a.example]"));
+    assert_eq!(row.source, "CAPSTAN__PROPOSALS__OWNERS");
+}
+
+#[test]
+fn a_faulty_entry_of_an_owner_is_named() {
+    for (entry, words) in [
+        ("builder = false".to_owned(), "owner is required"),
+        ("owner = '0xa1'".to_owned(), "owner: "),
+        (format!("owner = '{POOL}', relays = []"), "unknown key relays"),
+        (format!("owner = '{POOL}', builder = 'maybe'"), "true or false"),
+        (format!("owner = '{POOL}', gas_limit = 0"), "above 0"),
+        (
+            format!("owner = '{POOL}', builder = false, builders = ['https://a.example']"),
+            "needs builder = true",
+        ),
+        (format!("owner = '{POOL}' }}, {{ owner = '{POOL}'"), "duplicate owner"),
+    ] {
+        let error = with(&format!("owners = [{{ {entry} }}]")).unwrap_err().to_string();
+        assert!(error.contains("proposals.owners") && error.contains(words), "{error}");
+    }
+}

@@ -70,10 +70,14 @@ impl BuilderAuthorisations {
 
 impl Context {
     /// Returns the builders to query for this duty's block. Before Gloas there are none.
-    pub(crate) fn builder_config_for(&self, DutyScope { slot, validator, .. }: DutyScope) -> BuilderConfig {
+    pub(crate) fn builder_config_for(
+        &self,
+        DutyScope { slot, validator, .. }: DutyScope,
+        settings: &ProposalConfig,
+    ) -> BuilderConfig {
         let proposer = validator.filter(|_| self.clock.rules().forks_at(slot).beacon.is_gloas());
         proposer
-            .map(|proposer| self.authorisations.builder_config(&self.proposals, slot, proposer))
+            .map(|proposer| self.authorisations.builder_config(settings, slot, proposer))
             .unwrap_or_default()
     }
 
@@ -84,12 +88,9 @@ impl Context {
         self.authorisations.store(self.clock.slot(), validator, auth);
         let (directory, slot) = (self.directory.load_full(), auth.message.slot);
         let is_proposer = |key: &_| self.statuses.get(key).is_some_and(|known| known.index == validator);
-        let Some(proposer_pubkey) = directory.own_validators().map(|own| own.public_key).find(is_proposer)
-        else {
-            return;
-        };
-        for builder in self.proposals.builders.iter().filter(|builder| builder.auth_data == auth.message.data)
-        {
+        let Some(own) = directory.own_validators().find(|own| is_proposer(&own.public_key)) else { return };
+        let (proposer_pubkey, settings) = (own.public_key, self.proposals.for_owner(own.owner));
+        for builder in settings.builders.iter().filter(|builder| builder.auth_data == auth.message.data) {
             let told = [BuilderPreferences {
                 proposer_pubkey,
                 url: builder.url.clone(),

@@ -6,6 +6,7 @@
 //! that has the slot's block refuses to build another and would be considered broken. An attempt that has
 //! begun is completed, so that its offers are recorded.
 
+use std::borrow::Cow;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -15,7 +16,7 @@ use duty::runner::FetchedData;
 use duty::{Input, Warning};
 use tokio::time::Instant;
 use tokio::time::timeout;
-use types::{Address, SignatureBytes, Slot};
+use types::{SignatureBytes, Slot};
 
 use crate::clock::unix_millis;
 use crate::committee::attestations::data::ErrorRecorder;
@@ -86,7 +87,7 @@ impl BlockFetcher<'_> {
     ) -> Option<FetchedData> {
         let Self { context, scope, slot, .. } = *self;
         let (rules, began) = (context.clock.rules(), context.millis_into_slot(slot));
-        let first = self.fetch_best_block(own.map(|own| own.fee_recipient)).await?;
+        let first = self.fetch_best_block(own).await?;
         let (Some(own), Some(validator)) = (own, scope.validator) else { return Some(first) };
         let paid = BlockSummary::from_fetched(&first)
             .and_then(|block| block.wrong_fee_recipient(&context.accepted_fee_recipients(own, slot)));
@@ -117,16 +118,17 @@ impl BlockFetcher<'_> {
             // beacon node cannot delay the second block request.
             let limit = Duration::from_millis(times.network_delay_ms(2));
             let _ = timeout(limit, context.resend_proposer_prep(&recipients, &preferences)).await;
-            self.fetch_best_block(Some(own.fee_recipient)).await
+            self.fetch_best_block(Some(own)).await
         };
         timeout(Duration::from_millis(left), second).await.ok().flatten().or(Some(first))
     }
 
     /// Requests a block from our beacon nodes and returns the best. Returns `None` if none arrived in time,
     /// or if the committee decided first.
-    pub(crate) async fn fetch_best_block(&self, fee_recipient: Option<Address>) -> Option<FetchedData> {
+    pub(crate) async fn fetch_best_block(&self, own: Option<&OwnValidator>) -> Option<FetchedData> {
         let Self { context, scope, slot, randao, is_decided, note } = *self;
-        let (clock, settings) = (&context.clock, &context.proposals);
+        let (clock, general) = (&context.clock, &context.proposals);
+        let settings = &*own.map_or(Cow::Borrowed(general), |own| general.for_owner(own.owner));
         let (start, rules) = (clock.slot_start_ms(slot), clock.rules());
         let times = BlockRequestTimes::new(&rules.network, rules.forks_at(slot).beacon, settings);
         clock.sleep_until(start.saturating_add(times.delay)).await;
@@ -139,8 +141,8 @@ impl BlockFetcher<'_> {
             let request = BlockRequest {
                 graffiti: settings.graffiti,
                 boost: settings.boost_factor(),
-                builders: context.builder_config_for(scope),
-                fee_recipient,
+                builders: context.builder_config_for(scope, settings),
+                fee_recipient: own.map(|own| own.fee_recipient),
                 wait: Duration::from_millis(times.best_block_wait_millis(elapsed)),
                 last_resort: Duration::from_millis(times.local_fallback_millis(elapsed)),
                 oldest_parent: context.guards.heads.oldest_parent(slot),

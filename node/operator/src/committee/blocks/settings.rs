@@ -5,6 +5,8 @@ use std::fmt;
 use types::rules::NetworkRules;
 use types::{ByteList, Epoch, PublicKeyBytes};
 
+use crate::committee::blocks::owner_rules::RulesByOwner;
+
 /// The builder boost factor that selects local blocks only.
 pub(crate) const LOCAL: u64 = 0;
 
@@ -17,7 +19,7 @@ pub(crate) const REGISTRATION_EPOCHS: u64 = 10;
 pub const DEFAULT_GAS_LIMIT: u64 = 36_000_000;
 
 /// This operator's settings for block production: graffiti, gas limit, builders and timing.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone)]
 pub struct ProposalConfig {
     /// The graffiti of blocks that this operator requests, padded with zeroes.
     pub graffiti: [u8; 32],
@@ -37,6 +39,8 @@ pub struct ProposalConfig {
     pub min_bid: u64,
     /// The builders that the beacon nodes query directly from Gloas on.
     pub builders: Vec<DirectBuilder>,
+    /// Overrides for single owners.
+    pub owners: RulesByOwner,
 }
 
 /// The data by which a builder authenticates a proposer's requests. It may be a secret that the two share.
@@ -87,6 +91,7 @@ impl Default for ProposalConfig {
             gloas_delay_millis: None,
             min_bid: 0,
             builders: Vec::new(),
+            owners: RulesByOwner::default(),
         }
     }
 }

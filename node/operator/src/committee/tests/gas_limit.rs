@@ -19,8 +19,11 @@ async fn register(world: &mut World, slots_ago: u64) -> DutyId {
         timestamp: slots_ago,
         pubkey: public(50),
     };
-    let plan =
-        |duty| DutyPlan { registrations: vec![(duty, ours)], follows_gas_limit: true, ..DutyPlan::default() };
+    let plan = |duty| DutyPlan {
+        registrations: vec![(duty, ours)],
+        follows_gas_limit: [VALIDATOR].into(),
+        ..DutyPlan::default()
+    };
     let slot = world.slot.saturating_sub(slots_ago);
     begin_signing(world, BeaconRole::ValidatorRegistration, slot, plan).await
 }
@@ -114,8 +117,11 @@ async fn preferences_are_signed_anew_for_late_operators_and_who_differs_is_named
         fee_recipient: Address::repeat_byte(1),
         target_gas_limit: DEFAULT_GAS_LIMIT,
     };
-    let plan =
-        |duty| DutyPlan { preferences: vec![(duty, ours)], follows_gas_limit: true, ..DutyPlan::default() };
+    let plan = |duty| DutyPlan {
+        preferences: vec![(duty, ours)],
+        follows_gas_limit: [VALIDATOR].into(),
+        ..DutyPlan::default()
+    };
     let run = begin_signing(&mut world, BeaconRole::ProposerPreferences, proposal_slot, plan).await;
     hear(&mut world, run, &others[2..], 77_000_000).await;
     assert_eq!(signed(&mut world, run).await, DEFAULT_GAS_LIMIT);

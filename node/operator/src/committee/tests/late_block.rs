@@ -130,3 +130,28 @@ async fn a_head_event_for_the_slot_stops_the_retries_but_not_the_first_request()
     }
     assert_eq!(node.seen(BLOCKS).len(), 2, "one attempt: with builders, then without");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_block_requests_of_two_owners_differ_as_their_rules_say() {
+    use super::registered::own_validator;
+    use crate::{OwnValidator, OwnerRules};
+
+    let (world, node) = refusing().await;
+    let (scope, owner) = (world.committee.runs[&world.id()].scope, types::Address::repeat_byte);
+    let eager = OwnerRules { builder_boost_factor: Some(250), ..OwnerRules::default() };
+    let local = OwnerRules { builder: Some(false), ..OwnerRules::default() };
+    world.context.proposals.owners.replace([(owner(1), eager), (owner(2), local)].into());
+    for (number, boost) in [(1, 250), (2, 0), (3, 100)] {
+        let own = OwnValidator { owner: owner(number), ..own_validator(&world) };
+        let (earlier, is_decided) = (node.seen(BLOCKS).len(), &AtomicBool::new(false));
+        let note = &|_: &str| is_decided.store(true, Ordering::Relaxed);
+        for _ in (0..SLOTS).take_while(|_| !is_decided.load(Ordering::Relaxed)) {
+            let slot = world.context.clock.slot().next();
+            let fetch =
+                BlockFetcher { context: &world.context, scope, slot, randao: RANDAO, is_decided, note };
+            assert!(fetch.fetch_best_block(Some(&own)).await.is_none());
+        }
+        let request = node.seen(BLOCKS)[earlier].query.clone();
+        assert!(request.contains(&format!("builder_boost_factor={boost}")), "{request}");
+    }
+}

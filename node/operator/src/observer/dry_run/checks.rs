@@ -232,7 +232,8 @@ impl DryRunTask {
             let compare = |duty: &ValidatorDuty, role, ours: Root, difference: &dyn Fn(Root) -> FieldDiff| {
                 if let Some(theirs) = signing_roots.get(&(duty.validator_index, role)) {
                     let difference = (*theirs != ours).then(|| difference(*theirs));
-                    let result = check_matches_live_node(difference, plan.follows_gas_limit);
+                    let follows_gas_limit = plan.follows_gas_limit.contains(&duty.validator_index);
+                    let result = check_matches_live_node(difference, follows_gas_limit);
                     self.record_outcome(state.slot, Some(duty.validator_index), role, result);
                 }
             };

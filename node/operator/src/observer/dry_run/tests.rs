@@ -284,7 +284,8 @@ async fn a_registration_must_be_the_running_nodes_but_for_a_gas_limit_that_is_fo
     let fee_recipient = Address::repeat_byte(1);
     let ours =
         ValidatorRegistration { fee_recipient, gas_limit: 36_000_000, timestamp: 900, pubkey: world.key };
-    let compare = |theirs: ValidatorRegistration, follows_gas_limit| {
+    let compare = |theirs: ValidatorRegistration, follows: bool| {
+        let follows_gas_limit = follows.then_some(VALIDATOR).into_iter().collect();
         let registrations = vec![(world.duty(BeaconRole::ValidatorRegistration), ours)];
         let state = world.plan_slot(DutyPlan { registrations, follows_gas_limit, ..DutyPlan::default() });
         let domain = chain().beacon.domain(BeaconDomainType::ApplicationBuilder, Epoch(0));

@@ -283,6 +283,40 @@ fn without_builders_nobody_registers() {
     assert!((0..CYCLE).all(|slot| world.plan(Slot(slot)).registrations.is_empty()));
 }
 
+#[test]
+fn two_owners_in_one_committee_sign_by_their_own_rules() {
+    use crate::{DirectBuilder, OwnerRules};
+
+    let mut world = World::new(Slot(0), &[7, 8, 9]);
+    for number in [8, 9] {
+        let own = (*world.directory.own[&key(number)]).clone();
+        let own = OwnValidator { owner: Address::repeat_byte(number), ..own };
+        world.directory.own.insert(key(number), Arc::new(own));
+    }
+    let data = |byte| AuthData::new(vec![byte]).unwrap();
+    let builders = |byte| vec![DirectBuilder { auth_data: data(byte), ..DirectBuilder::default() }];
+    world.proposals.builders = builders(7);
+    let strict = OwnerRules { gas_limit: Some(45), builders: Some(builders(8)), ..OwnerRules::default() };
+    let local = OwnerRules { builder: Some(false), ..OwnerRules::default() };
+    world
+        .proposals
+        .owners
+        .replace([(Address::repeat_byte(8), strict), (Address::repeat_byte(9), local)].into());
+
+    let registered = (0..CYCLE).flat_map(|slot| world.plan(Slot(slot)).registrations);
+    let limits: Vec<_> = registered.map(|(duty, one)| (duty.validator_index, one.gas_limit)).collect();
+    assert_eq!(limits, [(index(7), 30_000_000), (index(8), 45)]);
+
+    let duty = |n| ProposerDuty { public_key: key(n), validator_index: index(n), slot: Slot(n.into()) };
+    let plans = plan_preferences(&world.plan_inputs(), &[7, 8, 9].map(|number| (Root::ZERO, duty(number))));
+    let plan = &plans[&COMMITTEE];
+    let limits: Vec<_> = plan.preferences.iter().map(|(_, one)| one.target_gas_limit).collect();
+    assert_eq!(limits, [30_000_000, 45, 30_000_000]);
+    assert_eq!(plan.follows_gas_limit, [index(7), index(9)].into());
+    let auth_data = [7, 8, 9].map(|number| plan.auth_data[&index(number)].clone());
+    assert_eq!(auth_data, [vec![data(7)], vec![data(8)], vec![]]);
+}
+
 fn recipient_change(owner: u8, slot: u64, liquidated_in: &[u64]) -> BTreeMap<Cluster, ClusterChange> {
     let liquidated_in = liquidated_in.iter().copied().map(Slot).collect();
     let batch = RegistrationBatch { slot: Slot(slot), turns: None };
