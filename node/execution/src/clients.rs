@@ -10,7 +10,7 @@ use tokio::sync::watch;
 use url::Url;
 
 use crate::Counter;
-use crate::{CallError, Client, Limits, Pacer, is_hosted};
+use crate::{BlockRef, CallError, Client, Limits, Pacer, is_hosted};
 
 /// Failures that are remembered of a client.
 const FAILURES_MOST: u32 = 8;
@@ -91,6 +91,21 @@ impl Other {
     /// The next question goes over a new connection.
     pub(crate) fn disconnect(&self) {
         *self.connected.lock() = None;
+    }
+}
+
+impl Client {
+    /// The other clients that answer and have `block` in their chain. History clients are left out: a header is taken on trust.
+    pub async fn spares_with(&self, block: BlockRef) -> Vec<Arc<Self>> {
+        let mut spares = Vec::new();
+        for other in self.others.iter().filter(|other| !other.is_for_history) {
+            let Ok(spare) = other.client(self).await else { continue };
+            match spare.kept_header(block.number).await {
+                Ok(header) => spares.extend(header.filter(|header| header.hash == block.hash).map(|_| spare)),
+                Err(_) => other.disconnect(),
+            }
+        }
+        spares
     }
 }
 

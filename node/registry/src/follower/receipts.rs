@@ -1,7 +1,7 @@
 //! Gets the receipts that prove our shares and our owners' fee recipients: when a checkpoint is taken, and in the background while any is missing.
 //!
 //! Those that this node has kept come first, then the sources in their order, and then the execution clients, for the blocks that the checkpoint names. Whoever gives a proof, it is
-//! held against a header of the client in use, so a bad one costs nothing but a request.
+//! held against a header of one of `execution.urls`, so a bad one costs nothing but a request.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -88,6 +88,8 @@ pub(super) struct Seeker {
     pub asks_clients: bool,
     /// Receipts roots by block; none where the client lacks the header. **Bound**: the proofs that are missing, and [`USELESS_MOST`] a source.
     roots: BTreeMap<u64, Option<Root>>,
+    /// The other clients on the registry's chain, once a header was missing.
+    spares: Option<Vec<Arc<Client>>>,
     /// What each source and the clients lacked.
     troubles: Vec<String>,
 }
@@ -111,7 +113,7 @@ impl Seeker {
     fn why(&self) -> String {
         if let Some((block, _)) = self.roots.iter().rfind(|(_, root)| root.is_none()) {
             return format!(
-                "the execution client lacks the header of block {block}: enable its debug API, use a client that keeps all headers, or let the audit run"
+                "the execution client lacks the header of block {block}: add a client that keeps all headers to execution.urls, enable its debug API (Besu has none there either), or let the audit run"
             );
         }
         let troubles = match self.troubles.as_slice() {
@@ -223,10 +225,19 @@ impl Seeker {
         if let Some(root) = self.roots.get(&block) {
             return Ok(*root);
         }
-        let root = match client.kept_header(block).await? {
-            Some(header) => header.receipts_root(),
-            None => raw_receipts_root(client, block).await?,
-        };
+        let mut root = receipts_root(client, block).await?;
+        if root.is_none() {
+            // A pruned Besu has no old headers at all.
+            if self.spares.is_none() {
+                self.spares = Some(client.spares_with(self.last).await);
+            }
+            for spare in self.spares.iter().flatten() {
+                root = receipts_root(spare, block).await.ok().flatten();
+                if root.is_some() {
+                    break;
+                }
+            }
+        }
         self.roots.insert(block, root);
         Ok(root)
     }
@@ -302,7 +313,10 @@ impl Seeker {
 }
 
 /// A client that makes its headers from whole blocks has none for those whose bodies it has dropped, except in its `debug` API.
-async fn raw_receipts_root(client: &Client, block: u64) -> Result<Option<Root>, CallError> {
+pub(super) async fn receipts_root(client: &Client, block: u64) -> Result<Option<Root>, CallError> {
+    if let Some(header) = client.kept_header(block).await? {
+        return Ok(header.receipts_root());
+    }
     let header: Option<Bytes> = match client.call("debug_getRawHeader", (U64::from(block),)).await {
         Err(CallError::Refused { .. }) => None,
         answer => answer?,
@@ -331,6 +345,7 @@ impl Follower {
             turns: TURNS.map(|turn| self.timing.backoff_most.saturating_mul(turn)),
             asks_clients: true,
             roots: BTreeMap::new(),
+            spares: None,
             troubles: Vec::new(),
         }
     }

@@ -126,6 +126,20 @@ async fn shares_sign_by_their_receipts_without_trust_on_a_pruned_client() {
         "{}",
         missing(&node)
     );
+
+    // It has the headers and no logs, so only the checkpoint's proofs can make the shares sign.
+    let spare = test_support::execution::serve({
+        let rpc = world.chain.rpc;
+        move |method, params| match method {
+            "eth_getLogs" | "eth_getBlockReceipts" | "eth_getTransactionReceipt" => {
+                Err(test_support::rpc::RpcError::new(4444, "pruned history unavailable"))
+            }
+            _ => rpc.ask(method, params),
+        }
+    });
+    let node = Node::with_spare(&world, &file, &spare);
+    signs(&node, &[10, 11, 14]).await;
+    assert_eq!(counts(&node), (3, 0));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -353,7 +353,7 @@ fn config(chain: &Chain, url: &str, operator: u8, folder: &Path) -> RegistryConf
     RegistryConfig {
         folder: folder.to_owned(),
         rules: Arc::new(rules),
-        urls: vec![url.parse().unwrap()],
+        urls: url.split(' ').map(|url| url.parse().unwrap()).collect(),
         operator_key_text: key_text(operator.into()),
         timing,
     }
@@ -407,6 +407,14 @@ impl Node {
             None => follower,
         });
         Self { fetched, ..node }
+    }
+
+    /// Operator 1 from a checkpoint, with a second client in `execution.urls`.
+    pub fn with_spare(world: &World, file: &File, spare: &str) -> Self {
+        let (urls, source) =
+            (format!("{} {spare}", world.url), Arc::new(Source(file.clone(), Arc::default())));
+        let equip = |follower: Follower| follower.with_checkpoints(source, UnprovenShares::Hold);
+        Self::run(&world.chain, &urls, 1, tempfile::tempdir().unwrap(), Arc::default(), equip)
     }
 
     pub fn start(world: &World, operator: u8, given: Given<'_>) -> Self {
