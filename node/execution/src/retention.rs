@@ -4,7 +4,7 @@ use crate::{Client, Syncing};
 
 macro_rules! advice {
     ($flags:literal) => {
-        concat!("set execution.history_urls or checkpoint.sources (CHECKPOINTS.md), or ", $flags)
+        concat!("set execution.history_urls (a hosted client will do), or checkpoint.sources if you know somebody who serves one (CHECKPOINTS.md), or ", $flags)
     };
 }
 

@@ -127,6 +127,13 @@ impl Probe {
         read.await.map(drop).map_err(|error| ProbeError::Failed(format!("{}: {error}", self.name)))
     }
 
+    /// Whether it has the header of a block in any form; `None` if it does not answer or has not reached that block.
+    pub async fn has_header(&self, block: u64) -> Option<bool> {
+        let root =
+            super::receipts::receipts_root(&self.client, block).await.ok().filter(|_| block <= self.head)?;
+        Some(root.is_some())
+    }
+
     /// Whether it answers `eth_getBlockReceipts`.
     pub async fn has_receipts(&self) -> bool {
         self.client.limits.receipts() == Has::Yes

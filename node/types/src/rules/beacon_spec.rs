@@ -43,6 +43,8 @@ pub struct BeaconSpec {
     pub forks: BeaconForkSchedule,
     /// The gas limits that the network recommends.
     pub gas_limits: GasLimitSchedule,
+    /// The deadlines that the node names, such as `ATTESTATION_DUE_BPS`, in ten-thousandths of a slot.
+    pub deadlines: BTreeMap<String, u64>,
 }
 
 impl BeaconSpec {
@@ -53,6 +55,8 @@ impl BeaconSpec {
     pub fn new(config: &BTreeMap<String, String>, genesis: BeaconGenesis) -> Result<Self, RulesError> {
         let forks = BeaconForkSchedule::from_config(config, genesis.genesis_fork_version)?;
         let gas_limits = GasLimitSchedule::from_config(config);
+        let deadlines = config.iter().filter(|(key, _)| key.contains("_DUE_BPS"));
+        let deadlines = deadlines.filter_map(|(key, text)| Some((key.clone(), text.parse().ok()?))).collect();
         let config = Config(config);
         let preset = match config.text("PRESET_BASE")? {
             "mainnet" => PresetName::Mainnet,
@@ -73,6 +77,7 @@ impl BeaconSpec {
             genesis,
             forks,
             gas_limits,
+            deadlines,
         })
     }
 

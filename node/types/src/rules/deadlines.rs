@@ -36,6 +36,20 @@ impl NetworkRules {
     pub const fn payload_votes_due_millis(&self) -> u64 {
         self.slot_millis().saturating_mul(3) / 4
     }
+
+    /// The deadline that Capstan keeps for this key of a beacon node's configuration; `None` if it has no such duty.
+    #[must_use]
+    pub fn due_millis(&self, key: &str) -> Option<u64> {
+        let (name, fork) =
+            key.strip_suffix("_GLOAS").map_or((key, BeaconFork::Fulu), |name| (name, BeaconFork::Gloas));
+        match name {
+            "ATTESTATION_DUE_BPS" | "SYNC_MESSAGE_DUE_BPS" => Some(self.votes_due_millis(fork)),
+            "AGGREGATE_DUE_BPS" | "CONTRIBUTION_DUE_BPS" => Some(self.aggregates_due_millis(fork)),
+            "PAYLOAD_DUE_BPS" => Some(self.payload_due_millis()),
+            "PAYLOAD_ATTESTATION_DUE_BPS" => Some(self.payload_votes_due_millis()),
+            _ => None,
+        }
+    }
 }
 
 #[cfg(test)]

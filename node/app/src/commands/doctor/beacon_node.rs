@@ -11,8 +11,10 @@ use futures::future::join_all;
 use health::{Code, Reason};
 use operator::{ClockState, LIVENESS_FLAGS};
 use tokio::time::{sleep, timeout};
-use types::{NetworkRules, PublicKeyBytes, ValidatorIndex};
+use types::beacon::BeaconFork;
+use types::{Epoch, NetworkRules, PublicKeyBytes, ValidatorIndex};
 
+use super::habits;
 use super::report::{Finding, Grade, millis, whole_millis};
 use crate::commands::CLIENT_TIMEOUT;
 
@@ -108,8 +110,8 @@ async fn check_one(url: &str, config: &NodeConfig, rules: &NetworkRules) -> anyh
     let liveness = nodes.liveness(rules.epoch_of(head), &[ValidatorIndex(0)]).await;
     let validators = nodes.validators(&[ANY_KEY.parse::<PublicKeyBytes>()?]).await;
     // From Gloas on a beacon node needs no relay to have bids.
-    let needs_relay =
-        config.proposals.builder && !nodes.chain().await?.fork_at(rules.epoch_of(head)).is_gloas();
+    let chain = nodes.chain().await?;
+    let needs_relay = config.proposals.builder && !chain.fork_at(rules.epoch_of(head)).is_gloas();
     if needs_relay {
         nodes.check_relays().await;
     }
@@ -148,7 +150,8 @@ async fn check_one(url: &str, config: &NodeConfig, rules: &NetworkRules) -> anyh
             LIVENESS_FLAGS,
         ).failed_because(|_| Reason::LivenessUnknown),
     ];
-    Ok(Tested::Serves(findings.into_iter().chain(relay).collect()))
+    let deadlines = habits::deadlines(&name.to_string(), &chain.deadlines, rules);
+    Ok(Tested::Serves(findings.into_iter().chain(relay).chain(deadlines).collect()))
 }
 
 fn relay(name: &impl Display, state: &RelayState) -> Finding {
@@ -202,6 +205,11 @@ async fn check_together(config: &NodeConfig, rules: &NetworkRules) -> anyhow::Re
         findings.push(Grade::Ok.of("forks", "this version supports every scheduled fork", ""));
     }
     let status = nodes.status();
+    if nodes.chain().await?.forks.epoch_of(BeaconFork::Gloas).is_some_and(|epoch| epoch != Epoch::FAR_FUTURE)
+    {
+        let versions: Vec<_> = status.nodes.iter().filter_map(|node| node.version.as_deref()).collect();
+        findings.extend(habits::under_gloas(&versions));
+    }
     findings.extend(status.nodes.iter().filter_map(|node| {
         let detail = format!("{}: {}", node.name, node.date_problem()?);
         let found = Grade::Warning.of(

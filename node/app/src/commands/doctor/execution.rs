@@ -8,6 +8,7 @@ use registry::{Probe, Timing};
 use types::NetworkRules;
 use url::Url;
 
+use super::habits;
 use super::report::{Finding, Grade, millis};
 use crate::commands::CLIENT_TIMEOUT;
 
@@ -70,7 +71,7 @@ async fn check_one(url: &Url, rules: &NetworkRules, empty_slots: u64, if_pruned:
     }
     let history = history(&client, rules, if_pruned).await;
     let has_receipts = client.has_receipts().await;
-    vec![
+    let mut findings = vec![
         sync.because((age > timing.stale_after.as_secs()).then_some(Reason::NoNewBlocks { detail })),
         Grade::at_most(latency.as_millis(), 500, 5_000).of(
             "execution latency",
@@ -86,7 +87,9 @@ async fn check_one(url: &Url, rules: &NetworkRules, empty_slots: u64, if_pruned:
             ),
             "upgrade the client or allow this method: it is required on chains without bloom filters",
         ),
-    ]
+    ];
+    findings.extend(Box::pin(habits::old_headers(&client, rules)).await);
+    findings
 }
 
 async fn history(client: &Probe, rules: &NetworkRules, if_pruned: Grade) -> Finding {

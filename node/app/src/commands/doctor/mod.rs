@@ -5,6 +5,7 @@ mod committees;
 mod diagnosis;
 pub(super) mod execution;
 pub(super) mod gas_limit;
+mod habits;
 pub(super) mod machine;
 mod node;
 pub(super) mod peers;

@@ -17,7 +17,7 @@ use types::NetworkRules;
 use url::Url;
 
 use super::report::{Finding, Grade};
-use super::{registration, shares};
+use super::{habits, registration, shares};
 use crate::commands::CLIENT_TIMEOUT;
 use crate::exit::Exit;
 use crate::output::Output;
@@ -193,6 +193,9 @@ impl Start<'_> {
                 Some(_) | None => shares::of_contract(&terms, config),
             });
             outlook.registration = Some(terms.finding());
+        }
+        if let (None, Some(Ok(url))) = (stored, config.execution.urls.first().map(|url| url.parse())) {
+            outlook.findings.extend(habits::log_index(&url, head.saturating_sub(rules.deploy_block)).await);
         }
         let rests_on_checkpoint = stored.is_some_and(|stored| stored.checkpoint.is_some());
         let is_long = head.saturating_sub(rules.deploy_block) > Timing::of(rules).proven_first;
