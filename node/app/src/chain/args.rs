@@ -25,6 +25,7 @@ use staking::{
 use types::{OperatorId, PublicKeyBytes};
 use url::Url;
 
+use crate::commands::node_args::locate;
 use crate::exit::{Exit, reported, usage};
 use crate::ledger::endpoint::with_token_file;
 use crate::output::Output;
@@ -32,14 +33,18 @@ use daemon::keys::operator_key::unreadable;
 use daemon::keys::password;
 
 /// Which registry, and through which execution client.
-#[derive(Debug, Clone, Args)]
+#[derive(Debug, Clone, Default, Args)]
+#[command(group = ArgGroup::new("client").required(true).multiple(true))]
 pub struct ChainArgs {
+    /// Configuration of a node, for its network, execution.urls and first beacon node; flags override it
+    #[arg(long, value_name = "FILE", group = "client")]
+    pub config: Option<PathBuf>,
     /// Name of a built-in network, or a network file
-    #[arg(long, value_name = "NAME|FILE")]
-    pub network: String,
+    #[arg(long, value_name = "NAME|FILE", required_unless_present = "config")]
+    pub network: Option<String>,
     /// JSON-RPC URL of an execution client (http, https, ws or wss)
-    #[arg(long, value_name = "URL")]
-    pub execution_url: String,
+    #[arg(long, value_name = "URL", group = "client")]
+    pub execution_url: Option<String>,
     /// What stands in for the contract's history.
     #[command(flatten)]
     pub basis: BasisArgs,
@@ -49,13 +54,13 @@ pub struct ChainArgs {
 #[derive(Debug, Clone, Default, Args)]
 pub struct BasisArgs {
     /// API URL of your own node that serves checkpoints; trusted without a digest
-    #[arg(long, value_name = "URL", conflicts_with = "checkpoint", requires = "execution_url", help_heading = BASIS)]
+    #[arg(long, value_name = "URL", conflicts_with = "checkpoint", requires = "client", help_heading = BASIS)]
     pub node_url: Option<String>,
     /// File with that node's API token
     #[arg(long, value_name = "FILE", requires = "node_url", help_heading = BASIS)]
     pub node_token_file: Option<PathBuf>,
     /// Checkpoint source: a file, a URL, or a node's API; without a digest, two sources must agree
-    #[arg(long, value_name = "FILE|URL", requires = "execution_url", help_heading = BASIS)]
+    #[arg(long, value_name = "FILE|URL", requires = "client", help_heading = BASIS)]
     pub checkpoint: Vec<String>,
     /// Expected digest of the checkpoint
     #[arg(long, value_name = "0xDIGEST", requires = "checkpoint", help_heading = BASIS)]
@@ -90,18 +95,44 @@ impl ChainArgs {
     /// # Errors
     /// The network cannot be read, or [`ChainError`].
     pub async fn open(&self) -> anyhow::Result<Registry> {
-        let network = networks::by_name_or_file(&self.network)?;
+        let config = self.config.as_deref().map(locate).transpose()?;
+        let named =
+            config.as_ref().filter(|config| config.network.name.is_some() || config.network.file.is_some());
+        let network = match (&self.network, named) {
+            (Some(network), _) => networks::by_name_or_file(network)?,
+            (None, Some(config)) => daemon::setup::rules(config)?,
+            (None, None) => return Err(usage("the configuration names no network: pass --network")),
+        };
         network.warning().inspect(|warning| Output::new(false).note(format_args!("warning: {warning}")));
-        let url = urls::only(&self.execution_url).map_err(|why| usage(format!("--execution-url: {why}")))?;
-        match Registry::open(&url, &network).await {
-            Err(error @ ChainError::Url { .. }) => Err(usage(error.to_string())),
-            other => self.basis.give(other?.with_reporter(Arc::new(Output::new(false)))),
+        let clients = match &self.execution_url {
+            Some(url) => vec![urls::only(url).map_err(|why| usage(format!("--execution-url: {why}")))?],
+            None => config.iter().flat_map(|config| config.execution.urls.clone()).collect(),
+        };
+        let mut first_failure = None;
+        for url in clients {
+            match Registry::open(&url, &network).await {
+                Ok(registry) => return self.basis.give(registry.with_reporter(Arc::new(Output::new(false)))),
+                Err(error @ ChainError::Url { .. }) => return Err(usage(error.to_string())),
+                Err(error) => first_failure = first_failure.or(Some(error)),
+            }
         }
+        Err(first_failure.map_or_else(
+            || usage("the configuration names no execution client: pass --execution-url"),
+            Into::into,
+        ))
     }
 
     /// The same for a command whose output may be JSON, so that nobody is asked.
     pub(crate) async fn registry(&self, out: Output) -> anyhow::Result<Registry> {
         Ok(self.open().await?.with_reporter(Arc::new(out)))
+    }
+
+    /// The beacon node of the flag, or else the configuration's first. Without one, nothing finds validators that are live elsewhere.
+    pub(crate) fn beacon_url(&self, flag: Option<&str>) -> anyhow::Result<Option<String>> {
+        match (flag, &self.config) {
+            (None, Some(file)) => Ok(locate(file)?.beacon.urls.into_iter().next()),
+            (flag, _) => Ok(flag.map(str::to_owned)),
+        }
     }
 
     pub(crate) async fn staking(&self, out: Output) -> anyhow::Result<Staking> {

@@ -5,6 +5,9 @@ use std::path::PathBuf;
 use clap::Args;
 use staking::chain::Registry;
 
+use super::args::ChainArgs;
+use crate::output::Output;
+
 /// Where effective balances come from. The largest figure counts.
 #[derive(Debug, Clone, Default, Args)]
 pub struct StakeArgs {
@@ -20,6 +23,12 @@ pub struct StakeArgs {
 }
 
 impl StakeArgs {
+    /// Opens the registry of `chain` with these sources, and with the beacon node of its configuration.
+    pub(crate) async fn open(&self, chain: &ChainArgs, out: Output) -> anyhow::Result<Registry> {
+        let stake = Self { beacon_url: chain.beacon_url(self.beacon_url.as_deref())?, ..self.clone() };
+        stake.apply(chain.registry(out).await?).await
+    }
+
     /// The registry with these sources.
     ///
     /// # Errors

@@ -8,9 +8,7 @@ An operator registered with fee 0 can never charge a fee: the contract allows a 
 steps, but never from 0.
 
 Examples:
-  capstan operator register --network mainnet --execution-url http://127.0.0.1:8545 \\
-      --key operator.json --password-file operator.pass --fee 1770000000 \\
-      --signer-key-file owner.key
+  capstan operator register --config capstan.toml --fee 1770000000 --signer-key-file owner.key
   capstan operator register --network mainnet --execution-url http://127.0.0.1:8545 \\
       --key operator.json --password-file operator.pass --fee 1770000000 --calldata --json
       prints the call for a multisig or a hardware wallet";

@@ -11,12 +11,16 @@ use crypto::keystore::OperatorKeyFile;
 use crypto::rsa::OperatorPublicKey;
 use daemon::keys::operator_key;
 use daemon::keys::password;
+use daemon::setup::operator_public_key;
 use serde::Serialize;
 
+use super::node_args::locate;
 use crate::chain::args::{ChainArgs, SendArgs};
 use crate::chain::{Action, Amount, Caller, Outcome, ShownCall};
 use crate::exit::usage;
 use crate::output::Output;
+
+const NO_KEY: &str = "the configuration names no operator key: pass --key";
 
 /// Register the operator on chain
 #[derive(Debug, Args)]
@@ -24,9 +28,9 @@ pub struct OperatorRegisterArgs {
     /// Network and execution client.
     #[command(flatten)]
     pub chain: ChainArgs,
-    /// The operator key file
-    #[arg(long, value_name = "FILE")]
-    pub key: PathBuf,
+    /// The operator key file [default: that of --config]
+    #[arg(long, value_name = "FILE", required_unless_present = "config")]
+    pub key: Option<PathBuf>,
     /// File with the key's password; prompted for if omitted
     #[arg(long, value_name = "FILE")]
     pub password_file: Option<PathBuf>,
@@ -140,8 +144,13 @@ fn id_of(event: &RegistryEvent, key: &str) -> Option<u64> {
 /// The key file's public key. An encrypted file is opened although it shows the key in the clear: what is registered must
 /// be the key that the node will be able to use.
 fn public_key(args: &OperatorRegisterArgs, out: Output) -> anyhow::Result<OperatorPublicKey> {
-    let named = || format!("operator key file {}", args.key.display());
-    let file = operator_key::parse(&args.key)?;
+    let Some(key) = &args.key else {
+        let mut config = locate(args.chain.config.as_deref().ok_or_else(|| usage(NO_KEY))?)?;
+        config.operator.password_file = args.password_file.clone().or(config.operator.password_file);
+        return operator_public_key(&config, out)?.ok_or_else(|| usage(NO_KEY));
+    };
+    let named = || format!("operator key file {}", key.display());
+    let file = operator_key::parse(key)?;
     let password = match &file {
         OperatorKeyFile::Plain(_) => None,
         OperatorKeyFile::Encrypted(_) => {

@@ -71,7 +71,7 @@ pub async fn run(args: &ValidatorMoveArgs, out: Output) -> anyhow::Result<()> {
     (how.register.trust_logs, how.max_epochs) = (args.trust_logs, args.max_epochs);
     (how.allow_pending, how.allow_unfinalized) = (args.risks.allow_pending, args.risks.allow_unfinalized);
     (how.trust_removal, how.proposal_epochs) = (args.risks.trust_removal, args.proposal_epochs);
-    let staking = Staking::from(args.stake.apply(args.chain.registry(out).await?).await?);
+    let staking = Staking::from(args.stake.open(&args.chain, out).await?);
     let signing = args.send.signing(out)?;
     let moved = match &target {
         Some(keyshares) => staking.move_to(keyshares, how, signing).await?,

@@ -115,8 +115,7 @@ pub async fn run(args: &ValidatorReadyArgs, out: Output) -> anyhow::Result<()> {
         deposit_data: Vec::new(),
         effective_balance: args.effective_balance,
     };
-    let report =
-        Staking::from(stake.apply(args.chain.registry(out).await?).await?).check(&named, &check).await?;
+    let report = Staking::from(stake.open(&args.chain, out).await?).check(&named, &check).await?;
     out.result(&report, &report)?;
     match report.ready {
         Answer::Yes => Ok(()),

@@ -75,7 +75,7 @@ pub async fn register_all(args: &ValidatorRegisterArgs, out: Output) -> anyhow::
     let mut how = Register::new(args.funding.funding());
     (how.trust_logs, how.trust_order) = (args.trust_logs, args.trust_order);
     (how.allow_live, how.ignore_other_owner) = (args.overrides.allow_live, args.overrides.ignore_other_owner);
-    let staking = Staking::from(args.stake.apply(args.chain.registry(out).await?).await?);
+    let staking = Staking::from(args.stake.open(&args.chain, out).await?);
     match staking.register(&file, how, args.send.signing(out)?).await {
         Err(error @ (Error::Keyshares(_) | Error::WrongNonce { .. } | Error::WrongAccount { .. })) => {
             Err(anyhow::Error::new(error).context(format!("keyshares file {}", args.keyshares.display())))

@@ -58,7 +58,8 @@ pub struct ExitArgs {
 /// node shows one that has not exited; the contract refuses; a transaction does not get into a block.
 pub async fn remove(args: &RemoveArgs, out: Output) -> anyhow::Result<()> {
     let leaving = Leaving { allow_live: args.allow_live, ..args.of.leaving(Work::Remove)? };
-    let done = leave(leaving, &args.of, args.beacon_url.as_deref(), out).await?;
+    let beacon_url = args.of.chain.beacon_url(args.beacon_url.as_deref())?;
+    let done = leave(leaving, &args.of, beacon_url.as_deref(), out).await?;
     out.result(&done, &done)?;
     args.rounds.conclude(&done.bulk, out)
 }

@@ -87,9 +87,9 @@ impl World {
 
     fn chain(&self) -> ChainArgs {
         ChainArgs {
-            basis: Default::default(),
-            network: self.path("network.toml").display().to_string(),
-            execution_url: self.url.clone(),
+            network: Some(self.path("network.toml").display().to_string()),
+            execution_url: Some(self.url.clone()),
+            ..ChainArgs::default()
         }
     }
 
@@ -114,7 +114,7 @@ impl World {
         self.write(&name, &OPERATORS[i].to_pem(), 0o600);
         OperatorRegisterArgs {
             chain: self.chain(),
-            key: self.path(&name),
+            key: Some(self.path(&name)),
             password_file: None,
             fee: None,
             private: false,

@@ -135,7 +135,7 @@ async fn an_operator_registers_from_an_encrypted_key_file() {
         0o600,
     );
     let mut args = world.operator_args(0);
-    args.key = world.path("encrypted.json");
+    args.key = Some(world.path("encrypted.json"));
     args.password_file = Some(world.path("password"));
     args.fee = Some(U256::from(500).into());
     args.private = true;
@@ -148,6 +148,23 @@ async fn an_operator_registers_from_an_encrypted_key_file() {
     let json = serde_json::to_value(&done).unwrap();
     assert_eq!(json["operator_id"], 1);
     assert!(json["transaction_hash"].as_str().unwrap().starts_with("0x") && json["block"].is_u64(), "{json}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_operator_registers_by_its_configuration_though_the_first_client_is_down() {
+    let (world, (_held, dead)) = (World::start(&[]).await, test_support::http::silent_port());
+    let mut args = world.operator_args(0);
+    let urls = [dead.as_str(), &world.url];
+    let config = format!(
+        "network.file = 'network.toml'\nexecution.urls = {urls:?}\noperator.key_file = 'operator-0'\nbeacon.urls = 'a:1'"
+    );
+    world.write("capstan.toml", &config, 0o600);
+    (args.chain, args.key) =
+        (ChainArgs { config: Some(world.path("capstan.toml")), ..ChainArgs::default() }, None);
+    operator_register::register(&args, OUT).await.unwrap();
+    let found = world.registry().await.operator_with_key(&OPERATORS[0].public_key().to_base64()).await;
+    assert!(found.unwrap().is_some());
+    assert_eq!(args.chain.beacon_url(None).unwrap().unwrap(), "http://a:1");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -120,7 +120,8 @@ pub async fn deposit(args: &DepositArgs, out: Output) -> anyhow::Result<()> {
         async || anyhow::Ok(Staking::from(without_beacon.apply(of.call.chain.registry(out).await?).await?));
     let (mut staking, mut stake_problem) = (open().await?, None);
     // A fixed amount needs no beacon node, and a timer must pay while its beacon node is down.
-    if let Some(url) = stake.beacon_url.as_ref().filter(|_| funding.days.is_some()) {
+    let beacon_url = of.call.chain.beacon_url(stake.beacon_url.as_deref())?;
+    if let Some(url) = beacon_url.as_ref().filter(|_| funding.days.is_some()) {
         staking = match staking.with_beacon_node(url).await {
             Ok(staking) => staking,
             Err(why) => {
@@ -166,7 +167,8 @@ pub async fn run(command: &CallCommand, out: Output) -> anyhow::Result<()> {
         bail!("not supported by this network's registry contract (v1): the function requires v2");
     }
     if let Some(stake) = stake {
-        registry = stake.apply(registry).await?;
+        let beacon_url = of.call.chain.beacon_url(stake.beacon_url.as_deref())?;
+        registry = StakeArgs { beacon_url, ..stake.clone() }.apply(registry).await?;
     }
     let caller = Caller::open(&registry, of.call.send.signing(out)?, of.owner).await?;
     if let CallCommand::Withdraw(WithdrawArgs { amount: Some(_), .. }) = command {

@@ -86,7 +86,7 @@ impl fmt::Display for Checked {
 
 pub async fn run(args: &CheckArgs, out: Output) -> anyhow::Result<()> {
     let ids = committee(&args.operators)?;
-    let registry = args.stake.apply(args.chain.registry(out).await?).await?;
+    let registry = args.stake.open(&args.chain, out).await?;
     let terms = registry.terms_of(&ids).await?;
     let history = History::read_for_costs(&registry, args.owner, &ids, Some(&ids)).await?;
     let cluster = history.cluster(&ids);

@@ -79,7 +79,7 @@ impl fmt::Display for Clusters {
 }
 
 pub async fn run(args: &ListArgs, out: Output) -> anyhow::Result<()> {
-    let registry = args.stake.apply(args.chain.registry(out).await?).await?;
+    let registry = args.stake.open(&args.chain, out).await?;
     let mut clusters = Vec::new();
     for owner in args.owner.iter().copied().collect::<BTreeSet<_>>() {
         let history = History::read_for_costs(&registry, owner, &[], None).await?;

@@ -30,7 +30,7 @@ pub struct ReachArgs {
     #[arg(long, value_name = "ID=URL", value_parser = named_url, requires = "execution_url")]
     pub operator_url: Vec<(OperatorId, String)>,
     /// JSON-RPC URL of an execution client, to read operator keys and the owner's next nonce from the chain
-    #[arg(long, value_name = "URL")]
+    #[arg(long, value_name = "URL", group = "client")]
     pub execution_url: Option<String>,
     /// What stands in for the contract's history.
     #[command(flatten)]
