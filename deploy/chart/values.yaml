@@ -24,7 +24,7 @@ image:
 
 # The sections of capstan.example.toml. The chart sets the paths of data and keys. A signer reads `network` and `log` only.
 config: {}
-#   network: { name: mainnet }
+#   network: { name: hoodi }
 #   execution: { urls: ["http://geth:8545"] }
 #   beacon: { urls: ["http://lighthouse:5052"] }
 

@@ -63,7 +63,7 @@ pub(crate) const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (", env!("
 #[command(after_long_help = "\
 Set up an operator:
   capstan operator key new --out operator.json        the operator's identity; keep a copy
-  capstan operator register --network mainnet ...     on chain, by transaction or calldata
+  capstan operator register --network hoodi ...     on chain, by transaction or calldata
   capstan doctor --config capstan.toml                is everything in place?
   capstan run --config capstan.toml                   the node
 

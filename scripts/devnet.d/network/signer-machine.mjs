@@ -39,7 +39,7 @@ export class SignerMachine {
     if (!found) throw new Error(`the pages on signers have no block with "${words}"`);
     return found
       .replace(/10\.0\.0\.5(:\d+)?/g, (_address, port) => (port ? `127.0.0.1:${this.port}` : "127.0.0.1"))
-      .replace("mainnet", "../../network.toml")
+      .replace("hoodi", "../../network.toml")
       .replace(/^capstan /, 'exec "$0" ');
   }
 

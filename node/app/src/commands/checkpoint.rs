@@ -22,7 +22,7 @@ trust. Missing proofs are read from the execution clients and kept in the data d
 time, that can take an hour. An interrupted run resumes.
 
 Example:
-  capstan checkpoint write --config capstan.toml --out mainnet.checkpoint")]
+  capstan checkpoint write --config capstan.toml --out hoodi.checkpoint")]
     Write {
         /// Configuration of the node
         #[arg(long, value_name = "FILE")]
@@ -40,7 +40,7 @@ A file is verified against its digest and its proofs are counted; for a URL, the
 are shown. A digest is only as trustworthy as its source.
 
 Examples:
-  capstan checkpoint show mainnet.checkpoint
+  capstan checkpoint show hoodi.checkpoint
   capstan checkpoint show https://node.example.org")]
     Show {
         /// A file, its URL, or a node's API

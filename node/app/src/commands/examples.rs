@@ -9,7 +9,7 @@ steps, but never from 0.
 
 Examples:
   capstan operator register --config capstan.toml --fee 1770000000 --signer-key-file owner.key
-  capstan operator register --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan operator register --network hoodi --execution-url http://127.0.0.1:8545 \\
       --key operator.json --password-file operator.pass --fee 1770000000 --calldata --json
       prints the call for a multisig or a hardware wallet";
 
@@ -27,7 +27,7 @@ If you create several files before registering the first, their nonces must be c
 first file has 20 validators starting at nonce 7, pass --first-nonce 27 for the next.
 
 Examples:
-  capstan validator split --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan validator split --network hoodi --execution-url http://127.0.0.1:8545 \\
       --owner 0x0123456789abcdef0123456789abcdef01234567 --operators 1,2,3,4 \\
       --keystore keystore-m_12381_3600_0_0_0.json --password-file keystore.pass \\
       --out keyshares.json";
@@ -51,9 +51,9 @@ hours with a rate-limited provider. --trust-logs skips the verification.
 In a terminal, and without --beacon-url or --allow-live, it warns and pauses before it sends.
 
 Examples:
-  capstan validator register --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan validator register --network hoodi --execution-url http://127.0.0.1:8545 \\
       --keyshares keyshares.json --days 365 --signer-key-file owner.key
-  capstan validator register --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan validator register --network hoodi --execution-url http://127.0.0.1:8545 \\
       --keyshares keyshares.json --amount 1.5eth --safe-batch register.json";
 
 pub(crate) const VALIDATOR_REMOVE: &str = "\
@@ -64,9 +64,9 @@ command again.
 In a terminal, and without --beacon-url or --allow-live, it warns and pauses before it sends.
 
 Examples:
-  capstan validator remove --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan validator remove --network hoodi --execution-url http://127.0.0.1:8545 \\
       --keyshares keyshares.json --safe-batch remove.json
-  capstan validator remove --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan validator remove --network hoodi --execution-url http://127.0.0.1:8545 \\
       --public-key 0xa99a... --operators 1,2,3,4 --signer-key-file owner.key";
 
 pub(crate) const DKG_OPERATOR: &str = "\

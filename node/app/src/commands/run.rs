@@ -29,7 +29,7 @@ CAPSTAN__SECTION__KEY; lists are comma-separated:
 A configuration file:
   data_dir = \"data\"
   [network]
-  name = \"mainnet\"                  # or: file = \"network.toml\"
+  name = \"hoodi\"                    # or: file = \"network.toml\"
   [execution]
   urls = [\"http://127.0.0.1:8545\"]
   [beacon]

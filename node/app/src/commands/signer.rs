@@ -29,9 +29,9 @@ The signer checks every attestation and block against its own slashing protectio
 makes no outbound connections.
 
 Examples:
-  capstan signer --network mainnet --data-dir signer-data --key operator.json \\
+  capstan signer --network hoodi --data-dir signer-data --key operator.json \\
     --listen 10.0.0.5:16100 --tls-ca ca.pem --tls-cert signer.pem --tls-key signer.key
-  capstan signer --network mainnet --data-dir signer-data --key operator.json --socket signer.sock
+  capstan signer --network hoodi --data-dir signer-data --key operator.json --socket signer.sock
 
 Exit codes:
   0 stopped as asked   1 failed   2 command line, or a file that it names

@@ -5,12 +5,12 @@ Fees, privacy and load come from the contract. Participation data comes from the
 at --api-url, for the committees that it follows. `capstan operator show` lists a whitelist.
 
 Example:
-  capstan operators --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan operators --network hoodi --execution-url http://127.0.0.1:8545 \\
       --usable-by 0x0123456789abcdef0123456789abcdef01234567 --room 500 --sort fee";
 
 pub(crate) const OPERATOR_SHOW: &str = "\
 Example:
-  capstan operator show --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan operator show --network hoodi --execution-url http://127.0.0.1:8545 \\
       --id 7";
 
 pub(crate) const OPERATOR_FEE: &str = "\
@@ -18,9 +18,9 @@ A higher fee is declared, and executed within a window that opens after a waitin
 operator show` prints the window. The registry limits each increase. A lower fee needs no waiting.
 
 Examples:
-  capstan operator fee declare --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan operator fee declare --network hoodi --execution-url http://127.0.0.1:8545 \\
       --id 7 --fee 1.9gwei --signer-key-file owner.key
-  capstan operator fee execute --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan operator fee execute --network hoodi --execution-url http://127.0.0.1:8545 \\
       --id 7 --signer-key-file owner.key";
 
 pub(crate) const OPERATOR_WITHDRAW: &str = "\
@@ -28,21 +28,21 @@ The earnings go to the operator's owner. Without --amount and --asset, registry 
 ETH and SSV.
 
 Example:
-  capstan operator withdraw --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan operator withdraw --network hoodi --execution-url http://127.0.0.1:8545 \\
       --id 7 --signer-key-file owner.key";
 
 pub(crate) const OPERATOR_PRIVACY: &str = "\
 Validators that are already registered are not affected.
 
 Example:
-  capstan operator private --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan operator private --network hoodi --execution-url http://127.0.0.1:8545 \\
       --id 7,8 --signer-key-file owner.key";
 
 pub(crate) const OPERATOR_WHITELIST: &str = "\
 A whitelist counts only while the operator is private, and only for new registrations.
 
 Example:
-  capstan operator whitelist add --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan operator whitelist add --network hoodi --execution-url http://127.0.0.1:8545 \\
       --id 7,8 --accounts 0x0123456789abcdef0123456789abcdef01234567 --signer-key-file owner.key";
 
 pub(crate) const OPERATOR_REMOVE: &str = "\
@@ -50,7 +50,7 @@ The operator's earnings are paid out, and its clusters continue with one operato
 key cannot be used again.
 
 Example:
-  capstan operator remove --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan operator remove --network hoodi --execution-url http://127.0.0.1:8545 \\
       --id 7 --signer-key-file owner.key";
 
 pub(crate) const CLUSTER_CHECK: &str = "\
@@ -60,7 +60,7 @@ increases are listed, and are not in the costs. The exit code is 1 if the owner 
 with these operators; silent operators do not change it.
 
 Example:
-  capstan cluster check --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan cluster check --network hoodi --execution-url http://127.0.0.1:8545 \\
       --operators 1,2,3,4 --owner 0x0123456789abcdef0123456789abcdef01234567 --validators 80";
 
 pub(crate) const CLUSTER_LIST: &str = "\
@@ -68,7 +68,7 @@ The runway is the time until anyone may liquidate the cluster, at today's fees. 
 it counts stake that the oracles have not reported yet. LIQUIDATABLE means that no runway is left.
 
 Example:
-  capstan cluster list --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan cluster list --network hoodi --execution-url http://127.0.0.1:8545 \\
       --owner 0x0123456789abcdef0123456789abcdef01234567";
 
 pub(crate) const CLUSTER_DEPOSIT: &str = "\
@@ -78,7 +78,7 @@ that the oracles have not reported yet. If the beacon node fails, the command pa
 data and exits with code 1.
 
 Example:
-  capstan cluster deposit --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan cluster deposit --network hoodi --execution-url http://127.0.0.1:8545 \\
       --operators 1,2,3,4 --days 365 --below-days 90 --beacon-url http://127.0.0.1:5052 \\
       --signer-key-file owner.key";
 
@@ -87,7 +87,7 @@ A cluster with validators must keep its collateral. With --keep-days nothing is 
 is no longer than that. Pass --beacon-url to include stake that the oracles have not reported yet.
 
 Example:
-  capstan cluster withdraw --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan cluster withdraw --network hoodi --execution-url http://127.0.0.1:8545 \\
       --operators 1,2,3,4 --keep-days 90 --signer-key-file owner.key";
 
 pub(crate) const CLUSTER_LIQUIDATE: &str = "\
@@ -95,14 +95,14 @@ The owner may do this at any time, anyone else when the balance is below the col
 operators stop signing, and the balance goes to the caller.
 
 Example:
-  capstan cluster liquidate --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan cluster liquidate --network hoodi --execution-url http://127.0.0.1:8545 \\
       --operators 1,2,3,4 --signer-key-file owner.key";
 
 pub(crate) const CLUSTER_REACTIVATE: &str = "\
 The operators sign again: make sure that no other client runs these validators.
 
 Example:
-  capstan cluster reactivate --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan cluster reactivate --network hoodi --execution-url http://127.0.0.1:8545 \\
       --operators 1,2,3,4 --days 365 --signer-key-file owner.key";
 
 pub(crate) const CLUSTER_MIGRATE: &str = "\
@@ -110,7 +110,7 @@ Registry v2 only. The SSV balance is refunded, and a liquidated cluster is react
 be undone.
 
 Example:
-  capstan cluster migrate --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan cluster migrate --network hoodi --execution-url http://127.0.0.1:8545 \\
       --operators 1,2,3,4 --days 365 --signer-key-file owner.key";
 
 pub(crate) const CLUSTER_UPDATE_BALANCE: &str = "\
@@ -118,7 +118,7 @@ Registry v2 only. Anyone may call it with a proof against a root that the oracle
 A cluster that cannot pay for its new balance is liquidated.
 
 Example:
-  capstan cluster update-balance --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan cluster update-balance --network hoodi --execution-url http://127.0.0.1:8545 \\
       --operators 1,2,3,4 --block 24000000 --effective-balance 96 --proof 0x5c1e...,0x90ab... \\
       --signer-key-file owner.key";
 
@@ -126,14 +126,14 @@ pub(crate) const FEE_RECIPIENT: &str = "\
 Until a fee recipient is set, block rewards go to the owner's account.
 
 Example:
-  capstan account fee-recipient --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan account fee-recipient --network hoodi --execution-url http://127.0.0.1:8545 \\
       --recipient 0x0123456789abcdef0123456789abcdef01234567 --signer-key-file owner.key";
 
 pub(crate) const APPROVE: &str = "\
 Seldom needed: a command that pays SSV approves its own amount where the allowance is too small.
 
 Example:
-  capstan account approve --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan account approve --network hoodi --execution-url http://127.0.0.1:8545 \\
       --amount 300ssv --signer-key-file owner.key";
 
 pub(crate) const VALIDATOR_MOVE: &str = "\
@@ -146,7 +146,7 @@ elsewhere only after exit code 0. `capstan validator split --moving` makes the n
 To see the cost and send nothing, pass --calldata --max-epochs 0.
 
 Example:
-  capstan validator move --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan validator move --network hoodi --execution-url http://127.0.0.1:8545 \\
       --beacon-url http://127.0.0.1:5052 --keyshares new.json --days 365 --signer-key-file key";
 
 pub(crate) const VALIDATOR_EXIT: &str = "\
@@ -159,7 +159,7 @@ A registration that nodes ignore is refused. To see that, the registrations of a
 Asks for confirmation when run in a terminal, except with --json.
 
 Example:
-  capstan validator exit --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan validator exit --network hoodi --execution-url http://127.0.0.1:8545 \\
       --keyshares keyshares.json --safe-batch exit.json";
 
 pub(crate) const VALIDATOR_READY: &str = "\
@@ -170,7 +170,7 @@ cannot be run is reported as unknown, never as passed.
 Exit codes: 0 all are ready, 1 some are not, 2 command line, 3 something is unknown
 
 Example:
-  capstan validator ready --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan validator ready --network hoodi --execution-url http://127.0.0.1:8545 \\
       --keyshares keyshares.json --deposit-data deposit_data.json \\
       --withdrawal 0x0123456789abcdef0123456789abcdef01234567 \\
       --api-url http://127.0.0.1:16000 --operator-api 1=https://one.example";
@@ -181,7 +181,7 @@ that have not reached the beacon chain: exits requested from the operators (with
 delay), and requests from the withdrawal address. Works for any validator, on SSV or not.
 
 Example:
-  capstan validator status --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan validator status --network hoodi --execution-url http://127.0.0.1:8545 \\
       --beacon-url http://127.0.0.1:5052 --keyshares keyshares.json";
 
 pub(crate) const REQUEST_EXIT: &str = "\
@@ -190,7 +190,7 @@ against the beacon node before the first request is made; those that are exiting
 Validators have duties until their exit epoch, so keep them registered and funded until then.
 
 Example:
-  capstan validator request exit --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan validator request exit --network hoodi --execution-url http://127.0.0.1:8545 \\
       --beacon-url http://127.0.0.1:5052 --keyshares keyshares.json --safe-batch exit.json";
 
 pub(crate) const REQUEST_WITHDRAWAL: &str = "\
@@ -198,7 +198,7 @@ The signer must be the validators' withdrawal address (EIP-7002). At least 32 ET
 validator. The validator can neither exit nor be consolidated until the withdrawal is paid.
 
 Example:
-  capstan validator request withdrawal --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan validator request withdrawal --network hoodi --execution-url http://127.0.0.1:8545 \\
       --beacon-url http://127.0.0.1:5052 --public-key 0xa99a... --amount 8eth \\
       --signer-key-file withdrawal.key";
 
@@ -207,7 +207,7 @@ The signer must be the validators' withdrawal address (EIP-7251). A 0x02 validat
 2048 ETH, its rewards included, and can be the target of a consolidation. This cannot be undone.
 
 Example:
-  capstan validator request compounding --network mainnet --execution-url http://127.0.0.1:8545 \\
+  capstan validator request compounding --network hoodi --execution-url http://127.0.0.1:8545 \\
       --beacon-url http://127.0.0.1:5052 --public-key 0xa99a... --signer-key-file withdrawal.key";
 
 pub(crate) const REQUEST_CONSOLIDATION: &str = "\
@@ -218,6 +218,6 @@ registrations of all owners are read and verified against the blocks. That takes
 own execution client, and seconds with a checkpoint.
 
 Example:
-  capstan validator request consolidation --network mainnet \\
+  capstan validator request consolidation --network hoodi \\
       --execution-url http://127.0.0.1:8545 --beacon-url http://127.0.0.1:5052 \\
       --public-key 0xa99a...,0xb89b... --target 0xa3a3... --signer-key-file withdrawal.key";

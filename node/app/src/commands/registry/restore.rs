@@ -27,7 +27,7 @@ Compare the digest that is shown with that of a node you trust, or pass the trus
 --digest.
 
 Example:
-  capstan registry restore mainnet.registry --config capstan.toml
+  capstan registry restore hoodi.registry --config capstan.toml
 
 Exit codes:
   0 done   1 no space or permission   2 command line, configuration, or an invalid snapshot

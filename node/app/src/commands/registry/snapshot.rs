@@ -16,7 +16,7 @@ The file contains only public contract state: no keys, shares or slashing protec
 may be running. `capstan registry verify --snapshot FILE` compares the file with the chain.
 
 Example:
-  capstan registry snapshot --config capstan.toml --out mainnet.registry
+  capstan registry snapshot --config capstan.toml --out hoodi.registry
 
 Exit codes:
   0 written   1 nothing is synced yet, or no space   2 command line or configuration

@@ -31,7 +31,7 @@ Use a different client than the node does: a client that omitted logs once may o
 
 Examples:
   capstan registry verify --config capstan.toml --execution-url http://10.0.0.3:8545
-  capstan registry verify --snapshot mainnet.registry --execution-url http://127.0.0.1:8545
+  capstan registry verify --snapshot hoodi.registry --execution-url http://127.0.0.1:8545
 
 Exit codes:
   0 identical   1 cannot read from the client   2 command line or configuration
