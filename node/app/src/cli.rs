@@ -20,6 +20,7 @@ use crate::commands::events::{self, EventsArgs};
 use crate::commands::examples;
 use crate::commands::history::{self, HistoryCommand};
 use crate::commands::import::{self, ImportCommand};
+use crate::commands::init::{self, InitArgs};
 use crate::commands::manual::{self, CompletionsArgs, ManpagesArgs};
 use crate::commands::network_key::{self, NetworkKeyCommand};
 use crate::commands::operator_key::{self, OperatorKeyCommand};
@@ -62,10 +63,9 @@ pub(crate) const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (", env!("
 )]
 #[command(after_long_help = "\
 Set up an operator:
-  capstan operator key new --out operator.json        the operator's identity; keep a copy
-  capstan operator register --network hoodi ...     on chain, by transaction or calldata
-  capstan doctor --config capstan.toml                is everything in place?
-  capstan run --config capstan.toml                   the node
+  capstan init                                          key, configuration and a first check
+  capstan operator register --config capstan.toml ...   on chain, by transaction or calldata
+  capstan run --config capstan.toml                     the node
 
 Exit codes: 0 done, 1 failed, 2 command line or configuration, 3 manual action required")]
 pub struct Cli {
@@ -80,6 +80,8 @@ pub struct Cli {
 /// The top-level commands.
 #[derive(Debug, Subcommand)]
 pub enum Command {
+    /// Set up a new operator: key, configuration and a first check
+    Init(Box<InitArgs>),
     /// Run the operator node
     Run(Box<RunArgs>),
     /// Check the machine, the clients, the registration and the peers
@@ -216,6 +218,7 @@ impl Cli {
     pub fn run(self) -> anyhow::Result<()> {
         let out = Output::new(self.json);
         match self.command {
+            Command::Init(args) => block_on(Box::pin(init::run(&args, out))),
             Command::Run(args) => run::run(&args, out),
             Command::Doctor(args) => block_on(Box::pin(doctor::run(&args, out))),
             Command::Trial(args) => trial::run(&args, out),

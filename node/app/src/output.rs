@@ -13,7 +13,7 @@ use serde::Serialize;
 use crate::exit::{Exit, is_reported};
 
 /// The longest answer to a question that is read, in bytes.
-const MAX_ANSWER: u64 = 64;
+const MAX_ANSWER: u64 = 4_096;
 
 /// Where a command speaks.
 #[derive(Debug, Clone, Copy)]
@@ -60,10 +60,18 @@ impl Output {
     /// # Errors
     /// The terminal cannot be read.
     pub fn confirm(&self, question: &str) -> io::Result<bool> {
-        write!(io::stderr().lock(), "{question} [y/N] ")?;
+        Ok(matches!(self.ask(question, "y/N")?.to_lowercase().as_str(), "y" | "yes"))
+    }
+
+    /// Asks for a line at the terminal; an empty one means `usual`.
+    ///
+    /// # Errors
+    /// The terminal cannot be read.
+    pub fn ask(&self, question: &str, usual: &str) -> io::Result<String> {
+        write!(io::stderr().lock(), "{question} [{usual}] ")?;
         let mut answer = String::new();
         io::stdin().lock().take(MAX_ANSWER).read_line(&mut answer)?;
-        Ok(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
+        Ok(if answer.trim().is_empty() { usual } else { answer.trim() }.to_owned())
     }
 
     /// The end of a failed command. Gives the code back.

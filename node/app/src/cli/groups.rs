@@ -7,7 +7,7 @@ use super::Command;
 
 const GROUPS: [(&str, &[&str]); 5] = [
     ("Watch a node", &["status", "doctor", "validators", "duties", "duty", "rewards", "events", "report"]),
-    ("Run a node", &["run", "reload", "drain", "release-brake", "trial"]),
+    ("Run a node", &["init", "run", "reload", "drain", "release-brake", "trial"]),
     ("Back up and move", &["backup", "restore", "history", "import"]),
     ("On chain", &["operator", "operators", "validator", "cluster", "account", "dkg"]),
     ("Advanced", &["standby", "signer", "registry", "checkpoint", "network", "completions", "manpages"]),

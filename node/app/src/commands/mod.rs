@@ -17,6 +17,7 @@ pub mod events;
 pub(crate) mod examples;
 pub mod history;
 pub mod import;
+pub mod init;
 pub mod manual;
 pub mod network_key;
 pub mod node_args;

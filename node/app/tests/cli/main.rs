@@ -8,6 +8,7 @@ mod duty;
 mod help;
 mod history;
 mod import;
+mod init;
 mod inputs;
 mod keys;
 mod migration;

@@ -22,6 +22,11 @@ pub fn start() -> String {
     beacon(PATH_SPEC, Answer::ok(SPEC))
 }
 
+/// A synced beacon node with this configuration.
+pub fn start_with_spec(spec: &Value) -> String {
+    beacon(PATH_SPEC, Answer::Json(200, spec.to_string()))
+}
+
 /// A synced beacon node that has the fork Heze from this epoch on.
 pub fn start_with_heze(epoch: u64) -> String {
     beacon(PATH_SPEC, spec_with_heze(epoch))

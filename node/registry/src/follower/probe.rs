@@ -99,6 +99,16 @@ impl Probe {
         client.version().await.map_err(|error| error.to_string())
     }
 
+    /// The chain of the client at `url`.
+    ///
+    /// # Errors
+    /// Why it did not tell.
+    pub async fn chain_id(url: &Url, timeout: Duration) -> Result<u64, String> {
+        let clients = Clients::new(std::slice::from_ref(url), timeout);
+        let client = clients.connect(0).await.map_err(|error| error.to_string())?;
+        client.chain_id().await.map_err(|error| error.to_string())
+    }
+
     /// The block from which on it has all logs; the contract's first block if it has those of that one.
     ///
     /// # Errors

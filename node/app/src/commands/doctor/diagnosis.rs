@@ -11,7 +11,7 @@ use crate::commands::causes;
 
 /// What `capstan doctor` prints.
 #[derive(Serialize)]
-pub(super) struct Diagnosis {
+pub(crate) struct Diagnosis {
     #[serde(flatten)]
     pub report: Report,
     /// The running node's; of a stopped or an older node, those that the checks have found.

@@ -2,7 +2,7 @@
 
 pub(super) mod beacon_node;
 mod committees;
-mod diagnosis;
+pub(super) mod diagnosis;
 pub(super) mod execution;
 pub(super) mod gas_limit;
 mod habits;
@@ -72,6 +72,17 @@ pub struct DoctorArgs {
 /// # Errors
 /// The configuration cannot be used, or a check failed.
 pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
+    let diagnosis = Box::pin(examine(args, out)).await?;
+    out.result(&diagnosis, &diagnosis)?;
+    if diagnosis.report.grade == Grade::Failed {
+        Err(reported(Exit::Failed, "checks failed, see above"))
+    } else {
+        Ok(())
+    }
+}
+
+/// Runs all checks.
+pub(super) async fn examine(args: &DoctorArgs, out: Output) -> anyhow::Result<Diagnosis> {
     let loaded = load_config(args.config.as_deref())?;
     let warnings = daemon::config::Layers::of_process(None, Vec::new()).warnings(&loaded);
     warnings.iter().for_each(|warning| out.note(format_args!("warning: {warning}")));
@@ -181,13 +192,7 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
         None => without_node(&config, role),
     });
 
-    let diagnosis = Diagnosis::new(checks, status.as_ref(), role);
-    out.result(&diagnosis, &diagnosis)?;
-    if diagnosis.report.grade == Grade::Failed {
-        Err(reported(Exit::Failed, "checks failed, see above"))
-    } else {
-        Ok(())
-    }
+    Ok(Diagnosis::new(checks, status.as_ref(), role))
 }
 
 /// Settings that only a start would find fault with.

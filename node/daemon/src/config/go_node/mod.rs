@@ -49,7 +49,8 @@ pub(super) fn key_named(path: &str) -> Option<&'static str> {
 }
 
 /// Whether this is the Go node's YAML or its file of variables.
-pub(super) fn is_its_file(text: &str) -> bool {
+#[must_use]
+pub fn is_its_file(text: &str) -> bool {
     text.lines().any(|line| {
         let line = line.trim().trim_start_matches("export ");
         ["BeaconNodeAddr:", "eth2:", "eth1:", "BEACON_NODE_ADDR=", "ETH_1_ADDR="]

@@ -1,0 +1,207 @@
+//! The files that `init` writes. All are planned first, and the configuration is written last: where it exists, the rest is complete.
+
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf, absolute};
+
+use anyhow::{Context, Result};
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use common::{files, networks};
+use crypto::keystore::{Password, encrypt_operator_key};
+use crypto::rsa::OperatorPrivateKey;
+use daemon::config::NodeConfig;
+use daemon::config::go_node::set;
+use daemon::keys::{operator_key, password};
+use nix::unistd::{Gid, Uid, geteuid, setgid, setgroups, setuid};
+use rustix::fs::{Access, access};
+use toml::Table;
+use zeroize::Zeroizing;
+
+use super::clients::{self, Clients};
+use super::{InitArgs, PACKAGE_CONFIG};
+use crate::exit::usage;
+use crate::output::Output;
+
+const KEY: &str = "operator.json";
+const PASSWORD: &str = "operator.pass";
+const NETWORK: &str = "network.toml";
+const PACKAGE_DATA: &str = "/var/lib/capstan";
+const HEADER: &str =
+    "# SETTINGS.md in the manual lists all settings. Relative paths start in this directory.\n";
+
+/// The directory of a configuration, and what is to be written into it.
+pub(super) struct Directory {
+    config: PathBuf,
+    path: PathBuf,
+    planned: Vec<(PathBuf, Zeroizing<String>)>,
+}
+
+impl Directory {
+    pub(super) fn open(config: &Path) -> Result<Self> {
+        let path = files::folder_of(config);
+        if path.exists() && !config.exists() && access(&path, Access::WRITE_OK | Access::EXEC_OK).is_err() {
+            let shown = path.display();
+            return Err(usage(format!(
+                "cannot write to {shown}: run this with sudo, or choose another place with --config"
+            )));
+        }
+        Ok(Self { config: config.to_owned(), path, planned: Vec::new() })
+    }
+
+    /// Refuses flags that the existing configuration contradicts, since they would be ignored.
+    pub(super) fn must_fit(&self, args: &InitArgs, existing: &NodeConfig) -> Result<()> {
+        let given = clients::read(&args.beacon_url, &args.execution_url, &args.history_url)?;
+        let lacks = |given: &[String], existing: &[String]| {
+            let same = |one: &String, other: &String| url::Url::parse(one) == url::Url::parse(other);
+            given.iter().any(|one| !existing.iter().any(|other| same(one, other)))
+        };
+        let other_file = |given: Option<&PathBuf>, existing: Option<&PathBuf>| {
+            let text = |path: &PathBuf| files::read_secret(path).ok().map(|file| file.text);
+            given.is_some_and(|given| text(given) != existing.and_then(text))
+        };
+        let network = args.network.as_deref().map(networks::by_name_or_file).transpose()?;
+        let chain_id = daemon::setup::rules(existing).ok().map(|rules| rules.chain_id);
+        let data_dir = args.data_dir.as_ref().map(absolute).transpose()?;
+        let differs = [
+            ("beacon.urls", lacks(&given.beacon.urls, &existing.beacon.urls)),
+            ("execution.urls", lacks(&given.execution.urls, &existing.execution.urls)),
+            (
+                "execution.history_urls",
+                lacks(&given.execution.history_urls, &existing.execution.history_urls),
+            ),
+            ("network", network.is_some_and(|rules| Some(rules.chain_id) != chain_id)),
+            ("data_dir", data_dir.is_some_and(|path| path != existing.data_dir)),
+            ("operator.key_file", other_file(args.key.as_ref(), existing.operator.key_file.as_ref())),
+            (
+                "operator.password_file",
+                other_file(args.password_file.as_ref(), existing.operator.password_file.as_ref()),
+            ),
+        ];
+        match differs.into_iter().find(|(_, differs)| *differs) {
+            Some((key, _)) => Err(usage(format!(
+                "{} exists with another {key}, and is not overwritten: edit that setting, or leave out the flag",
+                self.config.display()
+            ))),
+            None => Ok(()),
+        }
+    }
+
+    /// Plans password, key and configuration.
+    pub(super) fn plan(&mut self, args: &InitArgs, clients: &Clients, out: Output) -> Result<()> {
+        let usual = if self.config == Path::new(PACKAGE_CONFIG) { PACKAGE_DATA } else { "data" };
+        let data_dir = args.data_dir.as_ref().map_or_else(|| Ok(usual.into()), absolute)?;
+        let mut settings = Table::new();
+        set(&mut settings, "data_dir", data_dir.display().to_string());
+        set(&mut settings, "p2p.key_file", data_dir.join("network.key").display().to_string());
+        match args.network.as_deref().filter(|network| networks::built_in(network).is_none()) {
+            Some(file) => {
+                self.copy(Path::new(file), NETWORK)?;
+                set(&mut settings, "network.file", NETWORK);
+            }
+            None => set(&mut settings, "network.name", clients.rules.name.as_str()),
+        }
+        let NodeConfig { beacon, execution, .. } = &clients.config;
+        set(&mut settings, "beacon.urls", beacon.urls.clone());
+        set(&mut settings, "execution.urls", execution.urls.clone());
+        if !execution.history_urls.is_empty() {
+            set(&mut settings, "execution.history_urls", execution.history_urls.clone());
+        }
+        set(&mut settings, "metrics.port", 15_000);
+        set(&mut settings, "operator.key_file", KEY);
+        if self.plan_key(args, &self.path.join(data_dir), out)? {
+            set(&mut settings, "operator.password_file", PASSWORD);
+        }
+        let text = format!("{HEADER}{}", toml::to_string(&settings)?.replace("\n\n", "\n"));
+        self.planned.push((self.config.clone(), Zeroizing::new(text)));
+        Ok(())
+    }
+
+    /// Takes the key and the password that exist, and makes the others. Returns whether the key has a password.
+    fn plan_key(&mut self, args: &InitArgs, data_dir: &Path, out: Output) -> Result<bool> {
+        let here = |name: &str| Some(self.path.join(name)).filter(|path| path.symlink_metadata().is_ok());
+        let (key, password_file) =
+            (args.key.clone().or(here(KEY)), args.password_file.clone().or(here(PASSWORD)));
+        if let Some(key) = key {
+            if let Some(other) = self.other_user_of_the_key() {
+                return Err(usage(format!(
+                    "{} already uses the key in this directory: give each operator a directory of its own",
+                    other.display()
+                )));
+            }
+            let is_encrypted = operator_key::is_encrypted(&key)?;
+            let password_file = password_file.filter(|_| is_encrypted);
+            if is_encrypted && password_file.is_none() {
+                return Err(usage(format!(
+                    "no password for the operator key {}: pass --password-file",
+                    key.display()
+                )));
+            }
+            operator_key::open(&key, password_file.as_deref(), out)?;
+            // The key first: after an interruption, a password alone would get a new key.
+            self.copy(&key, KEY)?;
+            password_file.iter().try_for_each(|file| self.copy(file, PASSWORD))?;
+            return Ok(is_encrypted);
+        }
+        if data_dir.join("history.redb").exists() {
+            return Err(usage(format!(
+                "{} holds an operator's data, and its key is missing: pass --key and --password-file, or another --data-dir",
+                data_dir.display()
+            )));
+        }
+        let password = if let Some(file) = password_file {
+            self.copy(&file, PASSWORD)?;
+            password::from_file(&file, out)?
+        } else {
+            let secret = Zeroizing::new(rand::random::<[u8; 24]>());
+            let text = Zeroizing::new(BASE64_STANDARD.encode(secret.as_slice()));
+            self.planned.push((self.path.join(PASSWORD), text.clone()));
+            Password::new(&text)?
+        };
+        let text = encrypt_operator_key(&OperatorPrivateKey::generate()?, &password, &mut rand::rng())?;
+        self.planned.push((self.path.join(KEY), Zeroizing::new(format!("{text}\n"))));
+        Ok(true)
+    }
+
+    /// Two configurations with one key would be a duplicate instance.
+    fn other_user_of_the_key(&self) -> Option<PathBuf> {
+        let mut paths = fs::read_dir(&self.path).ok()?.flatten().map(|entry| entry.path());
+        paths.find(|path| {
+            path.extension().is_some_and(|extension| extension == "toml")
+                && files::read_secret(path).is_ok_and(|file| file.text.contains(KEY))
+        })
+    }
+
+    /// Plans a copy, unless it is there already.
+    fn copy(&mut self, from: &Path, name: &str) -> Result<()> {
+        let (path, text) = (self.path.join(name), files::read_secret(from)?.text);
+        if !files::read_secret(&path).is_ok_and(|there| there.text == text) {
+            files::refuse_existing(&path)?;
+            self.planned.push((path, text));
+        }
+        Ok(())
+    }
+
+    /// Root becomes the directory's owner, so that the files are the node's and the checks see what the node will.
+    /// Returns whether the command was run as root for another user.
+    pub(super) fn become_owner(&self) -> Result<bool> {
+        let owner = fs::metadata(&self.path).ok().filter(|owner| geteuid().is_root() && owner.uid() != 0);
+        let Some(owner) = owner else { return Ok(false) };
+        setgroups(&[])
+            .and_then(|()| setgid(Gid::from_raw(owner.gid())))
+            .and_then(|()| setuid(Uid::from_raw(owner.uid())))
+            .with_context(|| {
+                format!("cannot become the owner of {}: run this as that user", self.path.display())
+            })?;
+        // A change of user resets this.
+        crate::dumps::forbid().context("cannot disable core dumps")?;
+        Ok(true)
+    }
+
+    /// Returns the files that were written.
+    pub(super) fn write(self) -> Result<Vec<PathBuf>> {
+        files::create_folder(&self.path)?;
+        self.planned.iter().try_for_each(|(path, _)| files::refuse_existing(path))?;
+        self.planned.iter().try_for_each(|(path, text)| files::write_new_secret(path, text.as_bytes()))?;
+        Ok(self.planned.into_iter().map(|(path, _)| path).collect())
+    }
+}
