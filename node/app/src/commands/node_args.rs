@@ -28,6 +28,12 @@ pub(crate) fn locate(file: &Path) -> anyhow::Result<NodeConfig> {
     Ok(load_partial(&Layers::of_process(Some(file.to_owned()), Vec::new())).inspect(trust)?.config)
 }
 
+/// The file of `--config-if-exists`. One that is hidden or a dead link counts as there, so that loading it says what is wrong.
+pub(super) fn if_exists(file: &Path) -> Option<PathBuf> {
+    let is_absent = file.symlink_metadata().is_err_and(|error| error.kind() == std::io::ErrorKind::NotFound);
+    (!is_absent).then(|| file.to_owned())
+}
+
 /// Makes the connections of this process trust the configuration's `ca_file`.
 pub(super) fn trust(loaded: &Loaded) {
     if let Some(path) = &loaded.config.ca_file {

@@ -1,7 +1,8 @@
 //! `capstan run`: the node.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::Context;
 use clap::Args;
@@ -15,7 +16,7 @@ use daemon::wire;
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::check;
-use super::node_args::trust;
+use super::node_args::{if_exists, trust};
 use crate::exit::{Exit, decide};
 use crate::output::Output;
 
@@ -61,6 +62,9 @@ pub struct RunArgs {
     /// Configuration file (TOML)
     #[arg(long, value_name = "FILE")]
     pub config: Option<PathBuf>,
+    /// The same, but without that file the variables and flags are enough; for images
+    #[arg(long, value_name = "FILE", conflicts_with = "config")]
+    pub config_if_exists: Option<PathBuf>,
     /// Show the effective configuration with its sources, test the files, ports and clients, and exit
     #[arg(long)]
     pub check: bool,
@@ -70,6 +74,9 @@ pub struct RunArgs {
     /// Record exit code 3 in this file, and do not start while it exists; for Kubernetes
     #[arg(long, value_name = "FILE", conflicts_with = "check")]
     pub halt_file: Option<PathBuf>,
+    /// While that file exists, wait instead of exiting, so that a container is not restarted in a loop
+    #[arg(long, requires = "halt_file")]
+    pub wait_while_halted: bool,
     /// Data directory
     #[arg(long, value_name = "DIR", help_heading = "Settings")]
     pub data_dir: Option<String>,
@@ -177,9 +184,16 @@ pub fn run(args: &RunArgs, out: Output) -> anyhow::Result<()> {
     let shown = file.display();
     if file.exists() {
         let why = std::fs::read_to_string(file).unwrap_or_else(|error| format!("not known ({error})"));
-        return Err(decide(format!(
-            "not starting after exit code 3: fix its cause, then remove {shown} (under Kubernetes, delete the pod). The cause: {why}"
-        )));
+        let halted = format!(
+            "not starting after exit code 3: fix its cause, then remove {shown} (under Kubernetes, delete the pod; with Compose, recreate the container). The cause: {why}"
+        );
+        if !args.wait_while_halted {
+            return Err(decide(halted));
+        }
+        out.note(format_args!("error: {halted}"));
+        if !is_removed_before_a_stop(file)? {
+            return Ok(());
+        }
     }
     run_node(args, out).inspect_err(|error| {
         if Exit::of(error) == Exit::Decide
@@ -192,8 +206,21 @@ pub fn run(args: &RunArgs, out: Output) -> anyhow::Result<()> {
     })
 }
 
+/// Waits for the one or the other. The first process of a container ignores the signals that it does not catch.
+fn is_removed_before_a_stop(file: &Path) -> anyhow::Result<bool> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    runtime.context("cannot start the async runtime")?.block_on(async {
+        let stop = stop_on_signals()?;
+        while file.exists() && !stop.is_cancelled() {
+            stop.run_until_cancelled(tokio::time::sleep(Duration::from_secs(1))).await;
+        }
+        Ok(!stop.is_cancelled())
+    })
+}
+
 fn run_node(args: &RunArgs, out: Output) -> anyhow::Result<()> {
-    let layers = Layers::of_process(args.config.clone(), args.flags());
+    let file = args.config.clone().or_else(|| if_exists(args.config_if_exists.as_deref()?));
+    let layers = Layers::of_process(file, args.flags());
     let loaded = load(&layers).inspect(trust)?;
     layers.warnings(&loaded).iter().for_each(|warning| out.note(format_args!("warning: {warning}")));
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().thread_name("capstan").build();

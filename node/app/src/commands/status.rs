@@ -3,15 +3,18 @@
 mod score;
 
 use std::fmt;
+use std::path::PathBuf;
 
 use api::{
     Cluster, Clusters, Completeness, LOW_RUNWAY_DAYS, RegistryStatus, Relay, Status, ValidatorsStatus,
 };
 use clap::Args;
 use common::words::{by_count, listed, plural};
+use daemon::config::{Layers, load_partial};
 use health::committee::State;
 
 use super::causes;
+use super::node_args::if_exists;
 use crate::exit::{Exit, reported};
 use crate::ledger::source::{PlaceArgs, Source};
 use crate::output::Output;
@@ -32,6 +35,9 @@ pub struct StatusArgs {
     /// Exit with code 1 unless the node is ready, for health checks
     #[arg(long)]
     pub ready: bool,
+    /// As --config, but without that file the variables are enough; for images
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["config", "api_url", "token_file", "data_dir"])]
+    pub config_if_exists: Option<PathBuf>,
     /// Which node
     #[command(flatten)]
     pub place: PlaceArgs,
@@ -42,7 +48,12 @@ pub struct StatusArgs {
 /// # Errors
 /// No node can be asked.
 pub async fn run(args: &StatusArgs, out: Output) -> anyhow::Result<()> {
-    let source = Source::answering(&args.place).await?;
+    let source = match &args.config_if_exists {
+        Some(file) => {
+            Source::configured(&load_partial(&Layers::of_process(if_exists(file), Vec::new()))?.config)?
+        }
+        None => Source::answering(&args.place).await?,
+    };
     let status = source.status().await?;
     // A node of an older version has no such route.
     let clusters = source.ask::<Clusters>("/v1/clusters").await.unwrap_or_default();

@@ -14,7 +14,7 @@ use super::go_node;
 use super::keys::{KEYS, Key, Kind, PREFIX};
 use super::problem::Problem;
 use super::relations;
-use super::spelling::{uncommented, unquoted};
+use super::spelling::{of_eth_docker, uncommented, unquoted};
 use super::{doubts, observer, paths};
 use crate::errors::usage;
 
@@ -212,7 +212,10 @@ impl Given {
             let path = name.strip_prefix(PREFIX)?.to_lowercase().replace("__", ".");
             let value = match Key::find(&path) {
                 Some(key) if key.free_text => from_text(key, text, name),
-                Some(key) => match unquoted(if may_hold_hash(key) { text } else { uncommented(text) }) {
+                Some(key) => match of_eth_docker(
+                    key.path,
+                    unquoted(if may_hold_hash(key) { text } else { uncommented(text) }),
+                ) {
                     "" => return None,
                     // systemd drops the blank in `NAME= # comment`.
                     text if text.starts_with('#') && !may_hold_hash(key) => return None,

@@ -82,8 +82,10 @@ fn with_a_halt_file_a_node_that_needs_a_person_starts_only_after_its_removal() {
     assert!(code == 3 && said.contains("not starting after exit code 3"), "{said}");
     assert!(!cause.is_empty() && said.contains(&cause), "{said}");
 
+    let args = ["run", "--config-if-exists", "capstan.toml", "--halt-file", "halted", "--wait-while-halted"];
+    let mut again = Node::with(&place, &args);
+    again.until("not starting after exit code 3");
     std::fs::remove_file(place.path("halted")).unwrap();
-    let mut again = start();
     again.until("beacon node is not ready");
     again.stop();
 }

@@ -295,3 +295,20 @@ fn the_go_nodes_values_mean_what_they_mean_there() {
     assert!(cut.is_err_and(|error| error.to_string().contains("closing quote")));
     assert!(go_node::instead("ssv.network").contains("letter case"));
 }
+
+#[test]
+fn the_values_of_eth_docker_keep_their_meaning() {
+    let folder = tempfile::tempdir().unwrap();
+    let read = |factor: &str, ipv6: &str| {
+        let environment = vec![
+            variable("CAPSTAN__PROPOSALS__BUILDER_BOOST_FACTOR", &format!("eth-docker:{factor}")),
+            variable("CAPSTAN__P2P__LISTEN_IPV6", &format!("eth-docker:{ipv6}")),
+        ];
+        let config = load(&Layers { environment, ..layers(folder.path(), FILE) }).unwrap().config;
+        (config.proposals.builder_boost_factor, config.p2p.listen_ipv6.is_some())
+    };
+    assert_eq!(
+        [read("", "false"), read("90", ""), read("100", "true")],
+        [(100, false), (90, false), (u64::MAX, true)]
+    );
+}
