@@ -1,0 +1,57 @@
+# Capstan in eth-docker, in place of ssv.yml or anchor.yml. Never list it beside one of them: they share the key. See ../INSTALLERS.md.
+services:
+  # CapstanDown looks for this name in the job of the metrics.
+  capstan:
+    image: ${CAPSTAN_IMAGE:-localhost/capstan:latest}
+    pull_policy: never
+    user: 12000:12000
+    restart: unless-stopped
+    # After exit code 3 the container waits, unhealthy, until a person recreates it.
+    command: [run, --halt-file, /tmp/halted, --wait-while-halted]
+    stop_grace_period: 40s
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    # A core dump would hold the operator key and the shares.
+    ulimits: { nofile: 65536, core: 0 }
+    volumes:
+      - ./ssv-config:/config:ro
+      - capstan-data:/var/lib/capstan
+    ports:
+      - ${HOST_IP:-}:${SSV_P2P_PORT}:${SSV_P2P_PORT}/tcp
+      - ${HOST_IP:-}:${SSV_P2P_PORT_UDP}:${SSV_P2P_PORT_UDP}/udp
+    environment:
+      CAPSTAN__NETWORK__NAME: ${NETWORK}
+      CAPSTAN__BEACON__URLS: ${CL_NODE}
+      CAPSTAN__EXECUTION__URLS: ${EL_RPC_NODE}
+      CAPSTAN__OPERATOR__KEY_FILE: /config/encrypted_private_key.json
+      CAPSTAN__OPERATOR__PASSWORD_FILE: /config/password.pass
+      CAPSTAN__P2P__TCP_PORT: ${SSV_P2P_PORT}
+      CAPSTAN__P2P__UDP_PORT: ${SSV_P2P_PORT_UDP}
+      # With this prefix a value means what it does in eth-docker, where a build factor of 100 is always the builder's block.
+      CAPSTAN__P2P__LISTEN_IPV6: eth-docker:${IPV6:-false}
+      CAPSTAN__PROPOSALS__BUILDER_BOOST_FACTOR: eth-docker:${MEV_BUILD_FACTOR:-}
+      CAPSTAN__PROPOSALS__GRAFFITI: ${GRAFFITI:-capstan}
+      CAPSTAN__SAFETY__DOPPELGANGER: ${DOPPELGANGER:-false}
+      CAPSTAN__LOG__LEVEL: ${LOG_LEVEL:-info}
+      CAPSTAN__METRICS__LISTEN: 0.0.0.0
+      CAPSTAN__METRICS__PORT: "15000"
+    logging:
+      driver: ${LOG_DRIVER:-json-file}
+      options:
+        max-size: ${LOG_MAX_SIZE:-100m}
+        max-file: ${LOG_MAX_FILE:-3}
+        tag: ${LOG_TAG:-capstan}
+    labels:
+      metrics.scrape: "true"
+      metrics.path: /metrics
+      metrics.port: "15000"
+      metrics.instance: capstan
+      metrics.network: ${NETWORK}
+      logs.collect: "true"
+
+volumes:
+  capstan-data:
+
+networks:
+  default:
+    enable_ipv6: ${IPV6:-false}

@@ -1,0 +1,37 @@
+# Capstan in ssv-stack, in place of the Go node. It takes over that service, so the two cannot run at once. See ../INSTALLERS.md.
+services:
+  ssv-node:
+    image: ${CAPSTAN_IMAGE:-localhost/capstan:latest}
+    pull_policy: never
+    # The owner of the keys that ssv-stack makes.
+    user: "0:0"
+    # After exit code 3 the container waits, unhealthy, until a person recreates it.
+    command: [run, --halt-file, /tmp/halted, --wait-while-halted]
+    stop_grace_period: 40s
+    security_opt: ["no-new-privileges:true"]
+    # A core dump would hold the operator key and the shares.
+    ulimits: { nofile: 65536, core: 0 }
+    ports: !override
+      - ${TCP_PORT:-13001}:${TCP_PORT:-13001}/tcp
+      - ${UDP_PORT:-12001}:${UDP_PORT:-12001}/udp
+      - 127.0.0.1:15000:15000
+      - 127.0.0.1:16000:16000
+    env_file: !reset []
+    environment: !override
+      CAPSTAN__DATA_DIR: /data/capstan
+      CAPSTAN__P2P__KEY_FILE: /data/capstan/network.key
+      CAPSTAN__NETWORK__NAME: ${NETWORK:?run ln -s ssv.env .env}
+      CAPSTAN__BEACON__URLS: ${BEACON_NODE_ADDR}
+      CAPSTAN__EXECUTION__URLS: ${ETH_1_ADDR}
+      CAPSTAN__EXECUTION__HISTORY_URLS: ${HISTORY_ADDR:-}
+      CAPSTAN__OPERATOR__KEY_FILE: ${PRIVATE_KEY_FILE:-/data/private_key}
+      CAPSTAN__OPERATOR__PASSWORD_FILE: ${PASSWORD_FILE:-/data/password}
+      CAPSTAN__P2P__EXTERNAL_ADDRESS: ${HOST_ADDRESS:-}
+      CAPSTAN__P2P__TCP_PORT: ${TCP_PORT:-13001}
+      CAPSTAN__P2P__UDP_PORT: ${UDP_PORT:-12001}
+      CAPSTAN__P2P__MAX_PEERS: ${P2P_MAX_PEERS:-}
+      CAPSTAN__SAFETY__DOPPELGANGER: ${ENABLE_DOPPELGANGER_PROTECTION:-}
+      CAPSTAN__LOG__LEVEL: ${LOG_LEVEL:-info}
+      CAPSTAN__API__LISTEN: 0.0.0.0
+      CAPSTAN__METRICS__LISTEN: 0.0.0.0
+      CAPSTAN__METRICS__PORT: "15000"
