@@ -55,6 +55,7 @@ jobs:
     environment: release
     permissions:
       contents: write
+      packages: write
     steps:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with:
@@ -64,6 +65,12 @@ jobs:
         with:
           name: draft
           path: target/draft
+      - name: Push the image
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          printenv GH_TOKEN | buildah login --username "$GITHUB_ACTOR" --password-stdin ghcr.io
+          scripts/release.d/push target/draft/files "ghcr.io/$GITHUB_REPOSITORY"
       - name: Sign
         env:
           RELEASE_KEY: ${{ secrets.RELEASE_KEY }}

@@ -137,6 +137,7 @@ test("signing alone runs no cargo, and refuses files that changed or are of anot
   assert.ok(!isVerified(out, key.fingerprint));
   assert.match(release(SIGNED).stderr, /is not empty/);
   const signOnly = () => release([...SIGNED, "--sign-only"]);
+  shell("echo digest > capstan-2.0.0-rc.3-image.txt; LC_ALL=C sh -c 'sha256sum capstan[-_]*' > SHA256SUMS", "out");
   assert.doesNotMatch(signOnly().stdout, /^cargo/m);
   assert.ok(isVerified(out, key.fingerprint));
   shell("git commit --allow-empty -m fix");
