@@ -30,6 +30,7 @@ const EXTRAS = {
   "go-and-back": { reads: ["deploy/moving/GO-NODE.md"] },
   "go-peers": { option: "--go", reads: ["scripts/go-peers", "scripts/go-peers.d"] },
   income: { option: "--geth" },
+  newcomer: { option: "--install", reads: [...PACKAGING, ...UNITS, "deploy/README.md", "deploy/eth-docker"] },
   install: { option: "--install", reads: [...INSTALL_PAGES, ...SIGNER_PAGES, ...UNITS, "deploy/compose", "node/app/tests/released/data"] },
   large: { option: "--geth" },
   monitoring: { option: "--browser", reads: ["deploy/alerts.yml", "deploy/grafana", "scripts/page.d"] },

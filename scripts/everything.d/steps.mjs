@@ -144,6 +144,7 @@ const SLICES = {
   keys: [network("signer", 12), network("moves", 8), network("ceremony", 7)],
   alerts: [network("monitoring", 13), network("causes", 14)],
   clients: [network("clients", 5)],
+  newcomer: [network("newcomer", 12)],
   peers: [network("peers", 4)],
   streams: [network("events", 9), network("finality", 5), network("traces", 9)],
   money: [network("income", 13), network("rewards", 9)],

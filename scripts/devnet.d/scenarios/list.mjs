@@ -1,4 +1,5 @@
 // The scenarios of `check NAME`. Each has the folder of its name; `default/` is what `check` runs without a name.
+import { needsContainers } from "../network/debian/machine.mjs";
 import { ALL_DUTIES, CEREMONY, MOVED, POOL, PUBLIC_TIMEOUTS } from "../lib/plans.mjs";
 import { faketimeLibrary } from "../network/faketime.mjs";
 import { needsGeth } from "../network/geth/client.mjs";
@@ -33,7 +34,8 @@ import { FULL as GO_PEERS } from "./go-peers/plan.mjs";
 import { goPeersScenario, needsGo } from "./go-peers/run.mjs";
 import { INCOME } from "./income/plan.mjs";
 import { runIncome, startIncome } from "./income/run.mjs";
-import { INSTALL, INSTALL_IN_SHORT, beforeInstall, needsContainers, runInstall } from "./install/run.mjs";
+import { INSTALL, INSTALL_IN_SHORT, beforeInstall, runInstall } from "./install/run.mjs";
+import { NEWCOMER_PLAN, beforeNewcomer, needsNewcomer, runNewcomer } from "./newcomer/run.mjs";
 import { KILLS, runKills } from "./kills/run.mjs";
 import { LARGE } from "./large/plan.mjs";
 import { runLarge } from "./large/run.mjs";
@@ -150,6 +152,7 @@ export const SCENARIOS = {
   finality: { plan: { ...EVENTS, name: "finality" }, run: runFinality, isOnRequest: true },
   // The earlier release's data is of a chain with these slots.
   install: { plan: INSTALL, needs: needsContainers, before: beforeInstall, run: runInstall, short: INSTALL_IN_SHORT, secondsPerSlot: 3, isOnRequest: true },
+  newcomer: { plan: NEWCOMER_PLAN, needs: needsNewcomer, before: beforeNewcomer, run: runNewcomer, isOnRequest: true },
   upkeep: { plan: UPKEEP, needs: countOfChanges, run: runUpkeep, isOnRequest: true, isOpenEnded: true },
   clients: { plan: CLIENTS, run: runClients, isOnRequest: true, budgetSeconds: 240 },
   kills: { plan: KILLS, run: runKills, isOnRequest: true },

@@ -1,10 +1,11 @@
 // What must hold of an installed node, whether it comes from the package or from the image.
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import path from "node:path";
-import { SLOTS_PER_EPOCH, repository } from "../../lib/layout.mjs";
+import { NEWCOMER } from "../../judge/installed.mjs";
+import { repository } from "../../lib/layout.mjs";
 import { adapt } from "../../lib/pages.mjs";
 import { waitFor } from "../../lib/wait.mjs";
-import { run } from "./machine.mjs";
+import { run } from "../../network/debian/machine.mjs";
 /** @import { Network } from "../../network/network.mjs" */
 
 /**
@@ -16,45 +17,9 @@ import { run } from "./machine.mjs";
  * @property {() => unknown} start
  */
 
-/** The operator that moves from one installation to the next. */
-export const MOVER = 2;
-/** No operator of the plan, so its ports are free. */
-export const NEWCOMER = 5;
 const RELEASES = process.env.CAPSTAN_RELEASED_DATA ?? path.join(repository, "../shared/released");
 const WHOLE = path.join(RELEASES, "7183740/data-folder.tar.xz");
 const RELEASED = process.env.CAPSTAN_RELEASED ?? (existsSync(WHOLE) ? WHOLE : path.join(repository, "node/app/tests/released/data/7183740.tar.xz"));
-
-/**
- * The committee makes votes that need the mover: another operator is stopped meanwhile.
- * @param {Network} net
- * @param {string} claim
- */
-export async function claimAtWork(net, claim) {
-  await net.ready(MOVER);
-  await net.reach(net.slot + 2);
-  await net.reachEndOf(net.epoch);
-  await net.stopOperator(4);
-  const window = { from: net.slot + 1, to: net.slot + SLOTS_PER_EPOCH / 2 };
-  await net.reach(window.to);
-  const ended = async () => {
-    await net.readLedgers(window, [1]);
-    const rows = net.rows(1, window).filter(({ role }) => role === "attester");
-    return rows.every(({ outcome }) => outcome !== "running") && rows;
-  };
-  const votes = await waitFor("end of the attestations", ended, { deadlineMillis: 2 * SLOTS_PER_EPOCH * net.slotMillis, everyMillis: 1_000 });
-  await net.restart(4);
-  const submitted = votes.filter(({ outcome }) => outcome === "submitted").length;
-  net.report.check(claim, submitted > 0 && submitted === votes.length, `${submitted} of ${votes.length} attestations that need its share`);
-}
-
-/**
- * @param {Network} net
- * @param {string} printed by `capstan doctor`
- */
-export function claimHealthy({ report }, printed) {
-  const others = printed.match(/^(WARNING|FAILED|skipped).*/gm) ?? [];
-  report.check("the doctor finds it ready and registered", /^ok +node/m.test(printed) && /^ok +registration/m.test(printed), [`${printed.match(/^ok/gm)?.length} ok`, ...others].join("; ").replace(/ +/g, " "));
-}
 
 /**
  * Starts an installation with empty folders on the files of an earlier release. Their execution chain is gone, so the node gets no client for it.

@@ -1,12 +1,13 @@
 // The Debian package under systemd, by the commands that the handbook prints.
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
+import { MOVER, NEWCOMER, bootnode, claimAtWork, claimHealthy, followQuickStart } from "../../judge/installed.mjs";
 import { messageOf } from "../../lib/errors.mjs";
 import { adapt, blocks } from "../../lib/pages.mjs";
 import { waitFor } from "../../lib/wait.mjs";
-import { MOVER, NEWCOMER, claimAtWork, claimHealthy, claimUpgrade } from "./claims.mjs";
+import { claimUpgrade } from "./claims.mjs";
 /** @import { Network } from "../../network/network.mjs" */
-/** @import { Machine } from "./machine.mjs" */
+/** @import { Machine } from "../../network/debian/machine.mjs" */
 
 export const CONFIG = "/etc/capstan/capstan.toml";
 export const INSTALL = "sudo apt install ./capstan_*.deb";
@@ -15,9 +16,6 @@ const WIPE = "sudo apt purge capstan && sudo rm -rf /etc/capstan /var/lib/capsta
 
 /** @param {...string} args */
 export const capstan = (...args) => `sudo -u capstan capstan ${args.join(" ")} --config ${CONFIG}`;
-
-/** @param {Network} net */
-const bootnode = ({ layout }) => /"enr:[^"]*"/.exec(readFileSync(layout.configFile(MOVER), "utf8"))?.[0];
 
 /**
  * @param {Machine} machine
@@ -29,54 +27,12 @@ export const configure = (machine, replacements) => writeFileSync(machine.path(C
  * @param {Network} net
  * @param {Machine} machine
  */
-async function followHandbook(net, machine) {
-  const { layout, report } = net;
-  report.section("the handbook, from nothing to a registered operator");
-  const step = (/** @type {string} */ heading) => blocks("README.md", heading);
-  const [install, becomeCapstan] = step("1. Install");
-  const asCapstan = (/** @type {string[]} */ ...lines) => machine.shell(becomeCapstan, "set -e", ...lines);
-  await machine.shell(install, "systemd-analyze verify capstan.service");
-  report.check("the package starts nothing", (await machine.unit("ActiveState")) === "inactive", await machine.shell("capstan --version"));
-  await asCapstan(...step("2. Make the operator key"), ...step("3. Configure"));
-  const ports = layout.ports(NEWCOMER);
-  const execution = { "http://127.0.0.1:8545": layout.executionUrl };
-  configure(machine, {
-    ...execution,
-    'name = "mainnet"': 'file = "/srv/network.toml"',
-    "http://127.0.0.1:5052": layout.beaconUrl,
-    '\nlisten = "0.0.0.0"': '\nlisten = "127.0.0.1"',
-    "tcp_port = 13001": `tcp_port = ${ports.tcp}`,
-    "port = 12001": `port = ${ports.udp}`,
-    "port = 16000": `port = ${ports.api}`,
-    "# port = 15000": `port = ${ports.dkg}`,
-    "bootnodes = []": `bootnodes = [${bootnode(net)}]`,
-  });
-  await asCapstan(...step("4. Test"));
-  writeFileSync(machine.path("/srv/owner.key"), readFileSync(layout.accountFile(NEWCOMER)));
-  const register = adapt(step("5. Register")[0], { ...execution, mainnet: "/srv/network.toml" });
-  await asCapstan(register, "cp /srv/owner.key .", adapt(register, { "--calldata": "--signer-key-file owner.key" }));
-  const [start, status, doctor] = step("6. Start");
-  await asCapstan(start);
-  await net.ready(NEWCOMER);
-  const said = await machine.shell(`${status} --api-url ${layout.apiUrl(NEWCOMER)}`);
-  report.check("systemd runs it", said.startsWith("ready"), said.split("\n")[0]);
-  claimHealthy(net, await machine.shell(doctor));
-  const denied = await machine.shell(`${adapt(doctor, { "sudo -u capstan ": "" })} 2>&1 || true`);
-  report.check("another user is told what to do", denied.includes("as the node's user"), denied);
-  await machine.shell(adapt(step("7. Watch")[0], { "sudo docker compose": "# needs a Docker engine:" }));
-  report.note((await machine.shell(...step("8. Back up"))).split("\n")[0]);
-}
-
-/**
- * @param {Network} net
- * @param {Machine} machine
- */
 async function tryFailures(net, machine) {
   const kill = "sudo systemctl kill --signal KILL capstan";
   await machine.shell(kill);
   await waitFor("restart by systemd", async () => (await machine.unit("NRestarts")) === "1");
   await net.ready(NEWCOMER);
-  configure(machine, { "[log]": "[lgo]" });
+  configure(machine, { "[metrics]": "[metrcis]" });
   const refused = await machine.shell("sudo systemctl reload capstan || systemctl is-active capstan");
   net.report.check("it is back after a crash, and survives the reload of a wrong configuration", refused === "active", refused);
   await machine.shell(kill);
@@ -159,7 +115,7 @@ async function upgradeAndMove(net, machine) {
  * @param {Machine} machine
  */
 export async function runPackage(net, machine) {
-  await followHandbook(net, machine);
+  await followQuickStart(net, machine);
   await tryFailures(net, machine);
   await machine.shell(WIPE, INSTALL);
   await claimUpgrade(net, {

@@ -1,35 +1,13 @@
 // The image without a container engine: its files as a read-only root in namespaces, with the user, variables and commands that it declares.
-import { cpSync, mkdirSync, readFileSync, rmSync } from "node:fs";
+import { cpSync, rmSync } from "node:fs";
 import path from "node:path";
-import { claimAtWork, claimHealthy, claimUpgrade } from "./claims.mjs";
-import { run } from "./machine.mjs";
+import { claimAtWork, claimHealthy } from "../../judge/installed.mjs";
+import { claimUpgrade } from "./claims.mjs";
+import { entering, unpack } from "../../network/debian/image.mjs";
+import { run } from "../../network/debian/machine.mjs";
 /** @import { Network } from "../../network/network.mjs" */
 
-/** @typedef {{ User: string, WorkingDir: string, Env: string[], Entrypoint: string[], Cmd: string[], Healthcheck: { Test: string[] } }} Declared */
-
 const NAME = "operator-image";
-/** What compose.yaml mounts. Its arguments are the image's folder and a command. */
-const MOUNT = `cd "$0"
-mount -o bind,ro root root
-mount -t proc proc root/proc
-mount -t tmpfs tmp root/tmp
-mount --bind config root/etc/capstan
-mount --bind data root/var/lib/capstan
-exec "$@"`;
-
-/**
- * @param {string} archive
- * @param {string} folder
- * @returns {Promise<Declared>}
- */
-async function unpack(archive, folder) {
-  const read = (/** @type {string} */ name) => JSON.parse(readFileSync(path.join(folder, name), "utf8"));
-  mkdirSync(path.join(folder, "root/proc"), { recursive: true });
-  await run("tar", "-xf", archive, "-C", folder);
-  const [{ Config, Layers }] = read("manifest.json");
-  for (const layer of Layers) await run("tar", "--numeric-owner", "-xf", path.join(folder, layer), "-C", path.join(folder, "root"));
-  return read(Config).config;
-}
 
 /**
  * @param {Network} net
@@ -40,10 +18,11 @@ export async function runImage(net, archive, backups) {
   const { layout, processes, report } = net;
   report.section("the image");
   const folder = layout.path("install", "image");
-  const { User, WorkingDir, Env, Entrypoint, Cmd, Healthcheck } = await unpack(archive, folder);
-  const [user, group] = User.split(":");
-  const namespaces = ["--mount", "--pid", "--kill-child", "sh", "-ec", MOUNT, folder];
-  const enter = [...namespaces, "env", "-i", ...Env, "unshare", "--root=root", `--wd=${WorkingDir}`, `--setuid=${user}`, `--setgid=${group}`];
+  const declared = await unpack(archive, folder);
+  const { User, Entrypoint, Cmd, Healthcheck } = declared;
+  const [user] = User.split(":");
+  // What compose.yaml mounts.
+  const enter = entering(folder, declared, { "/etc/capstan": path.join(folder, "config"), "/var/lib/capstan": path.join(folder, "data") });
   const node = {
     config: path.join(folder, "config"),
     data: path.join(folder, "data"),

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync } from "node:fs";
 import path from "node:path";
 import { runVisibly } from "../../lib/command.mjs";
 import { repository } from "../../lib/layout.mjs";
-import { run } from "./machine.mjs";
+import { run } from "../../network/debian/machine.mjs";
 
 /** The release that deploy/ROLLBACK.md leads back to. */
 const COMMIT = "0ad72088";

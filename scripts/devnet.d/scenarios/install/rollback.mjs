@@ -8,13 +8,13 @@ import { blocks } from "../../lib/pages.mjs";
 import { startOperator } from "../../network/setup/operators.mjs";
 import { SignerMachine } from "../../network/signer-machine.mjs";
 import { startEtcd } from "../../network/etcd.mjs";
-import { MOVER, claimAtWork } from "./claims.mjs";
+import { MOVER, claimAtWork } from "../../judge/installed.mjs";
 import { CONFIG, INSTALL, capstan, configure } from "./debian.mjs";
 import { Group, PLACES } from "./group.mjs";
-import { run } from "./machine.mjs";
+import { run } from "../../network/debian/machine.mjs";
 import { PREVIOUS } from "./previous.mjs";
 /** @import { Network } from "../../network/network.mjs" */
-/** @import { Machine } from "./machine.mjs" */
+/** @import { Machine } from "../../network/debian/machine.mjs" */
 
 const WITH_SIGNER = 1;
 /** A setting of `[safety]` that the previous release does not know. */

@@ -1,6 +1,5 @@
 // The scenario `install`: what scripts/package makes, used as the handbook says. One operator moves from the Go node's files to the Debian package,
 // to another installation and to the image, and then between this release and the previous one.
-import { spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, rmSync } from "node:fs";
 import path from "node:path";
 import { repository } from "../../lib/layout.mjs";
@@ -8,7 +7,7 @@ import { blocks } from "../../lib/pages.mjs";
 import { CLUSTER } from "../../lib/plans.mjs";
 import { runPackage } from "./debian.mjs";
 import { runImage } from "./image.mjs";
-import { Machine, run } from "./machine.mjs";
+import { Machine, run } from "../../network/debian/machine.mjs";
 import { packPrevious } from "./previous.mjs";
 import { runRollback } from "./rollback.mjs";
 /** @import { Plan } from "../../lib/types.mjs" */
@@ -19,13 +18,6 @@ import { runRollback } from "./rollback.mjs";
  * @satisfies {Plan}
  */
 export const INSTALL = { ...CLUSTER, name: "install", helper: { first: 24, last: 255 }, clusters: [{ account: 7, operators: [1, 2, 3, 4], first: 0, last: 23 }], isTimed: false };
-
-export function needsContainers() {
-  const isMissing = (/** @type {string} */ tool) => spawnSync(tool, ["--version"]).error;
-  if (process.getuid?.() !== 0 || ["debootstrap", "systemd-nspawn", "buildah", "pgrep", "openssl"].some(isMissing)) {
-    throw new Error("the scenario install needs root on Debian, and scripts/setup --install");
-  }
-}
 
 const packing = (/** @type {Network} */ { program }) => [path.join(repository, "scripts/package"), "--binary", program, "--out"];
 

@@ -1,9 +1,10 @@
 // A fresh Debian under its own systemd, with an ordinary user who may use sudo. It shares this machine's network.
+import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { outputOf } from "../../lib/command.mjs";
 import { waitFor } from "../../lib/wait.mjs";
-/** @import { Network } from "../../network/network.mjs" */
+/** @import { Network } from "../network.mjs" */
 
 const NAME = "machine";
 const USER = "ann";
@@ -16,6 +17,13 @@ const TIMEOUT_MILLIS = 1_200_000;
 export async function run(...words) {
   const stdout = await outputOf(words[0], words.slice(1), { timeoutMillis: TIMEOUT_MILLIS });
   return stdout.trim();
+}
+
+export function needsContainers() {
+  const isMissing = (/** @type {string} */ tool) => spawnSync(tool, ["--version"]).error;
+  if (process.getuid?.() !== 0 || ["debootstrap", "systemd-nspawn", "buildah", "pgrep", "openssl"].some(isMissing)) {
+    throw new Error("this scenario needs root on Debian, and scripts/setup --install");
+  }
 }
 
 export class Machine {
