@@ -94,10 +94,15 @@ async function runInEthDocker(net, archive) {
   await net.stopOperator(MOVER);
   const wasHealthy = await isHealthy();
   processes.start("operator-image", { command: "unshare", args: [...enter, ...image.Entrypoint, ...service.command], cwd: folder });
-  await waitFor("healthy container", isHealthy, { deadlineMillis: 40 * net.slotMillis, everyMillis: 1_000 });
-  const user = await run("stat", "--format=%u", path.join(volume, "history.redb"));
-  report.check("it turns healthy as user 12000, without a configuration file", !wasHealthy && user === "12000", `its database belongs to ${user}`);
-  await claimAtWork(net, "it attests");
+  try {
+    await waitFor("healthy container", isHealthy, { deadlineMillis: 40 * net.slotMillis, everyMillis: 1_000 });
+    const user = await run("stat", "--format=%u", path.join(volume, "history.redb"));
+    report.check("it turns healthy as user 12000, without a configuration file", !wasHealthy && user === "12000", `its database belongs to ${user}`);
+    await claimAtWork(net, "it attests");
+  } finally {
+    // The change of user undoes --kill-child, so the node would outlive the network.
+    await run("unshare", ...enter, ...image.Entrypoint, "drain");
+  }
 }
 
 /** @param {Network} net */
