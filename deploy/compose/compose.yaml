@@ -1,4 +1,4 @@
-# The node with Prometheus, Alertmanager and Grafana: see ../INSTALL.md.
+# The node with Prometheus, Alertmanager and Grafana: see INSTALL.md in the manual.
 # All use the host's network: the node sees its peers' real addresses and reaches clients on 127.0.0.1. Only its two p2p ports are open to others.
 name: capstan
 

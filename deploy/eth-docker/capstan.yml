@@ -1,4 +1,4 @@
-# Capstan in eth-docker, in place of ssv.yml or anchor.yml. Never list it beside one of them: they share the key. See ../INSTALLERS.md.
+# Capstan in eth-docker, in place of ssv.yml or anchor.yml. Never list it beside one of them: they share the key. See INSTALLERS.md in the manual.
 services:
   # CapstanDown looks for this name in the job of the metrics.
   capstan:

@@ -1,4 +1,4 @@
-# Capstan in ssv-stack, in place of the Go node. It takes over that service, so the two cannot run at once. See ../INSTALLERS.md.
+# Capstan in ssv-stack, in place of the Go node. It takes over that service, so the two cannot run at once. See INSTALLERS.md in the manual.
 services:
   ssv-node:
     image: ${CAPSTAN_IMAGE:-localhost/capstan:latest}

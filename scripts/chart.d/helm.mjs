@@ -28,7 +28,7 @@ export class Helm {
     this.folder = folder;
     /** Never the user's own cluster, releases or plugins. */
     this.env = { KUBECONFIG: this.path("kubeconfig"), HOME: folder, HELM_KUBEAPISERVER: "", HELM_KUBECONTEXT: "", HELM_DRIVER: "secret" };
-    const page = readFileSync(path.join(repository, "deploy/KUBERNETES.md"), "utf8");
+    const page = readFileSync(path.join(repository, "deploy/manual/KUBERNETES.md"), "utf8");
     for (const [, name, text] of page.matchAll(/^```yaml\n# (\S+)\n(.*?)^```/gms)) writeFileSync(this.path(name), text);
   }
 

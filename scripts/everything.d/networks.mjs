@@ -14,9 +14,9 @@ const BASE_PORT = "20000";
 const SCENARIOS = "scripts/devnet.d/scenarios";
 
 export const PACKAGING = ["scripts/package", "scripts/package.d"];
-const SIGNER_PAGES = ["deploy/SIGNER.md", "deploy/WEB3SIGNER.md"];
+const SIGNER_PAGES = ["deploy/manual/SIGNER.md", "deploy/manual/WEB3SIGNER.md"];
 const UNITS = ["deploy/capstan.service", "deploy/capstan-signer.service", "deploy/capstan.example.toml"];
-const INSTALL_PAGES = ["README.md", "INSTALL.md", "ROLLBACK.md", "moving/GO-NODE.md", "moving/MACHINE.md"].map((page) => `deploy/${page}`);
+const INSTALL_PAGES = ["QUICK-START.md", "INSTALL.md", "ROLLBACK.md", "GO-NODE.md", "MACHINE.md"].map((page) => `deploy/manual/${page}`);
 
 /**
  * What scenarios need beyond the usual: an option of scripts/setup, and files that they read.
@@ -25,12 +25,12 @@ const INSTALL_PAGES = ["README.md", "INSTALL.md", "ROLLBACK.md", "moving/GO-NODE
 const EXTRAS = {
   causes: { option: "--browser", reads: ["deploy/alerts.yml", "scripts/page.d", ...SIGNER_PAGES] },
   clients: { reads: ["node/test-support/habits"] },
-  events: { reads: ["deploy/EVENTS.md", "deploy/WEBHOOKS.md"] },
+  events: { reads: ["deploy/manual/EVENTS.md", "deploy/manual/WEBHOOKS.md"] },
   geth: { option: "--geth" },
-  "go-and-back": { reads: ["deploy/moving/GO-NODE.md"] },
+  "go-and-back": { reads: ["deploy/manual/GO-NODE.md"] },
   "go-peers": { option: "--go", reads: ["scripts/go-peers", "scripts/go-peers.d"] },
   income: { option: "--geth" },
-  newcomer: { option: "--install", reads: [...PACKAGING, ...UNITS, "deploy/README.md", "deploy/eth-docker"] },
+  newcomer: { option: "--install", reads: [...PACKAGING, ...UNITS, "deploy/manual/QUICK-START.md", "deploy/eth-docker"] },
   install: { option: "--install", reads: [...INSTALL_PAGES, ...SIGNER_PAGES, ...UNITS, "deploy/compose", "node/app/tests/released/data"] },
   large: { option: "--geth" },
   monitoring: { option: "--browser", reads: ["deploy/alerts.yml", "deploy/grafana", "scripts/page.d"] },

@@ -123,7 +123,7 @@ const seeds = (part) =>
 /** @type {Record<string, Work[]>} */
 const SLICES = {
   [RELEASE]: [
-    script("package", 30, `node scripts/release.d/check.mjs ${PACKAGES}`, { crates: ["app"], paths: [...PACKAGING, "scripts/release.d", "scripts/devnet.d/lib", "deploy/INSTALL.md"], setup: setup("--images") }),
+    script("package", 30, `node scripts/release.d/check.mjs ${PACKAGES}`, { crates: ["app"], paths: [...PACKAGING, "scripts/release.d", "scripts/devnet.d/lib", "deploy/manual/INSTALL.md"], setup: setup("--images") }),
     script("constant-time", 2, "scripts/constant-time", { crates: ["app"], paths: PACKAGING, setup: setup("--valgrind"), needs: needsAvx2 }),
     network("chain", 18),
     network("gloas", 13),
@@ -170,7 +170,7 @@ const SLICES = {
   "other-nodes": [network("go-node", 23), network("go-and-back", 8), network("ssv-dkg", 2)],
   chart: [
     script("chart", 8, `scripts/chart --binary ${PROGRAMS}/capstan --dir .everything/chart`, {
-      ...networkInputs(null, ["deploy/chart", "deploy/KUBERNETES.md", "deploy/alerts.yml", "deploy/grafana", "deploy/tests/alerts.yml", "scripts/promtool", "scripts/netns.d/relay.mjs"]),
+      ...networkInputs(null, ["deploy/chart", "deploy/manual/KUBERNETES.md", "deploy/alerts.yml", "deploy/grafana", "deploy/tests/alerts.yml", "scripts/promtool", "scripts/netns.d/relay.mjs"]),
       setup: setup("--images"),
       needs: () => needsChartTools(),
       build: UNPACK,

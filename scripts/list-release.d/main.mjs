@@ -14,7 +14,9 @@ if (process.argv.length !== 3 || process.argv[2].startsWith("-")) {
 }
 const commit = process.argv[2];
 const git = (/** @type {string[]} */ ...args) => execFileSync("git", args, { cwd: repository, encoding: "utf8" });
-const read = (/** @type {string} */ file) => git("show", `${commit}:${file}`);
+// The first releases kept the manual's pages in deploy/ itself.
+const manual = git("ls-tree", commit, "deploy/manual") ? "deploy/manual/" : "deploy/";
+const read = (/** @type {string} */ file) => git("show", `${commit}:${file.replace("deploy/manual/", manual)}`);
 const filesIn = (/** @type {string} */ directory) => git("ls-tree", "--name-only", commit, `${directory}/`).trim().split("\n");
 /** @type {(text: string, pattern: RegExp) => string[]} */
 const captures = (text, pattern) => [...text.matchAll(pattern)].map(([, first]) => first);
@@ -48,8 +50,8 @@ function command(file) {
 
 /** Where codes are listed, and how. */
 const CODES = {
-  "deploy/REASONS.md": /^\| `(\w+)` \|/gm,
-  "deploy/TROUBLESHOOTING.md": /^\| <a id="(\w+)">/gm,
+  "deploy/manual/REASONS.md": /^\| `(\w+)` \|/gm,
+  "deploy/manual/TROUBLESHOOTING.md": /^\| <a id="(\w+)">/gm,
   "deploy/alerts.yml": /- alert: (\w+)/g,
   "node/validation/RULES.md": /^\| \w+ \|[^|]+\| `(\w+)` \|/gm,
 };
@@ -70,7 +72,7 @@ function event(file) {
 /** @type {{ paths: Record<string, Record<string, Operation>>, components: { schemas: Record<string, Schema> } }} */
 const api = JSON.parse(read("deploy/openapi.json"));
 const routes = Object.entries(api.paths).flatMap(([route, methods]) => Object.entries(methods).map(([method, operation]) => ({ route, method, ...operation })));
-const settings = [...read("deploy/SETTINGS.md").matchAll(/^\* `([\w.]+)`(?: \([^)]*?\*\*`([^`]+)`\*\*)?/gm)];
+const settings = [...read("deploy/manual/SETTINGS.md").matchAll(/^\* `([\w.]+)`(?: \([^)]*?\*\*`([^`]+)`\*\*)?/gm)];
 
 add("app", "commands", filesIn("node/app/tests/help").map(command));
 add("app", "settings", settings.map(([, name, value]) => (value ? `${name} = ${value}` : name)));
@@ -78,4 +80,4 @@ add("app", "codes", Object.entries(CODES).flatMap(([file, pattern]) => captures(
 add("api", "routes", routes.map(({ method, route, parameters = [] }) => [method.toUpperCase(), route, ...parameters.map(({ name }) => name).sort()].join(" ")));
 add("api", "fields", routes.flatMap(({ route, responses }) => fieldsOf(responses[200]?.content?.["application/json"]?.schema ?? {}, api.components.schemas).map((field) => `${route}.${field}`)));
 add("api", "events", filesIn("deploy/events").filter((file) => file.endsWith(".json")).map(event));
-add("api", "metrics", captures(read("deploy/METRICS.md"), /^\* (.*)/gm).map(metric));
+add("api", "metrics", captures(read("deploy/manual/METRICS.md"), /^\* (.*)/gm).map(metric));

@@ -1,7 +1,7 @@
 //! All that the contract has said up to a block, in one file, for those whose execution client no longer has the logs.
 //!
 //! A file is a [`Head`] and then [`Row`]s in one fixed order, so all who read the same chain write the same bytes for a block. [`Reader`] streams
-//! one, and [`Archive`] is what a node keeps in order to write them. Nothing here asks a chain: `deploy/CHECKPOINTS.md` tells what a checkpoint
+//! one, and [`Archive`] is what a node keeps in order to write them. Nothing here asks a chain: `deploy/manual/CHECKPOINTS.md` tells what a checkpoint
 //! is believed for.
 //!
 //! # Layout

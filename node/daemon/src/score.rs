@@ -1,4 +1,4 @@
-//! An estimate of the operator's score in SSV's Explorer, from the duty ledger (`deploy/SCORE.md`).
+//! An estimate of the operator's score in SSV's Explorer, from the duty ledger (`deploy/manual/SCORE.md`).
 //!
 //! When an epoch is over, [`points`] counts its records, [`files`] adds that to the sums of its hour and its day, and [`estimate`] weighs the
 //! sums. The files are all the state there is, so a restart goes on where they end, and finds the duties that it missed. No duty waits for this.

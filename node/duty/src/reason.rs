@@ -1,6 +1,6 @@
 //! Why a duty failed. The same [`FailureReason`] variant names the failure in the stored duty records (the
-//! duty ledger), in metric labels, in tracing spans and in `deploy/REASONS.md`, which is generated from it. A
-//! problem that need not fail the duty is a [`Warning`](crate::Warning) instead.
+//! duty ledger), in metric labels, in tracing spans and in `deploy/manual/REASONS.md`, which is generated
+//! from it. A problem that need not fail the duty is a [`Warning`](crate::Warning) instead.
 
 use crate::step::DutyEnd;
 

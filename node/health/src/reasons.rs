@@ -1,6 +1,6 @@
 //! Every reason. The order is that of precedence: a cause stands before whatever it explains.
 //!
-//! An entry's comment, its remedy and its terms become its row in `deploy/TROUBLESHOOTING.md`. A fitness above `Eligible` can move a standby
+//! An entry's comment, its remedy and its terms become its row in `deploy/manual/TROUBLESHOOTING.md`. A fitness above `Eligible` can move a standby
 //! group's lease, so it is only for what another machine might not suffer from.
 
 use std::sync::Arc;

@@ -58,7 +58,7 @@ mod tests {
 
     #[test]
     fn the_operators_page_has_every_reason() {
-        let page = include_str!("../../../deploy/DROPS.md");
+        let page = include_str!("../../../deploy/manual/DROPS.md");
         for reason in DropReason::ALL.map(DropReason::name) {
             assert!(page.contains(&format!("`operator_{reason}`")), "{reason} is missing");
         }

@@ -1,4 +1,4 @@
-//! The remote signer. `decisions/0100-remote-signer.md` says what it protects against, `deploy/SIGNER.md` how to run it.
+//! The remote signer. `decisions/0100-remote-signer.md` says what it protects against, `deploy/manual/SIGNER.md` how to run it.
 //!
 //! | Side | Types |
 //! |---|---|

@@ -48,14 +48,14 @@ export function claimHealthy({ report }, printed) {
 }
 
 /**
- * Types the commands of deploy/README.md, and leaves the newcomer running.
+ * Types the commands of deploy/manual/QUICK-START.md, and leaves the newcomer running.
  * @param {Network} net
  * @param {Machine} machine
  */
 export async function followQuickStart(net, machine) {
   const { layout, report } = net;
   report.section("the quick start, from nothing to a ready operator");
-  const step = (/** @type {string} */ heading) => blocks("README.md", heading);
+  const step = (/** @type {string} */ heading) => blocks("QUICK-START.md", heading);
   await machine.shell(...step("1. Install"), "systemd-analyze verify capstan.service");
   report.check("the package starts nothing", (await machine.unit("ActiveState")) === "inactive", await machine.shell("capstan --version"));
 

@@ -4,12 +4,12 @@ import path from "node:path";
 import { repository } from "./layout.mjs";
 
 /**
- * The indented code blocks between a heading of a page in deploy/ and the next heading.
+ * The indented code blocks between a heading of a page of the manual and the next heading.
  * @param {string} page
  * @param {string} heading
  */
 export function blocks(page, heading) {
-  const sections = readFileSync(path.join(repository, "deploy", page), "utf8").split(/^#+ /m);
+  const sections = readFileSync(path.join(repository, "deploy/manual", page), "utf8").split(/^#+ /m);
   const found = sections.find((section) => section.startsWith(`${heading}\n`))?.match(/(^ {4}.*\n)+/gm);
   if (!found) throw new Error(`${page} has no commands under "${heading}"`);
   return found.map((block) => block.replace(/^ {4}/gm, "").trimEnd());

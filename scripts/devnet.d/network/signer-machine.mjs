@@ -1,4 +1,4 @@
-// The machine of an operator's signer. It is set up by the commands of deploy/SIGNER.md and WEB3SIGNER.md, as they are printed there.
+// The machine of an operator's signer. It is set up by the commands of deploy/manual/SIGNER.md and WEB3SIGNER.md, as they are printed there.
 import { copyFileSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { capture } from "../lib/command.mjs";
@@ -33,7 +33,7 @@ export class SignerMachine {
    * @param {string} words
    */
   #printed(words) {
-    const pages = ["SIGNER.md", "WEB3SIGNER.md"].map((page) => readFileSync(path.join(repository, "deploy", page), "utf8"));
+    const pages = ["SIGNER.md", "WEB3SIGNER.md"].map((page) => readFileSync(path.join(repository, "deploy/manual", page), "utf8"));
     const blocks = [...pages.join("").matchAll(/^```\w+\n([^`]+)```$/gm)].map(([, block]) => block);
     const found = blocks.find((block) => block.includes(words));
     if (!found) throw new Error(`the pages on signers have no block with "${words}"`);

@@ -12,7 +12,7 @@ export const SUBSCRIBED = { env: { CAPSTAN__EVENTS__SUBSCRIBERS_FILE: "subscribe
  * The block of the handbook whose first line names this file.
  * @param {string} name
  */
-export const printed = (name) => ["EVENTS.md", "WEBHOOKS.md"].map((page) => readFileSync(path.join(repository, "deploy", page), "utf8")).join("").split(`\n# ${name}\n`)[1].split("```")[0];
+export const printed = (name) => ["EVENTS.md", "WEBHOOKS.md"].map((page) => readFileSync(path.join(repository, "deploy/manual", page), "utf8")).join("").split(`\n# ${name}\n`)[1].split("```")[0];
 
 /**
  * Restarts an operator with these subscribers.

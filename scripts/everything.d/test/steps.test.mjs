@@ -65,7 +65,7 @@ test("the file of results has lines of steps only", () => {
 });
 
 test("a change of prose, of a test or of the results voids nothing, and nor does a new version", () => {
-  for (const file of ["README.md", "deploy/INSTALL.md", "node/simulator/README.md", "node/app/tests/cli/main.rs", "node/bench/figures.tsv"]) assert.deepEqual(staleAfter(file), [], file);
+  for (const file of ["README.md", "deploy/manual/INSTALL.md", "node/simulator/README.md", "node/app/tests/cli/main.rs", "node/bench/figures.tsv"]) assert.deepEqual(staleAfter(file), [], file);
   const [version] = captures(read("Cargo.toml"), /^version = (.*)/gm);
   for (const file of ["Cargo.toml", "Cargo.lock"]) assert.deepEqual(staleAfter(file, (text) => text.replaceAll(`version = ${version}`, 'version = "9.0.0"')), [], file);
 });
@@ -75,8 +75,8 @@ test("a change of code, of a dependency or of a page's commands voids the steps 
   for (const { name } of STEPS.filter(({ slice }) => slice === RELEASE || slice.startsWith("simulator"))) assert.ok(afterVault.includes(name), name);
   assert.ok(!afterVault.includes("bench-committee-fast-arithmetic") && !staleAfter("node/api/src/lib.rs").includes("simulator-1"));
   assert.equal(staleAfter("Cargo.lock", (text) => text.replace(/(name = "blst"\nversion = ")/, "$11")).length, STEPS.length);
-  assert.deepEqual(staleAfter("deploy/INSTALL.md", (text) => `${text}\n    another command\n`), ["package", "install"]);
-  assert.deepEqual(staleAfter("deploy/ROLLBACK.md", (text) => text.replace("\n## ", "\n## Not ")), ["install"]);
+  assert.deepEqual(staleAfter("deploy/manual/INSTALL.md", (text) => `${text}\n    another command\n`), ["package", "install"]);
+  assert.deepEqual(staleAfter("deploy/manual/ROLLBACK.md", (text) => text.replace("\n## ", "\n## Not ")), ["install"]);
   assert.deepEqual(staleAfter("scripts/devnet.d/scenarios/kills/run.mjs"), ["kills"]);
 });
 
@@ -89,7 +89,7 @@ test("inputs exist, and hold what the simulator compiles and what a scenario rea
   for (const name of Object.keys(SCENARIOS)) {
     const files = tree.files(named(name).inputs);
     const text = files.filter((file) => file.includes(`/scenarios/${name}/`)).map(read).join("");
-    for (const page of captures(text, /"([\w/-]*[A-Z]\.md|alerts\.yml)"/g)) assert.ok(files.includes(`deploy/${page}`), `${name} reads ${page}`);
+    for (const page of captures(text, /"([\w/-]*[A-Z]\.md|alerts\.yml)"/g)) assert.ok(files.includes(page.endsWith(".md") ? `deploy/manual/${page}` : `deploy/${page}`), `${name} reads ${page}`);
   }
 });
 

@@ -1,4 +1,4 @@
-//! The page of all reasons and warnings, `deploy/REASONS.md`, written from the enums.
+//! The page of all reasons and warnings, `deploy/manual/REASONS.md`, written from the enums.
 
 use std::fmt::Write as _;
 

@@ -40,7 +40,11 @@ fn repository(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(path)
 }
 
-fn manual(name: &str) -> String {
+fn manual(page: &str) -> String {
+    deployed(&format!("manual/{page}"))
+}
+
+fn deployed(name: &str) -> String {
     fs::read_to_string(repository("deploy").join(name)).unwrap_or_else(|error| panic!("{name}: {error}"))
 }
 
@@ -114,7 +118,7 @@ fn has_anchor(page: &str, anchor: &str) -> bool {
 
 #[test]
 fn every_alert_links_to_a_page_and_an_anchor_of_the_manual() {
-    let rules = manual("alerts.yml");
+    let rules = deployed("alerts.yml");
     for rule in rules.split("- alert: ").skip(1) {
         let name = rule.lines().next().unwrap();
         let (_, link) = rule.split_once("runbook_url: ").unwrap_or_else(|| panic!("{name} has no link"));
@@ -138,13 +142,13 @@ fn every_alert_links_to_a_page_and_an_anchor_of_the_manual() {
         }
     }
     assert!(rules.contains("runbook_url: &remedy"));
-    assert!(manual("chart/templates/monitoring.yaml").contains("/KUBERNETES.md#monitoring\""));
+    assert!(deployed("chart/templates/monitoring.yaml").contains("/KUBERNETES.md#monitoring\""));
     assert!(has_anchor(&manual("KUBERNETES.md"), "monitoring"));
 }
 
 #[test]
 fn the_codes_that_alerts_spell_out_exist() {
-    let rules = manual("alerts.yml");
+    let rules = deployed("alerts.yml");
     let codes = rules.lines().filter_map(|line| line.trim().strip_prefix("code: "));
     let plain: Vec<_> = codes.filter(|code| code.starts_with(char::is_alphabetic)).collect();
     assert!(plain.len() > 10);
@@ -157,7 +161,7 @@ fn the_codes_that_alerts_spell_out_exist() {
 fn a_panel_without_data_is_neither_red_nor_green_and_reads_only_metrics_that_exist() {
     let metrics = manual("METRICS.md");
     for name in ["grafana/node.json", "grafana/clusters.json"] {
-        let dashboard: Value = serde_json::from_str(&manual(name)).unwrap();
+        let dashboard: Value = serde_json::from_str(&deployed(name)).unwrap();
         for panel in dashboard["panels"].as_array().unwrap().iter().filter(|panel| panel["type"] != "row") {
             let (title, defaults) = (&panel["title"], &panel["fieldConfig"]["defaults"]);
             if panel["type"] == "stat" || panel["type"] == "bargauge" {

@@ -250,7 +250,7 @@ mod tests {
     /// The file of the handbook with one change, as a Windows editor saves it.
     fn changed(from: &str, to: &str) -> anyhow::Result<Vec<Subscriber>> {
         let _already = rustls::crypto::aws_lc_rs::default_provider().install_default();
-        let page = include_str!("../../../../deploy/WEBHOOKS.md");
+        let page = include_str!("../../../../deploy/manual/WEBHOOKS.md");
         let printed = page.split("# subscribers.toml").nth(1).unwrap().split("```").next().unwrap();
         let folder = tempfile::tempdir().unwrap();
         for (name, text) in [

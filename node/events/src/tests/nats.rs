@@ -237,7 +237,7 @@ async fn fails_with(journal: &Journal, nats: Nats, cause: &str) {
 #[tokio::test]
 async fn the_permissions_of_the_handbook_suffice_and_a_missing_one_is_named() {
     let (server, journal) = (Server::new(), Journal::new());
-    let page = include_str!("../../../../deploy/WEBHOOKS.md");
+    let page = include_str!("../../../../deploy/manual/WEBHOOKS.md");
     let printed = page.split("```conf\n").nth(1).unwrap().split("```").next().unwrap();
     let all = printed.replace("SSV_EVENTS", "SSV").replace("ssv.events", "ssv");
     let lacking = ["STREAM.INFO", "ssv."];

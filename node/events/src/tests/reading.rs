@@ -118,7 +118,7 @@ fn a_filter_that_no_event_could_meet_is_refused() {
 #[test]
 fn the_handbook_has_every_type_and_its_schema() {
     let deploy = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../deploy");
-    let page = std::fs::read_to_string(deploy.join("EVENTS.md")).unwrap();
+    let page = std::fs::read_to_string(deploy.join("manual/EVENTS.md")).unwrap();
     for (kind, schema) in crate::schemas() {
         let file = deploy.join(format!("events/{kind}.json"));
         if std::env::var_os("UPDATE_SCHEMAS").is_some() {
@@ -128,6 +128,6 @@ fn the_handbook_has_every_type_and_its_schema() {
             serde_json::from_slice::<serde_json::Value>(&std::fs::read(file).unwrap()).unwrap(),
             schema
         );
-        assert!(page.contains(&format!("[`{kind}`](events/{kind}.json)")), "{kind}");
+        assert!(page.contains(&format!("[`{kind}`](../events/{kind}.json)")), "{kind}");
     }
 }

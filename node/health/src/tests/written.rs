@@ -36,7 +36,7 @@ fn linked(text: &str) -> String {
         if Path::new(page).extension().is_none_or(|ending| ending != "md") {
             return word.to_owned();
         }
-        assert!(file("../../deploy").join(page).exists(), "{page} is no page of the manual");
+        assert!(file("../../deploy/manual").join(page).exists(), "{page} is no page of the manual");
         word.replace(page, &format!("[{page}]({page})"))
     };
     text.split(' ').map(link).collect::<Vec<_>>().join(" ")
@@ -55,7 +55,7 @@ fn table(is_obstacle: bool) -> String {
 
 #[test]
 fn the_tables_of_the_manual_are_those_of_the_codes() {
-    let path = "../../deploy/TROUBLESHOOTING.md";
+    let path = "../../deploy/manual/TROUBLESHOOTING.md";
     let page = fs::read_to_string(file(path)).unwrap();
     let ((before, _), (_, after)) = (page.split_once(BEGIN).unwrap(), page.split_once(END).unwrap());
     let (obstacles, notes) = (table(true), table(false));

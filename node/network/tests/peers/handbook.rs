@@ -4,7 +4,7 @@ use network::{DisconnectReason, DropReason};
 
 #[test]
 fn every_reason_stands_on_the_page() {
-    let page = include_str!("../../../../deploy/DROPS.md");
+    let page = include_str!("../../../../deploy/manual/DROPS.md");
     let parted = DisconnectReason::ALL.map(DisconnectReason::label);
     let dropped = DropReason::ALL.map(DropReason::label);
     for label in parted.iter().chain(&dropped) {

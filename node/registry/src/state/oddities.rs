@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// What the contract does not confirm, though a true history can have it (`deploy/ODD-CLUSTERS.md`).
+/// What the contract does not confirm, though a true history can have it (`deploy/manual/ODD-CLUSTERS.md`).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Oddities {
     /// The first few in words, our own clusters before all others.

@@ -1,4 +1,4 @@
-//! Which of our shares are not signed with while the registry rests on a checkpoint's word (`deploy/CHECKPOINTS.md`).
+//! Which of our shares are not signed with while the registry rests on a checkpoint's word (`deploy/manual/CHECKPOINTS.md`).
 //!
 //! The contract confirms who has registered which key with which operators. It keeps nothing of shares, and does not know which registrations
 //! nodes ignore. So two things stay open, and either can make two committees sign for one validator:

@@ -20,7 +20,7 @@ import { Terminal } from "./terminal.mjs";
 /** @import { Network } from "../../network/network.mjs" */
 /** @import { Line } from "./judge.mjs" */
 
-const PAGE = "moving/GO-NODE.md";
+const PAGE = "GO-NODE.md";
 const MOVER = 4;
 /** Each program attests for so many slots, at least. */
 const WORKING_SLOTS = 16;

@@ -1,4 +1,4 @@
-// From the previous release to this one, back by deploy/ROLLBACK.md, and forward again. The mover has the Debian package, another operator a remote
+// From the previous release to this one, back by deploy/manual/ROLLBACK.md, and forward again. The mover has the Debian package, another operator a remote
 // signer, and a third a standby group. Each claim stops the fourth, so its attestations need all three.
 import { appendFileSync, cpSync } from "node:fs";
 import path from "node:path";

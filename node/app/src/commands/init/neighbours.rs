@@ -56,10 +56,7 @@ impl fmt::Display for Neighbour {
         let file = self.file.as_deref().unwrap_or(Path::new("ITS-CONFIG.yaml")).display();
         writeln!(f, "found {name} on this machine. A trial runs Capstan beside it, without its key:")?;
         writeln!(f, "  capstan trial {file} --operator ID --data-dir /var/tmp/capstan-trial")?;
-        write!(
-            f,
-            "To move its operator to Capstan, follow moving/{page} in the manual. Its files are left alone."
-        )
+        write!(f, "To move its operator to Capstan, follow {page} in the manual. Its files are left alone.")
     }
 }
 
