@@ -1,4 +1,4 @@
-# KUBERNETES.md and HELM-VALUES.md in the manual explain these. No secret belongs here: see `secrets`.
+# KUBERNETES.md in the manual explains these. No secret belongs here: see `secrets`.
 
 # node, observer, standby or signer.
 form: node

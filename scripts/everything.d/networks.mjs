@@ -14,9 +14,9 @@ const BASE_PORT = "20000";
 const SCENARIOS = "scripts/devnet.d/scenarios";
 
 export const PACKAGING = ["scripts/package", "scripts/package.d"];
-const SIGNER_PAGES = ["deploy/manual/SIGNER.md", "deploy/manual/WEB3SIGNER.md"];
+const SIGNER_PAGES = ["deploy/manual/SIGNER.md"];
 const UNITS = ["deploy/capstan.service", "deploy/capstan-signer.service", "deploy/capstan.example.toml"];
-const INSTALL_PAGES = ["QUICK-START.md", "INSTALL.md", "ROLLBACK.md", "GO-NODE.md", "MACHINE.md"].map((page) => `deploy/manual/${page}`);
+const INSTALL_PAGES = ["QUICK-START.md", "INSTALL.md", "UPGRADING.md", "SWITCHING.md", "BACKUP.md"].map((page) => `deploy/manual/${page}`);
 
 /**
  * What scenarios need beyond the usual: an option of scripts/setup, and files that they read.
@@ -27,7 +27,7 @@ const EXTRAS = {
   clients: { reads: ["node/test-support/habits"] },
   events: { reads: ["deploy/manual/EVENTS.md", "deploy/manual/WEBHOOKS.md"] },
   geth: { option: "--geth" },
-  "go-and-back": { reads: ["deploy/manual/GO-NODE.md"] },
+  "go-and-back": { reads: ["deploy/manual/SWITCHING.md"] },
   "go-peers": { option: "--go", reads: ["scripts/go-peers", "scripts/go-peers.d"] },
   income: { option: "--geth" },
   newcomer: { option: "--install", reads: [...PACKAGING, ...UNITS, "deploy/manual/QUICK-START.md", "deploy/eth-docker"] },

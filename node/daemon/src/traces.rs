@@ -1,4 +1,4 @@
-//! Each duty that ends becomes an OpenTelemetry trace (`deploy/manual/TRACES.md`).
+//! Each duty that ends becomes an OpenTelemetry trace (`deploy/manual/MONITORING.md`).
 //!
 //! Traces are made from the journal's records once those are written, on a thread of their own. No duty knows of them.
 //!

@@ -4,12 +4,18 @@ import path from "node:path";
 import { repository } from "./layout.mjs";
 
 /**
+ * The text of a page of the manual, without its samples of output and its diagrams, which are no commands.
+ * @param {string} page
+ */
+export const withoutSamples = (page) => readFileSync(path.join(repository, "deploy/manual", page), "utf8").replace(/^```(?:console|text)\n[^]*?^```$/gm, "");
+
+/**
  * The indented code blocks between a heading of a page of the manual and the next heading.
  * @param {string} page
  * @param {string} heading
  */
 export function blocks(page, heading) {
-  const sections = readFileSync(path.join(repository, "deploy/manual", page), "utf8").split(/^#+ /m);
+  const sections = withoutSamples(page).split(/^#+ /m);
   const found = sections.find((section) => section.startsWith(`${heading}\n`))?.match(/(^ {4}.*\n)+/gm);
   if (!found) throw new Error(`${page} has no commands under "${heading}"`);
   return found.map((block) => block.replace(/^ {4}/gm, "").trimEnd());

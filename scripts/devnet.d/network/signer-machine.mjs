@@ -1,8 +1,8 @@
-// The machine of an operator's signer. It is set up by the commands of deploy/manual/SIGNER.md and WEB3SIGNER.md, as they are printed there.
+// The machine of an operator's signer. It is set up by the commands of deploy/manual/SIGNER.md, as they are printed there.
 import { copyFileSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { capture } from "../lib/command.mjs";
-import { repository } from "../lib/layout.mjs";
+import { withoutSamples } from "../lib/pages.mjs";
 import { waitFor } from "../lib/wait.mjs";
 /** @import { Network } from "./network.mjs" */
 
@@ -33,10 +33,10 @@ export class SignerMachine {
    * @param {string} words
    */
   #printed(words) {
-    const pages = ["SIGNER.md", "WEB3SIGNER.md"].map((page) => readFileSync(path.join(repository, "deploy/manual", page), "utf8"));
-    const blocks = [...pages.join("").matchAll(/^```\w+\n([^`]+)```$/gm)].map(([, block]) => block);
+    const page = withoutSamples("SIGNER.md");
+    const blocks = [...page.matchAll(/^```\w+\n([^`]+)```$/gm)].map(([, block]) => block);
     const found = blocks.find((block) => block.includes(words));
-    if (!found) throw new Error(`the pages on signers have no block with "${words}"`);
+    if (!found) throw new Error(`SIGNER.md has no block with "${words}"`);
     return found
       .replace(/10\.0\.0\.5(:\d+)?/g, (_address, port) => (port ? `127.0.0.1:${this.port}` : "127.0.0.1"))
       .replace("hoodi", "../../network.toml")

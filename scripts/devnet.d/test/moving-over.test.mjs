@@ -42,9 +42,9 @@ test("an absence lasts from one program's last attestation to the other's first,
 });
 
 test("the page on the Go node has the commands that the scenario types, in its order", () => {
-  const assertSteps = (heading, steps) => assert.deepEqual(blocks("GO-NODE.md", heading).map((block) => steps.find((step) => block.includes(step))), steps);
+  const assertSteps = (heading, steps) => assert.deepEqual(blocks("SWITCHING.md", heading).map((block) => steps.find((step) => block.includes(step))), steps);
   assertSteps("Moving from the Go node", ["import ssv", "doctor", "docker stop", "systemctl enable"]);
-  assertSteps("Going back", ["history show", "finality_checkpoints", "docker start"]);
+  assertSteps("Going back to the Go node", ["history show", "finality_checkpoints", "docker start"]);
 });
 
 test("a client has not pruned while any answer holds a log", () => {

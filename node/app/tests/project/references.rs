@@ -100,7 +100,7 @@ fn the_page_of_settings_is_the_one_of_the_keys() {
         )
     };
     let lines: String = KEYS.iter().map(line).collect();
-    let intro = "Defaults are in bold. [Configuration](CONFIGURATION.md) explains files, variables and reloading; \
+    let intro = "Defaults are in bold. [Configuration](RUNNING.md#configuration) explains files, variables and reloading; \
         [capstan.example.toml](../capstan.example.toml) is a file to start from.";
     hold("SETTINGS.md", &format!("# Settings\n\n{NOTICE}\n\n{intro}\n\n{lines}"));
 }

@@ -20,7 +20,7 @@ import { Terminal } from "./terminal.mjs";
 /** @import { Network } from "../../network/network.mjs" */
 /** @import { Line } from "./judge.mjs" */
 
-const PAGE = "GO-NODE.md";
+const PAGE = "SWITCHING.md";
 const MOVER = 4;
 /** Each program attests for so many slots, at least. */
 const WORKING_SLOTS = 16;
@@ -60,7 +60,7 @@ async function moveOver(net, terminal, until) {
  * @param {Terminal} terminal
  */
 async function goBack(net, terminal) {
-  const [stop, wait, start] = blocks(PAGE, "Going back");
+  const [stop, wait, start] = blocks(PAGE, "Going back to the Go node");
   await terminal.type(stop);
   const [stopped, { target }] = [net.slot, terminal.variables];
   net.report.check("the command reads the last epoch that Capstan has attested in", target === String(epochOf(stopped)), `${target}, in epoch ${epochOf(stopped)}`);

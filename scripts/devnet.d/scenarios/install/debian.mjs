@@ -69,7 +69,7 @@ KeyStore:
 SSVAPIPort: ${api}
 `;
   writeFileSync(machine.path("config.yaml"), yaml);
-  const commands = blocks("GO-NODE.md", "Moving from the Go node").join("\n");
+  const commands = blocks("SWITCHING.md", "Moving from the Go node").join("\n");
   await net.stopOperator(MOVER);
   // The old node is off, and a local network has no business on other interfaces.
   const loopback = String.raw`sudo sed -i 's/^\[p2p\]/&\nlisten = "127.0.0.1"/' ${CONFIG}`;
@@ -97,7 +97,7 @@ async function upgradeAndMove(net, machine) {
   report.check("a newer package drains the node", drained !== null, drained?.[0] ?? "no drain in the log");
   await claimAtWork(net, "and starts it again");
 
-  const [leave, arrive, start] = blocks("MACHINE.md", "Moving");
+  const [leave, arrive, start] = blocks("BACKUP.md", "Moving");
   await machine.shell(leave);
   const refusal = await machine.shell(capstan("restore /var/backups/capstan/early.tar")).catch(messageOf);
   report.check("an older backup is refused", refusal.includes("ended with 3"), /the backup is older[^:]*/.exec(refusal)?.[0] ?? refusal);

@@ -45,13 +45,13 @@ export class Group {
   }
 
   /**
-   * As in ROLLBACK.md. The first machine then runs alone.
+   * As in UPGRADING.md. The first machine then runs alone.
    * @param {string} program
    */
   async goBack(program) {
     const { layout, processes } = this.#net;
     for (const place of await this.#settled()) await this.#net.stopOperator(place);
-    const dissolve = adapt(blocks("ROLLBACK.md", "In a standby group")[0], { "sudo -u capstan capstan": '"$0"', "/etc/capstan/": "" });
+    const dissolve = adapt(blocks("UPGRADING.md", "In a standby group")[0], { "sudo -u capstan capstan": '"$0"', "/etc/capstan/": "" });
     // etcd may still hold a stopped machine's lease.
     await waitFor("dissolved group", () => outputOf("sh", ["-c", dissolve, this.#net.program], { cwd: layout.operatorDir(FIRST) }));
     writeFileSync(layout.configFile(FIRST), this.#alone[0]);

@@ -5,7 +5,7 @@ import { runVisibly } from "../../lib/command.mjs";
 import { repository } from "../../lib/layout.mjs";
 import { run } from "../../network/debian/machine.mjs";
 
-/** The release that deploy/manual/ROLLBACK.md leads back to. */
+/** The release that deploy/manual/UPGRADING.md leads back to. */
 const COMMIT = "0ad72088";
 const SOURCES = path.join(repository, "target", `release-${COMMIT}`);
 const GIVEN = process.env.CAPSTAN_INSTALL_FROM;

@@ -1,4 +1,4 @@
-// From the previous release to this one, back by deploy/manual/ROLLBACK.md, and forward again. The mover has the Debian package, another operator a remote
+// From the previous release to this one, back by deploy/manual/UPGRADING.md, and forward again. The mover has the Debian package, another operator a remote
 // signer, and a third a standby group. Each claim stops the fourth, so its attestations need all three.
 import { appendFileSync, cpSync } from "node:fs";
 import path from "node:path";
@@ -50,7 +50,7 @@ async function installPrevious(net, machine) {
  * @param {Machine} machine
  */
 async function followPage({ report }, machine) {
-  const step = (/** @type {string} */ heading) => machine.shell("cd previous", ...blocks("ROLLBACK.md", heading));
+  const step = (/** @type {string} */ heading) => machine.shell("cd previous", ...blocks("UPGRADING.md", heading));
   const status = await step("1. Check that you may");
   report.check("the status shows no reason to stay", !/slashing_brake|moved_validators_wait|based on the checkpoint/.test(status), status.split("\n")[0]);
   await step("2. Stop the node");

@@ -51,12 +51,14 @@ fn running(words: &str, file: PathBuf) -> Option<Neighbour> {
 
 impl fmt::Display for Neighbour {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (name, page) =
-            if self.client == "ssv" { ("a Go node", "GO-NODE.md") } else { ("an Anchor", "ANCHOR.md") };
+        let name = if self.client == "ssv" { "a Go node" } else { "an Anchor" };
         let file = self.file.as_deref().unwrap_or(Path::new("ITS-CONFIG.yaml")).display();
         writeln!(f, "found {name} on this machine. A trial runs Capstan beside it, without its key:")?;
         writeln!(f, "  capstan trial {file} --operator ID --data-dir /var/tmp/capstan-trial")?;
-        write!(f, "To move its operator to Capstan, follow {page} in the manual. Its files are left alone.")
+        write!(
+            f,
+            "To move its operator to Capstan, follow SWITCHING.md in the manual. Its files are left alone."
+        )
     }
 }
 
