@@ -1,7 +1,8 @@
 //! The scalar field of BLS12-381: integers modulo the group order `r`.
 //!
-//! Shamir shares are points of a polynomial over this field and Lagrange coefficients are its elements. The coefficients of a
-//! sharing polynomial are key material, so the arithmetic is that of the library `crypto-bigint`, and none of ours.
+//! Shamir shares are points of a polynomial over this field and Lagrange coefficients are its elements. The
+//! coefficients of a sharing polynomial are key material, so the arithmetic is that of the library
+//! `crypto-bigint`, and none of ours.
 
 use crypto_bigint::U256;
 use crypto_bigint::modular::{ConstMontyForm, ConstMontyParams};
@@ -43,12 +44,12 @@ impl Scalar {
     /// One.
     pub const ONE: Self = Self(Residue::ONE);
 
-    /// The scalar of 32 big-endian bytes, or `None` when the number is not below `r`.
+    /// Parses 32 big-endian bytes; returns `None` when the number is not below `r`.
     pub fn from_be_bytes(bytes: &[u8; 32]) -> Option<Self> {
         (U256::from_be_slice(bytes) < *order::Order::PARAMS.modulus().as_ref()).then(|| Self::reduced(bytes))
     }
 
-    /// 32 big-endian bytes modulo `r`, without a branch on them.
+    /// Reduces 32 big-endian bytes modulo `r`, branch-free.
     pub(crate) fn reduced(bytes: &[u8; 32]) -> Self {
         Self(Residue::new(&U256::from_be_slice(bytes)))
     }
@@ -112,7 +113,7 @@ impl From<u64> for Scalar {
     }
 }
 
-/// The value of a polynomial, constant term first, at a place that is public.
+/// Evaluates a polynomial (constant term first) at the public point `at`.
 #[must_use]
 pub fn evaluate(coefficients: &[Scalar], at: Scalar) -> Scalar {
     coefficients.iter().rev().fold(Scalar::ZERO, |sum, coefficient| sum.times(at).plus(*coefficient))

@@ -6,8 +6,8 @@ use std::hint::black_box;
 
 /// All bits set for `true`.
 ///
-/// The compiler must not see that a mask has two values only: it then makes branches of what is chosen by it, which are slow
-/// where they cannot be predicted, and tell about secrets.
+/// The compiler must not see that a mask has only two values: it would turn masked selections into branches,
+/// which are slow where they cannot be predicted, and leak secrets.
 pub(crate) fn mask_of(flag: bool) -> u64 {
     black_box(u64::from(flag).wrapping_neg())
 }

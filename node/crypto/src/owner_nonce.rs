@@ -1,14 +1,14 @@
-//! The signature that ties a validator's registration to its owner and to one moment of the owner's history.
+//! The signature that ties a validator's registration to its owner and to the owner's current nonce.
 //!
-//! The validator key signs `keccak256("<owner>:<nonce>")`, the owner as an EIP-55 address and the nonce in decimal; the
-//! 32-byte hash is the BLS message itself (`ssv-spec`, ssv-keys). Without it anyone could register anyone's validator,
-//! or replay a registration.
+//! The validator key signs `keccak256("<owner>:<nonce>")`, the owner as an EIP-55 address and the nonce in
+//! decimal; the 32-byte hash is the BLS message itself (`ssv-spec`, ssv-keys). Without it anyone could
+//! register anyone's validator, or replay a registration.
 
 use crate::bls::{self, PublicKey, SecretKey, Signature};
 use alloy_primitives::keccak256;
 use types::{Address, PublicKeyBytes, Root, SignatureBytes};
 
-/// What the validator key signs.
+/// The digest that is signed.
 pub fn message(owner: &Address, nonce: u64) -> Root {
     keccak256(format!("{}:{nonce}", owner.to_checksum(None)))
 }
@@ -18,7 +18,7 @@ pub fn sign(validator: &SecretKey, owner: &Address, nonce: u64) -> SignatureByte
     bls::sign(validator, message(owner, nonce))
 }
 
-/// Whether `signature` ties `validator` to this owner and nonce. Bytes that are no key or no signature do not.
+/// Whether `signature` ties `validator` to this owner and nonce. False for a malformed key or signature.
 #[must_use]
 pub fn verify(validator: &PublicKeyBytes, signature: &SignatureBytes, owner: &Address, nonce: u64) -> bool {
     let (Ok(key), Ok(signature)) = (PublicKey::from_bytes(validator), Signature::from_bytes(signature))

@@ -1,7 +1,7 @@
 //! Splitting a validator key into shares, and checking shares against each other.
 //!
-//! The secret is the value at zero of a random polynomial of degree `threshold - 1`; operator `x` holds its value at
-//! `x`, where `x` is the operator's id on the registry itself, not its position in the committee
+//! The secret is the value at zero of a random polynomial of degree `threshold - 1`; operator `x` holds its
+//! value at `x`, where `x` is the operator's id on the registry itself, not its position in the committee
 //! (ssv-keys `src/lib/Threshold`). Any `threshold` shares interpolate to the secret, fewer say nothing.
 
 use crate::bls::{PublicKey, SecretKey};
@@ -16,7 +16,7 @@ pub const MAX_SHARES: usize = 13;
 
 /// One operator's share of a validator key.
 pub struct Share {
-    /// Who holds it; also the point at which the polynomial was evaluated.
+    /// The holder; the polynomial was evaluated at this id.
     pub operator: OperatorId,
     /// The share itself.
     pub secret: SecretKey,
@@ -44,7 +44,8 @@ pub enum ShamirError {
     ZeroShare,
 }
 
-/// Splits `secret` among `operators`, so that any `threshold` of them can sign. Shares come in the order of the ids.
+/// Splits `secret` among `operators`, so that any `threshold` of them can sign. Shares come in the order of
+/// the ids.
 ///
 /// # Errors
 /// [`ShamirError`] for ids that are zero or repeated and thresholds that make no sense.
@@ -113,7 +114,7 @@ pub(crate) fn check_ids(operators: &[OperatorId]) -> Result<(), ShamirError> {
     Ok(())
 }
 
-/// The secret that shares interpolate to. Used to check a split before it leaves the machine.
+/// Interpolates the secret from shares. Used to check a split before it leaves the machine.
 ///
 /// # Errors
 /// [`ShamirError`] for unusable ids; [`ShamirError::ZeroShare`] when the result is no key.
@@ -140,8 +141,8 @@ pub fn interpolate_public_key(shares: &[(OperatorId, PublicKey)], at: u64) -> Re
     PublicKey::combine(keys.zip(coefficients.scalars().iter().copied())).map_err(|_| ShamirError::ZeroShare)
 }
 
-/// Whether share public keys are points of one polynomial of degree `threshold - 1` whose value at zero is the
-/// validator key: the check of a keyshares file.
+/// Whether share public keys are points of one polynomial of degree `threshold - 1` whose value at zero is
+/// the validator key: the check of a keyshares file.
 ///
 /// # Errors
 /// [`ShamirError`] for unusable ids or a threshold that does not fit.

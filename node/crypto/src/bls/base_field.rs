@@ -1,7 +1,7 @@
 //! The base field of BLS12-381, `p`, and its quadratic extension, in which the coordinates of signatures lie.
 //!
-//! Numbers are Montgomery residues below `p`, which is how `blst` keeps them in its public structures. No branch and no memory
-//! address depends on a value, except in [`invert`] for zero and one.
+//! Numbers are Montgomery residues below `p`, which is how `blst` keeps them in its public structures. No
+//! branch and no memory address depends on a value, except in [`invert`] for zero and one.
 
 use crate::montgomery;
 use blst::min_pk::AggregateSignature;
@@ -38,18 +38,20 @@ pub(super) fn mul(a: &Fp, b: &Fp) -> Fp {
     sum_of_products([(a, b)])
 }
 
-/// The sum of the products of one or two pairs, which share the Montgomery reduction (coarsely integrated operand scanning).
+/// The sum of the products of one or two pairs, which share the Montgomery reduction (coarsely integrated
+/// operand scanning).
 fn sum_of_products<const T: usize>(pairs: [(&Fp, &Fp); T]) -> Fp {
     const { assert!(T <= 2) };
     let mut t = [0; 6];
-    // Written out, because of a loop the compiler makes slower code.
+    // Unrolled, because a loop compiles to slower code.
     add_products(&mut t, &pairs, 0);
     add_products(&mut t, &pairs, 1);
     add_products(&mut t, &pairs, 2);
     add_products(&mut t, &pairs, 3);
     add_products(&mut t, &pairs, 4);
     add_products(&mut t, &pairs, 5);
-    // The sum of two products of numbers below p < 2^381, or one product whose second factor is, leaves less than 2 p.
+    // The sum of two products of numbers below p < 2^381, or one product with a second factor below p, leaves
+    // t < 2 p.
     montgomery::reduce_once(&t, &MODULUS)
 }
 
@@ -73,7 +75,7 @@ fn add_products<const T: usize>(t: &mut Fp, pairs: &[(&Fp, &Fp); T], i: usize) {
     t[5] = top.wrapping_add(carry);
 }
 
-/// `a b + c + d` as low and high limb. Of `carrying_mul_add` the compiler makes slower code.
+/// `a b + c + d` as low and high limb. `carrying_mul_add` compiles to slower code.
 #[inline(always)]
 #[allow(clippy::cast_possible_truncation)]
 fn multiply_add(a: u64, b: u64, c: u64, d: u64) -> (u64, u64) {
@@ -87,14 +89,14 @@ pub(super) fn add(a: &Fp, b: &Fp) -> Fp {
     montgomery::reduce_once(&add_unreduced(a, b), &MODULUS)
 }
 
-/// `a + b` below `2 p`, good as the first factor of a product.
+/// `a + b` below `2 p`, usable as a product's first factor.
 fn add_unreduced(a: &Fp, b: &Fp) -> Fp {
     let mut sum = [0; 6];
     let mut carry = false;
     for (out, (a, b)) in sum.iter_mut().zip(a.iter().zip(b)) {
         (*out, carry) = a.carrying_add(*b, carry);
     }
-    // Both terms are below p < 2^381, so the sum does not leave the limbs.
+    // Both terms are below p < 2^381, so the sum fits in the limbs.
     sum
 }
 
@@ -147,7 +149,7 @@ impl Fp2 {
         Self([self.0[0], neg(&self.0[1])])
     }
 
-    /// The product with the conjugate, a number of the base field that is zero for zero alone.
+    /// The product with the conjugate: a base field element, zero only if `self` is zero.
     pub(super) fn norm(&self) -> Fp {
         let [a, b] = &self.0;
         sum_of_products([(a, a), (b, b)])
@@ -158,7 +160,8 @@ impl Fp2 {
 // `scripts/constant-time` knows the test for zero by the name of this function.
 #[inline(never)]
 pub(super) fn invert(a: &Fp) -> Option<Fp> {
-    // What stands for the point (x / z^2, y / z^3) is brought to affine form by `blst`, with its constant-time inversion.
+    // `blst` converts the Jacobian point (x / z^2, y / z^3) to affine form, using its constant-time
+    // inversion.
     let z = blst_fp2::from(Fp2([*a, [0; 6]]));
     let point = blst_p2_affine::from(AggregateSignature::from(blst_p2 { x: z, y: z, z }).to_signature());
     (*a != [0; 6]).then_some(point.x.fp[0].l)

@@ -1,7 +1,7 @@
-//! The basic scheme of BLS signatures, `BLS_SIG_BLS12381G2_XMD:SHA-256_SSWU_RO_NUL_`: how the members of a key ceremony sign their deals,
-//! with a key that lives as long as the ceremony.
+//! The basic BLS scheme, `BLS_SIG_BLS12381G2_XMD:SHA-256_SSWU_RO_NUL_`. The members of a key ceremony sign
+//! their deals with it, using a key that lives as long as the ceremony.
 //!
-//! Validators sign under another ciphersuite, so nothing that is signed here is worth anything on the beacon chain.
+//! Validators sign under another ciphersuite, so a signature made here is never valid on the beacon chain.
 
 use super::{PublicKey, SecretKey, Signature};
 use types::SignatureBytes;
@@ -13,7 +13,7 @@ pub fn sign(key: &SecretKey, digest: &[u8; 32]) -> SignatureBytes {
     SignatureBytes(key.inner().sign(digest, DST, &[]).compress())
 }
 
-/// Whether `signature` is that of `digest` under `key`.
+/// Verifies `signature` over `digest` under `key`.
 #[must_use]
 pub fn verify(key: &PublicKey, digest: &[u8; 32], signature: &SignatureBytes) -> bool {
     Signature::from_bytes(signature).is_ok_and(|signature| {

@@ -1,4 +1,4 @@
-//! Verifying many signatures with one equation, and finding the culprits when it fails.
+//! Verifies many signatures with one equation, and finds the invalid ones if it fails.
 
 use super::pairing::PairingProduct;
 use super::windows::{Coefficient, sum_public_keys, sum_signatures};
@@ -8,28 +8,29 @@ use std::cell::Cell;
 use std::ops::Range;
 use types::Root;
 
-/// A claim: this key made this signature.
+/// A signature and its claimed signer.
 #[derive(Debug, Clone, Copy)]
 pub struct SignedBy<'a> {
     /// The key, whole or share.
     pub public_key: &'a PublicKey,
-    /// What it is said to have signed with.
+    /// The signature to be verified.
     pub signature: &'a Signature,
 }
 
-/// Claims about one root.
+/// Signatures of a root.
 #[derive(Debug)]
 pub struct RootGroup<'a> {
-    /// What was signed.
+    /// The signed root.
     pub root: &'a HashedRoot,
-    /// Who is said to have signed it.
+    /// The signatures and their keys.
     pub items: Vec<SignedBy<'a>>,
 }
 
-/// Verifies every claim of every group. The answer has the shape of the question: one list per group, one flag per item.
+/// Verifies every signature of every group. Returns one list per group, with one validity flag per item.
 ///
-/// An honest batch costs one multi-pairing with one pair per root. A batch with culprits is halved: each culprit costs
-/// about `2 log2(n)` smaller checks, and honest items are never checked alone unless they stand beside a culprit.
+/// A valid batch costs one multi-pairing with one pair per root. A failing batch is bisected: each bad
+/// signature costs about `2 log2(n)` smaller checks, and a good one is checked alone only if it is next to a
+/// bad one.
 ///
 /// `rng` must be a private generator; it is drawn from after all signatures are fixed.
 #[must_use]
@@ -37,9 +38,10 @@ pub fn verify_many(groups: &[RootGroup<'_>], rng: &mut dyn CryptoRng) -> Vec<Vec
     verify_until(usize::MAX, groups, rng)
 }
 
-/// As [`verify_many`], for the claims of one signer, with a limit on the search: after `max_bad` bad signatures, everything not yet known to be
-/// good counts as bad. Once a good one is found, the limit is [`LIMIT_FACTOR_WITH_GOOD`] times as high. So a signer whose signatures are all bad
-/// costs little, and one with a single bad signature keeps the good ones.
+/// As [`verify_many`], for one signer, with a limit on the search: after `max_bad` bad signatures, all that
+/// are not yet known to be good count as bad. Once a good signature is found, the limit is multiplied by
+/// [`LIMIT_FACTOR_WITH_GOOD`]. So a signer whose signatures are all bad costs little, and a signer with a
+/// single bad one keeps the others.
 #[must_use]
 pub fn verify_until(max_bad: usize, groups: &[RootGroup<'_>], rng: &mut dyn CryptoRng) -> Vec<Vec<bool>> {
     let flat: Vec<Claim<'_>> = groups
@@ -47,17 +49,19 @@ pub fn verify_until(max_bad: usize, groups: &[RootGroup<'_>], rng: &mut dyn Cryp
         .enumerate()
         .flat_map(|(group, g)| g.items.iter().map(move |item| Claim { group, root: g.root, item: *item }))
         .collect();
-    let mut check = |range| equation(flat.get(range).unwrap_or_default(), rng);
-    let valid = search(flat.len(), max_bad, &mut check);
+    let mut check = |range| check_equation(flat.get(range).unwrap_or_default(), rng);
+    let valid = bisect(flat.len(), max_bad, &mut check);
     let mut flags = valid.into_iter();
     groups.iter().map(|group| flags.by_ref().take(group.items.len()).collect()).collect()
 }
 
-/// Verifies claims about roots that are all different, where nothing can be shared but the final exponentiation
-/// (about half the cost of one by one). One flag per item.
+/// Verifies signatures of distinct roots. Only the final exponentiation is shared, which about halves the
+/// cost of single checks. Returns one flag per item.
 #[must_use]
 pub fn verify_distinct(items: &[(Root, SignedBy<'_>)], rng: &mut dyn CryptoRng) -> Vec<bool> {
-    search(items.len(), usize::MAX, &mut |range| distinct_equation(items.get(range).unwrap_or_default(), rng))
+    bisect(items.len(), usize::MAX, &mut |range| {
+        check_distinct_equation(items.get(range).unwrap_or_default(), rng)
+    })
 }
 
 struct Claim<'a> {
@@ -66,8 +70,8 @@ struct Claim<'a> {
     item: SignedBy<'a>,
 }
 
-/// One equation for all claims, which are ordered by group.
-fn equation(claims: &[Claim<'_>], rng: &mut dyn CryptoRng) -> bool {
+/// Checks all claims at once; they are sorted by group.
+fn check_equation(claims: &[Claim<'_>], rng: &mut dyn CryptoRng) -> bool {
     if let [claim] = claims {
         return verify_hashed(claim.item.public_key, claim.root, claim.item.signature);
     }
@@ -91,7 +95,7 @@ fn equation(claims: &[Claim<'_>], rng: &mut dyn CryptoRng) -> bool {
 /// Bits of a coefficient where the points are checked one by one.
 const DISTINCT_BITS: usize = 64;
 
-fn distinct_equation(items: &[(Root, SignedBy<'_>)], rng: &mut dyn CryptoRng) -> bool {
+fn check_distinct_equation(items: &[(Root, SignedBy<'_>)], rng: &mut dyn CryptoRng) -> bool {
     if let [(root, item)] = items {
         return verify(item.public_key, *root, item.signature);
     }
@@ -120,15 +124,16 @@ fn distinct_equation(items: &[(Root, SignedBy<'_>)], rng: &mut dyn CryptoRng) ->
     pairing.finalverify(None)
 }
 
-/// By how much the limit of a search rises once a good signature is found.
+/// Multiplies a search's `max_bad` once a good signature has been found.
 const LIMIT_FACTOR_WITH_GOOD: usize = 16;
 
-/// Finds the culprits among `0..len` by halving: one flag each, false for a culprit. `check(range)` says whether a range
-/// is free of them.
+/// Finds the bad items in `0..len` by bisection. Returns one flag each, false if bad. `check(range)` says
+/// whether a whole range is good.
 ///
-/// A range that is known to hold a culprit and whose left half is clean has it on the right; that half is not checked
-/// as a whole again. But no item counts as bad without its own check, unless the limit is reached (see [`verify_until`]).
-fn search(len: usize, max_bad: usize, check: &mut dyn FnMut(Range<usize>) -> bool) -> Vec<bool> {
+/// If a range is known to hold a bad item and its left half is clean, the right half is bisected without
+/// being checked as a whole. But no item counts as bad without its own check, unless the limit is reached
+/// (see [`verify_until`]).
+fn bisect(len: usize, max_bad: usize, check: &mut dyn FnMut(Range<usize>) -> bool) -> Vec<bool> {
     let mut valid = vec![true; len];
     if len == 0 || check(0..len) {
         return valid;
@@ -139,7 +144,7 @@ fn search(len: usize, max_bad: usize, check: &mut dyn FnMut(Range<usize>) -> boo
         any_good.set(any_good.get() || is_good);
         is_good
     };
-    // Ranges that hold a culprit, and whether that was seen (or follows from the other half).
+    // Ranges with a bad item, and whether that was checked (or inferred from the other half).
     let mut failing = vec![(0..len, true)];
     while let Some((range, seen)) = failing.pop() {
         let max_bad = if any_good.get() { max_bad.saturating_mul(LIMIT_FACTOR_WITH_GOOD) } else { max_bad };
@@ -178,7 +183,7 @@ mod tests {
         for len in 0..9usize {
             for bad in 0..1u32 << len {
                 let is_bad = |i: usize| bad >> i & 1 == 1;
-                let found = search(len, usize::MAX, &mut |mut range| !range.any(is_bad));
+                let found = bisect(len, usize::MAX, &mut |mut range| !range.any(is_bad));
                 let expected: Vec<_> = (0..len).map(|i| !is_bad(i)).collect();
                 assert_eq!(found, expected, "len {len} bad {bad:b}");
             }
@@ -188,7 +193,7 @@ mod tests {
     #[test]
     fn a_clean_batch_is_checked_once() {
         let mut checks = 0;
-        let found = search(1000, usize::MAX, &mut |_| {
+        let found = bisect(1000, usize::MAX, &mut |_| {
             checks += 1;
             true
         });
@@ -198,18 +203,18 @@ mod tests {
     #[test]
     fn whoever_is_bad_throughout_is_not_searched_to_the_end() {
         let mut checks = 0;
-        let found = search(1000, 4, &mut |_| {
+        let found = bisect(1000, 4, &mut |_| {
             checks += 1;
             false
         });
         assert_eq!(found, vec![false; 1000]);
         assert!(checks < 40, "{checks}");
         // What was seen to be good stays good.
-        let found = search(1000, 4, &mut |range| range.end <= 500);
+        let found = bisect(1000, 4, &mut |range| range.end <= 500);
         assert_eq!(found, [vec![true; 500], vec![false; 500]].concat());
         // One root signed well and one badly: each part is told by itself.
         let half: Vec<bool> = (0..60).map(|i| i % 2 == 0).collect();
-        let found = search(60, 4, &mut |range| half[range].iter().all(|good| *good));
+        let found = bisect(60, 4, &mut |range| half[range].iter().all(|good| *good));
         assert_eq!(found, half);
     }
 }

@@ -1,9 +1,10 @@
-//! A secret key as four odd digits, `± (d_0 + d_1 u + d_2 u^2 + d_3 u^3)` with `|d_i| < u`, found in constant time.
+//! A secret key as four odd digits, `± (d_0 + d_1 u + d_2 u^2 + d_3 u^3)` with `|d_i| < u`, found in constant
+//! time.
 //!
-//! `u` is the parameter of the curve. Odd digits have no zero and no even part, so
-//! whoever adds up multiples has the same to do for every key. They are made odd without further terms: of a key and its
-//! negative one is odd, and its lowest digit is too, because `u` is even. Where a higher digit is even, it is raised by
-//! one and `u` is taken from the digit below, which stays odd.
+//! `u` is the parameter of the curve. Odd digits have no zero and no even part, so adding up multiples takes
+//! the same steps for every key. They are made odd without extra terms: either a key or its negative is odd,
+//! and so is its lowest digit, because `u` is even. Where a higher digit is even, it is raised by one and `u`
+//! is subtracted from the digit below, which stays odd.
 
 use super::SecretKey;
 use super::endomorphism::PARAMETER as U;
@@ -11,7 +12,7 @@ use crate::field::Scalar;
 use crate::montgomery::mask_of;
 use zeroize::{Zeroize, ZeroizeOnDrop, Zeroizing};
 
-/// `(2^128 - 1) / u - 2^64`, with which one divides by `u`.
+/// `(2^128 - 1) / u - 2^64`, used for division by `u`.
 const RECIPROCAL: u64 = 0x3812_04ca_56cd_56b5;
 
 /// An odd number below `2^64` with a sign.
@@ -35,7 +36,7 @@ impl Digits {
         let is_even = mask_of(own[0] & 1 == 0);
         let mut number = Zeroizing::new([0u64; 4]);
         let chunks = own.chunks_exact(8).zip(opposite.chunks_exact(8));
-        // Highest limb first, as one divides.
+        // Highest limb first, for division.
         for (limb, (own, opposite)) in number.iter_mut().rev().zip(chunks) {
             *limb = select(is_even, limb_of(opposite), limb_of(own));
         }
@@ -71,8 +72,9 @@ pub(crate) fn divide_by_u(limbs: &mut [u64; 4]) -> u64 {
     remainder
 }
 
-/// `high 2^64 + low` by `u`, for `high < u`, as quotient and remainder. Processors divide in a time that depends on the numbers;
-/// this multiplies by the reciprocal (Möller and Granlund, "Improved division by invariant integers", algorithm 4).
+/// Divides `high 2^64 + low` by `u`, for `high < u`; returns quotient and remainder. Hardware division is not
+/// constant-time, so this multiplies by the reciprocal (Möller and Granlund, "Improved division by invariant
+/// integers", algorithm 4).
 fn divide_limb(high: u64, low: u64) -> (u64, u64) {
     let (fraction, quotient) = RECIPROCAL.carrying_mul_add(high, low, 0);
     let quotient = quotient.wrapping_add(high).wrapping_add(1);

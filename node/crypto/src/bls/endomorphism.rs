@@ -1,9 +1,9 @@
-//! Two cheap maps of the G2 curve that the safe half of `blst` does not offer: the negative of a point, and `psi`.
+//! Two cheap maps of the G2 curve that the safe API of `blst` lacks: point negation and `psi`.
 //!
-//! `psi(x, y) = (conj(x) c_x, conj(y) c_y)` is an endomorphism of the whole curve. On the subgroup it is multiplication by
-//! `-u`, where `u` is [`PARAMETER`]: a quarter of a 255-bit multiplication for the
-//! price of four products. Outside the subgroup it is something else, so whoever multiplies unchecked points with it
-//! verifies the result.
+//! `psi(x, y) = (conj(x) c_x, conj(y) c_y)` is an endomorphism of the whole curve. On the subgroup it is
+//! multiplication by `-u`, where `u` is [`PARAMETER`]: a quarter of a 255-bit multiplication for the price of
+//! four products. Outside the subgroup this does not hold, so a caller that multiplies unchecked points with
+//! it must verify the result.
 
 use super::base_field::{Fp2, add, mul, neg, sub};
 use blst::blst_p2_affine;

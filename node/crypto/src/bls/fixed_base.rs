@@ -1,19 +1,20 @@
 //! Many multiples of one point of G2, each by its own secret key.
 //!
-//! Every key becomes four odd digits of 64 bits in base `u` ([`Digits`]), and a digit `d` becomes ten or more odd windows:
-//! `d = sum w_j 2^(start of j)`, where a window of `b` bits is one of `±1, ±3, .. ±(2^b - 1)`. A table holds these multiples of the
-//! point for every place, so a digit is one entry of each row added up. It serves all four digits, because `psi`
-//! multiplies by `-u`. There are no doublings.
+//! Every key becomes four odd digits of 64 bits in base `u` ([`Digits`]), and a digit `d` becomes ten or more
+//! odd windows: `d = sum w_j 2^(start of j)`, where a window of `b` bits is one of `±1, ±3, .. ±(2^b - 1)`. A
+//! table holds these multiples of the point for every place, so a digit is one entry of each row added up. It
+//! serves all four digits, because `psi` multiplies by `-u`. There are no doublings.
 //!
 //! All keys do the same additions, so they are done in affine coordinates with one inversion for all.
 //!
 //! # Constant time
 //!
-//! Every entry of a row is read to take one. Affine addition has no formula for equal or opposite points, and needs none here:
-//! what was added up of a digit is smaller than the next term; the sum of a digit is odd, and that of the next, times `u`, is even;
-//! and the two halves of a key are opposite for the key zero alone, and equal for the keys 2 and `r - 2` alone. With one
-//! of these keys there is no answer, and the caller leaves the batch to `blst`. The lists that tell about keys are wiped, and the
-//! results are affine, so they tell nothing of the way they were made. `scripts/constant-time` checks the built program.
+//! A lookup reads every entry of the row. Affine addition has no formula for equal or opposite points, and
+//! needs none here: a digit's partial sum is smaller than the next term; the sum of a digit is odd, and that
+//! of the next, times `u`, is even; and the two halves of a key are opposite only for the key zero, and equal
+//! only for the keys 2 and `r - 2`. With one of these keys there is no result, and the caller leaves the
+//! batch to `blst`. Buffers that depend on keys are wiped, and the results are affine, so they reveal nothing
+//! of how they were computed. `scripts/constant-time` checks the built program.
 
 #[cfg(target_arch = "x86_64")]
 mod avx2;
@@ -32,9 +33,9 @@ use zeroize::{Zeroize, Zeroizing};
 
 /// Bits of the windows, lowest first. A row has half as many entries as its window has values.
 const WINDOWS: &[u32] = &[7, 7, 7, 7, 6, 6, 6, 6, 6, 6];
-/// The same for few keys: 200 entries in place of 448, for thirteen additions a digit in place of ten.
+/// [`WINDOWS`] for few keys: 200 entries instead of 448, but 13 additions per digit instead of 10.
 const WINDOWS_FOR_FEW: &[u32] = &[5, 5, 5, 5, 5, 5, 5, 5, 5, 5, 5, 5, 4];
-/// From this number of keys on they are not few (`scripts/bench bls`).
+/// Fewest keys that use the larger table (`scripts/bench bls`).
 pub(super) const MANY: usize = 48;
 /// Entries of the longest row.
 const MOST_ENTRIES: usize = 64;
@@ -67,14 +68,14 @@ struct Row {
     entries: Vec<Limbs>,
 }
 
-/// A point as the table keeps it, in one piece: reading all entries is twice as fast like this.
+/// A table entry: a point as one flat array, which makes reading all entries twice as fast.
 type Limbs = [u64; 24];
 
 /// Odd multiples of a point.
 pub(super) struct Table(Vec<Row>);
 
 impl Table {
-    /// The table of a point of the subgroup, good for this number of keys; `None` for infinity.
+    /// Builds the table of a subgroup point, sized for this many keys; `None` for infinity.
     pub(super) fn new(point: &blst_p2_affine, keys: usize) -> Option<Self> {
         let windows = if keys < MANY { WINDOWS_FOR_FEW } else { WINDOWS };
         let powers = powers_of_two(point);
@@ -108,7 +109,7 @@ impl Table {
         Some(Self(rows))
     }
 
-    /// The multiples by the keys, in their order; `None` when one of the keys is 2 or `r - 2`.
+    /// Multiplies the point by each key, in order; `None` if a key is 2 or `r - 2`.
     pub(super) fn multiply(&self, keys: &[&SecretKey]) -> Option<Vec<blst_p2_affine>> {
         let digits: Vec<Digits> = keys.iter().map(|key| Digits::of(key)).collect();
         #[cfg(target_arch = "x86_64")]
@@ -159,7 +160,7 @@ pub(super) fn path() -> &'static str {
     "portable"
 }
 
-/// Room for points that tell about keys. It must not grow, or a copy would stay behind.
+/// A buffer for key-dependent points. It must not grow, or a copy would stay in memory.
 fn points(count: usize) -> Zeroizing<Vec<Point>> {
     Zeroizing::new(Vec::with_capacity(count))
 }
@@ -170,9 +171,10 @@ fn quarters(points: &[Point]) -> Option<[&[Point]; 4]> {
 }
 
 impl Row {
-    /// The place of the entry for this window of the digit, and a mask that is set where its opposite is meant.
+    /// Returns the entry's index for this window of the digit, and a mask that is set if it must be negated.
     fn place_of(&self, digit: Digit) -> (u64, u64) {
-        // With bits b_i that stand for ±1 an odd number below 2^64 is the sum of b_i 2^i: half of it, below a leading one.
+        // An odd d below 2^64 is the sum of b_i 2^i with b_i = ±1, where b_i is +1 if bit i of d / 2 + 2^63
+        // is set.
         let signs = digit.magnitude >> 1 | 1 << 63;
         let window = signs.unbounded_shr(self.start);
         let is_negative = mask_of(window.unbounded_shr(self.bits.saturating_sub(1)) & 1 == 0);
@@ -187,7 +189,7 @@ impl Row {
         for (place, mask) in (0u64..).zip(&mut masks) {
             *mask = u64::from(place == wanted).wrapping_neg();
         }
-        // As in `mask_of`, at once for all.
+        // Hide the masks, as in `mask_of`.
         let masks: &[u64; MOST_ENTRIES] = black_box(&masks);
         let mut limbs = [0u64; 24];
         for (entry, mask) in self.entries.iter().zip(masks) {
@@ -209,7 +211,7 @@ impl Point {
         Self { x: self.x, y: self.y.negated() }
     }
 
-    /// The opposite point where the mask is set.
+    /// Negates the point if the mask is set.
     fn negated_where(&self, mask: u64) -> Self {
         let mut y = self.y;
         for (own, opposite) in y.0.as_flattened_mut().iter_mut().zip(self.y.negated().0.as_flattened()) {
@@ -246,10 +248,10 @@ fn powers_of_two(point: &blst_p2_affine) -> Vec<Point> {
     affine.as_slice().iter().map(|point| Point { x: point.x.into(), y: point.y.into() }).collect()
 }
 
-/// Adds to each point its term, which is neither the same nor the opposite point; `None` when one is.
+/// Adds each term to its sum; `None` if any term is equal or opposite to its sum.
 fn add_each(sums: &mut [Point], terms: &[Point]) -> Option<()> {
-    // One inversion for all (Montgomery's trick): from the inverse of the running product down to that of each. Only norms are
-    // inverted, which lie in the base field: 1 / d is the conjugate of d by the norm of d.
+    // Batch inversion (Montgomery's trick): each inverse is derived from that of the running product. Only
+    // norms are inverted, which lie in the base field: 1 / d is the conjugate of d divided by the norm of d.
     let mut norms = Zeroizing::new(Vec::with_capacity(sums.len()));
     let mut product = ONE;
     for (sum, term) in sums.iter().zip(terms) {

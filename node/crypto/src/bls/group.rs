@@ -1,4 +1,4 @@
-//! The public keys as a group: sums with public weights, and one point times one secret.
+//! Operations on public keys: sums with public weights, and a point times a secret.
 
 use super::{BlsError, PublicKey, SecretKey};
 use crate::field::{SCALAR_BITS, Scalar};
@@ -8,7 +8,7 @@ impl PublicKey {
     /// `sum weight * key`. Weights are public: the time depends on them.
     ///
     /// # Errors
-    /// [`BlsError::PublicKey`] when the sum is infinity, which is no key; that of nothing is.
+    /// [`BlsError::PublicKey`] if `parts` is empty, or the sum is infinity, which is no key.
     pub fn combine<'k>(parts: impl IntoIterator<Item = (&'k Self, Scalar)>) -> Result<Self, BlsError> {
         let (mut points, mut weights) = (Vec::new(), Vec::new());
         for (key, weight) in parts {
@@ -18,23 +18,24 @@ impl PublicKey {
         if points.is_empty() {
             return Err(BlsError::PublicKey);
         }
-        Self::of_member(points.as_slice().mult(&weights, SCALAR_BITS))
+        Self::from_group_point(points.as_slice().mult(&weights, SCALAR_BITS))
     }
 
     /// This point times a secret, in constant time: the Diffie-Hellman shared point.
     ///
-    /// For the throwaway keys of a ceremony, never for a share. The safe half of `blst` multiplies a given point by its multi-scalar
-    /// call alone, which is constant-time for a single point only; `scripts/constant-time` checks that it stays so.
+    /// For the throwaway keys of a ceremony, never for a share. The safe API of `blst` multiplies a given
+    /// point only by its multi-scalar call, which is constant-time for a single point only;
+    /// `scripts/constant-time` checks that it stays so.
     pub fn times_secret(&self, secret: &SecretKey) -> Self {
         let mut scalar = secret.to_be_bytes();
         scalar.reverse();
         let product = [self.affine()].as_slice().mult(scalar.as_slice(), SCALAR_BITS);
         // Neither factor is zero and the order is prime, so the product is a key; `self` is never returned.
-        Self::of_member(product).unwrap_or(*self)
+        Self::from_group_point(product).unwrap_or(*self)
     }
 
-    /// Wraps a point that is in the group because its parts are; refuses infinity.
-    fn of_member(point: blst::blst_p1) -> Result<Self, BlsError> {
+    /// Wraps a point computed from members of the group; rejects infinity.
+    fn from_group_point(point: blst::blst_p1) -> Result<Self, BlsError> {
         let point = blst::min_pk::AggregatePublicKey::from(point).to_public_key();
         if blst::blst_p1_affine::from(point) == blst::blst_p1_affine::default() {
             return Err(BlsError::PublicKey);

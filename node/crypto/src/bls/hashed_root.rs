@@ -1,17 +1,18 @@
-//! A signing root hashed to the curve, computed once and shared by all who sign or verify it.
+//! A signing root hashed to the curve, computed once and shared by signing and verification.
 
 use super::DST;
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use types::Root;
 
-/// Roots that are remembered. A slot has few that many validators sign, and each is signed first and verified a moment later.
-const REMEMBERED: usize = 16;
-static LAST: Mutex<VecDeque<HashedRoot>> = Mutex::new(VecDeque::new());
+/// Size of the cache, in roots. A slot has few roots that many validators sign, and each is verified just
+/// after it is signed.
+const CACHED_ROOTS: usize = 16;
+static CACHE: Mutex<VecDeque<HashedRoot>> = Mutex::new(VecDeque::new());
 
 /// A signing root and its point in G2.
 ///
-/// Making one costs about a signature (250 microseconds). It is worth it from the second use on; a message that is
+/// Hashing costs about one signature (250 microseconds), and pays off from the second use. A message that is
 /// verified once goes through [`super::verify`] or [`super::verify_distinct`].
 #[derive(Clone, Copy)]
 pub struct HashedRoot {
@@ -27,12 +28,12 @@ impl HashedRoot {
 
     /// As [`Self::new`], through a small cache of the last roots.
     pub fn shared(root: Root) -> Self {
-        let known = last().iter().find(|known| known.root == root).copied();
+        let known = lock_cache().iter().find(|known| known.root == root).copied();
         known.unwrap_or_else(|| {
             let made = Self::new(root);
-            let mut last = last();
-            last.truncate(REMEMBERED.saturating_sub(1));
-            last.push_front(made);
+            let mut cache = lock_cache();
+            cache.truncate(CACHED_ROOTS.saturating_sub(1));
+            cache.push_front(made);
             made
         })
     }
@@ -47,8 +48,8 @@ impl HashedRoot {
     }
 }
 
-fn last() -> MutexGuard<'static, VecDeque<HashedRoot>> {
-    LAST.lock().unwrap_or_else(PoisonError::into_inner)
+fn lock_cache() -> MutexGuard<'static, VecDeque<HashedRoot>> {
+    CACHE.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl std::fmt::Debug for HashedRoot {
@@ -57,7 +58,8 @@ impl std::fmt::Debug for HashedRoot {
     }
 }
 
-/// The secret key 1, whose signature of a message is the message's point and whose public key is the generator.
+/// The secret key 1, whose signature of a message is the message's point and whose public key is the
+/// generator.
 pub(super) fn unit_key() -> blst::min_pk::SecretKey {
     let mut one = [0; 32];
     one[31] = 1;

@@ -3,8 +3,9 @@
 //!
 //! # Secret keys
 //!
-//! [`sign()`] is the plain signing of `blst`. [`sign_many`] signs one root with many keys by a table of its multiples, in our own
-//! arithmetic, which nobody has audited: it takes a [`FastArithmetic`], and only a passed self-test gives one.
+//! [`sign()`] is the plain signing of `blst`. [`sign_many`] signs one root with many keys by a table of its
+//! multiples, in our own unaudited arithmetic: it takes a [`FastArithmetic`], which only a passed self-test
+//! provides.
 //!
 //! # How the work on public data is kept small
 //!
@@ -16,22 +17,25 @@
 //! product over roots  e(sum c PK, H(root))  =  e(g1, sum c S)
 //! ```
 //!
-//! Only when it fails is the batch halved until the culprits are found.
+//! Only if it fails is the batch bisected to find the bad signatures.
 //!
 //! # Membership in the subgroup
 //!
-//! * A [`PublicKey`] is validated when it is read (on the curve, in G1, not infinity) and kept in affine form.
-//! * A [`Signature`] is only known to be on the curve. Every verification checks membership in G2, so a forgotten check
-//!   is not possible; recombination of unchecked partial signatures is sound because its result is verified.
-//! * A random combination of unchecked points must not be checked as one point: the cofactor of G2 has the small factor
-//!   13, and a point of order 13 vanishes from a random sum once in 13 times. The bucket sums of [`windows`] are checked
-//!   one by one instead; see there.
+//! * A [`PublicKey`] is validated when it is read (on the curve, in G1, not infinity) and kept in affine
+//!   form.
+//! * A [`Signature`] is only known to be on the curve. Every verification checks membership in G2, so a
+//!   forgotten check is not possible; recombination of unchecked partial signatures is sound because its
+//!   result is verified.
+//! * A random combination of unchecked points must not be checked as one point: the cofactor of G2 has the
+//!   small factor 13, and a point of order 13 vanishes from a random sum once in 13 times. The bucket sums of
+//!   [`windows`] are checked one by one instead; see there.
 //!
 //! # No unsafe code
 //!
-//! Everything is reached through the safe half of `blst`. The one detour is the hash to the curve, which `blst` exports
-//! only raw: signing with the secret key 1 yields the same point. The map `psi` of the G2 curve ([`endomorphism`]), which `blst` does
-//! not export at all, and the additions of [`fixed_base`] are done in our own arithmetic of the base field ([`base_field`]).
+//! Everything goes through the safe API of `blst`. The one detour is the hash to the curve, which `blst`
+//! exports only raw: signing with the secret key 1 yields the same point. The map `psi` of the G2 curve
+//! ([`endomorphism`]), which `blst` does not export at all, and the additions of [`fixed_base`] are done in
+//! our own arithmetic of the base field ([`base_field`]).
 
 mod base_field;
 pub mod basic;

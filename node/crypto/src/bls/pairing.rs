@@ -31,8 +31,8 @@ impl PairingProduct {
 
     /// Whether the product equals `e(g1, signature)`. All points must be in their subgroups.
     ///
-    /// A point at infinity on either side fails: no honest signature and no validated key is infinite, and a random sum
-    /// of them is not either, but for chances of 2^-64.
+    /// A point at infinity on either side fails: no honest signature or validated key is infinity, and a
+    /// random sum of them is so only with probability 2^-64.
     pub(super) fn equals_signature(mut self, signature: blst_p2_affine) -> bool {
         self.push(*NEGATED_GENERATOR, signature);
         if self.has_infinity {

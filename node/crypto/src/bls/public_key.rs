@@ -5,9 +5,10 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use types::PublicKeyBytes;
 
-/// A public key that is on the curve, in the subgroup and not infinity; kept in affine form beside its 48 bytes.
+/// A public key that is on the curve, in the subgroup and not infinity; kept in affine form beside its 48
+/// bytes.
 ///
-/// Reading one costs a decompression and a subgroup check (about 60 microseconds), so keep it and pass references.
+/// Parsing costs a decompression and a subgroup check (about 60 microseconds), so keep the key and borrow it.
 #[derive(Clone, Copy)]
 pub struct PublicKey {
     point: blst::min_pk::PublicKey,
@@ -15,10 +16,10 @@ pub struct PublicKey {
 }
 
 impl PublicKey {
-    /// Reads and validates 48 compressed bytes.
+    /// Parses and validates 48 compressed bytes.
     ///
     /// # Errors
-    /// [`BlsError::PublicKey`] when they are no point of the group, or infinity.
+    /// [`BlsError::PublicKey`] for infinity or a point not in the group.
     pub fn from_bytes(bytes: &PublicKeyBytes) -> Result<Self, BlsError> {
         let point = blst::min_pk::PublicKey::uncompress(&bytes.0).map_err(|_| BlsError::PublicKey)?;
         point.validate().map_err(|_| BlsError::PublicKey)?;

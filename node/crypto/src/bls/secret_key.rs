@@ -8,7 +8,7 @@ use zeroize::Zeroizing;
 pub struct SecretKey(blst::min_pk::SecretKey);
 
 impl SecretKey {
-    /// The key of 32 big-endian bytes.
+    /// Parses 32 big-endian bytes.
     ///
     /// # Errors
     /// [`BlsError::SecretKey`] when the number is zero or not below the group order.
@@ -16,7 +16,7 @@ impl SecretKey {
         blst::min_pk::SecretKey::from_bytes(bytes).map(Self).map_err(|_| BlsError::SecretKey)
     }
 
-    /// The key of a field element.
+    /// Converts a scalar to a key.
     ///
     /// # Errors
     /// [`BlsError::SecretKey`] for zero.

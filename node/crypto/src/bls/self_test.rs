@@ -1,4 +1,5 @@
-//! The test that our faster arithmetic must pass, in this build and on this processor, before a key is given to it.
+//! The self-test that our fast arithmetic must pass, in this build and on this processor, before it gets any
+//! key.
 
 use super::endomorphism::PARAMETER;
 use super::sign::sign_by_table;
@@ -8,7 +9,8 @@ use alloy_primitives::hex;
 use rand::CryptoRng;
 use types::{Root, SignatureBytes};
 
-/// Keys and their signatures of the root zero, from the BLS test vectors of Ethereum's consensus specification.
+/// Keys and their signatures of the root zero, from the BLS test vectors of Ethereum's consensus
+/// specification.
 const KNOWN: [([u8; 32], [u8; 96]); 3] = [
     (
         hex!("263dbd792f5b1be47ed85f8938c0f29586af0d3ac7b977f21c278fe1462040e3"),
@@ -32,10 +34,11 @@ const KNOWN: [([u8; 32], [u8; 96]); 3] = [
         ),
     ),
 ];
-/// Every remainder of four lanes, both tables, and both sides of the most keys that are multiplied together.
+/// Batch sizes that cover every remainder of four lanes, both tables, and both sides of the chunk size.
 const BATCHES: [usize; 8] = [3, 4, 5, 6, fixed_base::MANY - 1, fixed_base::MANY, 64, 65];
 
-/// Leave to sign with our faster arithmetic ([`super::sign_many`]), which nobody has audited. Only its self-test gives one.
+/// Permission to use our fast, unaudited arithmetic ([`super::sign_many`]). Only a passed self-test creates
+/// this token.
 #[derive(Clone, Copy, Debug)]
 pub struct FastArithmetic(());
 
@@ -54,25 +57,26 @@ pub enum SelfTestError {
 }
 
 impl FastArithmetic {
-    /// Tests the code that this processor runs ([`Self::path`]) with throwaway keys, for the cost of about 250 plain signatures.
+    /// Tests this processor's code path ([`Self::path`]) with throwaway keys, at the cost of about 250 plain
+    /// signatures.
     ///
-    /// That finds a wrong build or processor. An error that only rare values meet can pass.
+    /// This detects a faulty build or processor, but can miss a bug that only rare values trigger.
     ///
     /// # Errors
-    /// A signature was wrong: sign with [`sign()`].
+    /// A signature was wrong: use [`sign()`].
     pub fn self_test(rng: &mut dyn CryptoRng) -> Result<Self, SelfTestError> {
-        // Not `sign_many`, which would hide a missing answer behind that of `blst`.
+        // Not `sign_many`, whose fallback to `blst` would hide a missing result.
         test(&sign_by_table, rng).map(|()| Self(()))
     }
 
-    /// The code that this processor runs: `avx2` or `portable`.
+    /// This processor's code path: `avx2` or `portable`.
     pub fn path() -> &'static str {
         fixed_base::path()
     }
 }
 
 type Signing<'a> = &'a dyn Fn(&HashedRoot, &[&SecretKey]) -> Option<Vec<SignatureBytes>>;
-/// A key and the signature that it must give.
+/// A key and its expected signature.
 type Case = (SecretKey, SignatureBytes);
 
 fn test(ours: Signing<'_>, rng: &mut dyn CryptoRng) -> Result<(), SelfTestError> {
@@ -97,7 +101,7 @@ fn test(ours: Signing<'_>, rng: &mut dyn CryptoRng) -> Result<(), SelfTestError>
         Some((key, signature))
     };
     let edges: Vec<Case> = edge_scalars().into_iter().filter_map(case).collect();
-    // Through the table for many keys, then through that for few.
+    // Test the large table (many keys), then the small table.
     if !agrees(&hashed, &edges) || !edges.chunks(fixed_base::MANY - 1).all(|few| agrees(&hashed, few)) {
         return Err(SelfTestError::EdgeKeys);
     }
@@ -112,7 +116,8 @@ fn test(ours: Signing<'_>, rng: &mut dyn CryptoRng) -> Result<(), SelfTestError>
     Ok(())
 }
 
-/// Scalars whose digits in base `u` are the least, the greatest or at the edge of a window, with their neighbours and negatives.
+/// Scalars whose digits in base `u` are the least, the greatest or at the edge of a window, with their
+/// neighbours and negatives.
 fn edge_scalars() -> Vec<Scalar> {
     let u = Scalar::from(PARAMETER);
     let mut scalars = Vec::new();
@@ -124,7 +129,7 @@ fn edge_scalars() -> Vec<Scalar> {
             }
         }
     }
-    // The table has no answer for these two, and they are left to `blst`.
+    // The table has no result for the keys ±2, which are left to `blst`.
     let two = Scalar::from(2);
     scalars.retain(|scalar| *scalar != two && *scalar != Scalar::ZERO.minus(two));
     scalars
@@ -136,7 +141,8 @@ mod tests {
     use rand::SeedableRng;
     use rand_chacha::ChaCha20Rng;
 
-    /// The self-test of an arithmetic that gives the opposite point where `is_wrong` says so, of a key and the size of its batch.
+    /// The self-test of an arithmetic that gives the opposite point where `is_wrong` says so, of a key and
+    /// the size of its batch.
     fn with_fault(is_wrong: impl Fn(Scalar, usize) -> bool) -> Result<(), SelfTestError> {
         let faulty = |root: &HashedRoot, keys: &[&SecretKey]| {
             let mut signatures = sign_by_table(root, keys)?;

@@ -5,27 +5,29 @@ use super::{DST, FastArithmetic, HashedRoot, SecretKey};
 use blst::min_pk::Signature as BlstSignature;
 use types::{Root, SignatureBytes};
 
-/// From this number of keys on the table of the root's multiples costs less than it saves (`scripts/bench bls`).
+/// Fewest keys for which a table of the root's multiples saves more than it costs (`scripts/bench bls`).
 const TABLE_FROM: usize = 3;
-/// Keys that are multiplied together. More would save little and leave the processor's cache.
+/// Keys multiplied in one chunk. More would save little and overflow the CPU cache.
 const CHUNK: usize = 64;
 
-/// The signature of `root` under `key`, by the plain signing of `blst`.
+/// Signs `root` with `key`, by the plain signing of `blst`.
 ///
-/// Validator signatures are made in the vault only, which asks the signing history first.
+/// Only the vault makes validator signatures, after its slashing protection check.
 pub fn sign(key: &SecretKey, root: Root) -> SignatureBytes {
     SignatureBytes(key.inner().sign(root.as_slice(), DST, &[]).compress())
 }
 
-/// The signatures of one root under many keys, in the order of the keys: the bytes of [`sign`], many times as fast.
+/// Signs one root with many keys, in the order of the keys. Gives the same bytes as [`sign`], many times as
+/// fast.
 ///
-/// The keys pass through our own, unaudited arithmetic, so it takes a [`FastArithmetic`]. Too few keys for a table go to [`sign`].
+/// The keys pass through our own, unaudited arithmetic, so it takes a [`FastArithmetic`]. Too few keys for a
+/// table go to [`sign`].
 pub fn sign_many(_chosen: FastArithmetic, root: Root, keys: &[&SecretKey]) -> Vec<SignatureBytes> {
     let by_table = (keys.len() >= TABLE_FROM).then(|| sign_by_table(&HashedRoot::shared(root), keys));
     by_table.flatten().unwrap_or_else(|| keys.iter().map(|key| sign(key, root)).collect())
 }
 
-/// Our arithmetic and nothing else; `None` when one of the keys is 2 or `r - 2`.
+/// Signs with our arithmetic only; `None` when one of the keys is 2 or `r - 2`.
 pub(super) fn sign_by_table(root: &HashedRoot, keys: &[&SecretKey]) -> Option<Vec<SignatureBytes>> {
     let table = Table::new(root.point(), keys.len())?;
     let mut signatures = Vec::with_capacity(keys.len());

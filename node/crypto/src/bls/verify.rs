@@ -4,9 +4,10 @@ use super::pairing::PairingProduct;
 use super::{DST, HashedRoot, PublicKey, Signature};
 use types::Root;
 
-/// Whether `signature` is the signature of `root` under `public_key`: the plain path of `blst`, with all its checks.
+/// Whether `signature` is the signature of `root` under `public_key`: the plain path of `blst`, with all its
+/// checks.
 ///
-/// Everything else in this module is measured against this function.
+/// This is the baseline for all other verification in this module.
 #[must_use]
 pub fn verify(public_key: &PublicKey, root: Root, signature: &Signature) -> bool {
     // The key was validated when it was read; membership of the signature is checked here.
@@ -14,7 +15,7 @@ pub fn verify(public_key: &PublicKey, root: Root, signature: &Signature) -> bool
         == blst::BLST_ERROR::BLST_SUCCESS
 }
 
-/// As [`verify`], for a root whose hash to the curve is at hand.
+/// As [`verify`], for a root already hashed to the curve.
 #[must_use]
 pub fn verify_hashed(public_key: &PublicKey, root: &HashedRoot, signature: &Signature) -> bool {
     if !signature.in_subgroup() {

@@ -1,14 +1,15 @@
 //! Random sums of points, with the membership of every signature in the subgroup checked on the way.
 //!
 //! For each item a random coefficient `c` of 65 bits is drawn as thirteen independent digits of five bits,
-//! `c = sum d_j 32^j`. The sum of signatures is built digit by digit, `sum_j 32^j W_j` with `W_j = sum_v d_vj S_v`, and
-//! **each `W_j` must be in the subgroup**.
+//! `c = sum d_j 32^j`. The sum of signatures is built digit by digit, `sum_j 32^j W_j` with
+//! `W_j = sum_v d_vj S_v`, and **each `W_j` must be in the subgroup**.
 //!
-//! Why that is sound, while checking only the total is not: suppose some `S_v` has a part outside G2 of order `q >= 13`
-//! (13 is the smallest factor of the cofactor). With all other digits fixed, `W_j` is in the subgroup for at most one
-//! residue of `d_vj` modulo `q`, which is at most 3 of the 32 values. The digits of different windows are independent,
-//! so all thirteen pass with probability at most `(3/32)^13 < 2^-44`. Digits must be drawn after all signatures are
-//! fixed, from a private generator. A false accept would cost one missed duty, never a key.
+//! Why that is sound, while checking only the total is not: suppose some `S_v` has a part outside G2 of order
+//! `q >= 13` (13 is the smallest factor of the cofactor). With all other digits fixed, `W_j` is in the
+//! subgroup for at most one residue of `d_vj` modulo `q`, which is at most 3 of the 32 values. The digits of
+//! different windows are independent, so all thirteen pass with probability at most `(3/32)^13 < 2^-44`.
+//! Digits must be drawn after all signatures are fixed, from a private generator. A false accept would cost
+//! one missed duty, never a key.
 //!
 //! Below [`CHECK_EACH_BELOW`] items it is cheaper to check each point and to build one sum.
 
@@ -22,10 +23,10 @@ const DIGIT_BITS: usize = 5;
 const DIGITS: usize = 13;
 /// Bits of a coefficient.
 const COEFFICIENT_BITS: usize = 65;
-/// Bytes in which `blst` reads a coefficient.
+/// Length of a coefficient for `blst`.
 const COEFFICIENT_BYTES: usize = 9;
-/// From this many signatures on the windows are checked instead of the points. Below it `blst` adds by tables and not by
-/// buckets, and thirteen sums would cost more than all the points.
+/// Below this many signatures each point is checked, not each window: there `blst` adds by tables instead of
+/// buckets, and thirteen sums would cost more than checking all the points.
 const CHECK_EACH_BELOW: usize = 32;
 
 const _: () = assert!(DIGIT_BITS * DIGITS == COEFFICIENT_BITS && COEFFICIENT_BITS <= COEFFICIENT_BYTES * 8);
@@ -35,7 +36,7 @@ const _: () = assert!(DIGIT_BITS * DIGITS == COEFFICIENT_BITS && COEFFICIENT_BIT
 pub(super) struct Coefficient([u8; DIGITS]);
 
 impl Coefficient {
-    /// Draws a coefficient. All signatures of the batch must be fixed before.
+    /// Draws a coefficient. The batch's signatures must already be fixed.
     pub(super) fn draw(rng: &mut dyn CryptoRng) -> Self {
         let mut digits = [0; DIGITS];
         rng.fill_bytes(&mut digits);
@@ -104,7 +105,7 @@ fn scalars(coefficients: &[Coefficient]) -> Vec<u8> {
 
 #[cfg(test)]
 pub(super) mod testing {
-    //! What the tests look at.
+    //! Helpers for the tests.
     use super::*;
 
     pub(in crate::bls) fn both_sums(

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use zeroize::Zeroizing;
 
-use super::module::{CipherParams, HexBytes, apply_cipher, derive, expect};
+use super::module::{CipherParams, HexBytes, apply_cipher, derive, require_supported};
 use super::{KeystoreError, Password};
 
 #[derive(Deserialize)]
@@ -28,15 +28,19 @@ struct Sealed {
     mac: HexBytes,
 }
 
-/// The secret key in an account's keystore.
+/// Decrypts an account keystore's key.
 ///
 /// # Errors
-/// [`KeystoreError::WrongPassword`], or what is wrong with the file.
+/// [`KeystoreError::WrongPassword`], or an error for a malformed file.
 pub fn decrypt_account_key(text: &str, password: &Password) -> Result<Zeroizing<[u8; 32]>, KeystoreError> {
     let file: File = serde_json::from_str(text)?;
-    expect("version (account keystores have 3, validator keystores 4)", &file.version.to_string(), "3")?;
+    require_supported(
+        "version (account keystores have 3, validator keystores 4)",
+        &file.version.to_string(),
+        "3",
+    )?;
     let sealed: Sealed = serde_json::from_value(file.crypto)?;
-    expect("cipher function", &sealed.cipher, "aes-128-ctr")?;
+    require_supported("cipher function", &sealed.cipher, "aes-128-ctr")?;
     let kdf = serde_json::from_value(json!({ "function": sealed.kdf, "params": sealed.kdfparams }))?;
     let iv = sealed.cipherparams.iv.0.as_slice().try_into().map_err(|_| KeystoreError::Limits("iv"))?;
     // Early versions of geth left out a key's leading zeros.

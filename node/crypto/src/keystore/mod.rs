@@ -1,9 +1,9 @@
-//! Secrets under a password: EIP-2335 validator keystores and the operator key file.
+//! Encrypted secrets: EIP-2335 validator keystores and the operator key file.
 //!
-//! Both are the same four steps (EIP-2335): a slow function turns the password into 32 bytes; the second half and the
-//! ciphertext hash to a checksum that tells a wrong password from a damaged file; the first half is the AES-128-CTR key.
-//! A validator keystore holds the three modules under `crypto` and a 32-byte secret; an operator key file holds them at
-//! top level and the text of an RSA private key (see [`OperatorKeyFile`]).
+//! Both use the same four steps (EIP-2335): a slow KDF turns the password into 32 bytes; the second half and
+//! the ciphertext hash to a checksum that tells a wrong password from a damaged file; the first half is the
+//! AES-128-CTR key. A validator keystore holds the three modules under `crypto` and a 32-byte secret; an
+//! operator key file holds them at top level and the text of an RSA private key (see [`OperatorKeyFile`]).
 //!
 //! [`decrypt_account_key`] opens the older format of Ethereum accounts.
 //!
@@ -29,14 +29,14 @@ pub enum KeystoreError {
     /// Not the expected JSON.
     #[error("not a keystore: {0}")]
     Json(#[from] serde_json::Error),
-    /// A member names a version or function that this program does not know.
+    /// A JSON field names an unsupported version or function.
     #[error("unsupported keystore {what}: found {found}, expected {expected}")]
     Unsupported {
-        /// The member.
+        /// Field name.
         what: &'static str,
-        /// What it says.
+        /// Value found.
         found: String,
-        /// What it may say.
+        /// Value expected.
         expected: &'static str,
     },
     /// The parameters ask for more work or memory than an honest keystore does.
@@ -53,12 +53,12 @@ pub enum KeystoreError {
     /// Decrypted, but not a BLS secret key.
     #[error("the decrypted keystore is not a BLS secret key")]
     NotASecretKey,
-    /// Decrypted, but to the key of another public key than the file says.
+    /// The decrypted key does not match the file's stated public key.
     #[error("keystore public key mismatch: pubkey is {stated}, but the secret key belongs to {found}")]
     PublicKeyMismatch {
-        /// What the file says.
+        /// The stated key.
         stated: String,
-        /// What it holds.
+        /// Actual key.
         found: String,
     },
     /// The operator key is not usable.

@@ -12,7 +12,7 @@ use zeroize::Zeroizing;
 
 /// Bytes of derived key that are used: 16 for the cipher, 16 for the checksum.
 const KEY_LEN: usize = 32;
-/// Iterations that every SSV client writes.
+/// PBKDF2 rounds, as in every SSV client.
 const PBKDF2_ITERATIONS: u32 = 262_144;
 /// Iterations above which a file is refused (about four seconds of work).
 const MAX_PBKDF2_ITERATIONS: u32 = 10_000_000;
@@ -24,7 +24,7 @@ const MAX_SCRYPT_MEMORY: u64 = 1 << 30;
 /// Parallel lanes above which a file is refused.
 const MAX_SCRYPT_P: u32 = 16;
 
-/// Which slow function to write a keystore with.
+/// A keystore's key derivation function.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kdf {
     /// PBKDF2-HMAC-SHA-256 with 262,144 iterations: what the SSV tools write.
@@ -76,7 +76,7 @@ pub(super) struct CipherParams {
     pub iv: HexBytes,
 }
 
-/// Tools write `null` for a member that they leave empty.
+/// Tools write `null` for a field that they leave empty.
 pub(super) fn null_as_default<'de, D, T>(deserializer: D) -> Result<T, D::Error>
 where
     D: serde::Deserializer<'de>,
@@ -85,7 +85,7 @@ where
     Option::deserialize(deserializer).map(Option::unwrap_or_default)
 }
 
-/// An object without members.
+/// An empty JSON object.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Empty {}
 
@@ -145,13 +145,14 @@ impl Encrypted {
         })
     }
 
-    /// Decrypts the secret, with the normalised password and, if that fails, with the other spellings that files are written with.
+    /// Decrypts the secret with the normalised password or, if that fails, with the other spellings that
+    /// tools have used.
     ///
     /// # Errors
-    /// [`KeystoreError::WrongPassword`], or what is wrong with the file.
+    /// [`KeystoreError::WrongPassword`], or an error for a malformed file.
     pub fn decrypt(&self, password: &Password) -> Result<Zeroizing<Vec<u8>>, KeystoreError> {
-        expect("checksum function", &self.checksum.function, "sha256")?;
-        expect("cipher function", &self.cipher.function, "aes-128-ctr")?;
+        require_supported("checksum function", &self.checksum.function, "sha256")?;
+        require_supported("cipher function", &self.cipher.function, "aes-128-ctr")?;
         let iv: [u8; 16] =
             self.cipher.params.iv.0.as_slice().try_into().map_err(|_| KeystoreError::Limits("iv"))?;
         for spelling in password.spellings() {
@@ -165,7 +166,11 @@ impl Encrypted {
     }
 }
 
-pub(super) fn expect(what: &'static str, found: &str, expected: &'static str) -> Result<(), KeystoreError> {
+pub(super) fn require_supported(
+    what: &'static str,
+    found: &str,
+    expected: &'static str,
+) -> Result<(), KeystoreError> {
     if found == expected {
         Ok(())
     } else {
@@ -173,7 +178,7 @@ pub(super) fn expect(what: &'static str, found: &str, expected: &'static str) ->
     }
 }
 
-/// The first 32 bytes of the derived key. Both functions give the same prefix for any longer length.
+/// Derives the first 32 bytes of the key. Both KDFs give the same prefix for any longer length.
 pub(super) fn derive(
     function: &KdfFunction,
     password: &[u8],
@@ -181,7 +186,7 @@ pub(super) fn derive(
     let mut key = Zeroizing::new([0; KEY_LEN]);
     match function {
         KdfFunction::Pbkdf2 { c, dklen, prf, salt } => {
-            expect("prf", prf, "hmac-sha256")?;
+            require_supported("prf", prf, "hmac-sha256")?;
             check_dklen(*dklen)?;
             let iterations = NonZeroU32::new(*c)
                 .filter(|c| c.get() <= MAX_PBKDF2_ITERATIONS)

@@ -1,7 +1,7 @@
 //! The operator's key file.
 //!
-//! Written in one form, the encrypted one that the other clients read: the EIP-2335 modules at top level and the public
-//! key beside them; the secret is the PEM text of the private key. Read in all forms that are around:
+//! It is written in the encrypted form that the other clients read: the EIP-2335 modules at top level and the
+//! public key beside them; the secret is the PEM text of the private key. All forms in use can be read:
 //!
 //! | Content | What it is |
 //! |---|---|
@@ -16,15 +16,15 @@ use rand::CryptoRng;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-/// An operator key as it was found.
+/// A parsed operator key file.
 pub enum OperatorKeyFile {
-    /// Without protection: PEM or base64.
+    /// Unencrypted: PEM or base64.
     Plain(Box<OperatorPrivateKey>),
-    /// Under a password.
+    /// Needs a password.
     Encrypted(Box<EncryptedOperatorKey>),
 }
 
-/// The encrypted form.
+/// An encrypted key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EncryptedOperatorKey {
     #[serde(flatten)]
@@ -35,10 +35,10 @@ pub struct EncryptedOperatorKey {
 }
 
 impl OperatorKeyFile {
-    /// Recognises the form of a key file.
+    /// Parses a key file in any supported form.
     ///
     /// # Errors
-    /// [`KeystoreError`] with what is wrong with that form.
+    /// [`KeystoreError`] if the file is malformed.
     pub fn parse(text: &str) -> Result<Self, KeystoreError> {
         let text = text.trim();
         if text.starts_with('{') {
@@ -55,10 +55,10 @@ impl OperatorKeyFile {
         Ok(Self::Plain(Box::new(key)))
     }
 
-    /// Opens the file; a plain one needs no password and ignores a given one.
+    /// Returns the private key; a plain file ignores the password.
     ///
     /// # Errors
-    /// [`KeystoreError::PasswordNeeded`], [`KeystoreError::WrongPassword`], or what is wrong with the key.
+    /// [`KeystoreError::PasswordNeeded`], [`KeystoreError::WrongPassword`], or an error for an invalid key.
     pub fn open(self, password: Option<&Password>) -> Result<OperatorPrivateKey, KeystoreError> {
         match self {
             Self::Plain(key) => Ok(*key),
@@ -66,7 +66,7 @@ impl OperatorKeyFile {
         }
     }
 
-    /// The public key that the file names without being opened.
+    /// The public key, if readable without a password.
     pub fn public_key(&self) -> Option<OperatorPublicKey> {
         match self {
             Self::Plain(key) => Some(key.public_key().clone()),
@@ -75,8 +75,8 @@ impl OperatorKeyFile {
     }
 }
 
-/// A key as env files, YAML and JSON hold it, in quotes and with `\n` for its line ends, as it is in a file of its own. Neither PEM nor
-/// base64 has a quote or a backslash.
+/// Removes the quotes from a key as env files, YAML and JSON hold it, and turns backslash escapes into line
+/// ends. Neither PEM nor base64 contains a quote or a backslash.
 fn unquoted(text: &str) -> Zeroizing<String> {
     let mut plain = Zeroizing::new(String::with_capacity(text.len()));
     let mut letters = text.chars();
@@ -107,7 +107,7 @@ impl EncryptedOperatorKey {
     }
 }
 
-/// The text of an encrypted operator key file.
+/// Encrypts a key; returns the file's text.
 ///
 /// # Errors
 /// [`KeystoreError::Library`].

@@ -1,14 +1,14 @@
-//! Passwords as EIP-2335 wants them.
+//! EIP-2335 password handling.
 
 use super::KeystoreError;
 use unicode_normalization::UnicodeNormalization;
 use zeroize::Zeroizing;
 
-/// The byte-order mark as a letter: invisible, and once taken for the first letter of the password in a file.
-const MARK: char = '\u{feff}';
+/// The invisible Unicode BOM, which Capstan once read as the first character of a password file.
+const BOM: char = '\u{feff}';
 
-/// A password, normalised (NFKD, ASCII control characters removed) beside other spellings that files were written with. Wiped on drop, no
-/// `Debug`.
+/// A password, normalised (NFKD, ASCII control characters removed), plus other spellings that tools encrypt
+/// with. Wiped on drop, no `Debug`.
 pub struct Password {
     normalised: Zeroizing<Vec<u8>>,
     others: Vec<Zeroizing<Vec<u8>>>,
@@ -16,7 +16,7 @@ pub struct Password {
 }
 
 impl Password {
-    /// A password that someone typed.
+    /// Takes a password as typed.
     ///
     /// # Errors
     /// [`KeystoreError::EmptyPassword`].
@@ -26,22 +26,24 @@ impl Password {
             return Err(KeystoreError::EmptyPassword);
         }
         let trimmed = normalise(text.trim());
-        let mut marked = Zeroizing::new(Vec::with_capacity(trimmed.len().saturating_add(MARK.len_utf8())));
-        marked.extend_from_slice(MARK.encode_utf8(&mut [0; 4]).as_bytes());
-        marked.extend_from_slice(&trimmed);
-        // Some tools skip the normalisation. Capstan itself once left out spaces at both ends, and kept a byte-order mark.
-        let mut others = vec![Zeroizing::new(text.as_bytes().to_vec()), trimmed, without_c1(text), marked];
+        let mut with_bom = Zeroizing::new(Vec::with_capacity(trimmed.len().saturating_add(BOM.len_utf8())));
+        with_bom.extend_from_slice(BOM.encode_utf8(&mut [0; 4]).as_bytes());
+        with_bom.extend_from_slice(&trimmed);
+        // Some tools skip the normalisation. Capstan itself once trimmed spaces at both ends, and kept a
+        // leading BOM.
+        let mut others = vec![Zeroizing::new(text.as_bytes().to_vec()), trimmed, without_c1(text), with_bom];
         others.retain(|other| !other.is_empty() && *other != normalised);
         others.dedup();
         Ok(Self { normalised, others, padded: text.trim().len() != text.len() })
     }
 
-    /// The password in a password file: a byte-order mark, empty lines and the line ends around it do not belong to it, spaces do.
+    /// Reads a password file's text. Strips a leading BOM and surrounding empty lines and line ends, but
+    /// keeps spaces.
     ///
     /// # Errors
     /// [`KeystoreError::EmptyPassword`].
     pub fn from_file_text(text: &str) -> Result<Self, KeystoreError> {
-        let mut text = text.trim_start_matches(MARK);
+        let mut text = text.trim_start_matches(BOM);
         while let Some((_, rest)) = text.split_once('\n').filter(|(first, _)| first.trim().is_empty()) {
             text = rest;
         }
@@ -52,17 +54,17 @@ impl Password {
         if text.trim().is_empty() { Err(KeystoreError::EmptyPassword) } else { Self::new(text) }
     }
 
-    /// Whether it begins or ends with white space, which other programs may leave out.
+    /// Whether the password has white space at either end, which other tools may trim.
     pub const fn is_padded(&self) -> bool {
         self.padded
     }
 
-    /// The form that files are written with: that of EIP-2335, except that C1 control codes stay.
+    /// The form used to encrypt: that of EIP-2335, except that C1 control codes are kept.
     pub(super) fn normalised(&self) -> &[u8] {
         &self.normalised
     }
 
-    /// The spellings to try when reading, each of which costs a slow function; the normalised one is first.
+    /// The spellings to try when decrypting, the normalised one first. Each costs a slow key derivation.
     pub(super) fn spellings(&self) -> impl Iterator<Item = &[u8]> {
         std::iter::once(&self.normalised).chain(&self.others).map(|spelling| spelling.as_slice())
     }
@@ -123,7 +125,8 @@ mod tests {
         assert!(password.spellings().any(|spelling| spelling == b"secret"));
     }
 
-    /// What earlier versions made of a password file with spaces or a byte-order mark still opens the keys they wrote.
+    /// What earlier versions made of a password file with spaces or a leading BOM still opens the keys they
+    /// wrote.
     #[test]
     fn older_spellings_are_tried_after_the_right_one() {
         let tried = |text| -> Vec<String> {

@@ -11,7 +11,7 @@ use zeroize::Zeroizing;
 /// The only version of EIP-2335. Versions 1 and 3 are the older Ethereum account keystores.
 const VERSION: u64 = 4;
 
-/// A validator keystore as it stands in a file.
+/// An EIP-2335 validator keystore file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ValidatorKeystore {
     crypto: Encrypted,
@@ -45,7 +45,7 @@ impl ValidatorKeystore {
         Ok(serde_json::from_str(text)?)
     }
 
-    /// The text of a keystore file.
+    /// Serialises the keystore.
     ///
     /// # Errors
     /// [`KeystoreError::Json`], never in practice.
@@ -53,7 +53,7 @@ impl ValidatorKeystore {
         Ok(serde_json::to_string_pretty(self)?)
     }
 
-    /// The public key that the file names, if it names one.
+    /// The public key stated in the file, if any.
     pub fn public_key(&self) -> Option<PublicKeyBytes> {
         self.pubkey.parse().ok()
     }

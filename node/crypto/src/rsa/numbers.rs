@@ -1,4 +1,4 @@
-//! The numbers of a public key: their DER, and the public operation for what `aws-lc-rs` does not do.
+//! A public key's modulus and exponent: DER, and the public operation where `aws-lc-rs` lacks it.
 
 use super::{RSA_LEN, RsaError};
 use crypto_bigint::modular::{FixedMontyForm, FixedMontyParams};
@@ -8,7 +8,7 @@ use pkcs8::der::{Decode as _, Encode as _, Reader as _, SliceReader, Tag, Tagged
 
 /// The content of an AlgorithmIdentifier for RSA: `rsaEncryption`, and NULL for parameters.
 const ALGORITHM: [u8; 13] = [6, 9, 0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 1, 1, 1, 5, 0];
-/// What stands before a SHA-256 digest in a signature (RFC 8017, section 9.2).
+/// The DER prefix of a SHA-256 digest in a signature (RFC 8017, section 9.2).
 const DIGEST_INFO: [u8; 19] =
     [0x30, 0x31, 0x30, 13, 6, 9, 0x60, 0x86, 0x48, 1, 0x65, 3, 4, 2, 1, 5, 0, 4, 32];
 
@@ -19,36 +19,37 @@ pub(super) struct Numbers {
     exponent: u64,
 }
 
-/// The content of the next element, which must have this tag.
-pub(super) fn next<'a>(reader: &mut SliceReader<'a>, tag: Tag) -> Result<&'a [u8], RsaError> {
+/// Reads the next DER element's content; its tag must match.
+pub(super) fn next_element<'a>(reader: &mut SliceReader<'a>, tag: Tag) -> Result<&'a [u8], RsaError> {
     AnyRef::decode(reader).ok().filter(|any| any.tag() == tag).map(AnyRef::value).ok_or(RsaError::Key)
 }
 
-/// The next element as a number that is not negative, without leading zeros.
+/// Reads the next DER element as an unsigned integer without leading zeros.
 pub(super) fn next_number<'a>(reader: &mut SliceReader<'a>) -> Result<&'a [u8], RsaError> {
     UintRef::decode(reader).map(|number| number.as_bytes()).map_err(|_| RsaError::Key)
 }
 
-/// A reader of the elements of the sequence that these bytes begin with.
+/// Returns a reader over the elements of the first DER sequence.
 pub(super) fn sequence(der: &[u8]) -> Result<SliceReader<'_>, RsaError> {
-    reader(next(&mut reader(der)?, Tag::Sequence)?)
+    reader(next_element(&mut reader(der)?, Tag::Sequence)?)
 }
 
 fn reader(der: &[u8]) -> Result<SliceReader<'_>, RsaError> {
     SliceReader::new(der).map_err(|_| RsaError::Key)
 }
 
-fn element(tag: Tag, content: &[u8]) -> Result<Vec<u8>, RsaError> {
+fn encode_element(tag: Tag, content: &[u8]) -> Result<Vec<u8>, RsaError> {
     AnyRef::new(tag, content).and_then(|any| any.to_der()).map_err(|_| RsaError::Key)
 }
 
 impl Numbers {
-    /// Reads a SubjectPublicKeyInfo as Go does: a sequence may have further elements, but nothing may follow the whole.
+    /// Parses a SubjectPublicKeyInfo as Go does: a sequence may have extra elements, but no bytes may follow
+    /// the end.
     pub(super) fn from_spki(der: &[u8]) -> Result<Self, RsaError> {
         let mut whole = reader(der)?;
-        let mut fields = reader(next(&mut whole, Tag::Sequence)?)?;
-        let is_rsa = next(&mut fields, Tag::Sequence)?.starts_with(&ALGORITHM);
-        match next(&mut fields, Tag::BitString)? {
+        let mut fields = reader(next_element(&mut whole, Tag::Sequence)?)?;
+        let is_rsa = next_element(&mut fields, Tag::Sequence)?.starts_with(&ALGORITHM);
+        match next_element(&mut fields, Tag::BitString)? {
             [0, key @ ..] if is_rsa && whole.is_finished() => Self::read(&mut sequence(key)?),
             _ => Err(RsaError::Key),
         }
@@ -69,33 +70,34 @@ impl Numbers {
         Ok(Self { modulus, exponent: exponent.ok_or(RsaError::Exponent)? })
     }
 
-    /// The SubjectPublicKeyInfo, as every tool writes it.
+    /// Encodes the usual SubjectPublicKeyInfo DER.
     pub(super) fn to_spki(self) -> Result<Vec<u8>, RsaError> {
         let number =
             |bytes: &[u8]| UintRef::new(bytes).and_then(|number| number.to_der()).map_err(|_| RsaError::Key);
         let numbers = [number(&bytes_of(self.modulus.as_ref()))?, number(&self.exponent.to_be_bytes())?];
-        let key = [vec![0], element(Tag::Sequence, &numbers.concat())?].concat();
-        let fields = [element(Tag::Sequence, &ALGORITHM)?, element(Tag::BitString, &key)?];
-        element(Tag::Sequence, &fields.concat())
+        let key = [vec![0], encode_element(Tag::Sequence, &numbers.concat())?].concat();
+        let fields = [encode_element(Tag::Sequence, &ALGORITHM)?, encode_element(Tag::BitString, &key)?];
+        encode_element(Tag::Sequence, &fields.concat())
     }
 
     pub(super) const fn modulus(&self) -> Odd<U2048> {
         self.modulus
     }
 
-    /// Bits at the top of the modulus' 256 bytes that are zero: 0 to 7.
+    /// Number of leading zero bits in the 256-byte modulus: 0 to 7.
     pub(super) fn spare_bits(&self) -> u32 {
         self.modulus.as_ref().leading_zeros()
     }
 
     /// Whether the number is below the modulus, as signatures and ciphertexts must be.
-    pub(super) fn holds(&self, number: &[u8; RSA_LEN]) -> bool {
+    pub(super) fn is_below_modulus(&self, number: &[u8; RSA_LEN]) -> bool {
         U2048::from_be_slice(number) < *self.modulus.as_ref()
     }
 
-    /// `number^e mod n`, in a time that depends on the key alone; `None` when the number is not below the modulus.
-    pub(super) fn raise(&self, number: &[u8; RSA_LEN]) -> Option<[u8; RSA_LEN]> {
-        self.holds(number).then(|| {
+    /// `number^e mod n`, in a time that depends on the key alone; `None` when the number is not below the
+    /// modulus.
+    pub(super) fn pow_public(&self, number: &[u8; RSA_LEN]) -> Option<[u8; RSA_LEN]> {
+        self.is_below_modulus(number).then(|| {
             let number = FixedMontyForm::new(
                 &U2048::from_be_slice(number),
                 &FixedMontyParams::new_vartime(self.modulus),
@@ -111,7 +113,7 @@ pub(super) fn bytes_of(number: &U2048) -> [u8; RSA_LEN] {
     bytes
 }
 
-/// What the signature of this digest opens to: EMSA-PKCS1-v1_5.
+/// The padded block signed for a digest: EMSA-PKCS1-v1_5.
 pub(super) fn signed_block(digest: &[u8; 32]) -> [u8; RSA_LEN] {
     const PADDING: usize = RSA_LEN - 3 - DIGEST_INFO.len() - 32;
     let mut block = [0; RSA_LEN];

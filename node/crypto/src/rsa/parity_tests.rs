@@ -1,7 +1,8 @@
 //! Keys that are not the usual one, against OpenSSL and the Go node.
 //!
-//! OpenSSL's command line made each file of `fixtures/unusual`: a key for this test alone, then the fingerprint, two signatures of [`MESSAGE`] and
-//! the encryption of [`SHARE`]. `fixtures/registered.txt` has what the Go node made of texts of one key.
+//! OpenSSL's command line made each file of `fixtures/unusual`: a key for this test alone, then the
+//! fingerprint, two signatures of [`MESSAGE`] and the encryption of [`SHARE`]. `fixtures/registered.txt` has
+//! what the Go node made of texts of one key.
 
 use super::private_key::Engine;
 use super::tests::{MESSAGE, PRIVATE, PUBLIC, SHARE, SIGNATURE, share};
@@ -90,7 +91,7 @@ fn a_block_with_wrong_padding_does_not_decrypt() {
     let opened = |changes: &[(usize, u8)]| {
         let mut block = [7; RSA_LEN];
         [(0, 0), (1, 2)].iter().chain(changes).for_each(|(place, byte)| block[*place] = *byte);
-        key.decrypt(&key.public_key().numbers().unwrap().raise(&block).unwrap()).map(|text| text.len())
+        key.decrypt(&key.public_key().numbers().unwrap().pow_public(&block).unwrap()).map(|text| text.len())
     };
     assert_eq!(opened(&[(10, 0), (20, 0)]), Some(245));
     for wrong in [&[][..], &[(9, 0), (20, 0)], &[(0, 1), (10, 0)], &[(1, 1), (10, 0)]] {

@@ -8,11 +8,11 @@ use zeroize::Zeroizing;
 
 /// Columns of a base64 line.
 const COLUMNS: usize = 64;
-/// Longest text that is looked at; a key of 8192 bits has about 6.5 kB.
+/// Longest PEM text accepted; a key of 8192 bits has about 6.5 kB.
 const MAX_LEN: usize = 16 * 1024;
 
-/// Go's decoder does not look at the unused bits of the last digit.
-const GO: GeneralPurpose =
+/// Base64 as in Go, which ignores the last digit's unused bits.
+const GO_BASE64: GeneralPurpose =
     GeneralPurpose::new(&alphabet::STANDARD, PAD.with_decode_allow_trailing_bits(true));
 
 /// Puts DER into armour with this label.
@@ -32,10 +32,10 @@ pub(super) fn wrap(label: &str, der: &[u8]) -> Zeroizing<String> {
     text
 }
 
-/// The label and the DER of the first armoured block. Line ends and white space inside do not matter.
+/// Returns the label and DER of the first PEM block. Line ends and white space inside are ignored.
 ///
 /// # Errors
-/// [`RsaError::Pem`] when there is none, or when begin and end do not agree.
+/// [`RsaError::Pem`] if there is no block, or its two labels differ.
 pub(super) fn unwrap(text: &str) -> Result<(&str, Zeroizing<Vec<u8>>), RsaError> {
     let parse = || {
         let (_, rest) = text.split_once("-----BEGIN ")?;
@@ -46,7 +46,7 @@ pub(super) fn unwrap(text: &str) -> Result<(&str, Zeroizing<Vec<u8>>), RsaError>
     };
     let (label, body) =
         Some(text).filter(|text| text.len() <= MAX_LEN).and_then(|_| parse()).ok_or(RsaError::Pem)?;
-    // The headers of a key under a password stay, so that it is told from a damaged one.
+    // Keep the headers of a password-protected key, to tell it from a damaged key.
     let body = if body.contains(",ENCRYPTED") {
         body.as_bytes()
     } else {
@@ -55,10 +55,11 @@ pub(super) fn unwrap(text: &str) -> Result<(&str, Zeroizing<Vec<u8>>), RsaError>
     Ok((label, decode(body, b" \t\r\n\x0c").ok_or(RsaError::Pem)?))
 }
 
-/// The DER of a registered key, where every release of the Go node reads the same. It is stricter than [`unwrap`] on purpose: a node that takes
-/// another key out of a text than its peers do rejects what they relay, and is rejected by them.
+/// Extracts a registered key's DER, where all releases of the Go node agree on it. Stricter than [`unwrap`]
+/// on purpose: a node that parses a different key from a text than its peers do rejects the messages they
+/// relay, and is rejected by them.
 ///
-/// Releases of Go differ in how they go on after a broken block, so only the first one is looked at.
+/// Go releases differ in how they go on after a broken block, so only the first block is read.
 ///
 /// # Errors
 /// [`RsaError::Base64`] or [`RsaError::Pem`].
@@ -68,23 +69,24 @@ pub(super) fn unwrap_registered(text: &[u8]) -> Result<Zeroizing<Vec<u8>>, RsaEr
     }
     let text = decode(text, b"\r\n").ok_or(RsaError::Base64)?;
     let parse = || {
-        let (before, rest) = cut(&text, b"-----BEGIN ")?;
-        let (block, rest) = cut(rest, b"\n-----END ")?;
-        let (first, body) = cut(block, b"\n")?;
+        let (before, rest) = split_once(&text, b"-----BEGIN ")?;
+        let (block, rest) = split_once(rest, b"\n-----END ")?;
+        let (first, body) = split_once(block, b"\n")?;
         let label = trimmed(first.strip_suffix(b"\r").unwrap_or(first));
-        let last = cut(rest, b"\n").map_or(rest, |(line, _)| line.strip_suffix(b"\r").unwrap_or(line));
+        let last = split_once(rest, b"\n").map_or(rest, |(line, _)| line.strip_suffix(b"\r").unwrap_or(line));
         let begins_a_line = before.last().is_none_or(|byte| *byte == b'\n');
-        let is_alone = cut(before, b"-----END ").is_none() && cut(block, b"-----BEGIN ").is_none();
+        let is_alone =
+            split_once(before, b"-----END ").is_none() && split_once(block, b"-----BEGIN ").is_none();
         let is_block = begins_a_line && is_alone && label.ends_with(b"-----") && trimmed(last) == label;
         is_block.then(|| decode(without_headers(body), b" \t\r\n"))?
     };
     parse().ok_or(RsaError::Pem)
 }
 
-/// What stands before and after the first `mark`.
-fn cut<'a>(text: &'a [u8], mark: &[u8]) -> Option<(&'a [u8], &'a [u8])> {
-    let (before, rest) = text.split_at(text.windows(mark.len()).position(|window| window == mark)?);
-    Some((before, rest.strip_prefix(mark)?))
+/// Splits `text` at the first `delimiter`.
+fn split_once<'a>(text: &'a [u8], delimiter: &[u8]) -> Option<(&'a [u8], &'a [u8])> {
+    let (before, rest) = text.split_at(text.windows(delimiter.len()).position(|window| window == delimiter)?);
+    Some((before, rest.strip_prefix(delimiter)?))
 }
 
 fn trimmed(mut line: &[u8]) -> &[u8] {
@@ -94,17 +96,17 @@ fn trimmed(mut line: &[u8]) -> &[u8] {
     line
 }
 
-/// Headers are the first lines, as long as they have a colon.
+/// Skips PEM headers: the leading lines that have a colon.
 fn without_headers(mut body: &[u8]) -> &[u8] {
-    while let Some((_, rest)) = cut(body, b"\n").filter(|(line, _)| line.contains(&b':')) {
+    while let Some((_, rest)) = split_once(body, b"\n").filter(|(line, _)| line.contains(&b':')) {
         body = rest;
     }
     body
 }
 
-/// Base64, among which the bytes of `skipped` may stand.
+/// Decodes base64, ignoring the bytes in `skipped`.
 fn decode(text: &[u8], skipped: &[u8]) -> Option<Zeroizing<Vec<u8>>> {
     let mut digits = Zeroizing::new(Vec::with_capacity(text.len()));
     digits.extend(text.iter().copied().filter(|byte| !skipped.contains(byte)));
-    GO.decode(digits.as_slice()).ok().map(Zeroizing::new)
+    GO_BASE64.decode(digits.as_slice()).ok().map(Zeroizing::new)
 }

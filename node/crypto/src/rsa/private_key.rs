@@ -15,9 +15,9 @@ use pkcs8::der::{Decode as _, Encode as _, SliceReader};
 use pkcs8::{AlgorithmIdentifierRef, ObjectIdentifier, PrivateKeyInfo};
 use zeroize::Zeroizing;
 
-/// The label of a private key in the form all SSV clients read.
+/// The PEM label of PKCS#1, which all SSV clients read.
 const PKCS1_LABEL: &str = "RSA PRIVATE KEY";
-/// The label that other tools write.
+/// The PEM label of PKCS#8 keys.
 const PKCS8_LABEL: &str = "PRIVATE KEY";
 /// The algorithm that PKCS#8 names for an RSA key.
 const RSA_ENCRYPTION: AlgorithmIdentifierRef<'static> = AlgorithmIdentifierRef {
@@ -25,16 +25,16 @@ const RSA_ENCRYPTION: AlgorithmIdentifierRef<'static> = AlgorithmIdentifierRef {
     parameters: Some(AnyRef::NULL),
 };
 
-/// An operator's RSA-2048 private key. No `Debug`, no `Clone`; what holds key bytes is wiped on drop.
+/// An operator's RSA-2048 private key. No `Debug`, no `Clone`; the key bytes are wiped on drop.
 pub struct OperatorPrivateKey {
     pub(super) engine: Engine,
     public: OperatorPublicKey,
     pkcs1: Zeroizing<Vec<u8>>,
 }
 
-/// What computes with the key.
+/// The RSA backend for a key.
 pub(super) enum Engine {
-    /// `aws-lc-rs`, for every key that it takes.
+    /// `aws-lc-rs`, for every key it accepts.
     Library { signing: RsaKeyPair, decrypting: Pkcs1PrivateDecryptingKey },
     /// Our own arithmetic.
     Unusual(Box<UnusualKey>),
@@ -74,7 +74,7 @@ impl OperatorPrivateKey {
     }
 
     fn from_pkcs8(der: &[u8]) -> Result<Self, RsaError> {
-        // Bytes after the key are passed over, as OpenSSL does.
+        // Bytes after the key are ignored, as in OpenSSL.
         let info = SliceReader::new(der).and_then(|mut reader| PrivateKeyInfo::decode(&mut reader));
         let info = info.ok().filter(|info| info.algorithm == RSA_ENCRYPTION);
         Self::from_pkcs1(Zeroizing::new(info.ok_or(RsaError::Key)?.private_key.to_vec()))
@@ -84,7 +84,7 @@ impl OperatorPrivateKey {
         let Ok(signing) = RsaKeyPair::from_der(&pkcs1) else {
             let key = Box::new(UnusualKey::from_pkcs1(&pkcs1)?);
             return Ok(Self {
-                public: OperatorPublicKey::of(key.public())?,
+                public: OperatorPublicKey::from_numbers(key.public())?,
                 engine: Engine::Unusual(key),
                 pkcs1,
             });
@@ -123,7 +123,7 @@ impl OperatorPrivateKey {
         let signing = match &self.engine {
             Engine::Library { signing, .. } => signing,
             Engine::Unusual(key) => {
-                return key.root(&signed_block(digest)).map(|root| *root).ok_or(RsaError::Library);
+                return key.pow_private(&signed_block(digest)).map(|root| *root).ok_or(RsaError::Library);
             }
         };
         let mut signature = [0; RSA_LEN];
@@ -133,7 +133,7 @@ impl OperatorPrivateKey {
         Ok(signature)
     }
 
-    /// Decrypts a ciphertext; `None` when it was not made for this key, which says nothing about this key.
+    /// Decrypts a ciphertext; `None` if it was not made for this key, which is no fault of the key.
     pub(super) fn decrypt(&self, ciphertext: &[u8]) -> Option<Zeroizing<Vec<u8>>> {
         let decrypting = match &self.engine {
             Engine::Library { decrypting, .. } => decrypting,

@@ -1,7 +1,8 @@
-//! RSASSA-PSS with SHA-256: how the members of a key ceremony sign what they send each other, and their proofs.
+//! RSASSA-PSS with SHA-256, with which the members of a key ceremony sign their messages and their proofs.
 //!
-//! `ssv-dkg` signs with the longest salt that fits (222 bytes) and reads any. `aws-lc-rs` writes and reads 32 bytes alone, so the
-//! reading half is here: the public operation in `crypto-bigint`, and the encoding of RFC 8017, section 9.1.2. No secret is near it.
+//! `ssv-dkg` signs with the longest salt that fits (222 bytes) and accepts any. `aws-lc-rs` supports only
+//! 32-byte salts, so verification is done here: the public operation in `crypto-bigint`, and the encoding of
+//! RFC 8017, section 9.1.2. It involves no secret.
 
 use super::private_key::Engine;
 use super::public_key::sha256;
@@ -11,7 +12,7 @@ use aws_lc_rs::signature::RSA_PSS_SHA256;
 
 /// Length of a SHA-256 digest.
 const DIGEST: usize = 32;
-/// Length of the padding and the salt, behind their mask.
+/// Length in bytes of the masked padding and salt.
 const MASKED: usize = RSA_LEN - DIGEST - 1;
 
 impl OperatorPrivateKey {
@@ -27,7 +28,8 @@ impl OperatorPrivateKey {
                 .map_err(|_| RsaError::Library)?,
             Engine::Unusual(key) => {
                 let encoded = encode(&sha256(message), key.public().spare_bits());
-                signature = *encoded.and_then(|encoded| key.root(&encoded)).ok_or(RsaError::Library)?;
+                signature =
+                    *encoded.and_then(|encoded| key.pow_private(&encoded)).ok_or(RsaError::Library)?;
             }
         }
         Ok(signature)
@@ -39,50 +41,51 @@ impl OperatorPublicKey {
     #[must_use]
     pub fn verify_pss(&self, message: &[u8], signature: &[u8]) -> bool {
         let (Some(key), Ok(signature)) = (self.numbers(), signature.try_into()) else { return false };
-        key.raise(signature)
+        key.pow_public(signature)
             .is_some_and(|encoded| is_encoding_of(&encoded, &sha256(message), key.spare_bits()))
     }
 }
 
-/// The bits of the first byte that an encoding uses. It has one bit less than the modulus: none of that byte, for 2,041 bits.
-const fn first_bits(spare_bits: u32) -> u8 {
+/// Mask of the bits that an encoding uses in its first byte. It is one bit shorter than the modulus, so 0 for
+/// 2,041 bits.
+const fn first_byte_mask(spare_bits: u32) -> u8 {
     0x7f_u8.wrapping_shr(spare_bits)
 }
 
-fn salted(digest: &[u8; DIGEST], salt: &[u8]) -> [u8; DIGEST] {
+fn salted_hash(digest: &[u8; DIGEST], salt: &[u8]) -> [u8; DIGEST] {
     sha256(&[&[0; 8], digest.as_slice(), salt].concat())
 }
 
-/// Masked padding and salt, hash, `bc`.
+/// Builds a digest's EMSA-PSS block.
 fn encode(digest: &[u8; DIGEST], spare_bits: u32) -> Option<[u8; RSA_LEN]> {
     let mut salt = [0; DIGEST];
     aws_lc_rs::rand::fill(&mut salt).ok()?;
-    let hash = salted(digest, &salt);
+    let hash = salted_hash(digest, &salt);
     let plain = [[0; MASKED - DIGEST - 1].as_slice(), &[1], &salt].concat();
-    [masked(&plain, &hash, spare_bits).as_slice(), &hash, &[0xbc]].concat().try_into().ok()
+    [apply_mask(&plain, &hash, spare_bits).as_slice(), &hash, &[0xbc]].concat().try_into().ok()
 }
 
 /// Whether `encoded` is an encoding of the digest.
 fn is_encoding_of(encoded: &[u8; RSA_LEN], digest: &[u8; DIGEST], spare_bits: u32) -> bool {
     let (hidden, rest) = encoded.split_at(MASKED);
     let (hash, trailer) = rest.split_at(DIGEST);
-    if trailer != [0xbc] || hidden.first().is_none_or(|first| first & !first_bits(spare_bits) != 0) {
+    if trailer != [0xbc] || hidden.first().is_none_or(|first| first & !first_byte_mask(spare_bits) != 0) {
         return false;
     }
-    let plain = masked(hidden, hash, spare_bits);
+    let plain = apply_mask(hidden, hash, spare_bits);
     let Some(start) = plain.iter().position(|byte| *byte != 0) else { return false };
     let Some((1, salt)) = plain.get(start..).and_then(<[u8]>::split_first) else { return false };
-    salted(digest, salt) == hash
+    salted_hash(digest, salt) == hash
 }
 
-/// Puts on or takes off the mask, MGF1 with SHA-256: a hash stretched to the length of what it masks.
-fn masked(bytes: &[u8], seed: &[u8], spare_bits: u32) -> Vec<u8> {
+/// Applies or removes the MGF1 mask: the SHA-256 of `seed`, stretched to the length of `bytes`.
+fn apply_mask(bytes: &[u8], seed: &[u8], spare_bits: u32) -> Vec<u8> {
     let stretched = (0u32..).flat_map(|counter| sha256(&[seed, &counter.to_be_bytes()].concat()));
-    let unused = (first_bits(spare_bits) == 0).then_some(0);
+    let unused = (first_byte_mask(spare_bits) == 0).then_some(0);
     let mask = unused.into_iter().chain(stretched);
     let mut result: Vec<u8> = bytes.iter().zip(mask).map(|(byte, mask)| byte ^ mask).collect();
     if let Some(first) = result.first_mut() {
-        *first &= first_bits(spare_bits);
+        *first &= first_byte_mask(spare_bits);
     }
     result
 }

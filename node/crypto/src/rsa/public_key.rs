@@ -22,7 +22,7 @@ const LABEL: &str = "RSA PUBLIC KEY";
 pub struct OperatorPublicKey {
     /// Absent for an exponent above 33 bits, which the library refuses.
     verifying: Option<ParsedPublicKey>,
-    /// Absent as well for a modulus below 2,048 bits.
+    /// `None` also for a modulus below 2,048 bits.
     encrypting: Option<PublicEncryptingKey>,
     /// SubjectPublicKeyInfo; 294 bytes for the usual exponent.
     der: Box<[u8]>,
@@ -34,15 +34,16 @@ impl OperatorPublicKey {
     /// # Errors
     /// [`RsaError::Key`], [`RsaError::Size`] or [`RsaError::Exponent`].
     pub fn from_der(der: &[u8]) -> Result<Self, RsaError> {
-        Self::of(match Numbers::from_spki(der) {
+        Self::from_numbers(match Numbers::from_spki(der) {
             Err(RsaError::Key) => Numbers::read(&mut numbers::sequence(der)?)?,
             read => read?,
         })
     }
 
-    pub(super) fn of(numbers: Numbers) -> Result<Self, RsaError> {
+    pub(super) fn from_numbers(numbers: Numbers) -> Result<Self, RsaError> {
         let der: Box<[u8]> = numbers.to_spki()?.into();
-        // The same algorithm as for 2,048 bits and more, but for the sizes that it allows; the size is checked already.
+        // The same algorithm as for 2,048 bits and more, but for the sizes that it allows; the size is
+        // checked already.
         let verifying = ParsedPublicKey::new(&RSA_PKCS1_1024_8192_SHA256_FOR_LEGACY_USE_ONLY, &der).ok();
         Ok(Self { verifying, encrypting: PublicEncryptingKey::from_der(&der).ok(), der })
     }
@@ -55,15 +56,15 @@ impl OperatorPublicKey {
         Self::from_der(&pem::unwrap(text)?.1)
     }
 
-    /// Reads what an operator has registered, as the Go node does. A key from the contract is read by this alone.
+    /// Parses a key as registered in the contract, as the Go node does. Use only this function for such keys.
     ///
     /// # Errors
     /// [`RsaError`].
     pub fn from_registered(text: &[u8]) -> Result<Self, RsaError> {
-        Self::of(Numbers::from_spki(&pem::unwrap_registered(text)?)?)
+        Self::from_numbers(Numbers::from_spki(&pem::unwrap_registered(text)?)?)
     }
 
-    /// Reads base64 of PEM text that somebody gives us: the registered form, and more that can only mean one key.
+    /// Parses user-supplied base64 of PEM text: the registered form, and other forms that are unambiguous.
     ///
     /// # Errors
     /// [`RsaError`].
@@ -90,7 +91,8 @@ impl OperatorPublicKey {
         STANDARD.encode(self.to_pem())
     }
 
-    /// The PEM text as messages carry it; `None` for a key whose text has another length (an unusual exponent).
+    /// The PEM text as messages carry it; `None` for a key whose text has another length (an unusual
+    /// exponent).
     pub fn to_key_pem(&self) -> Option<OperatorKeyPem> {
         OperatorKeyPem::try_from(self.to_pem().as_bytes()).ok()
     }
@@ -114,12 +116,13 @@ impl OperatorPublicKey {
             Some(key) => digest::Digest::import_less_safe(digest, &digest::SHA256)
                 .is_ok_and(|digest| key.verify_digest_sig(&digest, signature).is_ok()),
             None => {
-                self.numbers().and_then(|key| key.raise(signature)) == Some(numbers::signed_block(digest))
+                self.numbers().and_then(|key| key.pow_public(signature))
+                    == Some(numbers::signed_block(digest))
             }
         }
     }
 
-    /// Modulus and exponent. They are read anew, since most keys never need them.
+    /// Modulus and exponent, parsed on demand since most keys never need them.
     pub(super) fn numbers(&self) -> Option<Numbers> {
         Numbers::from_spki(&self.der).ok()
     }
@@ -130,7 +133,8 @@ impl OperatorPublicKey {
     /// [`RsaError::Library`], also for a longer text.
     pub fn encrypt(&self, plaintext: &[u8]) -> Result<[u8; RSA_LEN], RsaError> {
         let Some(key) = &self.encrypting else {
-            let encrypted = self.numbers().zip(padded(plaintext)).and_then(|(key, block)| key.raise(&block));
+            let encrypted =
+                self.numbers().zip(padded(plaintext)).and_then(|(key, block)| key.pow_public(&block));
             return encrypted.ok_or(RsaError::Library);
         };
         let key = Pkcs1PublicEncryptingKey::new(key.clone()).map_err(|_| RsaError::Library)?;
@@ -140,7 +144,7 @@ impl OperatorPublicKey {
     }
 }
 
-/// RSAES-PKCS1-v1_5: 0, 2, random bytes of which none is zero, 0, the text.
+/// RSAES-PKCS1-v1_5 padding: 0, 2, non-zero random bytes, 0, the text.
 fn padded(plaintext: &[u8]) -> Option<Zeroizing<[u8; RSA_LEN]>> {
     let mut block = Zeroizing::new([0; RSA_LEN]);
     let (head, text) = block.split_at_mut(RSA_LEN.checked_sub(plaintext.len())?);

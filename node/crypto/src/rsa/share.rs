@@ -1,8 +1,9 @@
-//! Key shares on their way to an operator.
+//! Key shares encrypted to an operator.
 //!
-//! The plaintext is text: the share as hex digits, which ssv-keys writes with `0x` (66 bytes) and ssv-dkg without (64
-//! bytes). The Go node reads it as a number, and so do we: either letter case, leading zeros dropped, a minus sign, white
-//! space before it and anything after the next white space. Only the registered public key says whether it is the share.
+//! The plaintext is text: the share as hex digits, which ssv-keys writes with `0x` (66 bytes) and ssv-dkg
+//! without (64 bytes). The Go node reads it as a number, and so do we: either letter case, leading zeros
+//! dropped, a minus sign, white space before it and anything after the next white space. Only the registered
+//! public key says whether it is the share.
 
 use super::{OperatorPrivateKey, OperatorPublicKey, RSA_LEN, RsaError};
 use crate::bls::{PublicKey, SecretKey};
@@ -10,7 +11,7 @@ use crate::field::Scalar;
 use types::PublicKeyBytes;
 use zeroize::Zeroizing;
 
-/// Why an encrypted share is not ours to use. A registration with such a share is malformed for this operator.
+/// Why an encrypted share is unusable. A registration with such a share is malformed for this operator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ShareError {
     /// The ciphertext was made for another key, or is damaged.
@@ -22,14 +23,14 @@ pub enum ShareError {
     /// The share is a key, but not that of the registered share public key.
     #[error("share public key mismatch: decrypted {found}, registered {registered}")]
     PublicKey {
-        /// The public key of what was decrypted.
+        /// The decrypted share's public key.
         found: PublicKeyBytes,
-        /// What the registration claims.
+        /// The registered public key.
         registered: PublicKeyBytes,
     },
 }
 
-/// Encrypts a share to an operator, in the form of ssv-keys.
+/// Encrypts a share to an operator, in ssv-keys' format.
 ///
 /// # Errors
 /// [`RsaError::Library`].
@@ -42,10 +43,10 @@ pub fn encrypt_share(operator: &OperatorPublicKey, share: &SecretKey) -> Result<
 }
 
 impl OperatorPrivateKey {
-    /// Decrypts an own share and checks that it is the one that was registered.
+    /// Decrypts our share and checks it against the registered share public key.
     ///
     /// # Errors
-    /// [`ShareError`]; each makes the registration malformed for this operator, none speaks against this key.
+    /// [`ShareError`]; each makes the registration malformed for this operator, and is no fault of this key.
     pub fn decrypt_share(
         &self,
         ciphertext: &[u8],
@@ -62,7 +63,7 @@ impl OperatorPrivateKey {
     }
 }
 
-/// Reads a share from its text.
+/// Parses a share's hex text.
 fn parse_share(text: &[u8]) -> Option<SecretKey> {
     let word = text.split(u8::is_ascii_whitespace).find(|word| !word.is_empty())?;
     let (is_negative, text) = word.strip_prefix(b"-").map_or((false, word), |rest| (true, rest));

@@ -1,8 +1,9 @@
-//! Private keys that the Go node works with and `aws-lc-rs` refuses: a modulus of fewer than 2,048 bits, more than two primes, no values for the
-//! Chinese remainder theorem.
+//! Private keys that the Go node accepts and `aws-lc-rs` refuses: a modulus below 2,048 bits, more than two
+//! primes, or no values for the Chinese remainder theorem.
 //!
-//! The exponentiation is that of `crypto-bigint`, whose time and addresses depend on neither base nor exponent. So nothing is blinded, as in Go's
-//! standard library. Every result is checked with the public key before it leaves: one wrong half would give away a prime.
+//! The exponentiation is that of `crypto-bigint`, whose time and addresses depend on neither base nor
+//! exponent. So nothing is blinded, as in Go's standard library. Every result is checked with the public key
+//! before it is returned: one wrong CRT half would leak a prime.
 
 use super::numbers::{self, Numbers, bytes_of};
 use super::{RSA_LEN, RsaError};
@@ -11,7 +12,7 @@ use crypto_bigint::{Odd, U1024, U2048};
 use zeroize::Zeroizing;
 
 const HALF: usize = RSA_LEN / 2;
-/// Bytes of padding that a ciphertext has at the least.
+/// Minimum padding of an encrypted block, in bytes.
 pub(super) const MIN_PADDING: usize = 8;
 
 type Secret<const N: usize> = Zeroizing<[u8; N]>;
@@ -20,7 +21,8 @@ type Secret<const N: usize> = Zeroizing<[u8; N]>;
 pub(super) struct UnusualKey {
     public: Numbers,
     exponent: Secret<RSA_LEN>,
-    /// Both primes, their exponents, and the inverse of the second: four times as fast. Absent unless two primes of up to 1,024 bits make the key.
+    /// CRT values, four times as fast: p, q, their exponents, and q's inverse. `None` unless the key has two
+    /// primes of up to 1,024 bits.
     halves: Option<[Secret<HALF>; 5]>,
 }
 
@@ -31,7 +33,7 @@ fn padded<const N: usize>(number: &[u8]) -> Option<Secret<N>> {
 }
 
 impl UnusualKey {
-    /// Reads PKCS#1, and tries the numbers out.
+    /// Parses PKCS#1, and checks it by signing.
     pub(super) fn from_pkcs1(der: &[u8]) -> Result<Self, RsaError> {
         let mut fields = numbers::sequence(der)?;
         let has_two_primes = numbers::next_number(&mut fields)? == [0];
@@ -43,9 +45,9 @@ impl UnusualKey {
         // A damaged file is refused, even where the damage is in a number that would not be used.
         let trial = numbers::signed_block(&[0; 32]);
         let mut key = Self { public, exponent, halves: None };
-        key.root(&trial).ok_or(RsaError::Key)?;
+        key.pow_private(&trial).ok_or(RsaError::Key)?;
         key.halves = halves;
-        key.root(&trial).ok_or(RsaError::Key)?;
+        key.pow_private(&trial).ok_or(RsaError::Key)?;
         Ok(key)
     }
 
@@ -54,12 +56,12 @@ impl UnusualKey {
     }
 
     /// `number^d mod n`; `None` for a number that is not below the modulus, or a wrong result.
-    pub(super) fn root(&self, number: &[u8; RSA_LEN]) -> Option<Secret<RSA_LEN>> {
-        if !self.public.holds(number) {
+    pub(super) fn pow_private(&self, number: &[u8; RSA_LEN]) -> Option<Secret<RSA_LEN>> {
+        if !self.public.is_below_modulus(number) {
             return None;
         }
         let root = match &self.halves {
-            Some(halves) => by_halves(number, halves)?,
+            Some(halves) => pow_by_crt(number, halves)?,
             None => {
                 let modulus = FixedMontyParams::new_vartime(self.public.modulus());
                 let number = FixedMontyForm::new(&U2048::from_be_slice(number), &modulus);
@@ -67,12 +69,12 @@ impl UnusualKey {
             }
         };
         let root = Zeroizing::new(bytes_of(&root));
-        (self.public.raise(&root)? == *number).then_some(root)
+        (self.public.pow_public(&root)? == *number).then_some(root)
     }
 
-    /// RSAES-PKCS1-v1_5. The whole block is read, whatever is wrong with it.
+    /// Decrypts RSAES-PKCS1-v1_5. Scans the whole block, even if malformed.
     pub(super) fn decrypt(&self, ciphertext: &[u8]) -> Option<Zeroizing<Vec<u8>>> {
-        let block = self.root(ciphertext.try_into().ok()?)?;
+        let block = self.pow_private(ciphertext.try_into().ok()?)?;
         let [first, second, rest @ ..] = &*block;
         let (mut padding, mut goes_on) = (0_usize, 1);
         for byte in rest {
@@ -85,7 +87,7 @@ impl UnusualKey {
 }
 
 /// Garner's form of the Chinese remainder theorem (RFC 8017, section 5.1.2).
-fn by_halves(number: &[u8; RSA_LEN], halves: &[Secret<HALF>; 5]) -> Option<U2048> {
+fn pow_by_crt(number: &[u8; RSA_LEN], halves: &[Secret<HALF>; 5]) -> Option<U2048> {
     let [p, q, of_p, of_q, inverse] = halves.each_ref().map(|half| U1024::from_be_slice(half.as_slice()));
     let (high, low) = number.split_at(HALF);
     let modulo = |prime| Odd::new(prime).into_option().map(FixedMontyParams::new);

@@ -8,10 +8,10 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use types::OperatorId;
 
-/// The weights with which values at the ids add up to the value elsewhere, in the order of the ids. They are public.
+/// Lagrange coefficients (weights) for a set of operator ids, in the order of the ids. They are public.
 ///
-/// Weights for the value at zero also know their short form, with which points are added up to fifty times faster; see
-/// [`super::recombine`].
+/// Weights for the value at zero also have a short form as small integers, which adds points up to fifty
+/// times faster; see [`super::recombine`].
 pub struct Coefficients {
     scalars: Vec<Scalar>,
     short: Option<ShortSum>,
@@ -20,8 +20,8 @@ pub struct Coefficients {
 impl Coefficients {
     /// The weights for the value at zero: `lambda_i = product over j != i of x_j / (x_j - x_i)`.
     ///
-    /// The number of ids is not checked: with fewer than the threshold the result is a point that does not verify,
-    /// and the caller sees the same error as for a bad share.
+    /// The number of ids is not checked: with fewer than the threshold the result is a point that does not
+    /// verify, and the caller sees the same error as for a bad share.
     ///
     /// # Errors
     /// [`ShamirError`] for an id that is zero or repeated.
@@ -30,10 +30,11 @@ impl Coefficients {
         Ok(Self { short: Fractions::at_zero(ids).map(ShortSum::new), ..plain })
     }
 
-    /// As [`Self::at_zero`], for parts of a committee of `3f + 1` operators with a quorum of `2f + 1`.
+    /// As [`Self::at_zero`], for partial signatures of a committee of `3f + 1` with a quorum of `2f + 1`.
     ///
-    /// A quorum is odd, so an even number of parts is either too few or at least one more than needed; the short form may
-    /// then be one that is right for polynomials of the lower degree only, where that makes the division cheaper.
+    /// A quorum is odd, so an even number of ids is either too few or at least one more than needed; the
+    /// short form may then be valid only for polynomials of the lower degree, where that makes the division
+    /// cheaper.
     ///
     /// # Errors
     /// As [`Self::at_zero`].
@@ -49,7 +50,8 @@ impl Coefficients {
 
     /// The weights for the value at `x`: `lambda_i = product over j != i of (x_j - x) / (x_j - x_i)`.
     ///
-    /// They have no short form: points are added with all 255 bits, which is what the short form is measured against.
+    /// They have no short form: points are multiplied by all 255 bits. This is the baseline for the short
+    /// form.
     ///
     /// # Errors
     /// As [`Self::at_zero`].
@@ -76,16 +78,16 @@ impl Coefficients {
         self.short.as_ref()
     }
 
-    /// The weights one after the other, 32 little-endian bytes each.
+    /// The weights concatenated, 32 little-endian bytes each.
     pub fn to_le_bytes(&self) -> Vec<u8> {
         self.scalars.iter().flat_map(|scalar| scalar.to_le_bytes()).collect()
     }
 }
 
-/// Coefficients by id subset, so that a committee pays for each of its quorums once.
+/// Caches coefficients by id subset, so that each quorum's are computed once.
 ///
-/// Bounded by [`Self::MAX_ENTRIES`] subsets (a committee of 13 has 715 quorums of nine, and uses few of them); when it is
-/// full it is emptied, which costs some microseconds of recomputation.
+/// Bounded by [`Self::MAX_ENTRIES`] subsets (a committee of 13 has 715 quorums of nine, and uses few of
+/// them); when it is full it is emptied, which costs some microseconds of recomputation.
 #[derive(Default)]
 pub struct CoefficientCache(HashMap<Vec<OperatorId>, Arc<Coefficients>>);
 

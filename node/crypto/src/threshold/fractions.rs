@@ -1,8 +1,8 @@
 //! Lagrange weights at zero as integers over one common denominator, `lambda_i = n_i / D`.
 //!
-//! Ids are small numbers, so the integers are short where the weights modulo the group order have 255 bits: `3, -3, 1` over
-//! 1 for the ids 1, 2, 3. As long as they fit into 127 bits they are cheaper than the weights themselves, division
-//! included; those of nine ids in the thousands do not fit, and would save little.
+//! Ids are small numbers, so the integers are short where the weights modulo the group order have 255 bits:
+//! `3, -3, 1` over 1 for the ids 1, 2, 3. As long as they fit into 127 bits they are cheaper than the weights
+//! themselves, division included; those of nine ids in the thousands do not fit, and would save little.
 
 use types::OperatorId;
 
@@ -16,8 +16,8 @@ pub(super) struct Fractions {
 }
 
 impl Fractions {
-    /// The weights of distinct non-zero ids, right for every polynomial of a degree below their number. `None` when the
-    /// integers do not fit.
+    /// The weights of distinct non-zero ids, valid for every polynomial of a degree below `ids.len()`. `None`
+    /// if the integers overflow.
     pub(super) fn at_zero(ids: &[OperatorId]) -> Option<Self> {
         let points: Vec<i128> = ids.iter().map(|id| i128::from(id.0)).collect();
         let weight = |own: &i128| {
@@ -28,12 +28,12 @@ impl Fractions {
         Self::over_common_denominator(&points.iter().map(weight).collect::<Option<Vec<_>>>()?)
     }
 
-    /// Weights that are right only for degrees below the number of ids less one, which is the case when one more part is at
-    /// hand than the threshold asks for. That freedom often makes the denominator 1.
+    /// Weights that are valid only for degrees below `ids.len() - 1`, as when there is one more partial
+    /// signature than the threshold requires. That freedom often makes the denominator 1.
     ///
-    /// The weights of all subsets that leave out one id are combined to the greatest common divisor of their denominators;
-    /// then a multiple of `1 / product of (x_i - x_j)`, under which those polynomials vanish, is taken off to make the
-    /// integers short again.
+    /// The weights of all subsets that leave out one id are combined to the greatest common divisor of their
+    /// denominators; then a multiple of `1 / product of (x_i - x_j)`, under which those polynomials vanish,
+    /// is taken off to make the integers short again.
     pub(super) fn with_one_to_spare(ids: &[OperatorId]) -> Option<Self> {
         let mut combined: Option<Self> = None;
         for left_out in 0..ids.len() {
@@ -68,7 +68,7 @@ impl Fractions {
             let terms = pairs().map(|(n, v)| n.checked_sub(v.checked_mul(times)?));
             Some(Self { numerators: terms.collect::<Option<_>>()?, ..*self })
         };
-        // The division rounds towards zero; the shortest lies next to it.
+        // Division rounds towards zero, so try both neighbours as well.
         let around = [quotient.checked_sub(1)?, quotient, quotient.checked_add(1)?];
         around.into_iter().filter_map(less).min_by_key(Self::largest)
     }

@@ -1,7 +1,7 @@
 //! Interpolating points: partial signatures to an unverified signature.
 //!
-//! A batch goes through in two steps, each of which ends with one inversion that all items share: the sum by short
-//! integers, and the division where there is one to do.
+//! A batch takes two steps, each ending with one inversion that all items share: the sum with short integer
+//! weights, and the division, where one is needed.
 
 use super::Coefficients;
 use crate::bls::Signature;
@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 /// Recombines partial signatures with the coefficients of their operators. The result is **not verified**.
 ///
-/// `None` when the parts cancel out to infinity, which only lies can do.
+/// `None` when they cancel out to infinity, which only invalid ones can.
 pub fn recombine(coefficients: &Coefficients, signatures: &[Signature]) -> Option<Signature> {
     let sum = [sum(coefficients, signatures)?];
     let point = to_affine(&sum).next()?;
@@ -24,19 +24,19 @@ pub fn recombine(coefficients: &Coefficients, signatures: &[Signature]) -> Optio
 /// As [`recombine`] for each item, in their order.
 pub(super) fn recombine_many(items: &[(Arc<Coefficients>, Vec<Signature>)]) -> Vec<Option<Signature>> {
     let sums: Vec<_> = items.iter().map(|(coefficients, points)| sum(coefficients, points)).collect();
-    let mut points = fill(&sums);
+    let mut points = to_affine_each(&sums);
     let divided: Vec<_> = items
         .iter()
         .zip(&points)
         .map(|((coefficients, _), point)| divide(coefficients, point.as_ref()?))
         .collect();
-    for (point, quotient) in points.iter_mut().zip(fill(&divided)) {
+    for (point, quotient) in points.iter_mut().zip(to_affine_each(&divided)) {
         *point = quotient.or(*point);
     }
     points.into_iter().map(|point| point.and_then(Signature::from_affine)).collect()
 }
 
-/// The sum by the short integers where there are any, else the whole interpolation.
+/// Sums with the short integer weights if any, else with the full weights.
 fn sum(coefficients: &Coefficients, signatures: &[Signature]) -> Option<blst_p2> {
     if signatures.is_empty() || signatures.len() != coefficients.scalars().len() {
         return None;
@@ -48,13 +48,13 @@ fn sum(coefficients: &Coefficients, signatures: &[Signature]) -> Option<blst_p2>
     })
 }
 
-/// What is left to do after the sum, if anything.
+/// Divides the sum by `D`; `None` if not needed.
 fn divide(coefficients: &Coefficients, point: &blst_p2_affine) -> Option<blst_p2> {
     coefficients.short().filter(|short| !short.is_integral()).map(|short| short.scale(point))
 }
 
-/// The points that are there, in affine form, at their places.
-fn fill(points: &[Option<blst_p2>]) -> Vec<Option<blst_p2_affine>> {
+/// Converts the points to affine form; `None`s stay in place.
+fn to_affine_each(points: &[Option<blst_p2>]) -> Vec<Option<blst_p2_affine>> {
     let present: Vec<_> = points.iter().copied().flatten().collect();
     let mut affine = to_affine(&present);
     points.iter().map(|point| point.and_then(|_| affine.next())).collect()

@@ -1,4 +1,4 @@
-//! Recombining partial signatures, many at a time, and naming those who lied.
+//! Recombines partial signatures in batches, and identifies the bad signers.
 
 use super::CoefficientCache;
 use super::recombine::recombine_many;
@@ -8,52 +8,54 @@ use rand::CryptoRng;
 use std::collections::{BTreeMap, BTreeSet};
 use types::{OperatorId, SignatureBytes};
 
-/// One operator's part.
+/// A partial signature.
 #[derive(Debug, Clone, Copy)]
 pub struct Partial<'a> {
-    /// Whose part it is.
+    /// The signer.
     pub operator: OperatorId,
-    /// The key it should have been made with.
+    /// The signer's share public key.
     pub share_key: &'a PublicKey,
-    /// The part as it came over the wire; it need not even be a point.
+    /// The signature as received; it may not even be a curve point.
     pub signature: SignatureBytes,
 }
 
-/// A validator's signature to be put together.
+/// A validator signature to reconstruct.
 #[derive(Debug)]
 pub struct Reconstruction<'a> {
     /// The key under which the result must verify.
     pub validator: &'a PublicKey,
-    /// What was signed.
+    /// The signed root.
     pub root: &'a HashedRoot,
-    /// The parts, of distinct operators. Their number is not checked: too few give a result that does not verify.
+    /// Partial signatures of distinct operators. The count is not checked: too few give an invalid result.
     pub partials: Vec<Partial<'a>>,
 }
 
-/// What became of a [`Reconstruction`].
+/// The result of a [`Reconstruction`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Reconstructed {
     /// The signature of the validator key, verified.
     Signature(SignatureBytes),
-    /// The parts do not make the signature. These operators' parts do not verify under their share keys; when none is
-    /// named, all parts are valid and there were too few (or the share keys do not belong to the validator).
+    /// Reconstruction failed. `liars` lists the operators whose partial signatures are invalid; if it is
+    /// empty, all are valid but there were too few (or the share keys do not belong to the validator).
     Failed {
-        /// Whose parts to drop and report.
+        /// Signers to drop and report.
         liars: Vec<OperatorId>,
     },
 }
 
-/// The parts of one item as points, in the order of its partials; `None` for bytes that are no point.
+/// An item's partial signatures as curve points, in order; `None` for bytes that are not a point.
 type Points = Vec<Option<Signature>>;
 
-/// For a search that ends with its first equation.
+/// A `max_bad` that allows only the first check.
 const ALL_OR_NOTHING: usize = 0;
-/// Bad parts of one operator in one batch, with nothing good beside them, after which the rest of its parts is not searched any more.
+/// After this many bad partial signatures of one operator in a batch, and no good one, the rest of them are
+/// not searched.
 pub(super) const MAX_BAD_PARTS: usize = 4;
 
-/// Recombines and verifies a batch, in its order, with one equation. Only where that fails are the parts checked, those of each operator together:
-/// honest ones cost an equation each, and one that signs everything badly costs a few more. Whoever has made [`MAX_BAD_PARTS`] bad parts is named
-/// for all of which it is not known that they are good.
+/// Recombines a batch and verifies it with one equation; results are in its order. Only if that fails are the
+/// partial signatures checked, per operator: an honest operator costs one equation, and one that signs
+/// everything badly a few more. After [`MAX_BAD_PARTS`] bad ones, an operator is blamed for all that are not
+/// known to be good.
 ///
 /// # Errors
 /// [`ShamirError`] when an item names an operator twice or the id zero; a collector keyed by operator cannot.
@@ -83,7 +85,7 @@ fn points_of(item: &Reconstruction<'_>) -> Points {
     item.partials.iter().map(|partial| Signature::from_bytes(&partial.signature).ok()).collect()
 }
 
-/// The recombined signatures; `None` where a part is no point of the curve.
+/// Recombines each item; `None` if one of its partials is malformed.
 fn candidates(
     batch: &[Reconstruction<'_>],
     points: &[Points],
@@ -98,7 +100,7 @@ fn candidates(
     Ok(recombine_many(&items))
 }
 
-/// Which candidates are the validator's signature.
+/// Checks each candidate with the validator's key.
 fn verify_candidates(
     max_bad: usize,
     batch: &[Reconstruction<'_>],
@@ -111,7 +113,7 @@ fn verify_candidates(
     verify_claims(max_bad, claims.collect(), rng)
 }
 
-/// The operators with a bad part in each item, in the order of its parts.
+/// Returns, for each item, the signers of bad partials, in their order.
 fn find_liars(
     batch: &[Reconstruction<'_>],
     points: &[Points],
@@ -140,10 +142,10 @@ fn find_liars(
     batch.iter().enumerate().map(liars).collect()
 }
 
-/// That somebody signed a root.
+/// A root and its signature.
 type Claim<'a> = (&'a HashedRoot, SignedBy<'a>);
 
-/// Verifies claims grouped by root and answers in their order; a claim without a point is false.
+/// Verifies claims grouped by root; returns flags in their order. A `None` claim is invalid.
 fn verify_claims(max_bad: usize, claims: Vec<Option<Claim<'_>>>, rng: &mut dyn CryptoRng) -> Vec<bool> {
     let mut flags = vec![false; claims.len()];
     let mut groups: Vec<RootGroup<'_>> = Vec::new();

@@ -1,13 +1,14 @@
 //! Weighted sums of partial signatures by short integers, `S = D^-1 * sum n_i S_i`.
 //!
-//! The sum costs as many doublings as the largest `n_i` has bits. `D^-1` modulo the group order has 255 bits again; it is
-//! written in powers of `u`, each of which is an application of `psi` (`bls::endomorphism`), so that 64 doublings remain:
+//! The sum costs as many doublings as the largest `n_i` has bits. `D^-1` modulo the group order has 255 bits
+//! again; it is written in powers of `u`, each of which is an application of `psi` (`bls::endomorphism`), so
+//! that 64 doublings remain:
 //!
-//! * where `D` divides `u`, `u + 1` or `u - 1`, one point is multiplied by the quotient, because modulo the order
-//!   `u^-1 = u - u^3`, `(u + 1)^-1 = u^2 - u^3` and `(u - 1)^-1 = -u^2 - u^3`;
+//! * where `D` divides `u`, `u + 1` or `u - 1`, one point is multiplied by the quotient, because modulo the
+//!   order `u^-1 = u - u^3`, `(u + 1)^-1 = u^2 - u^3` and `(u - 1)^-1 = -u^2 - u^3`;
 //! * otherwise four points by the four digits of `D^-1` in base `u`.
 //!
-//! Points outside the subgroup come out as nonsense. That is allowed: the result is verified.
+//! Points outside the subgroup give a wrong result. That is safe: the result is verified.
 
 use super::fractions::Fractions;
 use crate::bls::{PARAMETER as U, divide_by_u, negate, psi};
@@ -17,7 +18,7 @@ use blst::{MultiPoint, blst_p2, blst_p2_affine};
 
 /// Bits of a digit in base `u`, and of a quotient of `u`.
 const DIGIT_BITS: usize = 64;
-/// Up to this many bits points are added directly; above, the tables of `blst` pay for themselves.
+/// Weights of up to this many bits use double-and-add; above, the tables of `blst` are faster.
 const DIRECT_BITS: u32 = 32;
 
 /// How to multiply by `D^-1`.
@@ -61,14 +62,15 @@ fn scalar(number: u128) -> Scalar {
     half(number >> 64).times(shift).times(shift).plus(half(number))
 }
 
-/// A scalar in base `u`, lowest digit first. The order is below `u^4`, so there are four. Scalars here are public.
+/// A scalar in base `u`, lowest digit first. The order is below `u^4`, so there are four. Scalars here are
+/// public.
 fn digits(scalar: Scalar) -> [u64; 4] {
     let mut limbs = limbs_from_be(&scalar.to_be_bytes());
     limbs.reverse();
     [(); 4].map(|()| divide_by_u(&mut limbs))
 }
 
-/// Short weights, ready to be applied.
+/// Short-integer Lagrange weights.
 pub(super) struct ShortSum {
     fractions: Fractions,
     inverse: Inverse,
@@ -79,7 +81,7 @@ impl ShortSum {
         Self { inverse: Inverse::new(fractions.denominator.unsigned_abs()), fractions }
     }
 
-    /// What the division costs, in multiplications of a point by 64 bits. Four of them share their doublings.
+    /// Cost of the division, in multiplications of a point by 64 bits. Four of them share their doublings.
     pub(super) fn division_cost(&self) -> u32 {
         match self.inverse {
             Inverse::One => 0,
@@ -175,9 +177,9 @@ fn add_directly(signed: impl Iterator<Item = (blst_p2_affine, u128)>) -> blst_p2
     sum.map(blst_p2::from).unwrap_or_default()
 }
 
-/// Adds a point of whatever relation to the sum: equal, opposite, or with either at infinity.
+/// Adds any point to the sum, even if they are equal, opposite, or at infinity.
 fn add(sum: &mut AggregateSignature, point: &blst_p2_affine) {
-    // It fails for a failed subgroup check alone, and none is asked for.
+    // Only a subgroup check can make this fail, and none is requested.
     let _ = sum.add_signature(&(*point).into(), false);
 }
 

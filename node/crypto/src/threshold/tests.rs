@@ -104,7 +104,8 @@ fn random_points(count: usize, rng: &mut ChaCha20Rng) -> Vec<Signature> {
     (0..count).map(|_| point()).collect()
 }
 
-/// One part more than the threshold: whatever short form a committee's coefficients take, it is the whole signature.
+/// One part more than the threshold: whatever short form a committee's coefficients take, it is the whole
+/// signature.
 #[test]
 fn a_part_to_spare_gives_the_same_signature() {
     let seed = 21;
@@ -181,8 +182,8 @@ fn lie(kind: u64, share: &SecretKey, root: Root) -> SignatureBytes {
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(12))]
-    /// Batches over two roots and random quorums, some with a part to spare, with random liars: honest validators get their signature, the others
-    /// their liars by name.
+    /// Batches over two roots and random quorums, some with a part to spare, with random liars: honest
+    /// validators get their signature, the others their liars by name.
     #[test]
     fn reconstruction_agrees_with_the_whole_key(seed in any::<u64>(), size in 1usize..12, liars in 0u64..4, big in any::<bool>()) {
         let mut rng = ChaCha20Rng::seed_from_u64(seed);
@@ -284,8 +285,8 @@ fn too_few_parts_blame_nobody() {
     assert_eq!(made, [failed.clone(), failed, Reconstructed::Signature(sign(&secret(VALIDATOR), root))]);
 }
 
-/// Operators that echo somebody else's part, as it is or negated, make equal and opposite points. They are found, and the
-/// honest ones are not blamed.
+/// Operators that echo somebody else's part, as it is or negated, make equal and opposite points. They are
+/// found, and the honest ones are not blamed.
 #[test]
 fn echoed_parts_are_found() {
     let root = Root::repeat_byte(0x55);

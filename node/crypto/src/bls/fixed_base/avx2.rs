@@ -10,8 +10,9 @@ use std::arch::x86_64::{__m256i, _mm256_and_si256, _mm256_cmpeq_epi64, _mm256_or
 use std::hint::black_box;
 use zeroize::{Zeroize, Zeroizing};
 
-// Coordinates are loaded as (x / 4^2, y / 4^3), a point of an isomorphic curve with the same formula for addition. That keeps the x of a term
-// below 16 p, and that of any sum within 300 p of zero, without any reduction.
+// Coordinates are loaded as (x / 4^2, y / 4^3), a point of an isomorphic curve with the same formula for
+// addition. That keeps the x of a term below 16 p, and that of any sum within 300 p of zero, without any
+// reduction.
 const X_SHIFT: usize = SAME_NUMBER - 4;
 const Y_SHIFT: usize = SAME_NUMBER - 6;
 
@@ -19,11 +20,12 @@ fearless_simd::kernel!(
     /// As [`Table::multiply`].
     pub(super) fn multiply(_avx2: Avx2, table: &Table, keys: &[Digits]) -> Option<Vec<blst_p2_affine>> {
         let groups: Vec<_> = keys.chunks(4).collect();
-        // The lowest digits of all groups, then the third, second and fourth: each of the two last steps adds one half to the other.
+        // The lowest digits of all groups, then the third, second and fourth: each of the two last steps adds
+        // one half to the other.
         let digits: Vec<_> =
             [0, 2, 1, 3].iter().flat_map(|place| groups.iter().map(|group| (*group, *place))).collect();
         let select = |row, i: usize| Point4::select(row, digits[i].0, digits[i].1);
-        // Neither list may grow, or a copy would stay behind.
+        // Neither list may grow: it would leave a stale copy.
         let mut scratch = Zeroizing::new(Vec::with_capacity(digits.len()));
         let mut sums = Zeroizing::new(Vec::with_capacity(digits.len()));
         let (lowest, others) = table.0.split_first()?;
@@ -68,7 +70,7 @@ struct Point4 {
 }
 
 impl Point4 {
-    /// The row's point for one digit of up to four keys. Spare lanes repeat them.
+    /// Looks up one digit of up to four keys in the row. Spare lanes repeat keys.
     #[target_feature(enable = "avx2")]
     fn select(row: &Row, keys: &[Digits], place: usize) -> Self {
         let (mut wanted, mut negative) = ([0; 4], [0; 4]);
@@ -80,7 +82,7 @@ impl Point4 {
         Self { x: [Fp4::from_words::<X_SHIFT>(x0), Fp4::from_words::<X_SHIFT>(x1)], y: [y(y0), y(y1)] }
     }
 
-    /// The opposite of `psi`, which is `u` times the point.
+    /// Returns `-psi(P)`, which is `u` times the point.
     #[target_feature(enable = "avx2")]
     fn times_u(&self) -> Self {
         let (for_x, for_y) = (&Fp4::load::<SAME_NUMBER>([&PSI_X; 4]), &Fp4::load::<SAME_NUMBER>([&PSI_Y; 4]));
@@ -100,7 +102,7 @@ impl Point4 {
     }
 }
 
-/// The coordinate that begins at word `FROM` of the entry that each lane wants. All entries are read.
+/// Reads, for each lane, the coordinate at word `FROM` of its `wanted` entry. All entries are read.
 #[target_feature(enable = "avx2")]
 fn read<const FROM: usize>(row: &Row, wanted: [u64; 4]) -> [[__m256i; 6]; 2] {
     let mut words = [[splat(0); 6]; 2];
@@ -142,7 +144,7 @@ impl Addition {
         }
     }
 
-    /// Moves `sum` to the result; `inverse` is that of `before` times `norm`.
+    /// Adds the term to `sum`; `inverse` is `1 / (before * norm)`.
     #[target_feature(enable = "avx2")]
     fn finish(&self, sum: &mut Point4, inverse: &Fp4) {
         let by_norm = inverse.times(&self.before);
@@ -159,7 +161,7 @@ impl Addition {
     }
 }
 
-/// The inverses of four numbers with one inversion; `None` when one is zero.
+/// Inverts four numbers with a single inversion; `None` if any is zero.
 #[target_feature(enable = "avx2")]
 fn invert_each(numbers: &Fp4) -> Option<Fp4> {
     let [a, b, c, d] = &numbers.store::<SAME_NUMBER>();
@@ -175,7 +177,8 @@ mod tests {
     use crate::bls::tests::special_scalars;
     use crate::bls::{HashedRoot, SecretKey};
 
-    /// Other tests hold the path of this processor to `blst`; this one holds the portable path to the same results.
+    /// Other tests hold the path of this processor to `blst`; this one holds the portable path to the same
+    /// results.
     #[test]
     fn both_paths_give_the_same_multiples() {
         let Some(avx2) = fearless_simd::Level::new().as_avx2() else { return };

@@ -1,8 +1,8 @@
 //! Four numbers of the base field side by side in AVX2 registers.
 //!
-//! A number is a Montgomery residue for `2^392` in fourteen signed limbs of 28 bits. It is not kept below `p`: with `2^392 > 2500 p` the product
-//! of `a p` and `b p` is within `(a b / 2500 + 1) p` of zero, so sums and differences need no reduction. No branch and no memory address
-//! depends on a value.
+//! A number is a Montgomery residue for `2^392` in fourteen signed limbs of 28 bits. It is not kept below
+//! `p`: with `2^392 > 2500 p` the product of `a p` and `b p` is within `(a b / 2500 + 1) p` of zero, so sums
+//! and differences need no reduction. No branch and no memory address depends on a value.
 
 use crate::bls::base_field::{Fp, MODULUS, NEGATED_INVERSE, ONE, add};
 use crate::montgomery::reduce_once;
@@ -22,7 +22,8 @@ const MODULUS_LIMBS: [u64; LIMBS] = [
     0xfff_aaab, 0xfef_ffff, 0x3ff_ffb9, 0xfff_eb15, 0x624_1eab, 0xa0f_6b0f, 0xf67_30d2, 0xf38_512b,
     0x477_4b84, 0x4ba_cd76, 0xba7_b643, 0xe69_a4b1, 0x1ea_397f, 0x001_a011,
 ];
-/// The shift with which [`Fp4::load`] and [`Fp4::store`] keep a number's meaning: from a residue for `2^384` to one for `2^392`.
+/// The shift with which [`Fp4::load`] and [`Fp4::store`] preserve a number's value: from Montgomery radix
+/// `2^384` to `2^392`.
 pub(super) const SAME_NUMBER: usize = 8;
 
 /// Four numbers, least significant limb first.
@@ -41,7 +42,7 @@ impl Fp4 {
         Self::from_words::<SHIFT>(&words)
     }
 
-    /// As [`Self::load`], for residues that lie side by side already.
+    /// As [`Self::load`], for residues that are already in lanes.
     #[inline]
     #[target_feature(enable = "avx2")]
     pub(super) fn from_words<const SHIFT: usize>(words: &[__m256i; 6]) -> Self {
@@ -107,7 +108,7 @@ impl Fp4 {
         self
     }
 
-    /// The same numbers with every limb in `0..2^28`, but for the highest, which has the sign.
+    /// Propagates carries: every limb ends in `0..2^28`, except the highest, which is signed.
     #[inline]
     #[target_feature(enable = "avx2")]
     pub(super) fn carried(mut self) -> Self {
@@ -121,7 +122,7 @@ impl Fp4 {
         self
     }
 
-    /// The product, as of [`sum_of_products`].
+    /// The product; see [`sum_of_products`].
     #[inline]
     #[target_feature(enable = "avx2")]
     pub(super) fn times(&self, other: &Self) -> Self {
@@ -129,8 +130,8 @@ impl Fp4 {
     }
 }
 
-/// The sum of the products of one or two pairs, carried. The factors' limbs must be within `2^29` of zero, as those of a
-/// sum or difference of two carried numbers are.
+/// The sum of the products of one or two pairs, carried. The factors' limbs must be within `2^29` of zero, as
+/// those of a sum or difference of two carried numbers are.
 #[inline(never)]
 #[target_feature(enable = "avx2")]
 pub(super) fn sum_of_products<const T: usize>(pairs: [(&Fp4, &Fp4); T]) -> Fp4 {
@@ -155,7 +156,8 @@ pub(super) fn sum_of_products<const T: usize>(pairs: [(&Fp4, &Fp4); T]) -> Fp4 {
 #[inline]
 #[target_feature(enable = "avx2")]
 fn add_product(t: &mut [__m256i; LIMBS], a: __m256i, b: &Fp4) {
-    // Unless it is hidden, the compiler widens `b` before the caller's loop and then needs three multiplications for one.
+    // Without `black_box`, the compiler widens `b` before the caller's loop and then needs three
+    // multiplications for one.
     for (t, b) in t.iter_mut().zip(&black_box(b).0) {
         *t = _mm256_add_epi64(*t, _mm256_mul_epi32(a, *b));
     }
@@ -191,7 +193,8 @@ fn low_bits(limb: __m256i) -> __m256i {
     _mm256_and_si256(limb, splat(LIMB_MASK))
 }
 
-/// A signed limb divided by `2^28`, rounded down. AVX2 has no signed shift of 64 bits, so the limb is made positive first.
+/// A signed limb divided by `2^28`, rounded down. AVX2 has no signed shift of 64 bits, so the limb is made
+/// positive first.
 #[inline]
 #[target_feature(enable = "avx2")]
 fn carry_of(limb: __m256i) -> __m256i {
@@ -200,7 +203,7 @@ fn carry_of(limb: __m256i) -> __m256i {
     _mm256_sub_epi64(shifted, splat(OFFSET >> LIMB_BITS))
 }
 
-/// What a word that begins at bit `from` of a number gives to a word that begins at bit `to`.
+/// Shifts a word that starts at bit `from` of a number to align with a word at bit `to`.
 #[inline]
 #[target_feature(enable = "avx2")]
 fn realigned(word: __m256i, from: usize, to: usize) -> __m256i {
