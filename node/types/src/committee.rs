@@ -1,4 +1,4 @@
-//! The operators that share a validator, and how many of them it takes.
+//! The operators that share a validator, and their quorum thresholds.
 //!
 //! Source: `ssv-spec types/committee_member.go`, `types/operator.go`.
 
@@ -7,21 +7,21 @@ use crate::list::List;
 use crate::refusal::RefusalCode;
 
 byte_id! {
-    /// An operator's RSA public key as the reference stores it: the PEM text itself, 459 ASCII bytes.
+    /// An operator's RSA public key as ssv-spec stores it: the PEM text itself, 459 ASCII bytes.
     OperatorKeyPem, 459
 }
 
 /// The numbers of operators that a registered committee can have: 3f + 1 for f from 1 to 4.
 pub const COMMITTEE_SIZES: [usize; 4] = [4, 7, 10, 13];
 
-/// How many signers it takes, derived from how many members may be faulty. The one place with this formula.
+/// A committee's quorum sizes, derived from how many members may be faulty. The formula is only here.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Thresholds {
     faulty: u64,
 }
 
 impl Thresholds {
-    /// For `faulty` tolerated members.
+    /// Tolerates `faulty` members.
     #[must_use]
     pub const fn of_faulty(faulty: u64) -> Self {
         Self { faulty }
@@ -76,14 +76,14 @@ impl Thresholds {
     Clone, Debug, PartialEq, Eq, Hash, ssz_derive::Encode, ssz_derive::Decode, tree_hash_derive::TreeHash,
 )]
 pub struct Operator {
-    /// Its number in the registry.
+    /// Its id in the registry.
     pub operator_id: OperatorId,
     /// Its network signing key.
     pub public_key: OperatorKeyPem,
 }
 
 impl Operator {
-    /// An operator has a number.
+    /// Rejects operator id 0.
     ///
     /// # Errors
     /// [`RefusalCode::InvalidOperator`].
@@ -102,13 +102,13 @@ impl Operator {
 pub struct CommitteeMember {
     /// The member whose view this is.
     pub operator_id: OperatorId,
-    /// The committee's name.
+    /// The committee's id.
     pub committee_id: CommitteeId,
     /// The member's own network signing key.
     pub public_key: OperatorKeyPem,
     /// f: members that may be faulty.
     pub faulty_nodes: u64,
-    /// All members in ascending order of their ids, the own one included.
+    /// All members, this one included, in ascending order of their ids.
     pub committee: List<Operator, 13>,
     /// The network's domain.
     pub domain: DomainType,
@@ -132,8 +132,8 @@ impl CommitteeMember {
         self.committee.iter().map(|operator| operator.operator_id)
     }
 
-    /// The rules a record can check on itself (`CommitteeMember.Validate`, April 2026); `domain_known` holds every
-    /// (network, fork) domain of the node, since the reference's own list lacks the public test networks.
+    /// Runs the stateless checks (`CommitteeMember.Validate`, April 2026). `domain_known` accepts every
+    /// (network, fork) domain of the node, since ssv-spec's own list lacks the public test networks.
     ///
     /// # Errors
     /// [`RefusalCode::InvalidCommitteeMember`].

@@ -1,4 +1,4 @@
-//! What the beacon chain asks of a validator, and of all validators of a committee at one slot.
+//! Beacon chain duties: of one validator, and of all validators of a committee at one slot.
 
 use crate::ids::{CommitteeIndex, PublicKeyBytes, Slot, ValidatorIndex};
 use crate::list::List;
@@ -10,23 +10,23 @@ use crate::role::{BeaconRole, RunnerRole, SsvFork};
     Clone, Debug, PartialEq, Eq, Hash, ssz_derive::Encode, ssz_derive::Decode, tree_hash_derive::TreeHash,
 )]
 pub struct ValidatorDuty {
-    /// What to do.
+    /// Duty type.
     pub role: BeaconRole,
     /// The validator's key.
     pub public_key: PublicKeyBytes,
     /// The slot.
     pub slot: Slot,
-    /// The validator's number on the beacon chain.
+    /// The validator's index on the beacon chain.
     pub validator_index: ValidatorIndex,
     /// Its beacon committee in that slot.
     pub committee_index: CommitteeIndex,
-    /// Members of that beacon committee.
+    /// Size of that beacon committee.
     pub committee_length: u64,
     /// Beacon committees in that slot.
     pub committees_at_slot: u64,
-    /// The validator's place in its beacon committee.
+    /// The validator's index in its beacon committee.
     pub validator_committee_index: u64,
-    /// The validator's places in the sync committee of the period.
+    /// The validator's positions in the period's sync committee.
     pub validator_sync_committee_indices: List<u64, 13>,
 }
 
@@ -34,7 +34,7 @@ impl ValidatorDuty {
     /// Largest encoding in bytes.
     pub const MAX_SSZ_LEN: usize = 212;
 
-    /// A duty that has nothing to do with a committee of the beacon chain.
+    /// Creates a duty that involves no beacon committee.
     #[must_use]
     pub fn without_committee(
         role: BeaconRole,
@@ -55,7 +55,7 @@ impl ValidatorDuty {
         }
     }
 
-    /// The rules a duty can check on itself (`ssv-spec types/duty.go`, April 2026).
+    /// Runs the duty's stateless checks (`ssv-spec types/duty.go`, April 2026).
     ///
     /// # Errors
     /// [`RefusalCode::InvalidValidatorDuty`].
@@ -83,7 +83,7 @@ impl ValidatorDuty {
     }
 }
 
-/// Every attestation and sync committee duty of one committee's validators at one slot. Never travels.
+/// Every attestation and sync committee duty of one committee's validators at one slot. Never sent.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct CommitteeDuty {
     /// The slot.
@@ -93,10 +93,10 @@ pub struct CommitteeDuty {
 }
 
 impl CommitteeDuty {
-    /// The rules a duty can check on itself (`ssv-spec types/duty.go`, April 2026).
+    /// Runs the duty's stateless checks (`ssv-spec types/duty.go`, April 2026).
     ///
     /// # Errors
-    /// The code of the first broken rule, in the reference's order.
+    /// The code of the first broken rule, in ssv-spec's order.
     pub fn validate(&self, fork: SsvFork) -> Result<(), RefusalCode> {
         if self.validator_duties.is_empty() {
             return Err(RefusalCode::NoBeaconDuties);
@@ -114,7 +114,7 @@ impl CommitteeDuty {
     }
 }
 
-/// Every aggregation and contribution duty of one committee's validators at one slot (Boole). Never travels.
+/// Every aggregation and contribution duty of one committee's validators at one slot (Boole fork). Not sent.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct AggregatorCommitteeDuty {
     /// The slot.
@@ -124,7 +124,7 @@ pub struct AggregatorCommitteeDuty {
 }
 
 impl AggregatorCommitteeDuty {
-    /// The rules a duty can check on itself, given the validators this operator has shares of.
+    /// Checks each duty's slot and role, and that this operator has a share of its validator.
     ///
     /// # Errors
     /// [`RefusalCode::InvalidAggregatorCommitteeDuty`].

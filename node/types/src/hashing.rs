@@ -1,8 +1,9 @@
-//! What the hand-written `TreeHash` implementations share.
+//! Helpers for hand-written `TreeHash` implementations.
 
 use tree_hash::{TreeHash, TreeHashType};
 
-/// The methods of `TreeHash`, except the root, for a type that is never packed: a `List`, `Vector` or `Container`.
+/// The methods of `TreeHash`, except the root, for a type that is never packed: a `List`, `Vector` or
+/// `Container`.
 macro_rules! unpacked {
     ($kind:ident) => {
         fn tree_hash_type() -> tree_hash::TreeHashType {

@@ -1,12 +1,12 @@
-//! Who proposes in a round: round robin over the committee, shifted by the height.
+//! The QBFT leader of a round: round robin over the committee, shifted by the height.
 //!
-//! Consensus and gossip validation ask the same function. Source: `ssv-spec qbft/round_robin_proposer.go`,
+//! Consensus and gossip validation share this code. Source: `ssv-spec qbft/round_robin_proposer.go`,
 //! `SIPs sips/epoch_aware_round_robin_proposer.md`.
 
 use crate::ids::{OperatorId, Round, Slot};
 use crate::role::SsvFork;
 
-/// Heights after which Boole's leader moves on by one. A figure of the protocol, not the length of an epoch.
+/// In the Boole fork the leader shifts by one every this many heights. Fixed, not the epoch length.
 const HEIGHTS_PER_SHIFT: u64 = 32;
 
 /// The leader among `operators`, in ascending order of their ids. `None` for an empty committee.

@@ -1,19 +1,19 @@
 //! The protocol's data types: ids, SSZ containers, forks, networks, beacon objects, refusal codes.
 //!
-//! There is no I/O here. The other crates exchange these types and ask them for what follows
-//! from the protocol alone: an encoding, a root, a committee id, a quorum, the first rule that is broken.
+//! There is no I/O here. The other crates exchange these types and use them to compute what follows from the
+//! protocol alone: an encoding, a root, a committee id, a quorum, the first broken rule.
 //!
 //! * [`ids`], [`role`]: who and what a message is about;
-//! * [`message`]: what travels by gossip, and the rules each message can check on itself;
-//! * [`vote`], [`duty`], [`committee`]: what a consensus is about, and among whom;
+//! * [`message`]: gossip messages and their stateless checks;
+//! * [`vote`], [`duty`], [`committee`]: beacon votes, duties and committees;
 //! * [`consensus_data`], [`share`]: the other values of consensus, and a validator's record;
 //! * [`preset`], [`beacon`], [`signing`]: objects of the beacon chain and what is signed of them;
 //! * [`receipts`]: receipts of the execution chain, and their Merkle proofs;
 //! * [`rules`]: one network with its forks, times and limits;
 //! * [`refusal`]: the one numbered list of reasons to refuse;
 //! * [`mod@leader`]: who proposes in a round;
-//! * [`timings`]: a histogram of durations; [`text`]: makes the text of strangers safe to print;
-//! * [`list`]: SSZ lists that cannot hold more than their limit; [`progressive`]: those that have none.
+//! * [`timings`]: a histogram of durations; [`text`]: makes untrusted text safe to print;
+//! * [`list`]: SSZ lists that cannot hold more than their limit; [`progressive`]: lists without a limit.
 
 #![cfg_attr(not(test), deny(clippy::arithmetic_side_effects))]
 

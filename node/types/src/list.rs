@@ -11,11 +11,11 @@ use tree_hash::{Hash256, TreeHash, TreeHashType};
 
 use crate::hashing::{leaves_of, unpacked};
 
-/// A value above the limit of the list it was meant for.
+/// A value exceeds the length limit of an SSZ list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{len} items do not fit in an SSZ list of at most {limit}")]
 pub struct OverLimit {
-    /// Items (or bytes) offered.
+    /// Items (or bytes) given.
     pub len: usize,
     /// Items (or bytes) the list can hold.
     pub limit: usize,
@@ -90,7 +90,7 @@ impl<const N: usize> TryFrom<&[u8]> for ByteList<N> {
     }
 }
 
-/// Length and head only: full data can be megabytes.
+/// Prints only a prefix: the data can be megabytes.
 impl<const N: usize> fmt::Debug for ByteList<N> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         debug_bytes(&self.0, f)
@@ -177,7 +177,7 @@ impl<T, const N: usize> List<T, N> {
         &self.0
     }
 
-    /// The items, for change in place; the number of items cannot change.
+    /// The items as a mutable slice; their number cannot change.
     pub fn as_mut_slice(&mut self) -> &mut [T] {
         &mut self.0
     }

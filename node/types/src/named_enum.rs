@@ -1,4 +1,4 @@
-//! Enumerations whose variants have fixed names in records, answers and metrics.
+//! Enums whose variants have fixed names in records, responses and metrics.
 
 /// Defines an enum with a name for each variant, and from the same list `ALL`, `name`, `from_name` and
 /// `Display`.

@@ -1,8 +1,8 @@
-//! Enumerations that travel as integers and may carry a number that we do not know.
+//! Enums that are encoded as integers and may carry a number that we do not know.
 //!
 //! Such a value must survive decoding (a rule refuses it later, by its own code) and must encode back to the
-//! same bytes, so every enumeration has a last variant for the rest. The constructor keeps the mapping
-//! one-to-one: a known number never ends up in that variant.
+//! same bytes, so every enum has a last, catch-all variant. The constructor keeps the mapping one-to-one: a
+//! known number never ends up in that variant.
 
 /// Defines an open enumeration over an integer, with SSZ, tree hash and conversions both ways.
 macro_rules! open_enum {
@@ -16,7 +16,7 @@ macro_rules! open_enum {
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum $name {
             $($(#[$variant_meta])* $variant,)+
-            /// A number outside the list above; never one of the list.
+            /// A number that no other variant stands for.
             $rest($int),
         }
 
@@ -33,7 +33,7 @@ macro_rules! open_enum {
                 }
             }
 
-            /// Reads the number on the wire; total and one-to-one.
+            /// Converts the wire number; total and one-to-one.
             #[must_use]
             pub const fn from_number(number: $int) -> Self {
                 match number {

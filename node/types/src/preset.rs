@@ -1,8 +1,8 @@
 //! The two presets of the beacon chain: sizes that are compiled into its containers.
 //!
-//! Containers whose layout depends on them are generic over [`Preset`], which only [`Mainnet`] and [`Minimal`]
-//! implement. Which one a node uses is known at start, from the beacon node's `PRESET_BASE`; [`ByPreset`] is the
-//! enumeration at that edge. Source: consensus-specs `presets/{mainnet,minimal}`.
+//! Containers whose layout depends on them are generic over [`Preset`], which only [`Mainnet`] and
+//! [`Minimal`] implement. A node learns its preset at startup, from the beacon node's `PRESET_BASE`;
+//! [`ByPreset`] holds either layout at run time. Source: consensus-specs `presets/{mainnet,minimal}`.
 
 use std::fmt;
 use std::hash::Hash;
@@ -15,7 +15,7 @@ mod sealed {
     pub trait Sealed {}
 }
 
-/// A number as a type, as bit fields need it.
+/// A type-level number, to size bit fields.
 pub trait Size: Unsigned + Clone + fmt::Debug + PartialEq + Eq + Hash + Send + Sync + 'static {}
 impl<T: Unsigned + Clone + fmt::Debug + PartialEq + Eq + Hash + Send + Sync + 'static> Size for T {}
 
@@ -23,7 +23,7 @@ impl<T: Unsigned + Clone + fmt::Debug + PartialEq + Eq + Hash + Send + Sync + 's
 pub trait Preset:
     sealed::Sealed + Clone + Copy + fmt::Debug + Default + PartialEq + Eq + Hash + Send + Sync + 'static
 {
-    /// Which one this is.
+    /// The preset's name.
     const NAME: PresetName;
     /// Bits of an Electra attestation: `MAX_VALIDATORS_PER_COMMITTEE * MAX_COMMITTEES_PER_SLOT`.
     type MaxValidatorsPerSlot: Size;
@@ -77,11 +77,11 @@ pub enum PresetName {
 }
 
 impl PresetName {
-    /// `SYNC_COMMITTEE_SUBNET_COUNT`, the same in both.
+    /// `SYNC_COMMITTEE_SUBNET_COUNT` (both presets).
     pub const SYNC_COMMITTEE_SUBNET_COUNT: u64 = 4;
-    /// `TARGET_AGGREGATORS_PER_COMMITTEE`, the same in both.
+    /// `TARGET_AGGREGATORS_PER_COMMITTEE` (both presets).
     pub const TARGET_AGGREGATORS_PER_COMMITTEE: u64 = 16;
-    /// `TARGET_AGGREGATORS_PER_SYNC_SUBCOMMITTEE`, the same in both.
+    /// `TARGET_AGGREGATORS_PER_SYNC_SUBCOMMITTEE` (both presets).
     pub const TARGET_AGGREGATORS_PER_SYNC_SUBCOMMITTEE: u64 = 16;
 
     /// The value of `PRESET_BASE`.

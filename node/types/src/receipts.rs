@@ -1,7 +1,7 @@
 //! Receipts of the execution chain, and the Merkle proof that a block has one.
 //!
-//! A header's `receiptsRoot` is the root of a Merkle Patricia trie from each transaction's index to its receipt. Clients that prune receipts keep
-//! headers, so a proof shows them an old log, whoever has brought it.
+//! A header's `receiptsRoot` is the root of a Merkle Patricia trie from each transaction's index to its
+//! receipt. Execution clients that prune receipts keep headers, so a proof from anyone can verify an old log.
 
 mod rlp;
 #[cfg(test)]
@@ -14,14 +14,14 @@ use ssz_derive::{Decode, Encode};
 use self::trie::Trie;
 use crate::Root;
 
-/// The most topics of a log.
+/// Maximum topics per log.
 const MAX_TOPICS: usize = 4;
 /// Bytes of a log without topics and data.
 const SHORTEST_LOG: usize = 24;
-/// Transaction types are below this byte, and the RLP of an untyped receipt does not begin below it (EIP-2718).
+/// Transaction types are below this byte; the RLP of a legacy receipt starts at or above it (EIP-2718).
 const UNTYPED: u8 = 0x80;
 
-/// A log, as consensus has it.
+/// A log's consensus fields.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Log {
     /// The contract that wrote it.
@@ -49,16 +49,16 @@ impl Log {
     }
 }
 
-/// A receipt, as consensus has it. Its bloom filter follows from its logs.
+/// A receipt's consensus fields. Its bloom filter follows from its logs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Receipt {
     /// The type of its transaction; 0 for a legacy one.
     pub kind: u8,
     /// The transaction was not reverted.
     pub succeeded: bool,
-    /// Gas of the block's transactions up to and with this one.
+    /// Gas used in the block up to and including this receipt.
     pub cumulative_gas: u64,
-    /// In order.
+    /// Its logs.
     pub logs: Vec<Log>,
 }
 
@@ -76,8 +76,8 @@ impl Receipt {
     }
 }
 
-/// Whether an encoded receipt has succeeded, and its logs.
-fn outcome(receipt: &[u8]) -> Option<(bool, Vec<Log>)> {
+/// Decodes a receipt into its success flag and its logs.
+fn decode_outcome(receipt: &[u8]) -> Option<(bool, Vec<Log>)> {
     let fields = receipt.split_first().filter(|(kind, _)| **kind < UNTYPED).map_or(receipt, |(_, rest)| rest);
     let &[status, _gas, _bloom, logs] = rlp::items(fields, 4)?.as_slice() else { return None };
     let logs =
@@ -89,14 +89,14 @@ fn outcome(receipt: &[u8]) -> Option<(bool, Vec<Log>)> {
 pub struct ReceiptTrie(Trie);
 
 impl ReceiptTrie {
-    /// Of these, in the order of their transactions.
+    /// Builds the trie; receipts are in block order.
     #[must_use]
     pub fn new(receipts: &[Receipt]) -> Self {
         let entry = |(index, receipt): (usize, &Receipt)| (alloy_rlp::encode(index), receipt.encode());
         Self(Trie::new(receipts.iter().enumerate().map(entry)))
     }
 
-    /// What the block's header has as `receiptsRoot`.
+    /// The `receiptsRoot` of the block's header.
     #[must_use]
     pub const fn root(&self) -> Root {
         self.0.root
@@ -109,53 +109,55 @@ impl ReceiptTrie {
     }
 }
 
-/// Why a proof shows nothing.
+/// Why a proof is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ProofError {
-    /// It is forged, or of another block or branch.
+    /// The proof is forged, or for another block.
     #[error("the proof does not match the block's receipts root")]
     OtherRoot,
-    /// Its nodes do not lead from that root to a receipt at its index.
+    /// The proof's nodes do not lead to a receipt at its index.
     #[error("the proof is malformed")]
     Malformed,
-    /// It is true, and of a transaction that had no effect.
+    /// The proof is valid, but the transaction reverted.
     #[error("the proven transaction was reverted")]
     Failed,
 }
 
-/// One receipt of a block, with the way to it from the header.
+/// The Merkle proof of one receipt of a block.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct ReceiptProof {
     /// The block's number.
     pub block: u64,
-    /// The transaction's index in it.
+    /// The transaction's index.
     pub index: u32,
     /// The nodes of the trie in RLP, from the root to the one that holds the receipt.
     pub nodes: Vec<Vec<u8>>,
 }
 
 impl ReceiptProof {
-    /// The longest that is read. A transaction has the gas for 2 MiB of logs (EIP-7825), and a block once had it for less than this.
+    /// Largest proof accepted. A transaction has gas for 2 MiB of logs (EIP-7825); earlier blocks had gas for
+    /// less than this limit.
     pub const MAX_BYTES: usize = 8 << 20;
     /// A node for each nibble of the longest index in RLP, and a leaf.
     const MAX_NODES: u32 = 11;
 
-    /// Reads one in SSZ that a stranger has made.
+    /// Decodes an untrusted proof from SSZ.
     #[must_use]
     pub fn from_bytes(bytes: &[u8]) -> Option<Self> {
-        // The first offset of the nodes tells how many there are, before room is made for them.
+        // The first offset gives the number of nodes, so check it before allocating them.
         let offsets = u32::from_le_bytes(*bytes.get(16..)?.first_chunk()?);
         let is_bounded = bytes.len() <= Self::MAX_BYTES && offsets / 4 <= Self::MAX_NODES;
         is_bounded.then(|| ssz::Decode::from_ssz_bytes(bytes).ok()).flatten()
     }
 
-    /// The receipts root that it claims.
+    /// The claimed receipts root.
     #[must_use]
     pub fn root(&self) -> Root {
         self.nodes.first().map_or(Root::ZERO, keccak256)
     }
 
-    /// The logs of the receipt, given the receipts root of [its block](Self::block) in a chain that the caller trusts.
+    /// The logs of the receipt, given the receipts root of [its block](Self::block) in a chain that the
+    /// caller trusts.
     ///
     /// # Errors
     /// [`ProofError`]
@@ -163,8 +165,8 @@ impl ReceiptProof {
         if self.root() != receipts_root {
             return Err(ProofError::OtherRoot);
         }
-        let receipt = trie::proven(receipts_root, &alloy_rlp::encode(self.index), &self.nodes);
-        let (succeeded, logs) = receipt.and_then(outcome).ok_or(ProofError::Malformed)?;
+        let receipt = trie::verify_proof(receipts_root, &alloy_rlp::encode(self.index), &self.nodes);
+        let (succeeded, logs) = receipt.and_then(decode_outcome).ok_or(ProofError::Malformed)?;
         succeeded.then_some(logs).ok_or(ProofError::Failed)
     }
 }

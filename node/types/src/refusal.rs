@@ -1,8 +1,8 @@
-//! The one numbered list of reasons to refuse something.
+//! The single numbered list of refusal reasons.
 //!
-//! The numbers are those of Boole (`ssv-spec types/error.go`). They never travel; the published vectors assert
-//! them, and a duty that failed is recorded with one. Alan numbered two more codes and shifted the rest by two:
-//! that map belongs to the vectors alone.
+//! The numbers are those of the Boole fork (`ssv-spec types/error.go`). They are never sent; the test vectors
+//! assert them, and a failed duty is recorded with one. Alan numbered two more codes and shifted the rest by
+//! two: only the test vectors need that mapping.
 
 /// Defines the codes with their numbers and one line each.
 macro_rules! refusal_codes {
@@ -17,7 +17,7 @@ macro_rules! refusal_codes {
             /// Every code in the order of the numbers.
             pub const ALL: &'static [RefusalCode] = &[$(RefusalCode::$name),+];
 
-            /// The number in the reference.
+            /// The error code in ssv-spec.
             #[must_use]
             pub const fn code(self) -> u64 {
                 match self {
@@ -33,7 +33,7 @@ macro_rules! refusal_codes {
                 }
             }
 
-            /// One line for people.
+            /// A short description.
             #[must_use]
             pub const fn description(self) -> &'static str {
                 match self {
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn a_few_numbers_of_the_reference() {
+    fn a_few_numbers_of_ssv_spec() {
         assert_eq!(RefusalCode::UnmarshalSsz.code(), 1);
         assert_eq!(RefusalCode::UnknownDutyRoleData.code(), 10);
         assert_eq!(RefusalCode::PartialSigInconsistentSigner.code(), 42);

@@ -18,7 +18,7 @@ crate::named_enum! {
     pub enum SsvFork {
         /// Active on the main network since beacon epoch 327 375.
         Alan => "alan",
-        /// The fork after it; scheduled nowhere yet.
+        /// The next fork; not scheduled anywhere.
         Boole => "boole",
     }
 }
@@ -42,7 +42,7 @@ open_enum! {
         VoluntaryExit = 5,
         /// Boole only: aggregation and sync committee contribution of a whole committee.
         AggregatorCommittee = 6,
-        /// From Gloas on: a vote on the payload of the slot, without consensus.
+        /// From Gloas on: a payload attestation, without consensus.
         PayloadAttester = 7,
         /// From Gloas on: a proposer's preferences for builders, without consensus.
         ProposerPreferences = 8,
@@ -50,7 +50,7 @@ open_enum! {
 }
 
 impl RunnerRole {
-    /// The role of a duty that no runner carries out (-1 in the reference).
+    /// The role of a duty that no runner carries out (-1 in ssv-spec).
     pub const UNKNOWN: Self = Self::Other(-1);
 
     /// Whether the duty executor in the message id is a committee id (otherwise a validator key).
@@ -69,7 +69,7 @@ impl RunnerRole {
         }
     }
 
-    /// Whether messages of this role exist at slots of these forks.
+    /// Whether messages of this role exist under these forks.
     #[must_use]
     pub const fn exists_in(self, forks: SlotForks) -> bool {
         match self {
@@ -83,7 +83,7 @@ impl RunnerRole {
         }
     }
 
-    /// The reference's name for logs.
+    /// ssv-spec's name, for logs.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -135,7 +135,7 @@ open_enum! {
         ValidatorRegistration = 5,
         /// Voluntary exit.
         VoluntaryExit = 6,
-        /// Vote on the payload of a slot, from Gloas on.
+        /// Payload attestation, from Gloas on.
         PayloadAttester = 7,
         /// A proposer's preferences for builders, from Gloas on.
         ProposerPreferences = 8,
@@ -145,7 +145,8 @@ open_enum! {
 ssz_as_u64!(BeaconRole);
 
 impl BeaconRole {
-    /// The runner that carries out a duty of this role in `fork`; [`RunnerRole::UNKNOWN`] for an unknown role.
+    /// The runner that carries out a duty of this role in `fork`; [`RunnerRole::UNKNOWN`] for an unknown
+    /// role.
     #[must_use]
     pub const fn runner(self, fork: SsvFork) -> RunnerRole {
         match (self, fork) {
@@ -173,7 +174,7 @@ mod tests {
     use crate::beacon::BeaconFork;
 
     #[test]
-    fn numbers_are_those_of_the_reference_and_one_to_one() {
+    fn numbers_are_those_of_ssv_spec_and_one_to_one() {
         for (number, role) in RunnerRole::KNOWN.iter().enumerate() {
             assert_eq!(role.number(), i32::try_from(number).unwrap());
         }

@@ -1,6 +1,6 @@
-//! A validator as one operator of its committee holds it, in the reference's layout.
+//! A validator as one operator of its committee holds it, in ssv-spec's layout.
 //!
-//! Local only; the layout matters to the published vectors. Source: `ssv-spec types/share.go`.
+//! Local only; the layout matters to the test vectors. Source: `ssv-spec types/share.go`.
 
 use std::collections::BTreeSet;
 
@@ -23,7 +23,7 @@ pub struct ShareMember {
 /// A validator and the shares of its key.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode, TreeHash)]
 pub struct Share {
-    /// Its number on the beacon chain.
+    /// The validator's beacon index.
     pub validator_index: ValidatorIndex,
     /// Its key.
     pub validator_public_key: PublicKeyBytes,
@@ -35,7 +35,7 @@ pub struct Share {
     pub domain: DomainType,
     /// Who receives the fees of its blocks.
     pub fee_recipient: Address,
-    /// What its blocks say.
+    /// Its block graffiti.
     pub graffiti: Root,
 }
 
@@ -46,8 +46,8 @@ impl Share {
         self.committee.iter().find(|member| member.signer == signer).map(|member| member.share_public_key)
     }
 
-    /// The rules a record can check on itself (`Share.Validate`, April 2026); `domain_known` holds every
-    /// (network, fork) domain of the node.
+    /// Runs the stateless checks (`Share.Validate`, April 2026). `domain_known` accepts every (network, fork)
+    /// domain of the node.
     ///
     /// # Errors
     /// [`RefusalCode::InvalidShare`].

@@ -1,4 +1,4 @@
-//! What a BLS signature on the beacon chain is over: the root of an object, mixed with a domain.
+//! Signing roots of the beacon chain: the root of an object, mixed with a domain.
 //!
 //! Source: consensus-specs `specs/phase0/beacon-chain.md`, `compute_domain` and `compute_signing_root`.
 
@@ -43,7 +43,7 @@ pub enum BeaconDomainType {
     BeaconBuilder,
     /// A request authorisation for a builder.
     BuilderRequestAuth,
-    /// A vote on the payload of a slot.
+    /// A payload attestation.
     PtcAttester,
     /// A proposer's preferences for builders.
     ProposerPreferences,

@@ -1,7 +1,7 @@
-//! Text that somebody else wrote: a peer, a server, another operator.
+//! Untrusted text, from a peer, a server or another operator.
 
-/// At most `max_chars` characters of `text`, with `replacement` in place of each control character. With those, the author could forge
-/// log lines or drive a terminal.
+/// At most `max_chars` characters of `text`, with `replacement` in place of each control character, which
+/// could otherwise forge log lines or drive a terminal.
 #[must_use]
 pub fn printable(text: &str, replacement: &str, max_chars: usize) -> String {
     text.replace(char::is_control, replacement).chars().take(max_chars).collect()

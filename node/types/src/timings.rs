@@ -2,18 +2,18 @@
 
 use std::time::Duration;
 
-/// Upper bounds of the buckets, microseconds. Those of the reference, so that one dashboard serves both.
+/// Upper bounds of the buckets, in microseconds. As in the Go node, so that one dashboard serves both.
 pub const BUCKETS_MICROS: [u64; 16] = [
     0, 1_000, 5_000, 10_000, 25_000, 50_000, 75_000, 100_000, 250_000, 500_000, 750_000, 1_000_000,
     2_500_000, 5_000_000, 7_500_000, 10_000_000,
 ];
 
-/// How often something took how long.
+/// A histogram of durations.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Timings {
-    /// How many fell into each bucket and no earlier one; the last count is of those beyond all bounds.
+    /// Count per bucket, not cumulative; the last entry counts durations above all bounds.
     pub counts: [u64; BUCKETS_MICROS.len() + 1],
-    /// All together, microseconds.
+    /// Total time in microseconds.
     pub sum_micros: u64,
 }
 
@@ -28,7 +28,7 @@ impl Timings {
         self.sum_micros = self.sum_micros.saturating_add(micros);
     }
 
-    /// How many there are.
+    /// Number of samples.
     #[must_use]
     pub fn count(&self) -> u64 {
         self.counts.iter().fold(0, |sum, count| sum.saturating_add(*count))

@@ -21,7 +21,7 @@ use crate::refusal::RefusalCode;
     serde::Deserialize,
 )]
 pub struct Checkpoint {
-    /// The epoch it closes.
+    /// Checkpoint epoch.
     #[serde(with = "serde_utils::quoted_u64")]
     pub epoch: Epoch,
     /// The block root at its first slot.
@@ -67,7 +67,8 @@ impl BeaconVote {
     }
 }
 
-/// As [`BeaconVote`], at the slots of Gloas: with what the vote says of the payload; 120 bytes (`SIPs sips/epbs_support.md`).
+/// As [`BeaconVote`], for Gloas slots: adds the head block's payload status; 120 bytes
+/// (`SIPs sips/epbs_support.md`).
 #[derive(
     Clone,
     Copy,
@@ -87,7 +88,7 @@ pub struct GloasBeaconVote {
     pub source: Checkpoint,
     /// Checkpoint of the duty's epoch.
     pub target: Checkpoint,
-    /// The index in the attestation's data: 1 if the payload of an earlier head block is there, else 0.
+    /// The attestation index: 1 if the head block is from an earlier slot and has its payload, else 0.
     pub attestation_data_index: CommitteeIndex,
 }
 
@@ -95,7 +96,7 @@ impl GloasBeaconVote {
     /// Encoded size in bytes.
     pub const SSZ_LEN: usize = 120;
 
-    /// What was voted for before Gloas.
+    /// The vote in its pre-Gloas form.
     #[must_use]
     pub const fn without_payload(&self) -> BeaconVote {
         BeaconVote { block_root: self.block_root, source: self.source, target: self.target }

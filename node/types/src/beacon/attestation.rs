@@ -15,7 +15,8 @@ container! {
         /// The slot.
         #[serde(with = "serde_utils::quoted_u64")]
         pub slot: Slot,
-        /// The beacon committee before Electra, 0 in Electra and Fulu, from Gloas on whether the payload of the head block is there.
+        /// Before Electra the beacon committee; 0 in Electra and Fulu; from Gloas on, whether the head
+        /// block's payload is present.
         #[serde(with = "serde_utils::quoted_u64")]
         pub index: CommitteeIndex,
         /// Head block.
@@ -28,8 +29,8 @@ container! {
 }
 
 impl AttestationData {
-    /// The data that a decided vote and a duty make (`ssv-spec ssv/committee.go`). `index` is the duty's committee
-    /// before Electra, 0 in Electra and Fulu, and the decided one from Gloas on.
+    /// Builds the data from a decided beacon vote (`ssv-spec ssv/committee.go`). `index` is the duty's
+    /// committee before Electra, 0 in Electra and Fulu, and the decided one from Gloas on.
     #[must_use]
     pub const fn of_vote(vote: &BeaconVote, slot: Slot, index: CommitteeIndex) -> Self {
         Self { slot, index, beacon_block_root: vote.block_root, source: vote.source, target: vote.target }
@@ -41,7 +42,7 @@ container! {
     pub struct Attestation {
         /// Members of the committee that signed.
         pub aggregation_bits: BitList<U2048>,
-        /// What they signed.
+        /// The signed data.
         pub data: AttestationData,
         /// Their aggregate signature.
         pub signature: SignatureBytes,
@@ -53,7 +54,7 @@ container! {
     pub struct AttestationElectra<P: Preset> {
         /// Members of the committees that signed, one committee after the other.
         pub aggregation_bits: BitList<P::MaxValidatorsPerSlot>,
-        /// What they signed.
+        /// The signed data.
         pub data: AttestationData,
         /// Their aggregate signature.
         pub signature: SignatureBytes,
@@ -63,7 +64,7 @@ container! {
 }
 
 container! {
-    /// One validator's attestation on its way to a beacon node, from Electra on; 240 bytes.
+    /// One validator's attestation as sent to a beacon node, from Electra on; 240 bytes.
     #[derive(Copy)]
     pub struct SingleAttestation {
         /// The attester's beacon committee.
@@ -72,7 +73,7 @@ container! {
         /// The attester.
         #[serde(with = "serde_utils::quoted_u64")]
         pub attester_index: ValidatorIndex,
-        /// What it signed.
+        /// Signed data.
         pub data: AttestationData,
         /// Its signature.
         pub signature: SignatureBytes,
@@ -87,7 +88,7 @@ container! {
         pub aggregator_index: ValidatorIndex,
         /// The aggregate.
         pub aggregate: Attestation,
-        /// Signature over the slot that made it an aggregator.
+        /// The slot signature that selected the aggregator.
         pub selection_proof: SignatureBytes,
     }
 }
@@ -100,7 +101,7 @@ container! {
         pub aggregator_index: ValidatorIndex,
         /// The aggregate.
         pub aggregate: AttestationElectra<P>,
-        /// Signature over the slot that made it an aggregator.
+        /// The slot signature that selected the aggregator.
         pub selection_proof: SignatureBytes,
     }
 }

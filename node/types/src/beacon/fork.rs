@@ -9,8 +9,8 @@ byte_id! {
 }
 
 crate::named_enum! {
-    /// A fork of the beacon chain, in the order of activation. The names are those of the beacon API's version
-    /// header.
+    /// A fork of the beacon chain, in the order of activation. The names are those of the beacon API's
+    /// version header.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
     #[serde(rename_all = "lowercase")]
     pub enum BeaconFork {
@@ -49,13 +49,15 @@ impl BeaconFork {
         }
     }
 
-    /// Whether attestations cross committees: their bytes have the Electra layout, and the index in their data is no committee.
+    /// Whether attestations span committees: they have the Electra layout, and their data's index is not a
+    /// committee index.
     #[must_use]
     pub fn has_electra_attestations(self) -> bool {
         self >= Self::Electra
     }
 
-    /// Whether payloads travel apart from blocks, and everything that came with it: deadlines, duties, values, roots.
+    /// Whether Gloas applies: payloads are separate from blocks, which changes deadlines, duties, values and
+    /// roots.
     #[must_use]
     pub const fn is_gloas(self) -> bool {
         match self {
@@ -98,7 +100,7 @@ open_enum! {
 ssz_as_u64!(DataVersion);
 
 impl DataVersion {
-    /// The fork, when there is one of this number.
+    /// The fork with this number, if any.
     #[must_use]
     pub fn fork(self) -> Option<BeaconFork> {
         BeaconFork::ALL.into_iter().find(|fork| fork.data_version() == self)

@@ -29,7 +29,7 @@ pub use sync_committee::{
     SyncCommitteeContribution, SyncCommitteeMessage,
 };
 
-/// The derives of a container of the beacon chain.
+/// Defines a beacon chain SSZ container.
 macro_rules! container {
     ($(#[$meta:meta])* pub struct $name:ident { $($body:tt)* }) => {
         $(#[$meta])*
@@ -50,7 +50,7 @@ macro_rules! container {
     };
 }
 
-/// As [`container`], with the root of a progressive container: no field but those listed, in their order.
+/// As [`container`], but hashed as a progressive container of exactly the listed fields, in their order.
 macro_rules! progressive_container {
     ($(#[$meta:meta])* pub struct $name:ident { $($(#[$about:meta])* pub $field:ident: $type:ty,)+ }) => {
         $(#[$meta])*

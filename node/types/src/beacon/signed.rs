@@ -1,5 +1,5 @@
-//! Aggregates, contributions and builder registrations with the validator's signature. Attestations, sync committee messages, blocks
-//! and exits have theirs beside the unsigned form.
+//! Signed aggregates, contributions and builder registrations. The signed forms of attestations, sync
+//! committee messages, blocks and exits are next to the unsigned ones.
 
 use super::attestation::{AggregateAndProof, AggregateAndProofElectra, AnyAggregateAndProof};
 use super::block::operations::SignedVoluntaryExit;

@@ -24,7 +24,7 @@ container! {
 }
 
 container! {
-    /// The votes of one subcommittee; 160 bytes (mainnet), 145 (minimal).
+    /// A subcommittee's aggregate; 160 bytes (mainnet), 145 (minimal).
     pub struct SyncCommitteeContribution<P: Preset> {
         /// The slot.
         #[serde(with = "serde_utils::quoted_u64")]
@@ -62,7 +62,7 @@ container! {
         pub aggregator_index: ValidatorIndex,
         /// The contribution.
         pub contribution: SyncCommitteeContribution<P>,
-        /// Signature over the selection data that made it an aggregator.
+        /// The selection data's signature, which selects the aggregator.
         pub selection_proof: SignatureBytes,
     }
 }

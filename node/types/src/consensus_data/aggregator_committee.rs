@@ -17,7 +17,7 @@ use crate::refusal::RefusalCode;
 pub struct AssignedAggregator {
     /// The validator.
     pub validator_index: ValidatorIndex,
-    /// The signature that made it an aggregator.
+    /// Proof that the validator aggregates.
     pub selection_proof: SignatureBytes,
     /// Its beacon committee; for a contributor, its sync subnet.
     pub committee_index: CommitteeIndex,
@@ -25,7 +25,7 @@ pub struct AssignedAggregator {
 
 /// Aggregates and contributions of a committee's validators at one slot (`ssv-spec types/consensus_data.go`).
 ///
-/// Its own limits allow 8 970 524 bytes, more than full data can carry: an encoder also checks
+/// Its list limits allow 8 970 524 bytes, more than fits in a message: an encoder also checks
 /// [`crate::message::MAX_FULL_DATA_LEN`].
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode, TreeHash)]
 pub struct AggregatorCommitteeConsensusData<P: Preset> {
@@ -44,10 +44,10 @@ pub struct AggregatorCommitteeConsensusData<P: Preset> {
 }
 
 impl<P: Preset> AggregatorCommitteeConsensusData<P> {
-    /// The rules the data can check on itself.
+    /// Runs the stateless checks on the data.
     ///
     /// # Errors
-    /// The code of the first broken rule, in the reference's order.
+    /// The code of the first broken rule, in ssv-spec's order.
     pub fn validate(&self) -> Result<(), RefusalCode> {
         if self.aggregators.is_empty() && self.contributors.is_empty() {
             return Err(RefusalCode::AggCommConsensusDataNoValidator);

@@ -1,6 +1,6 @@
-//! The sync committee contributions of one validator, in Alan's own encoding.
+//! A validator's sync committee contributions, in the Alan fork's encoding.
 //!
-//! The reference writes this list as if its items were of variable size: a table of 4-byte offsets comes first.
+//! ssv-spec encodes this list as if its items were of variable size: a table of 4-byte offsets comes first.
 //! The root is the ordinary one. Source: `ssv-spec types/contributions_encoding.go`.
 
 use ssz::{BYTES_PER_LENGTH_OFFSET, Decode, DecodeError, Encode};
@@ -39,7 +39,7 @@ impl<P: Preset> Encode for Contributions<P> {
 
     fn ssz_append(&self, buf: &mut Vec<u8>) {
         let items: Vec<Vec<u8>> = self.0.iter().map(Encode::as_ssz_bytes).collect();
-        // A list of byte strings is what the reference makes of it.
+        // ssv-spec encodes this as a list of byte strings.
         items.ssz_append(buf);
     }
 }

@@ -36,7 +36,7 @@ pub struct ProposerConsensusData {
     pub data_ssz: ByteList<8_388_608>,
 }
 
-/// Alan's name for the same layout, shared by three runners.
+/// The Alan fork's name, used by three runners.
 pub type ValidatorConsensusData = ProposerConsensusData;
 
 impl ProposerConsensusData {

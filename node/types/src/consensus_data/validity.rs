@@ -1,4 +1,5 @@
-//! The rules that a duty's data check on themselves: Boole's for a proposer, Alan's for three roles in one type.
+//! Stateless checks of consensus data: for a proposer in the Boole fork, and for three roles in the Alan
+//! fork.
 
 use ssz::Decode;
 
@@ -9,25 +10,25 @@ use crate::preset::{Mainnet, Minimal, Preset, PresetName};
 use crate::refusal::RefusalCode;
 use crate::role::BeaconRole;
 
-/// Why Alan's consensus data are refused. Its value checks hide all of these behind one code (64).
+/// Why consensus data are invalid in the Alan fork. Its value checks report all as code 64.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AlanDataError {
-    /// A rule that Boole numbers too.
+    /// A rule that has a Boole code.
     #[error("{0}")]
     Rule(RefusalCode),
-    /// A builder registration has no consensus (Alan's number 10).
+    /// A builder registration has no consensus (Alan's code 10).
     #[error("a validator registration has no consensus data")]
     Registration,
-    /// A voluntary exit has no consensus (Alan's number 11).
+    /// A voluntary exit has no consensus (Alan's code 11).
     #[error("a voluntary exit has no consensus data")]
     Exit,
-    /// No aggregate has this version; without a number in the reference.
+    /// No aggregate has this version; ssv-spec has no code for this.
     #[error("unknown aggregate version")]
     UnknownAggregateVersion,
 }
 
 impl ProposerConsensusData {
-    /// The proposer's block.
+    /// Decodes the block.
     ///
     /// # Errors
     /// As [`crate::beacon::ProposedBlock::decode`]: 11 or 1.
@@ -35,7 +36,7 @@ impl ProposerConsensusData {
         AnyProposedBlock::decode(preset, self.version, &self.data_ssz)
     }
 
-    /// Boole's rules: a proposer's duty (10) and a block that decodes (11, 1).
+    /// Boole fork checks: a proposer duty (code 10), a valid encoding (11, 1).
     ///
     /// # Errors
     /// The code of the first broken rule.
@@ -46,20 +47,20 @@ impl ProposerConsensusData {
         self.block(preset).map(drop)
     }
 
-    /// Alan's rules (`ValidatorConsensusData.Validate`): by role, the data decode as what the role signs.
+    /// Alan fork checks (`ValidatorConsensusData.Validate`): the data must decode as the role's object.
     ///
     /// # Errors
     /// The first broken rule.
     pub fn validate_alan(&self, preset: PresetName) -> Result<(), AlanDataError> {
         match self.duty.role {
-            BeaconRole::Aggregator => self.aggregate_decodes(preset),
+            BeaconRole::Aggregator => self.check_aggregate(preset),
             BeaconRole::Proposer => self.block(preset).map(drop).map_err(AlanDataError::Rule),
             BeaconRole::SyncCommitteeContribution => {
                 let decodes = match preset {
                     PresetName::Mainnet => Contributions::<Mainnet>::from_ssz_bytes(&self.data_ssz).is_ok(),
                     PresetName::Minimal => Contributions::<Minimal>::from_ssz_bytes(&self.data_ssz).is_ok(),
                 };
-                decoded(decodes)
+                require_decoded(decodes)
             }
             BeaconRole::ValidatorRegistration => Err(AlanDataError::Registration),
             BeaconRole::VoluntaryExit => Err(AlanDataError::Exit),
@@ -71,16 +72,16 @@ impl ProposerConsensusData {
         }
     }
 
-    fn aggregate_decodes(&self, preset: PresetName) -> Result<(), AlanDataError> {
+    fn check_aggregate(&self, preset: PresetName) -> Result<(), AlanDataError> {
         let fork = self.version.fork().ok_or(AlanDataError::UnknownAggregateVersion)?;
         match preset {
-            PresetName::Mainnet => self.aggregate_is::<Mainnet>(fork),
-            PresetName::Minimal => self.aggregate_is::<Minimal>(fork),
+            PresetName::Mainnet => self.check_aggregate_in::<Mainnet>(fork),
+            PresetName::Minimal => self.check_aggregate_in::<Minimal>(fork),
         }
     }
 
-    fn aggregate_is<P: Preset>(&self, fork: BeaconFork) -> Result<(), AlanDataError> {
-        decoded(if fork.is_gloas() {
+    fn check_aggregate_in<P: Preset>(&self, fork: BeaconFork) -> Result<(), AlanDataError> {
+        require_decoded(if fork.is_gloas() {
             AggregateAndProofGloas::<P>::from_ssz_bytes(&self.data_ssz).is_ok()
         } else if fork.has_electra_attestations() {
             AggregateAndProofElectra::<P>::from_ssz_bytes(&self.data_ssz).is_ok()
@@ -90,6 +91,6 @@ impl ProposerConsensusData {
     }
 }
 
-fn decoded(decodes: bool) -> Result<(), AlanDataError> {
+fn require_decoded(decodes: bool) -> Result<(), AlanDataError> {
     if decodes { Ok(()) } else { Err(AlanDataError::Rule(RefusalCode::UnmarshalSsz)) }
 }

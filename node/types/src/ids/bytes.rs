@@ -1,4 +1,4 @@
-//! Identifiers that are fixed runs of bytes.
+//! Fixed-size byte-array identifiers.
 
 /// Text that is not the hex form of a fixed number of bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -6,17 +6,17 @@ pub enum ParseBytesError {
     /// A character outside 0-9, a-f, A-F, or an odd number of them.
     #[error("not hexadecimal")]
     NotHex,
-    /// Another number of bytes.
+    /// The byte count is wrong.
     #[error("got {got} bytes, expected {expected}")]
     WrongLength {
-        /// Bytes offered.
+        /// Bytes given.
         got: usize,
         /// Bytes needed.
         expected: usize,
     },
 }
 
-/// Defines a fixed run of bytes with hex text, serde, SSZ and tree hash.
+/// Defines a byte-array type with hex text, serde, SSZ and tree hash.
 macro_rules! byte_id {
     ($(#[$meta:meta])* $name:ident, $len:literal) => {
         $(#[$meta])*
@@ -151,7 +151,8 @@ macro_rules! byte_id {
 pub(crate) use byte_id;
 
 byte_id! {
-    /// A compressed BLS12-381 G1 point: a validator's or a share's public key. Not checked to be on the curve.
+    /// A compressed BLS12-381 G1 point: a validator's or a share's public key. Not checked to be on the
+    /// curve.
     PublicKeyBytes, 48
 }
 
@@ -161,7 +162,7 @@ byte_id! {
 }
 
 byte_id! {
-    /// Network and fork of a message: two zero bytes, the network lane, the version within it
+    /// Network and fork of a message: two zero bytes, a network byte, a version byte
     /// (`ssv-spec types/domain_type.go`).
     DomainType, 4
 }

@@ -1,18 +1,19 @@
-//! The name of a set of operators.
+//! The id of a set of operators.
 
 use sha2::{Digest, Sha256};
 
 use super::{OperatorId, byte_id};
 
 byte_id! {
-    /// SHA-256 over the sorted operator ids, each as 4 bytes little-endian (`ssv-spec types/committee_id.go`).
+    /// SHA-256 over the sorted operator ids, each as 4 bytes little-endian
+    /// (`ssv-spec types/committee_id.go`).
     ///
     /// Not the contract's cluster id, which is a keccak over owner and operators.
     CommitteeId, 32
 }
 
 impl CommitteeId {
-    /// The id of these operators, given in any order. Ids are truncated to their low 32 bits, as the reference does.
+    /// The id of these operators, given in any order. Ids are truncated to their low 32 bits, as in ssv-spec.
     #[must_use]
     pub fn of(operators: &[OperatorId]) -> Self {
         let mut sorted: Vec<u64> = operators.iter().map(|id| id.get()).collect();

@@ -1,4 +1,4 @@
-//! The address of a message: network and fork, runner role, and whose duty it is.
+//! The id of a message: network and fork, runner role, and whose duty it is.
 
 use super::{CommitteeId, DomainType, PublicKeyBytes, byte_id};
 use crate::role::RunnerRole;
@@ -6,7 +6,8 @@ use crate::role::RunnerRole;
 byte_id! {
     /// Domain (4 bytes), role (`i32` little-endian), duty executor (48 bytes); `ssv-spec types/messages.go`.
     ///
-    /// The executor is a validator key, or 16 zero bytes and a committee id. A received id may break any of this.
+    /// The executor is a validator key, or 16 zero bytes and a committee id. A received id may break any of
+    /// this.
     MessageId, 56
 }
 
@@ -63,7 +64,8 @@ impl MessageId {
         PublicKeyBytes(self.executor())
     }
 
-    /// The executor read as a committee id: its last 32 bytes. The 16 bytes before are not looked at, as in the reference.
+    /// The executor read as a committee id: its last 32 bytes. The 16 bytes before are ignored, as in the Go
+    /// node.
     #[must_use]
     pub fn committee_id(&self) -> CommitteeId {
         let mut id = [0; 32];

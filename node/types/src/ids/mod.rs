@@ -1,7 +1,7 @@
-//! Identifiers. Every one is a type of its own, so that two of them cannot be confused.
+//! Identifiers. Each has a type of its own, so that two of them cannot be confused.
 //!
-//! Counters are transparent numbers in JSON; byte ids are `0x` hex. (The beacon API quotes its numbers; the
-//! containers that travel there say so field by field.)
+//! Counters are transparent numbers in JSON; byte ids are `0x` hex. (The beacon API quotes its numbers; its
+//! containers declare that field by field.)
 
 mod bytes;
 mod committee_id;

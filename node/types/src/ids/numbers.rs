@@ -50,17 +50,17 @@ macro_rules! number {
 }
 
 number! {
-    /// An operator's number in the registry contract. 0 is invalid everywhere.
+    /// An operator's id in the registry contract. 0 is invalid everywhere.
     OperatorId
 }
 
 number! {
-    /// A validator's number on the beacon chain.
+    /// A validator's index on the beacon chain.
     ValidatorIndex
 }
 
 number! {
-    /// A beacon committee's number within a slot (for contributors: the sync subnet).
+    /// A beacon committee's index within a slot (for contributors: the sync subnet).
     CommitteeIndex
 }
 
@@ -80,7 +80,7 @@ number! {
 }
 
 impl Slot {
-    /// The slot after this one; the last representable slot stays.
+    /// The next slot, saturating at the maximum.
     #[must_use]
     pub const fn next(self) -> Self {
         Self(self.0.saturating_add(1))
@@ -98,7 +98,7 @@ impl Slot {
         Self(self.0.saturating_sub(slots))
     }
 
-    /// How many slots after `earlier` this is; `None` when it is before it.
+    /// Slots since `earlier`; `None` if `earlier` is the later slot.
     #[must_use]
     pub const fn checked_since(self, earlier: Self) -> Option<u64> {
         self.0.checked_sub(earlier.0)
@@ -109,7 +109,7 @@ impl Epoch {
     /// The epoch that no fork ever reaches: "not scheduled".
     pub const FAR_FUTURE: Self = Self(u64::MAX);
 
-    /// The epoch after this one; the last representable epoch stays.
+    /// The next epoch, saturating at the maximum.
     #[must_use]
     pub const fn next(self) -> Self {
         Self(self.0.saturating_add(1))
@@ -134,7 +134,7 @@ impl Round {
     /// The first round of every instance.
     pub const FIRST: Self = Self(1);
 
-    /// The round after this one; the last representable round stays.
+    /// The next round, saturating at the maximum.
     #[must_use]
     pub const fn next(self) -> Self {
         Self(self.0.saturating_add(1))

@@ -1,7 +1,9 @@
-//! Consensus data as the reference reads it. Its decoder, fastssz, takes four zero bytes for an empty list of byte strings, which SSZ forbids.
+//! Decodes consensus data as the Go node does. Its decoder, fastssz, accepts four zero bytes as an empty list
+//! of byte strings, which SSZ forbids.
 //!
-//! Go nodes count and relay such a message, so we must too (node/decisions/0149). Operators sign the bytes, which are kept as they came: nobody else can
-//! make the second encoding. The envelope itself stays strict, since it is rejected without signatures anyway.
+//! Go nodes count and relay such a message, so we must too (node/decisions/0149). Operators sign the bytes,
+//! which are kept as received: nobody else can make the second encoding. The outer message stays strict,
+//! since it is rejected without signatures anyway.
 
 use ssz::{Decode, DecodeError};
 
@@ -13,9 +15,9 @@ use crate::ids::{OperatorId, Root, Round, Slot};
 use crate::list::{ByteList, List};
 
 /// A list of up to 13 byte strings.
-struct Strings<T>(List<T, 13>);
+struct LenientList<T>(List<T, 13>);
 
-impl<T: Decode> Decode for Strings<T> {
+impl<T: Decode> Decode for LenientList<T> {
     fn is_ssz_fixed_len() -> bool {
         false
     }
@@ -27,15 +29,15 @@ impl<T: Decode> Decode for Strings<T> {
 
 /// The layout of [`QbftMessage`].
 #[derive(ssz_derive::Decode)]
-struct Step {
+struct LenientQbftMessage {
     msg_type: QbftMessageType,
     height: Slot,
     round: Round,
     identifier: ByteList<56>,
     root: Root,
     data_round: Round,
-    round_changes: Strings<Justification<{ QbftMessage::MAX_ROUND_CHANGE_LEN }>>,
-    prepares: Strings<Justification<{ QbftMessage::MAX_PREPARE_LEN }>>,
+    round_changes: LenientList<Justification<{ QbftMessage::MAX_ROUND_CHANGE_LEN }>>,
+    prepares: LenientList<Justification<{ QbftMessage::MAX_PREPARE_LEN }>>,
 }
 
 impl Decode for QbftMessage {
@@ -44,8 +46,16 @@ impl Decode for QbftMessage {
     }
 
     fn from_ssz_bytes(bytes: &[u8]) -> Result<Self, DecodeError> {
-        let Step { msg_type, height, round, identifier, root, data_round, round_changes, prepares } =
-            Step::from_ssz_bytes(bytes)?;
+        let LenientQbftMessage {
+            msg_type,
+            height,
+            round,
+            identifier,
+            root,
+            data_round,
+            round_changes,
+            prepares,
+        } = LenientQbftMessage::from_ssz_bytes(bytes)?;
         Ok(Self {
             msg_type,
             height,
@@ -61,15 +71,16 @@ impl Decode for QbftMessage {
 
 /// The layout of [`SignedSsvMessage`].
 #[derive(ssz_derive::Decode)]
-struct Carried {
-    signatures: Strings<RsaSignature>,
+struct LenientSignedMessage {
+    signatures: LenientList<RsaSignature>,
     operator_ids: List<OperatorId, 13>,
     ssv_message: SsvMessage,
     full_data: ByteList<MAX_FULL_DATA_LEN>,
 }
 
-/// Decodes a message that travels inside another.
+/// Decodes a message nested in a justification.
 pub(super) fn justification(bytes: &[u8]) -> Result<SignedSsvMessage, DecodeError> {
-    let Carried { signatures, operator_ids, ssv_message, full_data } = Carried::from_ssz_bytes(bytes)?;
+    let LenientSignedMessage { signatures, operator_ids, ssv_message, full_data } =
+        LenientSignedMessage::from_ssz_bytes(bytes)?;
     Ok(SignedSsvMessage { signatures: signatures.0, operator_ids, ssv_message, full_data })
 }

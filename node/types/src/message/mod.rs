@@ -1,4 +1,4 @@
-//! What travels by gossip, and what travels inside it.
+//! Gossip messages, and the messages inside them.
 //!
 //! ```text
 //! SignedSsvMessage  signatures, operator ids, full data
@@ -7,10 +7,9 @@
 //!     PartialSignatureMessages   one operator's BLS signatures
 //! ```
 //!
-//! Decoding is strict and canonical: what decodes encodes back to the same bytes, but for an empty list inside
-//! consensus data (`lenient`). The two forks share every
-//! layout and differ in two list limits, which the types cannot both carry: types hold the larger one and
-//! [`Wire`] applies the one of the fork.
+//! Decoding is strict and canonical: a decoded message encodes to the same bytes, except for an empty list
+//! inside consensus data (`lenient`). The two forks share every layout but differ in two list limits. The
+//! types hold the larger limit, and [`Wire`] applies that of the fork.
 
 mod lenient;
 mod partial;
@@ -29,7 +28,7 @@ pub use qbft::{Justification, QbftMessage, QbftMessageType};
 pub use signed::{MAX_FULL_DATA_LEN, RsaSignature, SignedSsvMessage, full_data_root};
 pub use ssv::{MsgType, SsvMessage};
 
-/// Bytes that are not a message, or a message that its fork cannot carry.
+/// Bytes that do not decode, or a message that exceeds its fork's limits.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum WireError {
     /// The bytes do not decode.
@@ -37,7 +36,7 @@ pub enum WireError {
     Undecodable {
         /// The type that was expected.
         what: &'static str,
-        /// The decoder's words.
+        /// The decoder's error.
         reason: String,
     },
     /// A list above the limit of its fork.
@@ -68,7 +67,7 @@ pub trait Wire: Encode + Decode {
     /// Encodes for `fork`.
     ///
     /// # Errors
-    /// [`WireError::OverLimit`] when the fork cannot carry it.
+    /// [`WireError::OverLimit`] above the fork's limits.
     fn to_wire(&self, fork: SsvFork) -> Result<Vec<u8>, WireError> {
         self.check_limits(fork)?;
         Ok(self.as_ssz_bytes())
@@ -86,7 +85,7 @@ pub trait Wire: Encode + Decode {
     }
 }
 
-fn within(field: &'static str, len: usize, limit: usize, fork: SsvFork) -> Result<(), WireError> {
+fn check_limit(field: &'static str, len: usize, limit: usize, fork: SsvFork) -> Result<(), WireError> {
     if len > limit {
         return Err(WireError::OverLimit { field, len, limit, fork });
     }

@@ -2,7 +2,7 @@
 
 use tree_hash::{Hash256, TreeHash};
 
-use super::{Wire, WireError, within};
+use super::{Wire, WireError, check_limit};
 use crate::ids::{OperatorId, Root, SignatureBytes, Slot, ValidatorIndex};
 use crate::list::{List, list_root};
 use crate::open_enum::{open_enum, ssz_as_u64};
@@ -10,7 +10,8 @@ use crate::refusal::RefusalCode;
 use crate::role::SsvFork;
 
 open_enum! {
-    /// What a bundle of partial signatures signs. The numbers are those of the reference's code, not of the SIP text.
+    /// What a bundle of partial signatures signs. The numbers are those of ssv-spec's code, not of the SIP
+    /// text.
     PartialSignatureType: u64, Other {
         /// The decided value's objects.
         PostConsensus = 0,
@@ -26,11 +27,12 @@ open_enum! {
         VoluntaryExit = 5,
         /// Boole only: selection proofs of both kinds.
         AggregatorCommittee = 6,
-        /// From Gloas on: a vote on the payload of the slot.
+        /// From Gloas on: a payload attestation.
         PayloadAttestation = 7,
         /// From Gloas on: a proposer's preferences for builders.
         ProposerPreferences = 8,
-        /// From Gloas on: a proposer's authorisation to ask builders for bids; sent in the role of the preferences.
+        /// From Gloas on: a proposer's authorisation to ask builders for bids; sent in the role of the
+        /// preferences.
         BuilderRequestAuth = 9,
     }
 }
@@ -50,9 +52,9 @@ ssz_as_u64!(PartialSignatureType);
     tree_hash_derive::TreeHash,
 )]
 pub struct PartialSignatureMessage {
-    /// The share's signature. Not verified by anyone on the way.
+    /// The share's signature. Relaying peers do not verify it.
     pub partial_signature: SignatureBytes,
-    /// What it signs.
+    /// Signed root.
     pub signing_root: Root,
     /// The operator that holds the share.
     pub signer: OperatorId,
@@ -67,7 +69,7 @@ pub struct PartialSignatureMessages {
     pub msg_type: PartialSignatureType,
     /// The duty's slot.
     pub slot: Slot,
-    /// The signatures, all by one operator; Alan allows fewer than this type, see [`Wire`].
+    /// The signatures, all by one operator; the Alan fork has a lower limit, see [`Wire`].
     pub messages: List<PartialSignatureMessage, 5_048>,
 }
 
@@ -93,10 +95,10 @@ impl PartialSignatureMessages {
         tree_hash::merkle_root(&bytes, leaves.len())
     }
 
-    /// The rules a bundle can check on itself.
+    /// Runs the bundle's stateless checks.
     ///
     /// # Errors
-    /// The code of the first broken rule, in the reference's order.
+    /// The code of the first broken rule, in ssv-spec's order.
     pub fn validate(&self) -> Result<(), RefusalCode> {
         let Some(first) = self.messages.first() else {
             return Err(RefusalCode::NoPartialSigMessages);
@@ -112,10 +114,10 @@ impl PartialSignatureMessages {
         Ok(())
     }
 
-    /// As [`Self::validate`], and the bundle is by the operator that signed the message around it.
+    /// As [`Self::validate`]; also checks that the bundle is by `signer`, who signed the outer message.
     ///
     /// # Errors
-    /// The code of the first broken rule, in the reference's order.
+    /// The code of the first broken rule, in ssv-spec's order.
     pub fn validate_for_signer(&self, signer: OperatorId) -> Result<(), RefusalCode> {
         self.validate()?;
         if self.messages.iter().any(|message| message.signer != signer) {
@@ -129,6 +131,6 @@ impl Wire for PartialSignatureMessages {
     const NAME: &'static str = "PartialSignatureMessages";
 
     fn check_limits(&self, fork: SsvFork) -> Result<(), WireError> {
-        within("PartialSignatureMessages.Messages", self.messages.len(), Self::max_messages(fork), fork)
+        check_limit("PartialSignatureMessages.Messages", self.messages.len(), Self::max_messages(fork), fork)
     }
 }

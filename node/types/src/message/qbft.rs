@@ -35,7 +35,7 @@ pub struct QbftMessage {
     pub height: Slot,
     /// The round, from 1.
     pub round: Round,
-    /// The 56 bytes of the [`MessageId`], again.
+    /// A copy of the 56-byte [`MessageId`].
     pub identifier: ByteList<56>,
     /// SHA-256 of the full data; zero on a round change that has not prepared.
     pub root: Root,
@@ -77,10 +77,10 @@ impl QbftMessage {
         decode_all(&self.prepare_justification)
     }
 
-    /// The rules a message can check on itself. Justifications must decode; they are not validated here.
+    /// Runs the message's stateless checks. Justifications must decode; they are not validated here.
     ///
     /// # Errors
-    /// The code of the first broken rule, in the reference's order.
+    /// The code of the first broken rule, in ssv-spec's order.
     pub fn validate(&self) -> Result<(), RefusalCode> {
         if self.identifier.len() != MessageId::LEN {
             return Err(RefusalCode::MessageIdentifierInvalid);

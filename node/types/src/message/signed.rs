@@ -13,7 +13,8 @@ use crate::role::SsvFork;
 /// Largest full data in bytes: the largest proposer consensus data.
 pub const MAX_FULL_DATA_LEN: usize = 8_388_836;
 
-/// An RSA-2048 signature, 256 bytes when well formed. Its length is checked by the rules, not by the encoding.
+/// An RSA-2048 signature, 256 bytes when well formed. Its length is checked by the rules, not by the
+/// encoding.
 pub type RsaSignature = ByteList<256>;
 
 /// The SHA-256 that binds full data to a QBFT message's root.
@@ -29,11 +30,11 @@ pub fn full_data_root(full_data: &[u8]) -> Root {
 pub struct SignedSsvMessage {
     /// `signatures[i]` belongs to `operator_ids[i]`.
     pub signatures: List<RsaSignature, 13>,
-    /// Who signed.
+    /// Signer ids.
     pub operator_ids: List<OperatorId, 13>,
-    /// What they signed.
+    /// The signed data.
     pub ssv_message: SsvMessage,
-    /// The value in consensus; bound by the root inside the QBFT message, empty where it is not needed.
+    /// The proposed value; bound by the root inside the QBFT message, empty where it is not needed.
     pub full_data: ByteList<MAX_FULL_DATA_LEN>,
 }
 
@@ -41,12 +42,12 @@ impl SignedSsvMessage {
     /// Upper bound of the encoding in bytes, from the list limits alone.
     pub const MAX_SSZ_LEN: usize = 9_119_336;
 
-    /// The rules a message can check on itself.
+    /// Runs the message's stateless checks.
     ///
-    /// Signature lengths and the order of ids belong to gossip validation, counts to the encoding.
+    /// Gossip validation checks signature lengths and the order of ids; decoding checks the counts.
     ///
     /// # Errors
-    /// The code of the first broken rule, in the reference's order.
+    /// The code of the first broken rule, in ssv-spec's order.
     pub fn validate(&self) -> Result<(), RefusalCode> {
         if self.operator_ids.is_empty() {
             return Err(RefusalCode::NoSigners);
@@ -72,7 +73,7 @@ impl SignedSsvMessage {
         self.ssv_message.validate()
     }
 
-    /// The same message as it travels inside a justification.
+    /// A copy without full data, for use in a justification.
     #[must_use]
     pub fn without_full_data(&self) -> Self {
         Self { full_data: ByteList::empty(), ..self.clone() }

@@ -2,7 +2,7 @@
 
 use sha2::{Digest, Sha256};
 
-use super::{Wire, WireError, within};
+use super::{Wire, WireError, check_limit};
 use crate::ids::MessageId;
 use crate::list::ByteList;
 use crate::open_enum::{open_enum, ssz_as_u64};
@@ -10,29 +10,29 @@ use crate::refusal::RefusalCode;
 use crate::role::SsvFork;
 
 open_enum! {
-    /// What the data of an [`SsvMessage`] is.
+    /// The type of an [`SsvMessage`]'s data.
     MsgType: u64, Other {
         /// A [`super::QbftMessage`].
         Consensus = 0,
         /// [`super::PartialSignatureMessages`].
         PartialSignature = 1,
-        /// Defined by the reference, never processed by a duty.
+        /// Defined by ssv-spec, never processed by a duty.
         Dkg = 2,
     }
 }
 
 ssz_as_u64!(MsgType);
 
-/// A kind, an address and a payload (`ssv-spec types/messages.go`).
+/// A type, a message id and data (`ssv-spec types/messages.go`).
 #[derive(
     Clone, Debug, PartialEq, Eq, Hash, ssz_derive::Encode, ssz_derive::Decode, tree_hash_derive::TreeHash,
 )]
 pub struct SsvMessage {
-    /// What the data is.
+    /// The data's type.
     pub msg_type: MsgType,
     /// Whose duty, in which role, on which network.
     pub msg_id: MessageId,
-    /// The payload; Alan allows less than this type, see [`Wire`].
+    /// The payload; the Alan fork allows less, see [`Wire`].
     pub data: ByteList<726_932>,
 }
 
@@ -53,16 +53,16 @@ impl SsvMessage {
         ssz::Encode::as_ssz_bytes(self)
     }
 
-    /// SHA-256 of [`Self::signed_bytes`]: what an RSA signature is made of.
+    /// SHA-256 of [`Self::signed_bytes`]: the digest that RSA signs.
     #[must_use]
     pub fn signed_digest(&self) -> [u8; 32] {
         Sha256::digest(self.signed_bytes()).into()
     }
 
-    /// The rules a message can check on itself.
+    /// Runs the message's stateless checks.
     ///
     /// # Errors
-    /// The code of the first broken rule, in the reference's order.
+    /// The code of the first broken rule, in ssv-spec's order.
     pub fn validate(&self) -> Result<(), RefusalCode> {
         match self.msg_type {
             MsgType::Consensus | MsgType::PartialSignature | MsgType::Dkg => {}
@@ -79,6 +79,6 @@ impl Wire for SsvMessage {
     const NAME: &'static str = "SSVMessage";
 
     fn check_limits(&self, fork: SsvFork) -> Result<(), WireError> {
-        within("SSVMessage.Data", self.data.len(), Self::max_data_len(fork), fork)
+        check_limit("SSVMessage.Data", self.data.len(), Self::max_data_len(fork), fork)
     }
 }

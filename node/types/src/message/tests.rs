@@ -1,4 +1,4 @@
-//! Sizes published by the reference, strictness, and the rules messages check on themselves.
+//! Sizes published by ssv-spec, strictness, and the rules messages check on themselves.
 
 use proptest::prelude::*;
 use ssz::{Decode, Encode};

@@ -9,7 +9,8 @@ use super::root_of_list;
 use crate::hashing::unpacked;
 use crate::preset::Size;
 
-/// `ProgressiveBitList` with at most `N` bits. The type has no limit in the specification; what it stands for has one.
+/// `ProgressiveBitList` with at most `N` bits. The specification's type has no limit, but the data that it
+/// holds does.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize)]
 #[serde(transparent, bound = "N: Size")]
 pub struct ProgressiveBits<N: Size>(pub BitList<N>);
@@ -51,7 +52,7 @@ impl<N: Size> Decode for ProgressiveBits<N> {
 impl<N: Size> TreeHash for ProgressiveBits<N> {
     unpacked!(List);
     fn tree_hash_root(&self) -> Hash256 {
-        // No bits are no leaf, although a byte is kept for them.
+        // An empty list has no leaf, although it stores a byte.
         let used = self.0.len().div_ceil(8);
         root_of_list(self.0.as_slice().get(..used).unwrap_or_default(), self.0.len())
     }

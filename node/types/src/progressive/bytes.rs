@@ -30,7 +30,7 @@ impl Deref for ProgressiveBytes {
     }
 }
 
-/// Length and head only: a transaction can be megabytes.
+/// Prints only a prefix: a transaction can be megabytes.
 impl fmt::Debug for ProgressiveBytes {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         debug_bytes(&self.0, f)

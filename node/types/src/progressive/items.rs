@@ -9,7 +9,8 @@ use tree_hash::{Hash256, TreeHash};
 use super::root_of_list;
 use crate::hashing::{leaves_of, unpacked};
 
-/// `ProgressiveList[T]`. It holds what it is given: where a limit matters it is checked by a rule, not by the type.
+/// `ProgressiveList[T]`. It has no length limit: where a limit matters, it is checked by a rule, not by the
+/// type.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct ProgressiveList<T>(Vec<T>);
 

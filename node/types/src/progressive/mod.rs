@@ -1,7 +1,8 @@
-//! Progressive hashing: lists without a limit and containers that can grow, whose roots do not change when they do.
+//! Progressive hashing: lists without a limit and containers that can grow, whose roots do not change when
+//! they do.
 //!
-//! Their bytes are those of an ordinary list or container; the tree differs. It is a chain of binary trees of 1, 4, 16, 64 … leaves.
-//! Sources: EIP-7916 (lists), EIP-7495 (containers), in use from Gloas on (EIP-7688).
+//! Their bytes are those of an ordinary list or container; the tree differs. It is a chain of binary trees of
+//! 1, 4, 16, 64 … leaves. Sources: EIP-7916 (lists), EIP-7495 (containers), in use from Gloas on (EIP-7688).
 
 mod bits;
 mod bytes;

@@ -17,12 +17,12 @@ fn payload(mut item: &[u8], is_list: bool) -> Option<&[u8]> {
     Header::decode_bytes(&mut item, is_list).ok().filter(|_| item.is_empty())
 }
 
-/// The bytes of an item that is a string.
+/// The payload of an RLP string item.
 pub(super) fn bytes(item: &[u8]) -> Option<&[u8]> {
     payload(item, false)
 }
 
-/// The items of one that is a list of at most so many.
+/// Splits an RLP list of up to `most` items.
 pub(super) fn items(item: &[u8], most: usize) -> Option<Vec<&[u8]>> {
     let (mut rest, mut items) = (payload(item, true)?, Vec::new());
     while !rest.is_empty() && items.len() < most {

@@ -1,4 +1,5 @@
-//! The trie against Ethereum's published roots, and proofs that are true, moved or changed. Those of a real client's blocks: `execution`.
+//! The trie against Ethereum's published roots, and proofs that are true, moved or changed. Those of a real
+//! client's blocks: `execution`.
 
 use ssz::Encode;
 
@@ -14,7 +15,8 @@ fn receipts(count: u32) -> Vec<Receipt> {
     (0..count).map(receipt).collect()
 }
 
-/// `puppy` and `dogs` of Ethereum's trie tests. They have extensions, values in branches and nodes within their parents.
+/// `puppy` and `dogs` of Ethereum's trie tests. They have extensions, values in branches and nodes within
+/// their parents.
 #[test]
 fn published_roots_are_met_and_each_key_is_proven() {
     let puppy = [("do", "verb"), ("horse", "stallion"), ("doge", "coin"), ("dog", "puppy")];
@@ -29,7 +31,7 @@ fn published_roots_are_met_and_each_key_is_proven() {
         assert_eq!(made.root.to_string(), root);
         for (key, value) in entries {
             let path = made.path(key.as_bytes()).unwrap();
-            assert_eq!(trie::proven(made.root, key.as_bytes(), &path), Some(value.as_bytes()));
+            assert_eq!(trie::verify_proof(made.root, key.as_bytes(), &path), Some(value.as_bytes()));
         }
         for absent in ["", "d", "dogg", "horses"] {
             assert_eq!(made.path(absent.as_bytes()), None);

@@ -1,4 +1,5 @@
-//! When each fork of the beacon chain begins, and its version: from the node's configuration, never compiled in.
+//! When each beacon chain fork begins, and its version: from the beacon node's configuration, never compiled
+//! in.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +19,7 @@ pub struct BeaconForkRow {
     pub version: ForkVersion,
 }
 
-/// The forks of one beacon chain in order. Genesis is always there; a fork that the node does not know is not.
+/// The forks of one beacon chain in order. Always includes genesis; omits forks unknown to the beacon node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BeaconForkSchedule {
     first: BeaconForkRow,
@@ -26,12 +27,13 @@ pub struct BeaconForkSchedule {
 }
 
 impl BeaconForkSchedule {
-    /// Reads `<FORK>_FORK_EPOCH` and `<FORK>_FORK_VERSION` of the answer to `/eth/v1/config/spec`.
+    /// Reads `<FORK>_FORK_EPOCH` and `<FORK>_FORK_VERSION` from the `/eth/v1/config/spec` response.
     ///
-    /// The forks up to Electra are required, scheduled or not. A later one may be missing, unless it has an epoch.
+    /// The forks up to Electra are required, scheduled or not. A later one may be missing, unless it has an
+    /// epoch.
     ///
     /// # Errors
-    /// [`RulesError`], naming the node's key: missing, malformed, or a fork before the one that precedes it.
+    /// [`RulesError`], naming the key that is missing or malformed, or whose fork is out of order.
     pub fn from_config(
         config: &BTreeMap<String, String>,
         genesis_version: ForkVersion,
@@ -59,7 +61,7 @@ impl BeaconForkSchedule {
         Ok(Self { first, rows })
     }
 
-    /// Every fork that the node knows, in the order of activation.
+    /// The beacon node's forks, in the order of activation.
     #[must_use]
     pub fn rows(&self) -> &[BeaconForkRow] {
         &self.rows

@@ -1,6 +1,7 @@
 //! What the beacon node says about its chain: genesis, fork versions and sizes.
 //!
-//! Built from the answers of `/eth/v1/config/spec` and `/eth/v1/beacon/genesis`. Every relation is checked here once.
+//! Built from the responses of `/eth/v1/config/spec` and `/eth/v1/beacon/genesis`, which are validated here
+//! once.
 
 use std::collections::BTreeMap;
 use std::str::FromStr;
@@ -11,19 +12,19 @@ use crate::ids::{Epoch, Root};
 use crate::preset::PresetName;
 use crate::signing::{BeaconDomain, BeaconDomainType, compute_domain};
 
-/// The answer of `/eth/v1/beacon/genesis`.
+/// The `/eth/v1/beacon/genesis` response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct BeaconGenesis {
     /// Unix seconds of slot 0.
     #[serde(with = "serde_utils::quoted_u64")]
     pub genesis_time: u64,
-    /// The chain's name in signatures.
+    /// The chain's id in signatures.
     pub genesis_validators_root: Root,
     /// The first fork version.
     pub genesis_fork_version: ForkVersion,
 }
 
-/// A beacon chain as its node describes it.
+/// A beacon node's chain configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct BeaconSpec {
@@ -33,7 +34,7 @@ pub struct BeaconSpec {
     pub preset: PresetName,
     /// `SECONDS_PER_SLOT`.
     pub seconds_per_slot: u64,
-    /// `DEPOSIT_CHAIN_ID`, where the node tells it.
+    /// `DEPOSIT_CHAIN_ID`, if it is reported.
     pub deposit_chain_id: Option<u64>,
     /// `SHARD_COMMITTEE_PERIOD`: the epochs that a validator must have been active before it may exit.
     pub shard_committee_period: u64,
@@ -43,15 +44,16 @@ pub struct BeaconSpec {
     pub forks: BeaconForkSchedule,
     /// The gas limits that the network recommends.
     pub gas_limits: GasLimitSchedule,
-    /// The deadlines that the node names, such as `ATTESTATION_DUE_BPS`, in ten-thousandths of a slot.
+    /// The beacon node's deadlines, such as `ATTESTATION_DUE_BPS`, in ten-thousandths of a slot.
     pub deadlines: BTreeMap<String, u64>,
 }
 
 impl BeaconSpec {
-    /// Reads the node's two answers. `config` holds the string values of the configuration; others are not needed.
+    /// Parses the beacon node's spec and genesis. `config` holds the spec's string values; others are not
+    /// needed.
     ///
     /// # Errors
-    /// [`RulesError`], naming the node's key.
+    /// [`RulesError`], naming the bad key.
     pub fn new(config: &BTreeMap<String, String>, genesis: BeaconGenesis) -> Result<Self, RulesError> {
         let forks = BeaconForkSchedule::from_config(config, genesis.genesis_fork_version)?;
         let gas_limits = GasLimitSchedule::from_config(config);
@@ -63,7 +65,7 @@ impl BeaconSpec {
             "minimal" => PresetName::Minimal,
             other => return Err(malformed("PRESET_BASE", other, "mainnet or minimal")),
         };
-        config.sizes_are_those_of(preset)?;
+        config.check_preset_sizes(preset)?;
         let seconds_per_slot = config.number("SECONDS_PER_SLOT")?.unwrap_or(12);
         if seconds_per_slot == 0 {
             return Err(malformed("SECONDS_PER_SLOT", "0", "a positive number"));
@@ -101,9 +103,9 @@ impl BeaconSpec {
 
     /// The domain in which an object of this kind is signed at an epoch.
     ///
-    /// Exits are signed with Capella's version for ever (EIP-7044; before Capella is known, with the epoch's), builder
-    /// registrations, request authorisations and deposits with the genesis version and a zero root (builder-specs), everything else
-    /// with the version of the epoch.
+    /// Exits are signed with Capella's version for ever (EIP-7044; before Capella is known, with the
+    /// epoch's), builder registrations, request authorisations and deposits with the genesis version and a
+    /// zero root (builder-specs), everything else with the version of the epoch.
     #[must_use]
     pub fn domain(&self, kind: BeaconDomainType, epoch: Epoch) -> BeaconDomain {
         let root = self.genesis.genesis_validators_root;
@@ -136,7 +138,7 @@ pub(super) fn malformed(key: &str, value: &str, expected: &'static str) -> Rules
     RulesError::SpecMalformed { key: key.to_owned(), value: value.to_owned(), expected }
 }
 
-/// The node's configuration with typed access.
+/// Typed access to a beacon node's spec.
 pub(super) struct Config<'a>(pub(super) &'a BTreeMap<String, String>);
 
 impl Config<'_> {
@@ -151,8 +153,8 @@ impl Config<'_> {
         u64::from_str(text).map(Some).map_err(|_| malformed(key, text, "a number"))
     }
 
-    /// A node compiled with other sizes would exchange containers that nobody can read.
-    fn sizes_are_those_of(&self, preset: PresetName) -> Result<(), RulesError> {
+    /// A beacon node built with other sizes would send containers we cannot decode.
+    fn check_preset_sizes(&self, preset: PresetName) -> Result<(), RulesError> {
         let sizes = [
             ("SLOTS_PER_EPOCH", preset.slots_per_epoch()),
             ("EPOCHS_PER_SYNC_COMMITTEE_PERIOD", preset.epochs_per_sync_committee_period()),

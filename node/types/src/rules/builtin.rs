@@ -1,7 +1,7 @@
 //! The public networks, as data. Source: `ssv networkconfig/*.go`; chain ids from the chains themselves.
 //!
-//! Boole is scheduled on none of them. Its domain is published for the main network and for holesky; for hoodi and
-//! sepolia it follows from the lanes that the reference's comments reserve.
+//! Boole is scheduled on none of them. Its domain is published for mainnet and holesky; for hoodi and sepolia
+//! it follows from the ranges that the Go node's comments reserve.
 
 use alloy_primitives::{Address, address};
 
@@ -13,7 +13,7 @@ use crate::preset::PresetName;
 pub(super) const DISCOVERY_PROTOCOL_ID: [u8; 6] = *b"ssvdv5";
 
 /// Holesky's chain id. Configurations that name it are still read.
-const SHUT_DOWN: u64 = 17_000;
+const HOLESKY: u64 = 17_000;
 
 /// One public network.
 pub(super) struct Row {
@@ -89,23 +89,24 @@ impl NetworkRules {
         ROWS.iter().map(|row| row.name)
     }
 
-    /// Those of them that still run, as a list for people.
+    /// The built-in networks that still run, as one text.
     #[must_use]
     pub fn offered_names() -> String {
-        let running = ROWS.iter().filter(|row| row.chain_id != SHUT_DOWN);
+        let running = ROWS.iter().filter(|row| row.chain_id != HOLESKY);
         running.map(|row| row.name).collect::<Vec<_>>().join(", ")
     }
 
-    /// What whoever uses this network must know.
+    /// A warning for this network's users.
     #[must_use]
     pub const fn warning(&self) -> Option<&'static str> {
         match self.chain_id {
-            SHUT_DOWN => Some("the network holesky is shut down: move to hoodi, with a new data directory"),
+            HOLESKY => Some("the network holesky is shut down: move to hoodi, with a new data directory"),
             _ => None,
         }
     }
 
-    /// More than one empty slot in this many suggests a chain split. The main network misses about one in a hundred, and Hoodi one in ten.
+    /// More than one empty slot in this many suggests a chain split. Mainnet misses about one slot in a
+    /// hundred, and Hoodi one in ten.
     #[must_use]
     pub const fn slots_per_empty(&self) -> u64 {
         if self.chain_id == HOODI { 6 } else { 16 }

@@ -7,7 +7,7 @@ use crate::beacon::BeaconFork;
 use crate::ids::{Epoch, Round, Slot};
 use crate::role::{RunnerRole, SsvFork};
 
-/// Rules and beacon chain, checked against each other.
+/// A network's rules and its beacon chain's spec.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ChainRules {
@@ -17,37 +17,39 @@ pub struct ChainRules {
     pub beacon: Arc<BeaconSpec>,
 }
 
-/// The two forks that a slot belongs to. What a duty or a message of the slot looks like follows from them, whatever the clock says.
+/// The SSV fork and beacon fork of a slot. They determine the format of the slot's duties and messages,
+/// whatever the current time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct SlotForks {
-    /// Of the SSV network.
+    /// The SSV fork.
     pub ssv: SsvFork,
-    /// Of the beacon chain.
+    /// The beacon fork.
     pub beacon: BeaconFork,
 }
 
 impl SlotForks {
-    /// The SSV fork whose limits on the size of messages hold: at Gloas slots those of Boole, whether it has begun or not.
+    /// The SSV fork whose message size limits apply: at Gloas slots always Boole, whether it has begun or
+    /// not.
     #[must_use]
     pub const fn sizes(self) -> SsvFork {
         if self.beacon.is_gloas() { SsvFork::Boole } else { self.ssv }
     }
 }
 
-/// When messages of a slot are of use, in Unix milliseconds, both ends included.
+/// When a slot's messages are accepted, in Unix milliseconds, ends included.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SlotWindow {
     /// The first moment.
     pub earliest: u64,
-    /// The last moment; `None` for ever.
+    /// The end; `None` if unlimited.
     pub latest: Option<u64>,
 }
 
 impl ChainRules {
-    /// What is added to the end of a message's window for clocks that differ (`ssv message/validation/const.go`). Its start is the
-    /// role's [`Opening`].
+    /// Clock skew tolerance, added to the end of a message's window (`ssv message/validation/const.go`). The
+    /// window starts at the role's [`Opening`].
     pub const CLOCK_TOLERANCE_MILLIS: u64 = 50;
-    /// How long a message may travel beyond its last useful slot.
+    /// Grace period for a message after its last useful slot.
     pub const LATE_MARGIN_MILLIS: u64 = 3_000;
 
     /// Puts a network and its beacon chain together.
@@ -103,13 +105,14 @@ impl ChainRules {
         self.network.role_rules(self.forks_at(slot), role)
     }
 
-    /// When a round of a duty at a slot ends; `None` for a role without consensus, or that the slot does not have.
+    /// When a round of a duty at a slot ends; `None` for a role without consensus, or that the slot does not
+    /// have.
     #[must_use]
     pub fn round_end(&self, slot: Slot, role: RunnerRole, round: Round) -> Option<RoundEnd> {
         self.network.round_end(self.forks_at(slot), role, round)
     }
 
-    /// When a message of `slot` in a role with these rules is of use.
+    /// When a message of `slot` is accepted under these role rules.
     #[must_use]
     pub fn window(&self, slot: Slot, rules: &RoleRules) -> SlotWindow {
         let earliest = match rules.opening {

@@ -5,7 +5,7 @@
 //! | attestation, sync committee message | a third | a quarter | 4 s, 3 s |
 //! | aggregate, contribution | two thirds | half | 8 s, 6 s |
 //! | own payload | | half | 6 s |
-//! | vote on the payload | | three quarters | 9 s |
+//! | payload attestation | | three quarters | 9 s |
 //!
 //! Source: consensus-specs `specs/phase0/validator.md`, `specs/gloas/validator.md`.
 
@@ -25,19 +25,19 @@ impl NetworkRules {
         if fork.is_gloas() { self.slot_millis() / 2 } else { self.slot_millis().saturating_mul(2) / 3 }
     }
 
-    /// Until when the payload of a block is in time, from Gloas on.
+    /// Deadline for a block's payload to be timely, from Gloas on.
     #[must_use]
     pub const fn payload_due_millis(&self) -> u64 {
         self.slot_millis() / 2
     }
 
-    /// When the votes on the payload are due, from Gloas on.
+    /// When payload attestations are due, from Gloas on.
     #[must_use]
     pub const fn payload_votes_due_millis(&self) -> u64 {
         self.slot_millis().saturating_mul(3) / 4
     }
 
-    /// The deadline that Capstan keeps for this key of a beacon node's configuration; `None` if it has no such duty.
+    /// Capstan's deadline for this key of a beacon node's configuration; `None` if Capstan has no such duty.
     #[must_use]
     pub fn due_millis(&self, key: &str) -> Option<u64> {
         let (name, fork) =

@@ -1,12 +1,12 @@
-//! What can be wrong with a network's rules. Each error names the key and what belongs there.
+//! Errors in a network's rules. Each error names the key and the expected value.
 
 use crate::preset::PresetName;
 use crate::role::SsvFork;
 
-/// Rules that cannot be used.
+/// Invalid network rules.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RulesError {
-    /// The file is not TOML, lacks a key or has one that nobody knows.
+    /// The file is not TOML, lacks a key, or has an unknown key.
     #[error("the network file cannot be read: {0}")]
     File(String),
     /// There is no built-in network of this name.
@@ -19,12 +19,12 @@ pub enum RulesError {
         /// Names that exist.
         known: String,
     },
-    /// A key holds something that does not belong there.
+    /// A key has an invalid value.
     #[error("{key}: {problem}")]
     Key {
         /// The key, with its table.
         key: &'static str,
-        /// What is wrong and what belongs there.
+        /// What is wrong, and what is expected.
         problem: String,
     },
     /// A fork has an epoch and no domain, or the other way round where both are needed.
@@ -33,20 +33,20 @@ pub enum RulesError {
         /// The fork.
         fork: SsvFork,
     },
-    /// The beacon node does not answer with a needed value.
+    /// The beacon node's spec lacks a required value.
     #[error("the beacon node's configuration has no {key}")]
     SpecMissing {
         /// The key of the beacon node's configuration.
         key: String,
     },
-    /// The beacon node's value is not of its form.
+    /// The beacon node's value is malformed.
     #[error("the beacon node's {key} is {value:?}, which is not {expected}")]
     SpecMalformed {
         /// The key of the beacon node's configuration.
         key: String,
         /// Its value.
         value: String,
-        /// The form it should have.
+        /// The expected format.
         expected: &'static str,
     },
     /// The beacon node's chain is not the network's.
@@ -59,7 +59,7 @@ pub enum RulesError {
         /// The network's value.
         expected: String,
     },
-    /// The beacon node was built with sizes of its own.
+    /// The beacon node's preset sizes are nonstandard.
     #[error("beacon node preset mismatch: {key} = {got}, but preset {preset} has {expected}")]
     SpecPreset {
         /// The key of the beacon node's configuration.

@@ -1,7 +1,7 @@
 //! A network that is not built in: its TOML file.
 //!
-//! The file holds what nobody can be asked for. Sizes follow from the preset; genesis and beacon forks come from the
-//! beacon node. Unknown keys are refused, so that a misspelt one cannot be overlooked.
+//! The file holds what cannot be fetched. Sizes follow from the preset; genesis and beacon forks come from
+//! the beacon node. Unknown keys are refused, so that a misspelt one cannot be overlooked.
 
 use serde::Deserialize;
 
@@ -99,12 +99,12 @@ impl NetworkRules {
             total_ethereum_validators: file.total_ethereum_validators,
             bootnodes: file.bootnodes,
         };
-        rules.keep_public_timeouts()?;
+        rules.check_public_timeouts()?;
         Ok(rules)
     }
 
-    /// Operators of a public network time their rounds alike, or they cannot agree.
-    fn keep_public_timeouts(&self) -> Result<(), RulesError> {
+    /// Operators of a public network need equal round timeouts to reach consensus.
+    fn check_public_timeouts(&self) -> Result<(), RulesError> {
         let public = ROWS
             .iter()
             .any(|row| row.name == self.name || self.knows_domain(row.alan) || self.knows_domain(row.boole));

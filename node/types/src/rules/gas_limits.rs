@@ -1,4 +1,5 @@
-//! The gas limit that a network recommends, by epoch (`GAS_LIMIT_SCHEDULE`, EIP-8261). It is advice: no block is wrong by it.
+//! The gas limit that a network recommends, by epoch (`GAS_LIMIT_SCHEDULE`, EIP-8261). It does not affect
+//! block validity.
 
 use std::collections::BTreeMap;
 
@@ -19,17 +20,17 @@ struct Row {
 }
 
 impl GasLimitSchedule {
-    /// Where the configuration of a beacon node has it, as JSON.
+    /// The beacon node spec key that holds the schedule as JSON.
     pub const KEY: &str = "GAS_LIMIT_SCHEDULE";
 
-    /// Reads the value of [`Self::KEY`]. Since it is advice, one that cannot be read counts as none.
+    /// Parses the value of [`Self::KEY`]. The schedule is advisory, so a malformed one is ignored.
     #[must_use]
     pub fn from_config(config: &BTreeMap<String, String>) -> Self {
         let rows = config.get(Self::KEY).and_then(|text| serde_json::from_str::<Vec<Row>>(text).ok());
         Self(rows.into_iter().flatten().map(|row| (Epoch(row.epoch), row.gas_limit)).collect())
     }
 
-    /// What is recommended for blocks of an epoch.
+    /// The recommended gas limit for an epoch.
     #[must_use]
     pub fn at(&self, epoch: Epoch) -> Option<u64> {
         self.0.range(..=epoch).next_back().map(|(_, gas_limit)| *gas_limit)

@@ -1,4 +1,4 @@
-//! Sizes that gossip may have, as the reference derives them (`ssv message/validation/const.go`).
+//! Gossip size limits, as the Go node derives them (`ssv message/validation/const.go`).
 
 use super::SlotForks;
 use crate::role::SsvFork;
@@ -6,13 +6,13 @@ use crate::role::SsvFork;
 /// Limits in bytes. A message above one of them is refused before it is decoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct GossipLimits {
-    /// Data of an SSV message with consensus inside.
+    /// Largest data of a consensus message.
     pub max_consensus_len: usize,
-    /// Data of an SSV message with partial signatures inside.
+    /// Largest data of a partial signature message.
     pub max_partial_signatures_len: usize,
 }
 
-/// The reference's allowance for the encoding: 5 % and 4 bytes.
+/// Adds the Go node's encoding allowance: 5 % and 4 bytes.
 const fn with_overhead(len: usize) -> usize {
     len.saturating_add(len / 20).saturating_add(4)
 }
@@ -29,18 +29,18 @@ const SIGNED: usize = (SIGNERS * RSA_SIGNATURE + SIGNERS * 8 + 8 + MESSAGE_ID)
     .saturating_add(CONSENSUS)
     .saturating_add(crate::message::MAX_FULL_DATA_LEN);
 
-// The figures of the reference.
+// The figures of the Go node.
 const _: () = assert!(CONSENSUS == 740_506);
 const _: () = assert!(PARTIAL_SIGNATURES_ALAN == 151_220);
 const _: () = assert!(PARTIAL_SIGNATURES_GLOAS == 763_278);
 const _: () = assert!(GossipLimits::MAX_MESSAGE_LEN == 9_589_483);
 
 impl GossipLimits {
-    /// Payload of one gossip message, and of one RPC; the same in every fork.
+    /// Largest payload of a gossip message or an RPC; the same in every fork.
     pub const MAX_MESSAGE_LEN: usize = with_overhead(SIGNED);
 
-    /// The limits at the slots of two forks. Boole and Gloas raised the number of partial signatures, and with it their size. For Boole
-    /// the larger one is accepted although an early branch of the reference kept the smaller.
+    /// The limits under these forks. Boole and Gloas raised the number of partial signatures, and so the size
+    /// limit. For Boole the larger limit applies, although an early branch of the Go node kept the smaller.
     #[must_use]
     pub const fn of(forks: SlotForks) -> Self {
         let max_partial_signatures_len = match (forks.beacon.is_gloas(), forks.ssv) {

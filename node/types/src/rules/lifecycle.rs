@@ -1,9 +1,9 @@
-//! Where the network stands in its forks. One writer turns slots into a phase; everyone else reads it.
+//! Tracks the network's current fork. One writer advances the slot; everyone else reads it.
 //!
-//! Around a fork both sets of topics are joined: the new one from one epoch before, so that meshes exist when it
-//! begins, the old one until the last message of a duty before it has expired. What a message must look like
-//! follows from its own slot alone ([`NetworkRules::fork_at`]), never from here.
-//! Source: `SIPs sips/network_topics_minhash.md`.
+//! Around a fork both sets of topics are joined: the new set from one epoch before, so that meshes exist when
+//! it begins, the old set until the last message of a pre-fork duty has expired. A message's format follows
+//! from its own slot alone ([`NetworkRules::fork_at`]), never from here. Source:
+//! `SIPs sips/network_topics_minhash.md`.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -22,7 +22,7 @@ impl NetworkRules {
             let start = self.first_slot(row.epoch);
             let end = self.first_slot(self.forks.end_of(row.fork));
             let scheduled = row.epoch != crate::ids::Epoch::FAR_FUTURE;
-            // A fork that its successor replaces from its own first slot never was.
+            // A fork that its successor replaces at its first slot is never active.
             scheduled
                 && start < end
                 && now >= start.saturating_sub(prior)
@@ -32,13 +32,13 @@ impl NetworkRules {
     }
 }
 
-/// The writer: told of every slot by the slot clock.
+/// Tracks the current fork; advanced every slot.
 #[derive(Debug)]
 pub struct ForkLifecycle {
     shared: Arc<Shared>,
 }
 
-/// A reader. Cheap to clone, never blocks.
+/// Reads the current fork. Cheap, no lock.
 #[derive(Clone, Debug)]
 pub struct ForkWatch {
     shared: Arc<Shared>,
@@ -57,8 +57,8 @@ impl ForkLifecycle {
         Self { shared: Arc::new(Shared { rules, slot: AtomicU64::new(slot.get()) }) }
     }
 
-    /// Moves on to a slot. An earlier one than before changes nothing: forks do not end again.
-    /// Returns whether the set of joined topics changed.
+    /// Advances to a slot. An earlier slot changes nothing: forks are never undone. Returns whether the set
+    /// of joined topics changed.
     pub fn advance(&mut self, slot: Slot) -> bool {
         let before = Slot(self.shared.slot.fetch_max(slot.get(), Ordering::AcqRel));
         let rules = &self.shared.rules;
@@ -73,7 +73,7 @@ impl ForkLifecycle {
 }
 
 impl ForkWatch {
-    /// The last slot the writer was told of.
+    /// The latest slot that was recorded.
     #[must_use]
     pub fn slot(&self) -> Slot {
         Slot(self.shared.slot.load(Ordering::Acquire))
@@ -91,7 +91,7 @@ impl ForkWatch {
         self.shared.rules.subscribed_forks(self.slot())
     }
 
-    /// The rules behind it.
+    /// The network's rules.
     #[must_use]
     pub fn rules(&self) -> &Arc<NetworkRules> {
         &self.shared.rules

@@ -1,6 +1,6 @@
-//! The rules of one network, built once at start and handed down. No figure of these stands anywhere else.
+//! The rules of one network, built once at startup and passed down. Their values are defined nowhere else.
 //!
-//! [`NetworkRules`] is what an operator knows before asking anyone: a built-in network or a TOML file.
+//! [`NetworkRules`] is what an operator knows offline: a built-in network or a TOML file.
 //! [`BeaconSpec`] is what the beacon node says about its chain. [`ChainRules`] is both, checked against each
 //! other; wall-clock time exists only there.
 //!
@@ -39,8 +39,8 @@ pub use roles::{Opening, RoleRules, RoundBase, RoundEnd};
 pub use subnet::{SubnetId, Topic};
 pub use timeouts::RoundTimeouts;
 
-/// Everything about a network that does not come from its beacon chain. Built by [`NetworkRules::from_toml`] or
-/// [`NetworkRules::builtin`], which check the relations between the fields.
+/// Everything about a network that does not come from its beacon chain. Built by [`NetworkRules::from_toml`]
+/// or [`NetworkRules::builtin`], which check the relations between the fields.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct NetworkRules {
@@ -74,7 +74,7 @@ pub struct NetworkRules {
     pub peers: PeerLimits,
 }
 
-/// Limits on connections. 0 turns one off.
+/// Connection limits; 0 disables a limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PeerLimits {
     /// Peers behind one address before the score falls.
@@ -84,7 +84,7 @@ pub struct PeerLimits {
 }
 
 impl PeerLimits {
-    /// Those of the public networks.
+    /// The public networks' limits.
     pub const PUBLIC: Self = Self { ip_colocation_limit: 10, inbound_rate_limit: 8 };
 }
 
@@ -107,13 +107,13 @@ impl NetworkRules {
         Epoch(slot.get().checked_div(self.slots_per_epoch()).unwrap_or(0))
     }
 
-    /// The first slot of an epoch; saturates for epochs that never come.
+    /// The first slot of an epoch; saturates for far-future epochs.
     #[must_use]
     pub const fn first_slot(&self, epoch: Epoch) -> Slot {
         Slot(epoch.get().saturating_mul(self.slots_per_epoch()))
     }
 
-    /// The last slot of an epoch; saturates for epochs that never come.
+    /// The last slot of an epoch; saturates for far-future epochs.
     #[must_use]
     pub const fn last_slot(&self, epoch: Epoch) -> Slot {
         Slot(self.first_slot(epoch).get().saturating_add(self.slots_per_epoch().saturating_sub(1)))

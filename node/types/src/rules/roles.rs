@@ -1,51 +1,52 @@
 //! What each role may do and for how long, as data keyed by the forks of the slot.
 //!
-//! Source: `ssv-spec qbft/timeout.go`, `ssv message/validation/const.go`, `ssv protocol/v2/qbft/roundtimer`; for Gloas
-//! `SIPs sips/epbs_support.md`, `sips/qbft_round_timers_glamsterdam_non_proposer.md`.
+//! Source: `ssv-spec qbft/timeout.go`, `ssv message/validation/const.go`, `ssv protocol/v2/qbft/roundtimer`;
+//! for Gloas `SIPs sips/epbs_support.md`, `sips/qbft_round_timers_glamsterdam_non_proposer.md`.
 
 use super::{NetworkRules, SlotForks};
 use crate::ids::Round;
 use crate::message::PartialSignatureType;
 use crate::role::RunnerRole;
 
-/// Where the rounds of a role are counted from.
+/// What a role's round timers count from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RoundBase {
-    /// From a moment after the start of the slot, in milliseconds: every operator's timer fires at the same time.
+    /// From a moment after the start of the slot, in milliseconds: every operator's timer fires at the same
+    /// time.
     SlotStart(u64),
     /// From the moment this operator enters the round.
     RoundEntry,
 }
 
-/// From when on messages about a slot are taken.
+/// When a slot's messages are first accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Opening {
-    /// So many milliseconds before the slot: clocks differ, and an operator may be ready early.
+    /// Milliseconds before the slot: clocks differ, and an operator may be ready early.
     BeforeSlot(u64),
     /// From the start of the epoch before that of the slot.
     EpochBefore,
 }
 
-/// The rules of one role at the slots of two forks.
+/// The rules of one role under given forks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RoleRules {
-    /// Where its rounds are counted from; `None` for a role without consensus.
+    /// What the round timers count from; `None` for a role without consensus.
     pub round_base: Option<RoundBase>,
-    /// The last round in which its messages are of use; `None` for a role without consensus.
+    /// The last round whose messages are accepted; `None` for a role without consensus.
     pub max_round: Option<Round>,
-    /// From when on its messages are taken.
+    /// When messages are first accepted.
     pub opening: Opening,
-    /// Slots after its own in which its messages are still of use; `None` for ever.
+    /// Slots for which a message stays valid after its own; `None` if unlimited.
     pub ttl_slots: Option<u64>,
-    /// Kinds of partial signature bundles it sends.
+    /// The role's partial signature bundle types.
     pub partial_types: &'static [PartialSignatureType],
 }
 
-/// Slots a message may be late beyond its use, everywhere.
+/// Extra slots that a message may be late, in any role.
 const LATE_SLOT_ALLOWANCE: u64 = 2;
 
-/// What a message may be early by (`ssv message/validation/const.go`, from 2.5.0 on). Partial signatures are sent once, as the slot begins
-/// by their sender's clock.
+/// How early a message may arrive (`ssv message/validation/const.go`, from 2.5.0 on). Partial signatures are
+/// sent once, as the slot begins by their sender's clock.
 const EARLY_MILLIS: u64 = 1_050;
 
 impl NetworkRules {
@@ -68,7 +69,7 @@ impl NetworkRules {
             RunnerRole::AggregatorCommittee => {
                 (aggregates, Some(Round(12)), long, &[Type::PostConsensus, Type::AggregatorCommittee])
             }
-            // Two rounds: a block that comes later is built on by nobody (`SIPs sips/qbft_round_timeouts_glamsterdam.md`).
+            // Two rounds: a later block would be orphaned (`SIPs sips/qbft_round_timeouts_glamsterdam.md`).
             RunnerRole::Proposer => {
                 (Some(RoundBase::RoundEntry), Some(Round(2)), short, &[Type::PostConsensus, Type::Randao])
             }
@@ -107,10 +108,11 @@ impl NetworkRules {
         })
     }
 
-    /// The round that a single operator may at most be in, so long after the start of the slot; `None` where only
+    /// The highest round that one operator can be in, this long after the slot's start; `None` where only
     /// [`RoleRules::max_round`] counts.
     ///
-    /// Before Gloas the base of the role is deliberately not subtracted (`ssv message/validation/consensus_validation.go`).
+    /// Before Gloas the role's [`RoundBase`] is deliberately not subtracted
+    /// (`ssv message/validation/consensus_validation.go`).
     #[must_use]
     pub fn estimated_round(
         &self,

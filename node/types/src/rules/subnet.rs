@@ -23,7 +23,7 @@ pub struct Topic {
 }
 
 impl SubnetId {
-    /// How many there are.
+    /// Number of subnets.
     pub const COUNT: u8 = 128;
 
     /// The subnet of this number, below [`Self::COUNT`].
@@ -53,8 +53,8 @@ impl SubnetId {
         Self(committee.0[31] & 0x7f)
     }
 
-    /// Boole: the smallest of the operators' hashes modulo 128, so that committees with shared operators often share
-    /// a subnet. Ids are hashed as 8 bytes here, unlike in the committee id.
+    /// Boole: the smallest of the operators' hashes modulo 128, so that committees with shared operators
+    /// often share a subnet. Ids are hashed as 8 bytes here, unlike in the committee id.
     #[must_use]
     pub fn boole(operators: &[OperatorId]) -> Self {
         let hash = |id: &OperatorId| <[u8; 32]>::from(Sha256::digest(id.get().to_le_bytes()));

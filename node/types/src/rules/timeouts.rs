@@ -4,8 +4,9 @@ use crate::ids::Round;
 
 /// Round lengths in milliseconds.
 ///
-/// Public networks use 2 s for rounds 1 to 8 and 120 s afterwards (`ssv-spec qbft/timeout.go`), and 1.5 s for proposers
-/// (`SIPs sips/qbft_round_timeouts_glamsterdam.md`); a local network scales them with its slot: a sixth of a slot, ten slots, an eighth.
+/// Public networks use 2 s for rounds 1 to 8 and 120 s afterwards (`ssv-spec qbft/timeout.go`), and 1.5 s for
+/// proposers (`SIPs sips/qbft_round_timeouts_glamsterdam.md`); a local network scales them with its slot: a
+/// sixth of a slot, ten slots, an eighth.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RoundTimeouts {
     /// Length of a quick round.
@@ -21,13 +22,13 @@ pub struct RoundTimeouts {
 }
 
 impl RoundTimeouts {
-    /// Those of the public networks.
+    /// The public networks' values.
     pub const PUBLIC: Self = Self::new(2_000, 120_000);
 
-    /// Below this a proposer's round is no shorter than a quick one: a small network has the same computers.
+    /// Minimum length of a proposer's round, unless quick rounds are shorter: small networks are no faster.
     const SHORTEST_PROPOSER_MS: u64 = 500;
 
-    /// Rounds of the given lengths. A proposer's are three quarters of a quick one.
+    /// Rounds of these lengths. A proposer's round is 3/4 of a quick round.
     #[must_use]
     pub const fn new(quick_ms: u64, slow_ms: u64) -> Self {
         let three_quarters = quick_ms.saturating_mul(3) / 4;
@@ -41,7 +42,7 @@ impl RoundTimeouts {
         Self { quick_ms, slow_ms, quick_rounds: 8, proposer_ms, cutoff_round: Round(12) }
     }
 
-    /// The lengths that follow from a slot: a sixth of it, and ten of them.
+    /// Scaled to a slot: quick rounds last a sixth of it, slow ones ten.
     #[must_use]
     pub const fn of_slot(slot_millis: u64) -> Self {
         Self::new(slot_millis / 6, slot_millis.saturating_mul(10))
@@ -62,7 +63,7 @@ impl RoundTimeouts {
         quick.saturating_mul(self.quick_ms).saturating_add(slow.saturating_mul(self.slow_ms))
     }
 
-    /// The round an instance is in, so long after its first one began.
+    /// The round an instance is in, this long after round 1 began.
     #[must_use]
     pub fn estimated_round(&self, since_first_millis: u64) -> Round {
         let quick = since_first_millis.checked_div(self.quick_ms).unwrap_or(0).saturating_add(1);

@@ -113,7 +113,8 @@ fn with_blobs(rng: &mut Rng, version: u64, is_blinded: bool, block: &Piece) -> P
     container(vec![Part::Variable(block.clone()), proofs, blobs])
 }
 
-/// Real blocks of every fork, whole and damaged, under their own version, under another and under the other preset.
+/// Real blocks of every fork, whole and damaged, under their own version, under another and under the other
+/// preset.
 #[test]
 fn block_by_trial() {
     let pieces: Vec<Piece> = BLOCKS.iter().map(|(_, _, bytes)| Piece::foreign(bytes)).collect();

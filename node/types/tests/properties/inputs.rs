@@ -1,5 +1,5 @@
-//! Encodings of every type that a stranger can send: mostly as they are sent, some at a limit or one beyond it. The limits stand
-//! here as numbers, as the protocol publishes them.
+//! Encodings of every type that a stranger can send: mostly as they are sent, some at a limit or one beyond
+//! it. The limits stand here as numbers, as the protocol publishes them.
 
 use crate::piece::{Part, Piece, container, list, noise, u64s};
 use Part::{Fixed, Variable};
@@ -190,7 +190,7 @@ pub fn contribution(rng: &mut Rng, sizes: &Sizes) -> Made {
     fixed(rng, 144 + sizes.subcommittee_bytes)
 }
 
-/// Items of one size behind a table of offsets, as the reference writes them.
+/// Items of one size behind a table of offsets, as ssv-spec writes them.
 pub fn contributions(rng: &mut Rng, sizes: &Sizes) -> Made {
     let mut fits = Fits::Both;
     let count = length(rng, 4, 13, 60, &mut fits);

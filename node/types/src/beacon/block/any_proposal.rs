@@ -14,7 +14,7 @@ pub type AnyProposedBlock = ByPreset<ProposedBlock<Mainnet>, ProposedBlock<Minim
 /// A signed block in the layout of the node's preset.
 pub type AnySignedProposal = ByPreset<SignedProposal<Mainnet>, SignedProposal<Minimal>>;
 
-/// One expression for either preset.
+/// Runs `$value` for either preset.
 macro_rules! either {
     ($self:expr, $object:ident => $value:expr) => {
         match $self {
@@ -74,7 +74,7 @@ impl AnyProposedBlock {
         either!(self, block => block.fork())
     }
 
-    /// Whether the payload is a header.
+    /// Whether the block is blinded.
     #[must_use]
     pub const fn is_blinded(&self) -> bool {
         either!(self, block => block.is_blinded())
@@ -92,13 +92,14 @@ impl AnyProposedBlock {
         either!(self, block => block.proposer_index())
     }
 
-    /// The randomness in the block.
+    /// The block's RANDAO reveal.
     #[must_use]
     pub fn randao_reveal(&self) -> SignatureBytes {
         either!(self, block => block.randao_reveal())
     }
 
-    /// Who receives the fees of the execution block: of a local block the proposer, of a builder's mostly the builder.
+    /// The payload's fee recipient: the proposer's for a local block, usually the builder's for a builder
+    /// block.
     #[must_use]
     pub fn fee_recipient(&self) -> Address {
         either!(self, block => block.fee_recipient())
@@ -110,7 +111,7 @@ impl AnyProposedBlock {
         either!(self, block => block.header())
     }
 
-    /// Root of the block alone: what is signed.
+    /// The block root, which is what is signed.
     #[must_use]
     pub fn block_root(&self) -> Root {
         either!(self, block => block.block_root())
@@ -148,19 +149,19 @@ impl AnySignedProposal {
         either!(self, block => block.fork())
     }
 
-    /// Whether the payload is a header.
+    /// Whether the block is blinded.
     #[must_use]
     pub const fn is_blinded(&self) -> bool {
         either!(self, block => block.is_blinded())
     }
 
-    /// Root of the signed block, or of the signed contents where there are blobs beside it.
+    /// Root of the signed block, or of the signed contents if they include blobs.
     #[must_use]
     pub fn root(&self) -> Root {
         either!(self, block => block.root())
     }
 
-    /// Root of the block alone: its name on the chain.
+    /// The block root, which identifies it on chain.
     #[must_use]
     pub fn block_root(&self) -> Root {
         either!(self, block => block.block_root())

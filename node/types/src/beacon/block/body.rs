@@ -31,13 +31,13 @@ pub trait BlockBody:
     + Eq
     + Hash
 {
-    /// The proposer's randomness, as the body carries it.
+    /// The proposer's RANDAO reveal.
     fn randao_reveal(&self) -> SignatureBytes;
-    /// Who receives the fees of the execution block.
+    /// The execution payload's fee recipient.
     fn fee_recipient(&self) -> Address;
 }
 
-/// A full body, its blinded form, and the way from one to the other.
+/// Defines a full body, its blinded form, and the conversion.
 macro_rules! bodies {
     (
         $full:ident, $blinded:ident, $fork:literal, $payload:ident, $header:ident,
@@ -50,7 +50,7 @@ macro_rules! bodies {
         bodies!(
             @body $blinded, concat!("The body of a blinded block (", $fork, ")."), $slashings, $attestations,
             execution_payload_header, {
-                /// The execution block without its lists.
+                /// The execution payload's header.
                 pub execution_payload_header: $header,
             }, { $($tail)* }
         );
@@ -99,7 +99,7 @@ macro_rules! bodies {
                 pub deposits: List<Deposit, 16>,
                 /// Voluntary exits.
                 pub voluntary_exits: List<SignedVoluntaryExit, 16>,
-                /// What the sync committee signed.
+                /// The sync committee's aggregate.
                 pub sync_aggregate: SyncAggregate<P>,
                 $($payload)*
                 /// Changes of withdrawal credentials.
@@ -158,7 +158,7 @@ bodies!(
     {
         /// Commitments to the blobs.
         pub blob_kzg_commitments: List<KzgCommitment, 4_096>,
-        /// What the execution layer asks for.
+        /// Requests of the execution layer.
         pub execution_requests: ExecutionRequests,
     },
     [blob_kzg_commitments, execution_requests]

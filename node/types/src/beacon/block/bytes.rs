@@ -1,4 +1,4 @@
-//! Runs of bytes inside blocks: commitments, proofs, blobs, bloom filters; and how lists of bytes look in JSON.
+//! Fixed-size byte types of blocks: commitments, proofs, blobs, bloom filters; and JSON forms of byte lists.
 
 use std::fmt;
 
@@ -11,12 +11,12 @@ use crate::ids::{Root, byte_id};
 use crate::list::ByteList;
 
 byte_id! {
-    /// A commitment to a blob; a BLS point that nobody here checks.
+    /// A commitment to a blob; a BLS point, not validated here.
     KzgCommitment, 48
 }
 
 byte_id! {
-    /// A proof of a commitment; a BLS point that nobody here checks.
+    /// A proof of a commitment; a BLS point, not validated here.
     KzgProof, 48
 }
 
@@ -33,7 +33,7 @@ impl Blob {
     /// Length in bytes: `FIELD_ELEMENTS_PER_BLOB` * 32.
     pub const LEN: usize = 131_072;
 
-    /// Takes the bytes if there are as many as a blob has.
+    /// Wraps the bytes; `None` if their length is wrong.
     #[must_use]
     pub fn new(bytes: impl Into<Bytes>) -> Option<Self> {
         let bytes = bytes.into();
@@ -47,7 +47,7 @@ impl Blob {
     }
 }
 
-/// The head only.
+/// 8 bytes only.
 impl fmt::Debug for Blob {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "[blob 0x{}..]", hex::encode(self.0.get(..8).unwrap_or_default()))
@@ -102,7 +102,7 @@ impl<'de> serde::Deserialize<'de> for Blob {
     }
 }
 
-/// The branch of a deposit: the tree of depth 32, and the number of leaves.
+/// A deposit's Merkle proof: a branch of depth 32, and the leaf count.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize)]
 #[serde(try_from = "Vec<Root>")]
 pub struct DepositProof(Vec<Root>);
@@ -117,7 +117,7 @@ impl DepositProof {
     }
 }
 
-/// Another number of roots than a deposit proof has.
+/// A deposit proof has the wrong number of roots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("invalid deposit proof: expected 33 roots, got {0}")]
 pub struct DepositProofLen(pub usize);
@@ -212,7 +212,7 @@ pub(super) mod hex_byte_lists {
     }
 }
 
-/// JSON of a list of validator numbers: quoted.
+/// JSON of a list of validator indices: quoted.
 pub(crate) mod quoted_indices {
     use std::ops::Deref;
 

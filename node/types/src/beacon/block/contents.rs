@@ -1,11 +1,11 @@
-//! Blocks with their body, what travels beside a full block, and the signed forms of both.
+//! Blocks, block contents (a full block with its blobs), and the signed forms of both.
 
 use super::body::BlockBody;
 use super::bytes::{Blob, KzgProof};
 use crate::ids::{Root, SignatureBytes, Slot, ValidatorIndex};
 use crate::list::List;
 
-/// The derives of a container that is generic over a block's body.
+/// Defines a container that is generic over a block's body.
 macro_rules! block_container {
     ($(#[$meta:meta])* pub struct $name:ident<B: BlockBody $(, const $n:ident: usize)?> { $($body:tt)* }) => {
         $(#[$meta])*
@@ -31,7 +31,7 @@ block_container! {
         pub parent_root: Root,
         /// Root of the state after the block.
         pub state_root: Root,
-        /// The rest.
+        /// The body.
         pub body: B,
     }
 }
@@ -59,7 +59,7 @@ block_container! {
 }
 
 block_container! {
-    /// A signed full block with its blobs, as a beacon node takes it.
+    /// A signed full block with its blobs, as sent to a beacon node.
     pub struct SignedBlockContents<B: BlockBody, const PROOFS: usize> {
         /// The block.
         pub signed_block: SignedBeaconBlock<B>,
@@ -73,7 +73,7 @@ block_container! {
 /// The limit of proofs in Deneb and Electra: one for each blob.
 pub const BLOB_PROOFS: usize = 4_096;
 
-/// The limit of proofs in Fulu: 4 096 blobs by the 8 192 field elements of an extended one
+/// The proof limit in Fulu: 4 096 blobs times the 8 192 field elements of an extended blob
 /// (`go-eth2-client api/v1/fulu`).
 pub const CELL_PROOFS: usize = 33_554_432;
 

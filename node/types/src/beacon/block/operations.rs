@@ -1,4 +1,4 @@
-//! What a block carries beside its payload: slashings, attestations, deposits, exits, changes and requests.
+//! The operations of a block: slashings, attestations, deposits, exits, credential changes and requests.
 
 use super::bytes::{DepositProof, quoted_indices};
 use super::preset_list::{PresetList, ValidatorsPerSlot};
@@ -64,12 +64,12 @@ container! {
 }
 
 container! {
-    /// An attestation with its attesters by number, before Electra.
+    /// An attestation with its attesters' indices, before Electra.
     pub struct IndexedAttestation {
         /// Who.
         #[serde(with = "quoted_indices")]
         pub attesting_indices: List<ValidatorIndex, 2_048>,
-        /// What.
+        /// Data.
         pub data: AttestationData,
         /// Their aggregate signature.
         pub signature: SignatureBytes,
@@ -77,12 +77,12 @@ container! {
 }
 
 container! {
-    /// An attestation with its attesters by number, from Electra on.
+    /// An attestation with its attesters' indices, from Electra on.
     pub struct IndexedAttestationElectra<P: Preset> {
         /// Who.
         #[serde(with = "quoted_indices")]
         pub attesting_indices: PresetList<ValidatorIndex, ValidatorsPerSlot<P>>,
-        /// What.
+        /// Data.
         pub data: AttestationData,
         /// Their aggregate signature.
         pub signature: SignatureBytes,
@@ -115,7 +115,7 @@ container! {
     pub struct DepositData {
         /// The validator.
         pub pubkey: PublicKeyBytes,
-        /// Where it withdraws to.
+        /// Withdrawal target.
         pub withdrawal_credentials: Root,
         /// Gwei.
         #[serde(with = "serde_utils::quoted_u64")]
@@ -128,7 +128,7 @@ container! {
 container! {
     /// A deposit with the proof that it was made.
     pub struct Deposit {
-        /// Its branch in the tree of deposits.
+        /// The deposit's Merkle proof.
         pub proof: DepositProof,
         /// The deposit.
         pub data: DepositData,
@@ -147,9 +147,9 @@ container! {
 }
 
 container! {
-    /// What the sync committee signed.
+    /// The sync committee's aggregate.
     pub struct SyncAggregate<P: Preset> {
-        /// Who signed.
+        /// Signers.
         pub sync_committee_bits: BitVector<P::SyncCommitteeSize>,
         /// Their aggregate signature.
         pub sync_committee_signature: SignatureBytes,
@@ -157,7 +157,7 @@ container! {
 }
 
 container! {
-    /// From BLS withdrawal credentials to an address.
+    /// Changes BLS credentials to an address.
     #[derive(Copy)]
     pub struct BlsToExecutionChange {
         /// The validator.
@@ -187,14 +187,14 @@ container! {
     pub struct DepositRequest {
         /// The validator.
         pub pubkey: PublicKeyBytes,
-        /// Where it withdraws to.
+        /// Withdrawal target.
         pub withdrawal_credentials: Root,
         /// Gwei.
         #[serde(with = "serde_utils::quoted_u64")]
         pub amount: u64,
         /// The validator's signature.
         pub signature: SignatureBytes,
-        /// Its place among all deposits.
+        /// Its index among all deposits.
         #[serde(with = "serde_utils::quoted_u64")]
         pub index: u64,
     }
@@ -220,15 +220,15 @@ container! {
     pub struct ConsolidationRequest {
         /// The account.
         pub source_address: Address,
-        /// The validator that ends.
+        /// The source validator.
         pub source_pubkey: PublicKeyBytes,
-        /// The validator that grows.
+        /// The target validator.
         pub target_pubkey: PublicKeyBytes,
     }
 }
 
 container! {
-    /// What the execution layer asks of the beacon chain, from Electra on.
+    /// Execution layer requests to the beacon chain, from Electra on.
     #[derive(Default)]
     pub struct ExecutionRequests {
         /// Deposits.

@@ -14,13 +14,13 @@ container! {
     /// A payment from the beacon chain to the execution layer.
     #[derive(Copy)]
     pub struct Withdrawal {
-        /// Its place among all withdrawals.
+        /// Its index among all withdrawals.
         #[serde(with = "serde_utils::quoted_u64")]
         pub index: u64,
         /// The validator.
         #[serde(with = "serde_utils::quoted_u64")]
         pub validator_index: ValidatorIndex,
-        /// Who is paid.
+        /// Recipient.
         pub address: Address,
         /// Gwei.
         #[serde(with = "serde_utils::quoted_u64")]
@@ -31,7 +31,7 @@ container! {
 /// Transactions, opaque: `List[List[u8, 2^30], 2^20]`.
 pub type Transactions = List<ByteList<1_073_741_824>, 1_048_576>;
 
-/// A payload and its header: the same fields, but for the two lists that the header holds the roots of.
+/// Defines a payload and its header, which has the same fields but only the roots of the two lists.
 macro_rules! payload {
     ($payload:ident, $header:ident, $fork:literal, { $($tail:tt)* }, [$($name:ident),*]) => {
         container! {
@@ -45,7 +45,7 @@ macro_rules! payload {
                 pub state_root: Root,
                 /// Root of the receipts.
                 pub receipts_root: Root,
-                /// Filter of the logs.
+                /// Logs' bloom filter.
                 pub logs_bloom: LogsBloom,
                 /// Randomness of the beacon chain.
                 pub prev_randao: Root,
@@ -89,7 +89,7 @@ macro_rules! payload {
                 pub state_root: Root,
                 /// Root of the receipts.
                 pub receipts_root: Root,
-                /// Filter of the logs.
+                /// Logs' bloom filter.
                 pub logs_bloom: LogsBloom,
                 /// Randomness of the beacon chain.
                 pub prev_randao: Root,
@@ -150,10 +150,10 @@ macro_rules! payload {
 
 payload!(ExecutionPayloadCapella, ExecutionPayloadHeaderCapella, "Capella", {}, []);
 payload!(ExecutionPayloadDeneb, ExecutionPayloadHeaderDeneb, "Deneb to Fulu", {
-    /// Gas of blobs used.
+    /// Blob gas used.
     #[serde(with = "serde_utils::quoted_u64")]
     pub blob_gas_used: u64,
-    /// Gas of blobs above the target so far.
+    /// Accumulated blob gas above target.
     #[serde(with = "serde_utils::quoted_u64")]
     pub excess_blob_gas: u64,
 }, [blob_gas_used, excess_blob_gas]);

@@ -15,7 +15,7 @@ use crate::preset::{Preset, PresetName};
 
 /// A limit as a type.
 pub trait Limit: Clone + fmt::Debug + PartialEq + Eq + Hash + Send + Sync + 'static {
-    /// At most so many items.
+    /// Maximum item count.
     const MAX: usize;
 }
 

@@ -1,7 +1,8 @@
 //! The block a proposer signs, in whichever of nine layouts its bytes turn out to be.
 //!
-//! Consensus data name the fork but not whether the block is blinded: decoding tries the blinded layout first, then the full
-//! one, and within each preset one pair for each fork (`ssv-spec types/consensus_data.go`):
+//! Consensus data name the fork but not whether the block is blinded: decoding tries the blinded layout
+//! first, then the full one, and within each preset one pair for each fork
+//! (`ssv-spec types/consensus_data.go`):
 //!
 //! | Version | Blinded, tried first | Full |
 //! |---|---|---|
@@ -31,7 +32,7 @@ use crate::ids::{Address, Root, SignatureBytes, Slot, ValidatorIndex};
 use crate::preset::Preset;
 use crate::refusal::RefusalCode;
 
-/// A block that consensus may be about.
+/// A block proposed in SSV consensus.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, serde::Serialize)]
 #[serde(untagged, bound = "P: Preset")]
 pub enum ProposedBlock<P: Preset> {
@@ -55,7 +56,7 @@ pub enum ProposedBlock<P: Preset> {
     Gloas(Box<GloasProposalData<P>>),
 }
 
-/// A [`ProposedBlock`] with the proposer's signature, as a beacon node takes it.
+/// A [`ProposedBlock`] with the proposer's signature, as sent to a beacon node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, serde::Serialize)]
 #[serde(untagged, bound = "P: Preset")]
 pub enum SignedProposal<P: Preset> {
@@ -79,7 +80,7 @@ pub enum SignedProposal<P: Preset> {
     Gloas(Box<SignedBeaconBlock<BodyGloas<P>>>),
 }
 
-/// One expression for whatever is in the enum.
+/// Evaluates `$value` for whichever variant.
 macro_rules! whichever {
     ($self:expr, $object:ident => $value:expr) => {
         match $self {
@@ -95,7 +96,7 @@ macro_rules! whichever {
     };
 }
 
-/// One expression for the block, which full layouts from Deneb on have inside.
+/// Evaluates `$value` on the block, unwrapping block contents (from Deneb on).
 macro_rules! its_block {
     ($self:expr, $block:ident => $value:expr) => {
         match $self {
@@ -123,7 +124,7 @@ macro_rules! its_block {
     };
 }
 
-/// What both enums know of themselves.
+/// Defines `fork` and `is_blinded`.
 macro_rules! fork_and_kind {
     () => {
         /// The fork, as the beacon API's version header names it.
@@ -138,7 +139,7 @@ macro_rules! fork_and_kind {
             }
         }
 
-        /// Whether the payload is a header.
+        /// Whether the block is blinded.
         #[must_use]
         pub const fn is_blinded(&self) -> bool {
             match self {
@@ -162,7 +163,7 @@ fn parsed<T: serde::de::DeserializeOwned>(json: &[u8]) -> Result<Box<T>, serde_j
     serde_json::from_slice(json).map(Box::new)
 }
 
-/// The fork has blocks of another kind than those a proposal can be.
+/// Block proposals are not supported for this beacon fork.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0} block proposals are not supported")]
 pub struct UnsupportedFork(pub BeaconFork);
@@ -184,7 +185,7 @@ pub enum BlockError {
     Json(#[from] serde_json::Error),
 }
 
-/// Builds whichever layout belongs to a fork and a kind.
+/// Parses the variant for a fork, blinded or full.
 macro_rules! layout {
     ($fork:expr, $blinded:expr, $read:expr) => {
         match ($fork, $blinded) {
@@ -211,8 +212,8 @@ impl<P: Preset> ProposedBlock<P> {
     /// Decodes the block of consensus data by trial: blinded first, then full.
     ///
     /// # Errors
-    /// [`RefusalCode::UnknownBlockVersion`] (11) for a version without blocks, [`RefusalCode::UnmarshalSsz`] (1) if neither
-    /// layout fits.
+    /// [`RefusalCode::UnknownBlockVersion`] (11) for a version without blocks, [`RefusalCode::UnmarshalSsz`]
+    /// (1) if neither layout fits.
     pub fn decode(version: DataVersion, bytes: &[u8]) -> Result<Self, RefusalCode> {
         let fork = version.fork().ok_or(RefusalCode::UnknownBlockVersion)?;
         Self::from_ssz(fork, true, bytes).or_else(|_| Self::from_ssz(fork, false, bytes)).map_err(|error| {
@@ -225,8 +226,8 @@ impl<P: Preset> ProposedBlock<P> {
         })
     }
 
-    /// Decodes the answer of a beacon node that says what it is. From Gloas on the answer holds more than operators agree on: see
-    /// [`crate::beacon::gloas::proposal::BlockContentsGloas`].
+    /// Decodes a beacon node's block of known fork and kind. From Gloas on the response holds more than
+    /// operators agree on: see [`crate::beacon::gloas::proposal::BlockContentsGloas`].
     ///
     /// # Errors
     /// [`BlockError`].
@@ -234,7 +235,7 @@ impl<P: Preset> ProposedBlock<P> {
         Ok(layout!(fork, blinded, boxed(bytes).map_err(BlockError::Ssz)))
     }
 
-    /// Reads the answer (its `data`) of a beacon node that says what it is.
+    /// Parses a beacon node's block (its `data`) of known fork and kind.
     ///
     /// # Errors
     /// [`BlockError`].
@@ -254,19 +255,20 @@ impl<P: Preset> ProposedBlock<P> {
         its_block!(self, block => block.proposer_index)
     }
 
-    /// The randomness in the block.
+    /// The block's RANDAO reveal.
     #[must_use]
     pub fn randao_reveal(&self) -> SignatureBytes {
         its_block!(self, block => block.body.randao_reveal())
     }
 
-    /// Who receives the fees of the execution block.
+    /// The execution payload's fee recipient.
     #[must_use]
     pub fn fee_recipient(&self) -> Address {
         its_block!(self, block => block.body.fee_recipient())
     }
 
-    /// The block with its body's root in place of the body: all that a signer needs, with the same hash tree root.
+    /// The block with its body's root in place of the body: all that a signer needs, with the same hash tree
+    /// root.
     #[must_use]
     pub fn header(&self) -> BeaconBlockHeader {
         its_block!(self, block => BeaconBlockHeader {
@@ -278,13 +280,13 @@ impl<P: Preset> ProposedBlock<P> {
         })
     }
 
-    /// Root of the block alone: what is signed.
+    /// The block root, which is what is signed.
     #[must_use]
     pub fn block_root(&self) -> Root {
         its_block!(self, block => block.tree_hash_root())
     }
 
-    /// What the proposer signs beside the block: the envelope of a payload of its own, from Gloas on.
+    /// The envelope that the proposer also signs, if the payload is self-built (from Gloas on).
     #[must_use]
     pub fn envelope(&self) -> Option<BlindedEnvelope> {
         match self {
@@ -300,7 +302,8 @@ impl<P: Preset> ProposedBlock<P> {
         }
     }
 
-    /// The blinded form, with the same block root; blobs and proofs are left out. A block of Gloas has no payload to begin with.
+    /// The blinded form, with the same block root; blobs and proofs are left out. A block of Gloas has no
+    /// payload to begin with.
     #[must_use]
     pub fn to_blinded(&self) -> Self {
         match self {
@@ -345,7 +348,8 @@ impl<P: Preset> ProposedBlock<P> {
 impl<P: Preset> SignedProposal<P> {
     fork_and_kind!();
 
-    /// Decodes a signed block that a beacon node gives; a full one from Deneb on with its blobs, as it is published.
+    /// Decodes a signed block from a beacon node; from Deneb on, a full block includes its blobs, as when
+    /// published.
     ///
     /// # Errors
     /// [`BlockError`].
@@ -353,7 +357,7 @@ impl<P: Preset> SignedProposal<P> {
         Ok(layout!(fork, blinded, boxed(bytes).map_err(BlockError::Ssz)))
     }
 
-    /// Reads a signed block that a beacon node gives (its `data`), as [`Self::from_ssz`].
+    /// Parses a signed block from a beacon node (its `data`), as [`Self::from_ssz`].
     ///
     /// # Errors
     /// [`BlockError`].
@@ -387,13 +391,13 @@ impl<P: Preset> Encode for SignedProposal<P> {
 }
 
 impl<P: Preset> SignedProposal<P> {
-    /// Root of the signed block, or of the signed contents where there are blobs beside it.
+    /// Root of the signed block, or of the signed contents if they include blobs.
     #[must_use]
     pub fn root(&self) -> Root {
         whichever!(self, object => object.tree_hash_root())
     }
 
-    /// Root of the block alone: its name on the chain.
+    /// The block root, which identifies it on chain.
     #[must_use]
     pub fn block_root(&self) -> Root {
         match self {

@@ -1,5 +1,6 @@
-//! Against blocks, roots and signatures of the reference's vectors (`tests.MultiMsgProcessingSpecTest full happy flow`). Of
-//! full blocks the fixtures hold the block alone; proofs and blobs are made up around it.
+//! Against blocks, roots and signatures of ssv-spec's vectors
+//! (`tests.MultiMsgProcessingSpecTest full happy flow`). Of full blocks the fixtures hold the block alone;
+//! proofs and blobs are made up around it.
 
 use ssz::{Decode, Encode};
 use tree_hash::TreeHash;

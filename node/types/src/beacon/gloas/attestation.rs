@@ -1,4 +1,5 @@
-//! Attestations and their aggregation. The index in the data says whether the payload of the attested block was there.
+//! Attestations and their aggregation. The data's index says whether the attested block's payload was
+//! present.
 
 use ssz::BitVector;
 
@@ -12,7 +13,7 @@ progressive_container! {
     pub struct AttestationGloas<P: Preset> {
         /// Members of the committees that signed, one committee after the other.
         pub aggregation_bits: ProgressiveBits<P::MaxValidatorsPerSlot>,
-        /// What they signed.
+        /// The signed data.
         pub data: AttestationData,
         /// Their aggregate signature.
         pub signature: SignatureBytes,
@@ -22,12 +23,12 @@ progressive_container! {
 }
 
 progressive_container! {
-    /// An attestation with its attesters by number.
+    /// An attestation with its attesters' indices.
     pub struct IndexedAttestationGloas {
         /// Who.
         #[serde(with = "crate::beacon::block::bytes::quoted_indices")]
         pub attesting_indices: ProgressiveList<ValidatorIndex>,
-        /// What.
+        /// Data.
         pub data: AttestationData,
         /// Their aggregate signature.
         pub signature: SignatureBytes,
@@ -52,7 +53,7 @@ container! {
         pub aggregator_index: ValidatorIndex,
         /// The aggregate.
         pub aggregate: AttestationGloas<P>,
-        /// Signature over the slot that made it an aggregator.
+        /// The slot signature that selected the aggregator.
         pub selection_proof: SignatureBytes,
     }
 }

@@ -1,4 +1,4 @@
-//! What a block promises about its payload.
+//! The payload bid that a block carries.
 
 use crate::beacon::block::bytes::KzgCommitment;
 use crate::beacon::{container, progressive_container};
@@ -12,7 +12,7 @@ progressive_container! {
         pub parent_block_hash: Root,
         /// Root of the beacon block it builds on.
         pub parent_block_root: Root,
-        /// Hash of the execution block that will follow.
+        /// Hash of the promised execution block.
         pub block_hash: Root,
         /// Randomness of the beacon chain.
         pub prev_randao: Root,
@@ -21,7 +21,7 @@ progressive_container! {
         /// Gas allowed.
         #[serde(with = "serde_utils::quoted_u64")]
         pub gas_limit: u64,
-        /// Who builds; [`super::SELF_BUILT`] for the proposer's own beacon node.
+        /// Builder; [`super::SELF_BUILT`] for the proposer's own beacon node.
         #[serde(with = "serde_utils::quoted_u64")]
         pub builder_index: u64,
         /// The slot.
@@ -30,12 +30,12 @@ progressive_container! {
         /// Gwei that the builder pays on the beacon chain.
         #[serde(with = "serde_utils::quoted_u64")]
         pub value: u64,
-        /// Gwei that it pays inside the payload.
+        /// Gwei paid inside the payload.
         #[serde(with = "serde_utils::quoted_u64")]
         pub execution_payment: u64,
         /// Commitments to the blobs.
         pub blob_kzg_commitments: ProgressiveList<KzgCommitment>,
-        /// Root of what the execution layer will ask for.
+        /// Root of the payload's execution requests.
         pub execution_requests_root: Root,
     }
 }

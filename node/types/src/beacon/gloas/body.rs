@@ -28,19 +28,19 @@ progressive_container! {
         pub attester_slashings: ProgressiveList<AttesterSlashingGloas>,
         /// Attestations.
         pub attestations: ProgressiveList<AttestationGloas<P>>,
-        /// Deposits; none any more.
+        /// Deposits; always empty.
         pub deposits: ProgressiveList<Deposit>,
         /// Voluntary exits.
         pub voluntary_exits: ProgressiveList<SignedVoluntaryExit>,
-        /// What the sync committee signed.
+        /// The sync committee's aggregate.
         pub sync_aggregate: SyncAggregate<P>,
         /// Changes of withdrawal credentials.
         pub bls_to_execution_changes: ProgressiveList<SignedBlsToExecutionChange>,
-        /// What is promised about the payload.
+        /// The builder's bid for the payload.
         pub signed_execution_payload_bid: SignedExecutionPayloadBid,
-        /// Votes about the payload of the slot before.
+        /// The previous slot's payload attestations.
         pub payload_attestations: ProgressiveList<PayloadAttestation<P>>,
-        /// What the execution layer asked for in the payload of the parent.
+        /// The execution requests of the parent block's payload.
         pub parent_execution_requests: ExecutionRequestsGloas,
     }
 }
@@ -61,14 +61,14 @@ impl<P: Preset> BlockBody for BodyGloas<P> {
 pub struct TooLong {
     /// The list.
     pub list: &'static str,
-    /// Its items.
+    /// Length.
     pub len: usize,
-    /// How many it may have.
+    /// Its maximum length.
     pub limit: usize,
 }
 
 impl<P: Preset> BodyGloas<P> {
-    /// The limits that the types do not have any more (`ssv-spec types/gloas/limits.go`).
+    /// Checks the list limits, which the types lack (`ssv-spec types/gloas/limits.go`).
     ///
     /// # Errors
     /// The first list that is too long.

@@ -1,13 +1,13 @@
 //! What Gloas changed or added: the payload leaves the block, and many containers hash progressively.
 //!
-//! * [`attestation`]: the bytes of Electra, other roots;
-//! * [`bid`], [`payload`]: what a block promises, and the envelope that keeps the promise;
+//! * [`attestation`]: Electra's encoding, other roots;
+//! * [`bid`], [`payload`]: a block's payload bid, and the envelope that delivers the payload;
 //! * [`body`]: the block that carries a bid;
-//! * [`proposal`]: what operators agree on before a proposal, and what a beacon node gives for one;
+//! * [`proposal`]: the consensus value of a proposal, and the block contents that a beacon node returns;
 //! * [`payload_attestation`], [`preferences`]: the two new duties.
 //!
-//! Source: consensus-specs v1.7.0-beta.4 `specs/gloas/beacon-chain.md`; builder-specs for the request authorisation; beacon-APIs for
-//! what travels beside a block.
+//! Source: consensus-specs v1.7.0-beta.4 `specs/gloas/beacon-chain.md`; builder-specs for the request
+//! authorisation; beacon-APIs for the block contents.
 
 pub mod attestation;
 pub mod bid;

@@ -21,7 +21,7 @@ progressive_container! {
         pub state_root: Root,
         /// Root of the receipts.
         pub receipts_root: Root,
-        /// Filter of the logs.
+        /// Logs' bloom filter.
         pub logs_bloom: LogsBloom,
         /// Randomness of the beacon chain.
         pub prev_randao: Root,
@@ -49,10 +49,10 @@ progressive_container! {
         pub transactions: ProgressiveList<ProgressiveBytes>,
         /// The withdrawals.
         pub withdrawals: ProgressiveList<Withdrawal>,
-        /// Gas of blobs used.
+        /// Blob gas used.
         #[serde(with = "serde_utils::quoted_u64")]
         pub blob_gas_used: u64,
-        /// Gas of blobs above the target so far.
+        /// Accumulated blob gas above target.
         #[serde(with = "serde_utils::quoted_u64")]
         pub excess_blob_gas: u64,
         /// Which state the transactions touch, opaque.
@@ -69,7 +69,7 @@ container! {
     pub struct BuilderDepositRequest {
         /// The builder.
         pub pubkey: PublicKeyBytes,
-        /// Where it withdraws to.
+        /// Withdrawal target.
         pub withdrawal_credentials: Root,
         /// Gwei.
         #[serde(with = "serde_utils::quoted_u64")]
@@ -91,7 +91,7 @@ container! {
 }
 
 progressive_container! {
-    /// What the execution layer asks of the beacon chain.
+    /// Execution layer requests to the beacon chain.
     #[derive(Default)]
     pub struct ExecutionRequestsGloas {
         /// Deposits.
@@ -108,13 +108,13 @@ progressive_container! {
 }
 
 progressive_container! {
-    /// A payload on its way to its block.
+    /// Delivers a block's payload.
     pub struct ExecutionPayloadEnvelope {
         /// The payload.
         pub payload: ExecutionPayloadGloas,
-        /// What the execution layer asks for.
+        /// The payload's execution requests.
         pub execution_requests: ExecutionRequestsGloas,
-        /// Who built it; [`super::SELF_BUILT`] for the proposer's own beacon node.
+        /// The builder; [`super::SELF_BUILT`] for the proposer's own beacon node.
         #[serde(with = "serde_utils::quoted_u64")]
         pub builder_index: u64,
         /// Root of its block.
@@ -129,20 +129,21 @@ container! {
     pub struct SignedExecutionPayloadEnvelope {
         /// The envelope.
         pub message: ExecutionPayloadEnvelope,
-        /// The builder's signature, or the proposer's under its own payload.
+        /// The builder's signature, or the proposer's if self-built.
         pub signature: SignatureBytes,
     }
 }
 
 progressive_container! {
-    /// An envelope with roots in place of payload and requests: the same root, known to an operator that has neither.
+    /// An envelope with roots in place of payload and requests. Its root is the same, so operators need
+    /// neither.
     #[derive(Copy)]
     pub struct BlindedEnvelope {
         /// Root of the payload.
         pub payload_root: Root,
-        /// Root of what the execution layer asks for.
+        /// Root of the execution requests.
         pub execution_requests_root: Root,
-        /// Who built it.
+        /// The builder.
         #[serde(with = "serde_utils::quoted_u64")]
         pub builder_index: u64,
         /// Root of its block.

@@ -1,4 +1,4 @@
-//! The vote of the payload timeliness committee: was the payload there, and were its blobs?
+//! Attestations of the payload timeliness committee (PTC): were payload and blobs seen?
 
 use ssz::BitVector;
 
@@ -7,7 +7,7 @@ use crate::ids::{Root, SignatureBytes, Slot, ValidatorIndex};
 use crate::preset::Preset;
 
 container! {
-    /// What a member signs; 42 bytes.
+    /// Signed by the PTC; 42 bytes.
     #[derive(Copy)]
     pub struct PayloadAttestationData {
         /// The block of the slot.
@@ -17,19 +17,19 @@ container! {
         pub slot: Slot,
         /// Whether its payload was seen in time.
         pub payload_present: bool,
-        /// Whether its blobs were.
+        /// Blobs were available.
         pub blob_data_available: bool,
     }
 }
 
 container! {
-    /// One member's vote; 146 bytes.
+    /// A PTC attestation; 146 bytes.
     #[derive(Copy)]
     pub struct PayloadAttestationMessage {
         /// The member.
         #[serde(with = "serde_utils::quoted_u64")]
         pub validator_index: ValidatorIndex,
-        /// What it signed.
+        /// Signed data.
         pub data: PayloadAttestationData,
         /// Its signature.
         pub signature: SignatureBytes,
@@ -37,11 +37,11 @@ container! {
 }
 
 progressive_container! {
-    /// The votes of members that saw the same, as a block carries them.
+    /// Aggregated payload attestations, as a block carries them.
     pub struct PayloadAttestation<P: Preset> {
         /// Members that signed.
         pub aggregation_bits: BitVector<P::PayloadCommitteeSize>,
-        /// What they signed.
+        /// The signed data.
         pub data: PayloadAttestationData,
         /// Their aggregate signature.
         pub signature: SignatureBytes,

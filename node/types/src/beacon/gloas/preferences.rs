@@ -9,7 +9,7 @@ container! {
     /// A proposer's preferences for the payload of one slot; 76 bytes.
     #[derive(Copy)]
     pub struct ProposerPreferences {
-        /// The block that settled who proposes in the epoch.
+        /// The block that determines the epoch's proposers.
         pub dependent_root: Root,
         /// The slot of the proposal.
         #[serde(with = "serde_utils::quoted_u64")]
@@ -39,7 +39,7 @@ container! {
 container! {
     /// A proposer's authorisation to ask one builder for a bid (builder-specs).
     pub struct BuilderRequestAuth {
-        /// What the builder is known by: its host name, unless it was agreed otherwise.
+        /// Identifies the builder: its host name, unless agreed otherwise.
         #[serde(with = "hex_bytes")]
         pub data: ByteList<4_096>,
         /// The slot of the proposal.

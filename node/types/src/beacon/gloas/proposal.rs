@@ -1,4 +1,4 @@
-//! What operators agree on before a proposal, and what a beacon node gives and takes for one.
+//! A Gloas proposal's consensus value, and the block contents exchanged with a beacon node.
 
 use tree_hash::TreeHash;
 
@@ -12,8 +12,8 @@ use crate::list::List;
 use crate::preset::Preset;
 
 container! {
-    /// The block of a proposal with the root of its payload: the object inside consensus data. Payload and blobs stay with the operator
-    /// whose beacon node built them.
+    /// The block of a proposal with the root of its payload: the object inside consensus data. Payload and
+    /// blobs stay with the operator whose beacon node built them.
     pub struct GloasProposalData<P: Preset> {
         /// The block.
         pub block: BeaconBlock<BodyGloas<P>>,
@@ -44,7 +44,8 @@ impl<P: Preset> GloasProposalData<P> {
 }
 
 container! {
-    /// A self-built block with its payload and blobs, as a beacon node gives it. Under a builder's bid it gives the block alone.
+    /// A self-built block with its payload and blobs, from a beacon node. With a builder's bid, only the
+    /// block is returned.
     pub struct BlockContentsGloas<P: Preset> {
         /// The block.
         pub block: BeaconBlock<BodyGloas<P>>,
@@ -58,7 +59,7 @@ container! {
 }
 
 container! {
-    /// A signed envelope with its blobs, as a beacon node takes it.
+    /// A signed envelope with its blobs, as sent to a beacon node.
     pub struct SignedEnvelopeContents {
         /// The envelope.
         pub signed_execution_payload_envelope: SignedExecutionPayloadEnvelope,
@@ -69,7 +70,7 @@ container! {
     }
 }
 
-/// The payload of an own block, kept until its envelope is signed or the slot ends.
+/// The payload of a self-built block, kept until it is signed or the slot ends.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct OwnPayload {
     /// The payload.
@@ -81,7 +82,7 @@ pub struct OwnPayload {
 }
 
 impl<P: Preset> BlockContentsGloas<P> {
-    /// What operators agree on, and what stays here.
+    /// Splits off the payload, which stays local.
     #[must_use]
     pub fn split(self) -> (GloasProposalData<P>, OwnPayload) {
         let payload_root = self.execution_payload_envelope.payload.tree_hash_root();

@@ -1,4 +1,5 @@
-//! Sizes, JSON and limits. Encodings and roots are held against the vectors of the specification by the crate `conformance`.
+//! Sizes, JSON and limits. Encodings and roots are held against the vectors of the specification by the crate
+//! `conformance`.
 
 use ssz::{BitVector, Decode, Encode};
 use tree_hash::TreeHash;
