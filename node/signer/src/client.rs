@@ -1,4 +1,4 @@
-//! A node's side of `capstan signer`.
+//! The client of `capstan signer`.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -22,29 +22,30 @@ use crate::health::{Health, Status};
 use crate::pool::{Borrowed, Pool};
 use crate::shares::Shares;
 use crate::wire::{
-    Answer, BATCH, Ciphertext, Load, Question, ShareToLoad, SignRequest, Verdict, batch, frame,
+    BATCH, Ciphertext, Load, ShareToLoad, SignRequest, Verdict, WireRequest, WireResponse, batch, frame,
 };
 
-/// Between two attempts to reach a signer that is restarting.
+/// Pause between attempts to reach a restarting signer.
 const RETRY_PAUSE: Duration = Duration::from_millis(25);
 
-/// The signer of a node that has neither its operator key nor a share.
+/// A client of `capstan signer`, which holds all of the node's keys.
 pub struct Client {
     target: Target,
     chain: Arc<ChainRules>,
     pool: Pool,
     health: Health,
     shares: Shares,
-    /// The run of the signer that the shares were loaded into.
+    /// Id of the signer process that has our shares loaded.
     instance: AtomicU64,
-    /// Held while shares are loaded. After a restart of the signer every duty lacks the same ones, and each costs it a decryption.
+    /// Held while shares are loaded. After a signer restart all duties miss the same shares, and each load
+    /// costs a decryption.
     loading: Mutex<()>,
-    /// A scheduled fork that this run of the signer does not know.
+    /// A scheduled fork that the running signer does not know.
     unknown_fork: Mutex<Option<ForkRow>>,
 }
 
 impl Client {
-    /// Nothing is sent yet.
+    /// Does not connect.
     #[must_use]
     pub fn new(target: Target, chain: Arc<ChainRules>) -> Self {
         let health = Health::new("capstan", target.endpoint.to_string());
@@ -64,7 +65,8 @@ impl Client {
         self.pool.take(self.target.timeout, || self.target.open(&self.chain))
     }
 
-    /// Repeats a failed exchange on a new connection until the timeout, which bridges a restart of the signer.
+    /// Repeats a failed exchange on a new connection until the timeout, which bridges a restart of the
+    /// signer.
     fn retry<T>(&self, begun: Instant, mut attempt: impl FnMut() -> Result<T>) -> Result<T> {
         loop {
             let outcome = attempt();
@@ -79,9 +81,9 @@ impl Client {
         }
     }
 
-    /// Sends a question now. The returned function waits for its answer.
-    fn begin(&self, question: &Question) -> impl FnOnce() -> Result<Answer> + use<'_> {
-        let (begun, frame) = (Instant::now(), frame(question));
+    /// Sends a request now. The returned closure waits for the response.
+    fn start_call(&self, request: &WireRequest) -> impl FnOnce() -> Result<WireResponse> + use<'_> {
+        let (begun, frame) = (Instant::now(), frame(request));
         let send = move || {
             let mut borrowed = self.borrow()?;
             borrowed.connection.send(&frame).map(|()| borrowed)
@@ -89,12 +91,12 @@ impl Client {
         let first = self.health.require_up().map(|()| send());
         move || {
             let mut first = Some(first?);
-            self.retry(begun, || finish(first.take().unwrap_or_else(&send)?, Connection::receive))
+            self.retry(begun, || finish_exchange(first.take().unwrap_or_else(&send)?, Connection::receive))
         }
     }
 
-    fn ask(&self, question: &Question) -> Result<Answer> {
-        self.begin(question)()
+    fn call(&self, request: &WireRequest) -> Result<WireResponse> {
+        self.start_call(request)()
     }
 
     fn load(&self, shares: &[(EncryptedShare, Watermarks)]) -> Result<()> {
@@ -107,7 +109,7 @@ impl Client {
                 slot,
             };
         let load = Load { unix_millis: unix_millis(), shares: batch(shares.iter().map(to_load)) };
-        let Answer::Loaded(taken) = self.ask(&Question::Load(load))? else {
+        let WireResponse::Loaded(taken) = self.call(&WireRequest::Load(load))? else {
             return Err(SignerError::Malformed);
         };
         for (index, (share, _)) in shares.iter().enumerate() {
@@ -120,10 +122,11 @@ impl Client {
         Ok(())
     }
 
-    /// The verdicts in an answer. If the signer lacks shares, as after its restart, they are loaded and the batch is asked for again.
-    fn verdicts(&self, requests: &[Request], answer: Answer) -> Result<Vec<Verdict>> {
+    /// Extracts the verdicts from a response. If the signer lacks shares, as after a restart, loads them and
+    /// repeats the request.
+    fn verdicts_with_reload(&self, requests: &[Request], answer: WireResponse) -> Result<Vec<Verdict>> {
         let read = |answer| {
-            if let Answer::Signed(verdicts) = answer
+            if let WireResponse::Signed(verdicts) = answer
                 && verdicts.len() == requests.len()
             {
                 return Ok(verdicts.into_vec());
@@ -136,22 +139,22 @@ impl Client {
         }
         let _alone = self.loading.lock();
         // Another duty may have loaded them meanwhile.
-        let verdicts = read(self.ask(&sign_question(requests))?)?;
+        let verdicts = read(self.call(&to_wire_request(requests))?)?;
         let lacking =
             requests.iter().zip(&verdicts).filter(|(_, verdict)| matches!(verdict, Verdict::NotLoaded(_)));
         let lacking: Vec<_> = lacking.filter_map(|(request, _)| self.shares.get(&request.signer)).collect();
         if lacking.is_empty() || self.load(&lacking).is_err() {
             return Ok(verdicts);
         }
-        read(self.ask(&sign_question(requests))?)
+        read(self.call(&to_wire_request(requests))?)
     }
 
     /// The first scheduled fork whose messages the signer would refuse.
     fn find_unknown_fork(&self) -> Result<Option<ForkRow>> {
         for fork in self.chain.network.forks.rows().iter().filter(|fork| fork.epoch != Epoch::FAR_FUTURE) {
-            match self.ask(&Question::KnowsDomain(fork.domain)) {
-                Ok(Answer::Accepted(false)) => return Ok(Some(*fork)),
-                // A signer from before this question refuses it.
+            match self.call(&WireRequest::KnowsDomain(fork.domain)) {
+                Ok(WireResponse::Accepted(false)) => return Ok(Some(*fork)),
+                // An older signer refuses this request.
                 Ok(_) | Err(SignerError::Refused(_)) => {}
                 Err(error) => return Err(error),
             }
@@ -160,18 +163,18 @@ impl Client {
     }
 
     fn try_maintain(&self) -> Result<bool> {
-        let check = || finish(self.borrow()?, |connection| self.target.check(connection));
-        let (about, round_trip) = self.retry(Instant::now(), check)?;
-        self.health.note_up(Some(about.version.read()), round_trip);
-        if self.instance.load(Ordering::Relaxed) != about.instance {
+        let check = || finish_exchange(self.borrow()?, |connection| self.target.check(connection));
+        let (info, round_trip) = self.retry(Instant::now(), check)?;
+        self.health.note_up(Some(info.version.read()), round_trip);
+        if self.instance.load(Ordering::Relaxed) != info.instance {
             self.shares.note_held(|_| false);
             let fork = self.find_unknown_fork()?;
             *self.unknown_fork.lock() = fork;
-            self.instance.store(about.instance, Ordering::Relaxed);
+            self.instance.store(info.instance, Ordering::Relaxed);
         }
         let released = self.shares.released(BATCH);
         if !released.is_empty() {
-            self.ask(&Question::Unload(batch(released.iter().map(|signer| (*signer).into()))))?;
+            self.call(&WireRequest::Unload(batch(released.iter().map(|signer| (*signer).into()))))?;
             self.shares.note_dropped(&released);
         }
         let _alone = self.loading.lock();
@@ -183,12 +186,19 @@ impl Client {
     }
 }
 
-/// Completes an exchange, and keeps the connection if it went well.
-fn finish<T>(mut borrowed: Borrowed<'_>, exchange: impl FnOnce(&mut Connection) -> Result<T>) -> Result<T> {
+/// Completes an exchange; on success, pools the connection again.
+fn finish_exchange<T>(
+    mut borrowed: Borrowed<'_>,
+    exchange: impl FnOnce(&mut Connection) -> Result<T>,
+) -> Result<T> {
     exchange(&mut borrowed.connection).inspect(|_| borrowed.give_back())
 }
 
-fn signature(request: &Request, expected: Root, verdict: Verdict) -> Result<SignatureBytes, SignRefusal> {
+fn signature_from_verdict(
+    request: &Request,
+    expected: Root,
+    verdict: Verdict,
+) -> Result<SignatureBytes, SignRefusal> {
     let why = match verdict {
         Verdict::Signed((root, signature)) if root == expected => return Ok(signature),
         Verdict::Signed(_) => {
@@ -201,11 +211,11 @@ fn signature(request: &Request, expected: Root, verdict: Verdict) -> Result<Sign
     Err(SignRefusal::SignerRefused)
 }
 
-fn sign_question(requests: &[Request]) -> Question {
-    Question::Sign(batch(requests.iter().map(SignRequest::of)))
+fn to_wire_request(requests: &[Request]) -> WireRequest {
+    WireRequest::Sign(batch(requests.iter().map(SignRequest::of)))
 }
 
-/// A ciphertext that is too long is sent empty: neither would decrypt.
+/// An oversized ciphertext is sent empty: neither would decrypt.
 fn ciphertext(bytes: &[u8], share: PublicKeyBytes) -> Ciphertext {
     Ciphertext { share, bytes: ByteList::try_from(bytes).unwrap_or_default() }
 }
@@ -220,16 +230,16 @@ impl RemoteSigning for Client {
     }
 
     fn sign<'a>(&'a self, requests: &'a [Request]) -> PendingSignatures<'a> {
-        let mut batches = requests.chunks(BATCH).map(|part| (part, self.begin(&sign_question(part))));
+        let mut batches = requests.chunks(BATCH).map(|part| (part, self.start_call(&to_wire_request(part))));
         let first = batches.next();
         Box::new(move || {
             let (mut answers, mut roots) =
                 (Vec::with_capacity(requests.len()), SigningRootCache::new(&self.chain));
             for (part, wait) in first.into_iter().chain(batches) {
-                match wait().and_then(|answer| self.verdicts(part, answer)) {
+                match wait().and_then(|answer| self.verdicts_with_reload(part, answer)) {
                     Ok(verdicts) => {
                         answers.extend(part.iter().zip(verdicts).map(|(request, verdict)| {
-                            signature(request, roots.root_for(&request.message), verdict)
+                            signature_from_verdict(request, roots.root_for(&request.message), verdict)
                         }));
                     }
                     Err(error) => answers.extend(part.iter().map(|_| Err(error.refusal()))),
@@ -252,7 +262,9 @@ impl ShareOpener for Client {
         bytes: &[u8],
         registered: &PublicKeyBytes,
     ) -> Result<Result<ShareKey, ShareFault>, ArmFailed> {
-        let Answer::Accepted(is_usable) = self.ask(&Question::Check(ciphertext(bytes, *registered)))? else {
+        let WireResponse::Accepted(is_usable) =
+            self.call(&WireRequest::Check(ciphertext(bytes, *registered)))?
+        else {
             return Err(SignerError::Malformed.into());
         };
         Ok(is_usable.then(|| ShareKey::Encrypted(bytes.to_vec())).ok_or(ShareFault::Rejected))
@@ -265,8 +277,8 @@ impl ShareOpener for Client {
 
 impl MessageSigner for Client {
     fn sign_message(&self, message: &SsvMessage) -> Result<RsaSignature, SignError> {
-        match self.ask(&Question::SignMessage(message.clone())) {
-            Ok(Answer::MessageSigned(signature)) => Ok(signature),
+        match self.call(&WireRequest::SignMessage(message.clone())) {
+            Ok(WireResponse::MessageSigned(signature)) => Ok(signature),
             other => {
                 let error = other.err().unwrap_or(SignerError::Malformed);
                 self.health.count(&[Err(error.refusal())]);
@@ -288,7 +300,7 @@ impl RemoteSigner for Client {
             let why = format!(
                 "from epoch {epoch} on ({fork}) the signer refuses every message: update it to the node's version and network file"
             );
-            // By the clock, because a standby sends no message that could be refused.
+            // Use the clock: a standby sends no message that could be refused.
             if self.chain.epoch_at(unix_millis()) >= Some(epoch) {
                 status.problem.get_or_insert(SignerError::Unfit(why.clone()));
             }

@@ -1,4 +1,4 @@
-//! One connection of a node to `capstan signer`. It blocks, like the vault that uses it.
+//! A node's connection to `capstan signer`. Blocking, like the vault that uses it.
 
 use std::fmt;
 use std::io::{self, BufReader, Read, Write};
@@ -17,9 +17,9 @@ use ssz::Decode;
 use types::{ChainRules, NetworkRules};
 
 use crate::error::{Result, SignerError};
-use crate::wire::{self, About, Answer, Chain, PROTOCOL, Question};
+use crate::wire::{self, Chain, PROTOCOL, SignerInfo, WireRequest, WireResponse};
 
-/// Where a signer is.
+/// A signer address.
 #[derive(Clone)]
 pub enum Endpoint {
     /// Host and port, over mutual TLS.
@@ -40,7 +40,7 @@ impl Endpoint {
     pub(crate) fn connect(&self, timeout: Duration) -> io::Result<Connection> {
         let stream: Box<dyn Stream> = match self {
             Self::Unix(path) => {
-                // Without a timeout, connecting to a frozen signer blocks for good once its backlog is full.
+                // Without a timeout, connecting to a frozen signer blocks forever once its backlog is full.
                 let socket = Socket::new(Domain::UNIX, Type::STREAM, None)?;
                 socket.set_read_timeout(Some(timeout))?;
                 socket.set_write_timeout(Some(timeout))?;
@@ -80,34 +80,34 @@ impl fmt::Display for Endpoint {
 /// The signer that a node expects.
 #[derive(Clone)]
 pub struct Target {
-    /// Where it is.
+    /// Its address.
     pub endpoint: Endpoint,
-    /// Whose key it must have.
+    /// The expected key.
     pub operator: OperatorPublicKey,
-    /// The network that it must serve.
+    /// The expected network.
     pub network: Arc<NetworkRules>,
-    /// How long it may stay silent.
+    /// Timeout of a request.
     pub timeout: Duration,
 }
 
 impl Target {
-    /// Connects once and changes nothing. Returns the signer's version and the time of a round trip.
+    /// Connects once and changes nothing. Returns the signer's version and the round-trip time.
     ///
     /// # Errors
-    /// It is not there, or not the expected one, or not fit.
+    /// The signer is unreachable, the wrong one, or cannot sign.
     pub fn probe(&self) -> Result<(String, Duration)> {
         let mut connection = self.endpoint.connect(self.timeout)?;
-        // The first answer includes the handshake.
+        // The first check includes the handshake.
         self.check(&mut connection)?;
-        self.check(&mut connection).map(|(about, round_trip)| (about.version.read(), round_trip))
+        self.check(&mut connection).map(|(info, round_trip)| (info.version.read(), round_trip))
     }
 
-    /// A connection that is ready for every question.
+    /// Opens a connection, ready for any request.
     pub(crate) fn open(&self, chain: &ChainRules) -> Result<Connection> {
         let mut connection = self.endpoint.connect(self.timeout)?;
         self.check(&mut connection)?;
-        if connection.ask(&Question::Chain(Chain::of(&chain.beacon))).map_err(unfit)?
-            != Answer::Accepted(true)
+        if connection.call(&WireRequest::Chain(Chain::of(&chain.beacon))).map_err(refusal_as_unfit)?
+            != WireResponse::Accepted(true)
         {
             return Err(SignerError::Mismatch(
                 "the signer serves a chain with a different genesis: check beacon.urls, and the signer's --network and --data-dir".to_owned(),
@@ -116,16 +116,17 @@ impl Target {
         Ok(connection)
     }
 
-    /// Asks for the signer's status and checks it. Also returns the time of the round trip.
-    pub(crate) fn check(&self, connection: &mut Connection) -> Result<(About, Duration)> {
+    /// Requests and validates the signer's status. Also returns the round-trip time.
+    pub(crate) fn check(&self, connection: &mut Connection) -> Result<(SignerInfo, Duration)> {
         let (begun, sent) = (Instant::now(), unix_millis());
-        let Answer::Status(about) = connection.ask(&Question::Status(PROTOCOL)).map_err(unfit)? else {
+        let WireResponse::Status(info) =
+            connection.call(&WireRequest::Status(PROTOCOL)).map_err(refusal_as_unfit)?
+        else {
             return Err(SignerError::Malformed);
         };
         let round_trip = begun.elapsed();
-        let skew =
-            sent.saturating_sub(about.unix_millis).max(about.unix_millis.saturating_sub(unix_millis()));
-        let (network, key) = (about.network.read(), about.operator);
+        let skew = sent.saturating_sub(info.unix_millis).max(info.unix_millis.saturating_sub(unix_millis()));
+        let (network, key) = (info.network.read(), info.operator);
         Err(if key != self.operator.fingerprint() {
             SignerError::Mismatch(format!(
                 "the signer has another operator key ({key}): check operator.public_key and the signer's --key"
@@ -140,18 +141,18 @@ impl Target {
                 "the clocks of node and signer are {} s apart: synchronize both",
                 skew / 1_000
             ))
-        } else if about.has_failed_history {
+        } else if info.has_failed_history {
             SignerError::Unfit(
                 "the signer cannot write its slashing protection database: check its disk; signing resumes when writes succeed".to_owned(),
             )
         } else {
-            return Ok((about, round_trip));
+            return Ok((info, round_trip));
         })
     }
 }
 
-/// A signer that refuses the greeting is of no use at all.
-fn unfit(error: SignerError) -> SignerError {
+/// A refused handshake makes the signer unusable.
+fn refusal_as_unfit(error: SignerError) -> SignerError {
     if matches!(error, SignerError::Refused(_)) { SignerError::Unfit(error.to_string()) } else { error }
 }
 
@@ -159,12 +160,12 @@ trait Stream: Read + Write + Send {}
 
 impl<T: Read + Write + Send> Stream for T {}
 
-/// Must not be used after an error other than a refusal: a late answer would be taken for the next one.
+/// Must not be reused after any error but a refusal: a late response would be taken for the next one.
 pub(crate) struct Connection(BufReader<Box<dyn Stream>>);
 
 impl Connection {
-    pub(crate) fn ask(&mut self, question: &Question) -> Result<Answer> {
-        self.send(&wire::frame(question))?;
+    pub(crate) fn call(&mut self, request: &WireRequest) -> Result<WireResponse> {
+        self.send(&wire::frame(request))?;
         self.receive()
     }
 
@@ -173,9 +174,13 @@ impl Connection {
         Ok(self.0.get_mut().flush()?)
     }
 
-    pub(crate) fn receive(&mut self) -> Result<Answer> {
+    pub(crate) fn receive(&mut self) -> Result<WireResponse> {
         let content = wire::read_frame(&mut self.0)?.ok_or(SignerError::Malformed)?;
-        let answer = Answer::from_ssz_bytes(&content).map_err(|_| SignerError::Malformed)?;
-        if let Answer::Refused(why) = answer { Err(SignerError::Refused(why.read())) } else { Ok(answer) }
+        let answer = WireResponse::from_ssz_bytes(&content).map_err(|_| SignerError::Malformed)?;
+        if let WireResponse::Refused(why) = answer {
+            Err(SignerError::Refused(why.read()))
+        } else {
+            Ok(answer)
+        }
     }
 }

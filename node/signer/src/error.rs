@@ -1,4 +1,4 @@
-//! Why a node got no answer that it can use.
+//! Errors of requests to a remote signer.
 
 use std::io;
 
@@ -10,7 +10,7 @@ pub(crate) type Result<T, E = SignerError> = std::result::Result<T, E>;
 /// A failure of a remote signer, with its remedy.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum SignerError {
-    /// No connection, or no answer in time.
+    /// Unreachable, or timed out.
     #[error("{0}: check that the signer runs and can be reached")]
     Unreachable(String),
     /// One side does not accept the certificate of the other.
@@ -18,19 +18,19 @@ pub enum SignerError {
         "{0}: check that both certificates are valid and issued by the CA in the CA file, and that the signer's certificate covers its address"
     )]
     Certificate(String),
-    /// It is the signer of another operator, network or chain.
+    /// The signer serves another operator, network or chain.
     #[error("{0}")]
     Mismatch(String),
-    /// It answers, and cannot do its work.
+    /// Reachable, but unable to sign.
     #[error("{0}")]
     Unfit(String),
-    /// It refused one request.
+    /// A request was refused.
     #[error("the signer refused: {0}")]
     Refused(String),
     /// All connections were in use for the whole timeout.
     #[error("the signer is overloaded: check its CPU and disk")]
     Busy,
-    /// The answer is not of the protocol.
+    /// The response is malformed.
     #[error("invalid response: check the signer's address and version")]
     Malformed,
 }
@@ -50,7 +50,7 @@ impl From<io::Error> for SignerError {
 }
 
 impl SignerError {
-    /// What it means for a request to the vault.
+    /// Converts the error to a vault refusal.
     pub(crate) const fn refusal(&self) -> SignRefusal {
         if matches!(self, Self::Refused(_)) { SignRefusal::SignerRefused } else { SignRefusal::SignerDown }
     }

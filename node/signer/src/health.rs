@@ -1,4 +1,4 @@
-//! Whether a signer is up, and what it has done.
+//! A signer's availability and counters.
 
 use std::time::Duration;
 
@@ -14,25 +14,25 @@ use crate::shares::Shares;
 pub struct Status {
     /// `capstan` or `web3signer`.
     pub kind: &'static str,
-    /// Where it is.
+    /// Its address.
     pub address: String,
     /// Its version, if it reports one.
     pub version: Option<String>,
-    /// Why it cannot be used.
+    /// Why it is unusable.
     pub problem: Option<SignerError>,
-    /// What will keep it from its work later.
+    /// A problem that will stop signing.
     pub warning: Option<String>,
-    /// How long its last answer to a check took.
+    /// Round-trip time of the last check.
     pub round_trip: Option<Duration>,
-    /// Shares that it holds for this node.
+    /// Number of our shares it has loaded.
     pub shares_loaded: usize,
-    /// Shares that it should hold and does not.
+    /// Number of our shares it has not loaded.
     pub shares_missing: usize,
-    /// Validator signatures that it made.
+    /// Validator signatures made.
     pub signed: u64,
-    /// Those that it refused.
+    /// Signatures refused.
     pub refused: u64,
-    /// Those that it did not answer.
+    /// Requests left unanswered.
     pub unanswered: u64,
 }
 
@@ -43,7 +43,7 @@ impl Health {
         Self(Mutex::new(Status { kind, address, ..Status::default() }))
     }
 
-    /// While the signer is down requests fail at once, so that no thread and no duty waits for it.
+    /// Fails at once while the signer is down, so that no thread and no duty waits for it.
     pub(crate) fn require_up(&self) -> Result<()> {
         self.0.lock().problem.clone().map_or(Ok(()), Err)
     }

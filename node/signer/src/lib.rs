@@ -1,8 +1,9 @@
-//! The remote signer. `decisions/0100-remote-signer.md` says what it protects against, `deploy/manual/SIGNER.md` how to run it.
+//! The remote signer. `decisions/0100-remote-signer.md` says what it protects against,
+//! `deploy/manual/SIGNER.md` how to run it.
 //!
 //! | Side | Types |
 //! |---|---|
-//! | `capstan signer` | [`Listener`] takes connections, [`Service`] answers their questions |
+//! | `capstan signer` | [`Listener`] accepts connections, [`Service`] handles requests |
 //! | a node | [`Client`] for `capstan signer`, [`Web3Signer`] for web3signer; both are a [`RemoteSigner`] |
 
 mod client;
@@ -27,16 +28,18 @@ pub use service::Service;
 pub use tls::{Tls, TlsError};
 pub use web3signer::{Web3Api, Web3Signer};
 
-/// A signer as its node sees it. All calls but [`Self::status`] may block, so they do not belong on I/O threads.
+/// A node's handle on a remote signer. All calls but [`Self::status`] may block, so keep them off I/O
+/// threads.
 pub trait RemoteSigner: vault::RemoteSigning + registry::ShareOpener {
-    /// Checks the signer, and brings its shares a step nearer to those of the node. Call it a few times a second: after an outage nothing is
-    /// signed until this has reached the signer. Returns whether there is more to do at once.
+    /// Checks the signer, and loads or unloads some shares to match the node's. Call it a few times a second:
+    /// after an outage nothing is signed until this reaches the signer. Returns `true` if more work is
+    /// pending.
     fn maintain(&self) -> bool;
 
-    /// Its state, as last seen.
+    /// The last known status.
     fn status(&self) -> Status;
 
-    /// Ends the calls that need the async runtime, before that shuts down.
+    /// Cancels calls that need the async runtime, before it shuts down.
     fn close(&self) {}
 }
 

@@ -21,12 +21,12 @@ pub(crate) struct Pool {
 
 #[derive(Default)]
 struct State {
-    /// Used in turn, so that the regular checks keep all of them open.
+    /// Used round-robin, so that regular checks keep them all open.
     idle: VecDeque<Connection>,
     in_use: usize,
 }
 
-/// The right to one connection. Dropping it closes the connection; [`Borrowed::give_back`] keeps it.
+/// A connection taken from the pool. Dropping it closes it; [`Borrowed::give_back`] keeps it open.
 pub(crate) struct Borrowed<'a> {
     pub connection: Connection,
     reservation: Reservation<'a>,
@@ -35,7 +35,7 @@ pub(crate) struct Borrowed<'a> {
 struct Reservation<'a>(&'a Pool);
 
 impl Pool {
-    /// An idle connection, or a new one.
+    /// Takes or opens a connection.
     pub(crate) fn take(
         &self,
         timeout: Duration,
@@ -54,7 +54,7 @@ impl Pool {
         Ok(Borrowed { connection: idle.map_or_else(open, Ok)?, reservation })
     }
 
-    /// When one connection has failed, the others are most likely dead too.
+    /// Closes idle connections: after one fails, all are likely dead.
     pub(crate) fn close_idle(&self) {
         self.state.lock().idle.clear();
     }

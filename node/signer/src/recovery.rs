@@ -1,4 +1,4 @@
-//! Brings the history of `capstan signer` back after the disk has failed.
+//! Recovers the slashing protection database after a disk failure.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,14 +9,14 @@ use vault::HistoryError;
 
 use crate::service::Service;
 
-/// Between two looks at the history.
-const PAUSE: Duration = Duration::from_secs(1);
+/// Database check interval.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Recovers the history whenever it has failed. Ends only with an error that does not pass.
+/// Recovers the slashing protection database after each failure; returns on a fatal error.
 pub(crate) async fn run(service: Arc<Service>) -> HistoryError {
     let mut is_reported = false;
     loop {
-        sleep(PAUSE).await;
+        sleep(CHECK_INTERVAL).await;
         if !service.has_failed_history() {
             continue;
         }

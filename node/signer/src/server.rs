@@ -1,7 +1,8 @@
 //! The connections of `capstan signer`.
 //!
-//! **Bounds**: [`HANDSHAKES`] connections that have shown no certificate yet, of which the oldest gives way, so that idle strangers cannot lock a
-//! node out; [`CONNECTIONS`] of nodes, beyond which a new one is closed; one thread and one question at a time on each.
+//! **Bounds**: [`HANDSHAKES`] connections without a certificate yet, of which the oldest is evicted, so that
+//! idle strangers cannot lock a node out; [`CONNECTIONS`] from nodes, beyond which a new one is closed; one
+//! thread and one request at a time on each.
 
 use std::collections::VecDeque;
 use std::fs::{self, Permissions};
@@ -29,12 +30,12 @@ use crate::{recovery, wire};
 pub(crate) const HANDSHAKES: usize = 128;
 const CONNECTIONS: usize = 128;
 const HANDSHAKE_TIME: Duration = Duration::from_secs(5);
-/// How long a node may neither send nor read. A node uses each of its connections every few seconds.
+/// Read and write timeout. A node uses each of its connections every few seconds.
 const IDLE_TIME: Duration = Duration::from_secs(30);
-/// Refused connections are logged no more often.
+/// Shortest time between logs of refusals.
 const LOG_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Where a signer listens.
+/// A signer's listener.
 pub struct Listener(Socket);
 
 enum Socket {
@@ -43,15 +44,15 @@ enum Socket {
 }
 
 impl Listener {
-    /// Listens for mutual TLS; port 0 takes any free one.
+    /// Listens for mutual TLS; port 0 picks a free port.
     ///
     /// # Errors
-    /// The address cannot be listened on.
+    /// The address cannot be bound.
     pub async fn tls(address: SocketAddr, config: Arc<ServerConfig>) -> io::Result<Self> {
         Ok(Self(Socket::Tls(TcpListener::bind(address).await?, config.into())))
     }
 
-    /// Listens on a socket that only its owner and group can use. One that a dead process left is replaced.
+    /// Listens on a socket that only its owner and group can use. Replaces a dead process's stale socket.
     ///
     /// # Errors
     /// The path is taken or cannot be written.
@@ -70,7 +71,7 @@ impl Listener {
         Ok(Self(Socket::Unix(socket.listen(128)?, path.to_owned())))
     }
 
-    /// Its address or path.
+    /// The address or path.
     #[must_use]
     pub fn address(&self) -> String {
         match &self.0 {
@@ -81,10 +82,11 @@ impl Listener {
         }
     }
 
-    /// Answers until `stop`. A node asks again for an answer that it did not get. A history that fails is recovered when the disk works again.
+    /// Serves until `stop`. Nodes retry unanswered requests. A failed slashing protection database is
+    /// recovered once the disk works again.
     ///
     /// # Errors
-    /// The history failed in a way that does not pass.
+    /// That database has failed permanently.
     pub async fn serve(self, service: Service, stop: CancellationToken) -> Result<(), HistoryError> {
         let service = Arc::new(service);
         tokio::select! {
@@ -105,7 +107,7 @@ impl Listener {
         {
             while tasks.try_join_next().is_some() {}
             if let Err(error) = accepted {
-                // Usually out of files, of which some will be closed.
+                // Usually out of file descriptors, so wait.
                 server.log_refusal(&error.to_string());
                 tokio::time::sleep(Duration::from_millis(100)).await;
             }
@@ -145,7 +147,8 @@ impl Listener {
                         }
                         Some(Ok(Err((error, mut stream)))) => {
                             server.log_refusal(&format!("{from}: {error}"));
-                            // Closing with unread data resets the connection, and the node would never read why it was refused.
+                            // Closing with unread data resets the connection, and the node would never read
+                            // why it was refused.
                             let _ = stream.shutdown().await;
                             let mut unread = Vec::new();
                             evicted
@@ -172,20 +175,21 @@ struct Server {
 }
 
 impl Server {
-    /// Gives the connection a thread. Every answer blocks, and passing each question to a thread and back took as long as most answers do.
+    /// Serves the connection on its own thread. Requests block, and a thread handoff for each took as long as
+    /// most requests do.
     async fn serve(self: Arc<Self>, socket: socket2::Socket, tls: Option<Box<ServerConnection>>) {
         let Ok(_counted) = self.connections.try_acquire() else {
             return self.log_refusal("too many connections");
         };
-        let (server, open) = (Arc::clone(&self), Open(Arc::new(socket)));
+        let (server, open) = (Arc::clone(&self), ShutdownOnDrop(Arc::new(socket)));
         let socket = Arc::clone(&open.0);
         let answer = move || {
             socket.set_nonblocking(false)?;
             socket.set_read_timeout(Some(IDLE_TIME))?;
             socket.set_write_timeout(Some(IDLE_TIME))?;
             match tls {
-                Some(tls) => server.answer_all(StreamOwned::new(*tls, &*socket)),
-                None => server.answer_all(&*socket),
+                Some(tls) => server.respond_all(StreamOwned::new(*tls, &*socket)),
+                None => server.respond_all(&*socket),
             }
         };
         if let Ok(Err(error)) = spawn_blocking(answer).await {
@@ -193,10 +197,10 @@ impl Server {
         }
     }
 
-    fn answer_all(&self, stream: impl Read + Write) -> io::Result<()> {
+    fn respond_all(&self, stream: impl Read + Write) -> io::Result<()> {
         let (mut stream, mut session) = (BufReader::new(stream), None);
-        while let Some(question) = wire::read_frame(&mut stream)? {
-            let answer = self.service.answer(&mut session, &question);
+        while let Some(request) = wire::read_frame(&mut stream)? {
+            let answer = self.service.respond(&mut session, &request);
             stream.get_mut().write_all(&wire::frame(&answer))?;
             stream.get_mut().flush()?;
         }
@@ -213,12 +217,12 @@ impl Server {
     }
 }
 
-/// A connection that ends when this is dropped, which also wakes its thread.
-struct Open(Arc<socket2::Socket>);
+/// Shuts the socket down when dropped, which also wakes its thread.
+struct ShutdownOnDrop(Arc<socket2::Socket>);
 
-impl Drop for Open {
+impl Drop for ShutdownOnDrop {
     fn drop(&mut self) {
-        // It fails if the node has closed it already.
+        // Fails if the node has already closed it.
         let _ = self.0.shutdown(Shutdown::Both);
     }
 }

@@ -1,4 +1,4 @@
-//! What `capstan signer` answers. A node is authenticated, but may be faulty or in an attacker's hands.
+//! Request handling of `capstan signer`. A node is authenticated, but may be faulty or compromised.
 
 use std::error::Error;
 use std::sync::Arc;
@@ -19,20 +19,20 @@ use vault::{
 };
 
 use crate::wire::{
-    About, Answer, Batch, Ciphertext, Load, PROTOCOL, Question, ShareToLoad, SignRequest, Text, Verdict,
-    batch,
+    Batch, Ciphertext, Load, PROTOCOL, ShareToLoad, SignRequest, SignerInfo, Text, Verdict, WireRequest,
+    WireResponse, batch,
 };
 
-/// Every failed decryption takes this long, far longer than the work in it.
+/// Every failed decryption is padded to this time, far above its real cost.
 const FAILED_DECRYPTION: Duration = Duration::from_millis(10);
-/// A node that named a later genesis to a new signer would move its floor into the past.
+/// Pinned: a node that claimed a later genesis could lower a new signer's watermarks.
 const GENESIS_TIMES: [(&str, u64); 3] =
     [("mainnet", 1_606_824_023), ("hoodi", 1_742_213_400), ("sepolia", 1_655_733_600)];
 const NOT_UNDERSTOOD: &str = "unknown request: upgrade the signer to the node's version";
 
 type Refusal = Box<dyn Error>;
 
-/// The operator key, the shares and the signing history.
+/// The signer: operator key, shares and signing history.
 pub struct Service {
     key: OperatorPrivateKey,
     vault: SignerVault,
@@ -44,7 +44,7 @@ pub struct Service {
 }
 
 impl Service {
-    /// The signer of one operator on one network.
+    /// Creates an operator's signer.
     #[must_use]
     pub fn new(key: OperatorPrivateKey, vault: SignerVault, network: Arc<NetworkRules>) -> Self {
         Self {
@@ -57,7 +57,7 @@ impl Service {
         }
     }
 
-    /// The same, refusing every voluntary exit.
+    /// Refuses every voluntary exit.
     #[must_use]
     pub fn without_exits(self) -> Self {
         Self { signs_exits: false, ..self }
@@ -71,43 +71,43 @@ impl Service {
         &self.vault
     }
 
-    /// Answers one question of a connection. Blocks.
-    pub(crate) fn answer(&self, session: &mut Option<Session>, question: &[u8]) -> Answer {
-        self.try_answer(session, question).unwrap_or_else(|why| {
+    /// Handles one request; blocks the thread.
+    pub(crate) fn respond(&self, session: &mut Option<Session>, request: &[u8]) -> WireResponse {
+        self.try_respond(session, request).unwrap_or_else(|why| {
             let why = Text::new(why);
             tracing::warn!("request refused: {}", why.read());
-            Answer::Refused(why)
+            WireResponse::Refused(why)
         })
     }
 
-    fn try_answer(&self, session: &mut Option<Session>, question: &[u8]) -> Result<Answer, Refusal> {
+    fn try_respond(&self, session: &mut Option<Session>, request: &[u8]) -> Result<WireResponse, Refusal> {
         let begun = session.as_ref().ok_or("the node has not identified its chain");
-        Ok(match Question::from_ssz_bytes(question).map_err(|_| NOT_UNDERSTOOD)? {
-            Question::Status(PROTOCOL) => Answer::Status(self.about()),
-            Question::Status(other) => {
+        Ok(match WireRequest::from_ssz_bytes(request).map_err(|_| NOT_UNDERSTOOD)? {
+            WireRequest::Status(PROTOCOL) => WireResponse::Status(self.info()),
+            WireRequest::Status(other) => {
                 return Err(format!(
                     "the node speaks protocol {other} and the signer {PROTOCOL}: run the same version on both"
                 )
                 .into());
             }
-            Question::Chain(chain) => {
+            WireRequest::Chain(chain) => {
                 *session = self.session(chain.rules(&self.network)?)?;
-                Answer::Accepted(session.is_some())
+                WireResponse::Accepted(session.is_some())
             }
-            Question::Check(ciphertext) => Answer::Accepted(self.decrypt(&ciphertext).is_some()),
-            Question::Load(load) => self.load(begun?, &load)?,
-            Question::Unload(shares) => {
+            WireRequest::Check(ciphertext) => WireResponse::Accepted(self.decrypt(&ciphertext).is_some()),
+            WireRequest::Load(load) => self.load(begun?, &load)?,
+            WireRequest::Unload(shares) => {
                 shares.into_iter().for_each(|share| self.vault.unload(share.into()));
                 tracing::info!(held = self.vault.ready_share_count(), "shares unloaded");
-                Answer::Accepted(true)
+                WireResponse::Accepted(true)
             }
-            Question::Sign(requests) => self.sign(begun?, requests)?,
-            Question::SignMessage(message) => self.sign_message(&message)?,
-            Question::KnowsDomain(domain) => Answer::Accepted(self.knows(domain)),
+            WireRequest::Sign(requests) => self.sign(begun?, requests)?,
+            WireRequest::SignMessage(message) => self.sign_message(&message)?,
+            WireRequest::KnowsDomain(domain) => WireResponse::Accepted(self.knows(domain)),
         })
     }
 
-    /// `None` for another chain than the signer's.
+    /// Opens a session; `None` on a wrong chain.
     fn session(&self, chain: ChainRules) -> Result<Option<Session>, HistoryError> {
         let claimed = chain.beacon.genesis.genesis_time;
         if GENESIS_TIMES.iter().any(|&(name, time)| self.network.name == name && time != claimed) {
@@ -119,8 +119,8 @@ impl Service {
         }
     }
 
-    fn about(&self) -> About {
-        About {
+    fn info(&self) -> SignerInfo {
+        SignerInfo {
             version: Text::new(env!("CARGO_PKG_VERSION")),
             network: Text::new(&self.network.name),
             operator: self.key.public_key().fingerprint().into(),
@@ -130,11 +130,13 @@ impl Service {
         }
     }
 
-    /// Shares are encrypted with RSA PKCS#1 v1.5: whoever can tell bad padding from a bad plaintext can decrypt them all (Bleichenbacher). So every
-    /// failure gives the same answer after the same time, one at a time.
+    /// Shares are encrypted with RSA PKCS#1 v1.5: whoever can tell bad padding from a bad plaintext can
+    /// decrypt them all (Bleichenbacher). So failures run one at a time, and all have the same response and
+    /// duration.
     ///
-    /// A key below 2^192 fails too. Its text may be a single digit, which a multiple of a real ciphertext hits by chance, and that "yes" would
-    /// tell a byte of the real share. A random share is so small once in 2^62.
+    /// A key below 2^192 fails too. Its text may be a single digit, which a multiple of a real ciphertext
+    /// hits by chance; that success would leak a byte of the real share. A random share is so small once in
+    /// 2^62.
     fn decrypt(&self, ciphertext: &Ciphertext) -> Option<SecretKey> {
         let mut failed = self.failed_decryptions.lock();
         let begun = Instant::now();
@@ -155,7 +157,7 @@ impl Service {
         secret
     }
 
-    fn load(&self, session: &Session, load: &Load) -> Result<Answer, Refusal> {
+    fn load(&self, session: &Session, load: &Load) -> Result<WireResponse, Refusal> {
         let now = unix_millis();
         if now.abs_diff(load.unix_millis) > self.network.slot_millis() {
             return Err("the clocks of node and signer are more than a slot apart: synchronize both".into());
@@ -177,13 +179,13 @@ impl Service {
         let is_loaded = |one: &ShareToLoad| {
             loaded.contains(&SignerId { validator: one.validator, share: one.ciphertext.share })
         };
-        Ok(Answer::Loaded(batch(load.shares.iter().map(is_loaded))))
+        Ok(WireResponse::Loaded(batch(load.shares.iter().map(is_loaded))))
     }
 
-    fn sign(&self, session: &Session, requests: Batch<SignRequest>) -> Result<Answer, Refusal> {
+    fn sign(&self, session: &Session, requests: Batch<SignRequest>) -> Result<WireResponse, Refusal> {
         let mut allowed = Vec::new();
         let allow = |request: SignRequest| {
-            let request: Request = request.typed(self.network.preset).map_err(|_| NOT_UNDERSTOOD)?;
+            let request: Request = request.into_request(self.network.preset).map_err(|_| NOT_UNDERSTOOD)?;
             if let Message::Object(_, NonSlashable::Exit(exit)) = &request.message {
                 tracing::warn!(name: common::NEVER_FOLDED, validator = %exit.validator_index, allowed = self.signs_exits, "a node requested a voluntary exit");
                 if !self.signs_exits {
@@ -204,7 +206,7 @@ impl Service {
                     Verdict::Refused(Text::new(refused))
                 }
             });
-        Ok(Answer::Signed(batch(screened.into_iter().filter_map(|outcome| match outcome {
+        Ok(WireResponse::Signed(batch(screened.into_iter().filter_map(|outcome| match outcome {
             Ok(()) => verdicts.next(),
             Err(why) => Some(Verdict::Refused(Text::new(why))),
         }))))
@@ -215,7 +217,7 @@ impl Service {
     }
 
     /// The operator key signs consensus messages and partial signatures of this network, and nothing else.
-    fn sign_message(&self, message: &SsvMessage) -> Result<Answer, Refusal> {
+    fn sign_message(&self, message: &SsvMessage) -> Result<WireResponse, Refusal> {
         let is_well_formed = match message.msg_type {
             MsgType::Consensus => QbftMessage::from_ssz_bytes(&message.data)
                 .is_ok_and(|inner| inner.message_id() == Some(message.msg_id)),
@@ -231,11 +233,12 @@ impl Service {
                     .into(),
             );
         }
-        Ok(Answer::MessageSigned(ByteList::new(self.key.sign(&message.signed_bytes())?.to_vec())?))
+        Ok(WireResponse::MessageSigned(ByteList::new(self.key.sign(&message.signed_bytes())?.to_vec())?))
     }
 }
 
-/// The latest slot that is signed for at this time, and so the floor of a new share. A node's clock may be up to a slot ahead.
+/// The latest slot that may be signed now, and a new share's first watermark. A node's clock may be up to a
+/// slot ahead.
 fn latest_slot(session: &Session, unix_millis: u64) -> Slot {
     session.chain_rules().slot_at(unix_millis).map_or(Slot(0), Slot::next)
 }

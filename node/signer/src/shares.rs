@@ -9,21 +9,22 @@ use common::sync::Mutex;
 use types::{PublicKeyBytes, SignatureBytes};
 use vault::{EncryptedShare, Request, SignRefusal, SignerId, Watermarks};
 
-/// A share that the signer did not take is offered again after this time.
-const RETRY: Duration = Duration::from_secs(30);
+/// Delay before a share that the signer rejected is offered again.
+const RETRY_DELAY: Duration = Duration::from_secs(30);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum State {
     Missing,
     Rejected(Instant),
     Loaded,
-    /// The signer has yet to be told to drop it.
+    /// Still to be unloaded from the signer.
     Released,
 }
 
 struct Entry {
     share: EncryptedShare,
-    /// They cover what was signed, but no request that is under way: a signer that loads the share in between must still sign that one.
+    /// Cover what was signed, but not requests in flight: a signer that loads the share meanwhile must still
+    /// sign those.
     watermarks: Watermarks,
     state: State,
 }
@@ -44,7 +45,7 @@ impl Shares {
     pub(crate) fn missing(&self, limit: usize) -> Vec<(EncryptedShare, Watermarks)> {
         let is_due = |entry: &&Entry| match entry.state {
             State::Missing => true,
-            State::Rejected(at) => at.elapsed() >= RETRY,
+            State::Rejected(at) => at.elapsed() >= RETRY_DELAY,
             State::Loaded | State::Released => false,
         };
         self.0
@@ -56,7 +57,7 @@ impl Shares {
             .collect()
     }
 
-    /// A share that the node still wants.
+    /// The share, unless it was released.
     pub(crate) fn get(&self, signer: &SignerId) -> Option<(EncryptedShare, Watermarks)> {
         self.0
             .lock()
@@ -65,7 +66,7 @@ impl Shares {
             .map(|entry| (entry.share.clone(), entry.watermarks))
     }
 
-    /// Up to `limit` shares that the signer is to drop.
+    /// Up to `limit` shares due to be unloaded.
     pub(crate) fn released(&self, limit: usize) -> Vec<SignerId> {
         self.0
             .lock()
@@ -113,7 +114,7 @@ impl Shares {
             && all.values().any(|entry| matches!(entry.state, State::Rejected(_)))
     }
 
-    /// How many are loaded, and how many are not.
+    /// Counts the (loaded, missing) shares.
     pub(crate) fn counts(&self) -> (usize, usize) {
         self.0.lock().values().fold((0, 0), |(loaded, missing), entry| match entry.state {
             State::Loaded => (loaded + 1, missing),

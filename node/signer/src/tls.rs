@@ -1,4 +1,5 @@
-//! Mutual TLS; `capstan signer` accepts version 1.3 only. Each side trusts the authorities of one file, and never those of the system.
+//! Mutual TLS; `capstan signer` accepts version 1.3 only. Each side trusts the authorities of one file, and
+//! never those of the system.
 
 use std::sync::Arc;
 
@@ -10,35 +11,35 @@ use rustls::server::WebPkiClientVerifier;
 use rustls::version::TLS13;
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
 
-/// The PEM texts of one side.
+/// PEM texts for mutual TLS.
 pub struct Tls<'a> {
-    /// Who issues the certificate of the other side.
+    /// The CAs of the other side's certificate.
     pub authorities: &'a str,
-    /// The own certificate (chain).
+    /// Our certificate (chain).
     pub certificate: &'a str,
     /// Its secret key.
     pub key: &'a str,
 }
 
-/// Why the files cannot be used.
+/// A bad TLS file or key pair.
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
-    /// Of [`Tls::authorities`].
+    /// In [`Tls::authorities`].
     #[error("holds no usable PEM certificate")]
     Authorities,
-    /// Of [`Tls::certificate`].
+    /// In [`Tls::certificate`].
     #[error("holds no PEM certificate")]
     Certificate,
-    /// Of [`Tls::key`].
+    /// In [`Tls::key`].
     #[error("holds no unencrypted PEM key")]
     Key,
-    /// Certificate and key together.
+    /// A bad certificate/key pair.
     #[error("must be an X.509 version 3 certificate for the given key ({0})")]
     Pair(#[from] rustls::Error),
 }
 
 impl Tls<'_> {
-    /// For a signer, which lets in only those with a certificate.
+    /// A signer's config, which requires client certificates.
     ///
     /// # Errors
     /// [`TlsError`].
@@ -56,14 +57,14 @@ impl Tls<'_> {
         Ok(Arc::new(config))
     }
 
-    /// For a node.
+    /// Node setup.
     ///
     /// # Errors
     /// [`TlsError`].
     pub fn client(&self) -> Result<Arc<ClientConfig>, TlsError> {
         let (roots, (chain, key)) = (self.roots()?, self.own()?);
         let mut config = ClientConfig::builder_with_provider(Arc::new(default_provider()))
-            // A web3signer may know TLS 1.2 only.
+            // A web3signer may only have TLS 1.2.
             .with_safe_default_protocol_versions()?
             .with_root_certificates(roots)
             .with_client_auth_cert(chain, key)?;

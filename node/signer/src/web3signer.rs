@@ -1,4 +1,5 @@
-//! A node's side of web3signer. That program has no RSA key, so the node keeps the operator key, and decrypts each share for the moment of its import.
+//! The node's client of web3signer. web3signer has no RSA key, so the node keeps the operator key, and
+//! decrypts each share only to import it.
 
 mod api;
 pub(crate) mod body;
@@ -28,14 +29,14 @@ use zeroize::Zeroizing;
 pub use api::Web3Api;
 
 use self::api::Reply;
-use self::gloas::Gloas;
+use self::gloas::GloasSupport;
 use self::lanes::Lanes;
 use crate::RemoteSigner;
 use crate::error::{Result, SignerError};
 use crate::health::{Health, Status};
 use crate::shares::Shares;
 
-/// The signer of a node whose shares are in web3signer.
+/// Signs with shares that are held in a web3signer.
 pub struct Web3Signer {
     api: Web3Api,
     key: Arc<OperatorPrivateKey>,
@@ -43,19 +44,19 @@ pub struct Web3Signer {
     runtime: Handle,
     closed: CancellationToken,
     lanes: Lanes,
-    gloas: Gloas,
+    gloas: GloasSupport,
     health: Health,
     shares: Shares,
-    /// Whether web3signer must be asked which keys it has.
+    /// Whether web3signer's key list must be refetched.
     is_list_stale: AtomicBool,
-    /// Why it does not tell.
+    /// Key listing error.
     list_failure: Mutex<Option<String>>,
-    /// Whether it gave a signature when it was last asked for some.
+    /// Whether the last signing batch returned any signature.
     does_sign: AtomicBool,
 }
 
 impl Web3Signer {
-    /// Nothing is sent yet. The calls run on `runtime`.
+    /// Does not connect. Calls run on `runtime`.
     #[must_use]
     pub fn new(api: Web3Api, key: Arc<OperatorPrivateKey>, chain: Arc<ChainRules>, runtime: Handle) -> Self {
         Self {
@@ -66,7 +67,7 @@ impl Web3Signer {
             runtime,
             closed: CancellationToken::new(),
             lanes: Lanes::new(),
-            gloas: Gloas::default(),
+            gloas: GloasSupport::default(),
             shares: Shares::default(),
             is_list_stale: AtomicBool::new(true),
             list_failure: Mutex::default(),
@@ -85,14 +86,14 @@ impl Web3Signer {
         })
     }
 
-    /// A failure costs this request alone: only the check in [`RemoteSigner::maintain`] finds the signer down.
+    /// A failure affects only this request: only the check in [`RemoteSigner::maintain`] detects an outage.
     async fn sign_one(
         &self,
         Request { signer, message }: &Request,
         asked: Instant,
     ) -> Result<SignatureBytes> {
         let slot = Duration::from_millis(self.chain.network.slot_millis());
-        let _place = self.lanes.place(message, asked + slot).await?;
+        let _permit = self.lanes.acquire(message, asked + slot).await?;
         self.health.require_up()?;
         let body = body::body(message, &self.chain).map_err(|why| SignerError::Refused(why.to_owned()))?;
         match self.api.sign(signer.share, &body).await? {
@@ -102,13 +103,16 @@ impl Web3Signer {
                 Err(SignerError::Refused("it does not hold the share yet".to_owned()))
             }
             Reply::Refused(status) => {
-                let lack = self.gloas.lack().filter(|_| self.needs_gloas(message) && status.as_u16() != 412);
+                let lack = self
+                    .gloas
+                    .missing_support()
+                    .filter(|_| self.needs_gloas(message) && status.as_u16() != 412);
                 Err(lack.map_or_else(|| api::refused(status), SignerError::Refused))
             }
         }
     }
 
-    /// Whether Gloas has brought or changed the request for this message.
+    /// Whether signing this message needs web3signer's Gloas support.
     fn needs_gloas(&self, message: &Message) -> bool {
         if let Message::Block(header) = message {
             return self.chain.beacon.fork_at(self.chain.network.epoch_of(header.slot)).is_gloas();
@@ -125,12 +129,12 @@ impl Web3Signer {
         )
     }
 
-    /// The answers in the order of the requests, and one line in the log for each cause of failure.
+    /// Returns the results in the order of the requests, and logs each cause of failure once.
     async fn sign_all(&self, requests: &[Request]) -> Vec<Result<SignatureBytes, SignRefusal>> {
         let mut answers = vec![Err(SignRefusal::SignerDown); requests.len()];
         let mut causes = BTreeMap::<String, usize>::new();
         let asked = Instant::now();
-        // Unordered, so that a slow answer holds one place and not all behind it.
+        // Unordered, so that a slow response does not hold up later requests.
         let mut calls = stream::iter(requests.iter().zip(&mut answers))
             .map(|(request, answer)| async move { (answer, self.sign_one(request, asked).await) })
             .buffer_unordered(lanes::URGENT);
@@ -141,7 +145,7 @@ impl Web3Signer {
             });
         }
         drop(calls);
-        // An outage has its own line.
+        // Outages are logged already.
         for (cause, count) in causes.iter().filter(|_| self.health.require_up().is_ok()) {
             tracing::warn!(address = self.api.url(), count, "{cause}");
         }
@@ -175,7 +179,7 @@ impl Web3Signer {
         self.api.import(&keystore, &password, &history).await
     }
 
-    /// Learns which shares it holds; false if it does not tell, which keeps nothing from being signed.
+    /// Fetches web3signer's key list. Returns false if that fails, which does not stop signing.
     async fn read_list(&self) -> Result<bool> {
         let held = self.api.keys().await;
         let failure = held.as_ref().err().map(ToString::to_string);
@@ -239,7 +243,7 @@ impl RemoteSigning for Web3Signer {
             let answers = self.wait(self.sign_all(requests));
             let answers = answers.unwrap_or_else(|| vec![Err(SignRefusal::SignerDown); requests.len()]);
             self.shares.note_signed(requests, &answers);
-            // An envelope was never asked for: it must not wake anybody as a signer that fails.
+            // Envelopes are never sent to web3signer, so they must not count as its failures.
             let is_asked =
                 |request: &Request| !matches!(request.message, Message::Object(_, NonSlashable::Envelope(_)));
             let asked = requests.iter().zip(&answers).filter(|(request, _)| is_asked(request));
@@ -251,7 +255,7 @@ impl RemoteSigning for Web3Signer {
         })
     }
 
-    /// Its slashing protection can be switched off.
+    /// web3signer's protection may be turned off.
     fn keeps_history(&self) -> bool {
         false
     }
@@ -282,8 +286,8 @@ impl RemoteSigner for Web3Signer {
     }
 
     fn status(&self) -> Status {
-        let mut status = Status { warning: self.gloas.lack(), ..self.health.status(&self.shares) };
-        // Signatures are still asked for, and the first shows that it has the shares.
+        let mut status = Status { warning: self.gloas.missing_support(), ..self.health.status(&self.shares) };
+        // Signing is still attempted; one signature proves it has the shares.
         if status.problem.is_none() && !self.does_sign.load(Ordering::Relaxed) {
             let unfit = |why| format!("web3signer does not list its keys, so no shares are imported ({why})");
             status.problem = self.list_failure.lock().clone().map(unfit).map(SignerError::Unfit);

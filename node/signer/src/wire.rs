@@ -1,6 +1,8 @@
-//! What a node and `capstan signer` say to each other: one question, then its answer, each as SSZ after its length (4 bytes, little-endian).
+//! The protocol between a node and `capstan signer`: one request, then its response, each as SSZ with a
+//! length prefix (4 bytes, little-endian).
 //!
-//! Every question is safe to repeat. Variants are numbered by their position, so new ones go last; any other change raises [`PROTOCOL`].
+//! Every request is idempotent. Variants are numbered by their position, so new ones go last; any other
+//! change raises [`PROTOCOL`].
 
 mod chain;
 mod message;
@@ -19,21 +21,21 @@ pub(crate) use chain::Chain;
 pub(crate) use message::SignRequest;
 
 pub(crate) const PROTOCOL: u32 = 1;
-/// Shares or requests in one question; a node sends more in several.
+/// Most shares or signatures per request; a node splits larger sets.
 pub(crate) const BATCH: usize = 128;
-/// A batch of the largest aggregates fits. A longer frame ends the connection unread.
+/// Frame limit in bytes; fits a batch of the largest aggregates. Excess disconnects.
 pub(crate) const MAX_FRAME: u32 = 4 << 20;
 
 pub(crate) type Batch<T> = List<T, BATCH>;
 
 #[derive(Encode, Decode)]
 #[ssz(enum_behaviour = "union")]
-pub(crate) enum Question {
+pub(crate) enum WireRequest {
     /// With the node's [`PROTOCOL`].
     Status(u32),
     /// Must precede `Load` and `Sign` on each connection.
     Chain(Chain),
-    /// Is this the share that was registered?
+    /// Checks a share against its public key.
     Check(Ciphertext),
     Load(Load),
     Unload(Batch<ShareId>),
@@ -46,10 +48,10 @@ pub(crate) enum Question {
 
 #[derive(Debug, PartialEq, Encode, Decode)]
 #[ssz(enum_behaviour = "union")]
-pub(crate) enum Answer {
+pub(crate) enum WireResponse {
     Refused(Text),
-    Status(About),
-    /// To `Chain`, `Check`, `Unload` and `KnowsDomain`.
+    Status(SignerInfo),
+    /// For `Chain`, `Check`, `Unload`, `KnowsDomain`.
     Accepted(bool),
     Loaded(Batch<bool>),
     Signed(Batch<Verdict>),
@@ -57,7 +59,7 @@ pub(crate) enum Answer {
 }
 
 #[derive(Debug, PartialEq, Encode, Decode)]
-pub(crate) struct About {
+pub(crate) struct SignerInfo {
     pub version: Text,
     pub network: Text,
     /// Fingerprint of the operator key.
@@ -76,7 +78,7 @@ pub(crate) struct Ciphertext {
 
 #[derive(Encode, Decode)]
 pub(crate) struct Load {
-    /// The node's time. Loading sets floors, which a wrong clock would spoil for good.
+    /// The node's time. Loading sets watermarks, which a wrong clock ruins forever.
     pub unix_millis: u64,
     pub shares: Batch<ShareToLoad>,
 }
@@ -99,7 +101,7 @@ pub(crate) struct ShareId {
 #[derive(Debug, PartialEq, Encode, Decode)]
 #[ssz(enum_behaviour = "union")]
 pub(crate) enum Verdict {
-    /// With the root that the signer computed.
+    /// The signer's root and the signature.
     Signed((Root, SignatureBytes)),
     NotLoaded(PublicKeyBytes),
     Refused(Text),
@@ -119,7 +121,7 @@ impl Text {
         Self(ByteList::new(bytes).unwrap_or_default())
     }
 
-    /// Without control characters, which would let the other side forge log lines.
+    /// The text without control characters, so the peer cannot forge log lines.
     pub(crate) fn read(&self) -> String {
         printable(&String::from_utf8_lossy(&self.0), " ", MAX_TEXT)
     }
@@ -142,7 +144,7 @@ pub(crate) fn batch<T>(items: impl IntoIterator<Item = T>) -> Batch<T> {
     List::collect(items.into_iter().take(BATCH)).unwrap_or_default()
 }
 
-/// Length and content in one buffer, so that they leave in one packet.
+/// Encodes length and content in one buffer, to be sent in one packet.
 pub(crate) fn frame(content: &impl ssz::Encode) -> Vec<u8> {
     let mut bytes = u32::try_from(content.ssz_bytes_len()).unwrap_or(u32::MAX).as_ssz_bytes();
     content.ssz_append(&mut bytes);

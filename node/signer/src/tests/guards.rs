@@ -15,7 +15,7 @@ use vault::{RemoteSigning, Request, Watermarks};
 use super::signing::{EXIT, SLOT};
 use super::*;
 use crate::SignerError;
-use crate::wire::{Answer, Ciphertext, Load, MAX_FRAME, Question, SignRequest, batch};
+use crate::wire::{Ciphertext, Load, MAX_FRAME, SignRequest, WireRequest, WireResponse, batch};
 
 fn fresh() -> Running {
     Running::over_tls(service(in_memory(), 2))
@@ -54,11 +54,11 @@ fn both_sides_need_a_certificate_of_the_authority() {
 
 #[test]
 fn a_socket_is_private_and_replaces_neither_a_live_one_nor_a_file() {
-    let folder = old_folder(1);
-    let signer = Running::start(folder.path());
-    assert_eq!(folder.path().join("socket").metadata().unwrap().mode() & 0o777, 0o660);
+    let dir = old_dir(1);
+    let signer = Running::start(dir.path());
+    assert_eq!(dir.path().join("socket").metadata().unwrap().mode() & 0o777, 0o660);
     for taken in ["socket", "history.redb"] {
-        assert!(runtime().block_on(Listener::unix(&folder.path().join(taken))).is_err());
+        assert!(runtime().block_on(Listener::unix(&dir.path().join(taken))).is_err());
     }
     signer.target.probe().unwrap();
 }
@@ -104,17 +104,20 @@ fn every_bad_ciphertext_gets_the_same_answer() {
     let mut connection = signer.target.open(&chain()).unwrap();
     let mut check = |bytes| {
         connection
-            .ask(&Question::Check(Ciphertext { share: share(1).share, bytes: ByteList::new(bytes).unwrap() }))
+            .call(&WireRequest::Check(Ciphertext {
+                share: share(1).share,
+                bytes: ByteList::new(bytes).unwrap(),
+            }))
             .unwrap()
     };
-    assert_eq!(check(encrypted(1).ciphertext), Answer::Accepted(true));
+    assert_eq!(check(encrypted(1).ciphertext), WireResponse::Accepted(true));
     for bad in [
         Vec::new(),
         vec![1; 256],
         KEY.public_key().encrypt(b"no key").unwrap().to_vec(),
         encrypted(2).ciphertext,
     ] {
-        assert_eq!(check(bad), Answer::Accepted(false));
+        assert_eq!(check(bad), WireResponse::Accepted(false));
     }
 }
 
@@ -123,8 +126,8 @@ fn a_key_that_can_be_guessed_is_no_share() {
     let signer = fresh();
     let share = SecretKey::from_be_bytes(&Root::with_last_byte(1).0).unwrap().public_key().to_bytes();
     let bytes = KEY.public_key().encrypt(b"1").unwrap().to_vec();
-    let question = Question::Check(Ciphertext { share, bytes: ByteList::new(bytes).unwrap() });
-    assert_eq!(signer.target.open(&chain()).unwrap().ask(&question).unwrap(), Answer::Accepted(false));
+    let question = WireRequest::Check(Ciphertext { share, bytes: ByteList::new(bytes).unwrap() });
+    assert_eq!(signer.target.open(&chain()).unwrap().call(&question).unwrap(), WireResponse::Accepted(false));
 }
 
 fn message(domain: DomainType) -> SsvMessage {
@@ -186,8 +189,8 @@ fn a_new_signer_signs_for_neither_the_past_nor_the_future() {
 
 #[test]
 fn watermarks_of_the_far_future_do_not_silence_a_share_for_good() {
-    let folder = old_folder(1);
-    let signer = Running::start(folder.path());
+    let dir = old_dir(1);
+    let signer = Running::start(dir.path());
     let client = signer.client();
     client.hold(
         encrypted(1),
@@ -196,7 +199,7 @@ fn watermarks_of_the_far_future_do_not_silence_a_share_for_good() {
     client.maintain();
     drop(signer);
     let watermarks =
-        vault::interchange::share_reports(&HistoryDb::open(folder.path()).unwrap()).unwrap().remove(0);
+        vault::interchange::share_reports(&HistoryDb::open(dir.path()).unwrap()).unwrap().remove(0);
     for epoch in [watermarks.source.get(), watermarks.target.get(), watermarks.slot.get() / 32] {
         assert!(epoch.abs_diff(this_epoch()) <= 2);
     }
@@ -241,27 +244,28 @@ fn exits_can_be_refused() {
 fn bad_questions_are_refused_and_a_long_frame_ends_the_connection() {
     let signer = fresh();
     let mut connection = signer.target.open(&chain()).unwrap();
-    let late = Question::Load(Load { unix_millis: unix_millis() - 60_000, shares: List::empty() });
-    for (question, said) in [(late, "clocks"), (Question::Status(99), "protocol 99")] {
-        assert!(connection.ask(&question).unwrap_err().to_string().contains(said));
+    let late = WireRequest::Load(Load { unix_millis: unix_millis() - 60_000, shares: List::empty() });
+    for (question, said) in [(late, "clocks"), (WireRequest::Status(99), "protocol 99")] {
+        assert!(connection.call(&question).unwrap_err().to_string().contains(said));
     }
     connection.send(&(MAX_FRAME + 1).to_le_bytes()).unwrap();
     assert!(connection.receive().unwrap_err().to_string().contains("closed"));
-    let mut without_chain = signer.target.endpoint.connect(PATIENCE).unwrap();
-    assert!(matches!(without_chain.ask(&Question::Sign(List::empty())), Err(SignerError::Refused(_))));
+    let mut without_chain = signer.target.endpoint.connect(TIMEOUT).unwrap();
+    assert!(matches!(without_chain.call(&WireRequest::Sign(List::empty())), Err(SignerError::Refused(_))));
 }
 
 #[test]
 fn a_damaged_question_gets_an_answer() {
-    let folder = old_folder(1);
-    let signer = Running::start(folder.path());
+    let dir = old_dir(1);
+    let signer = Running::start(dir.path());
     node(&signer.client(), 1);
     let mut connection = signer.target.open(&chain()).unwrap();
-    let question =
-        |message| Question::Sign(batch([SignRequest::of(&Request { signer: share(1).signer(), message })]));
+    let question = |message| {
+        WireRequest::Sign(batch([SignRequest::of(&Request { signer: share(1).signer(), message })]))
+    };
     let questions = signing::messages_before_gloas().chain(signing::messages_of_gloas()).map(question);
     for bytes in questions
-        .chain([Question::Chain(crate::wire::Chain::of(&chain().beacon))])
+        .chain([WireRequest::Chain(crate::wire::Chain::of(&chain().beacon))])
         .map(|question| question.as_ssz_bytes())
     {
         for at in (0..bytes.len()).step_by(3) {

@@ -43,7 +43,7 @@ const NODE: Tls<'_> = Tls {
 };
 const LONG_AGO: WatermarkFloor = WatermarkFloor::new_final(Epoch(9), Epoch(10), Slot(320));
 const GENESIS: u64 = 1_606_824_023;
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 static KEY: LazyLock<Arc<OperatorPrivateKey>> =
     LazyLock::new(|| Arc::new(OperatorPrivateKey::generate().unwrap()));
@@ -132,11 +132,11 @@ fn local(history: HistoryDb, count: u8) -> Vault {
     vault
 }
 
-/// The folder of a signer that has known shares 1 to `count` for long, so that they may sign for past epochs.
-fn old_folder(count: u8) -> TempDir {
-    let folder = tempdir().unwrap();
-    local(HistoryDb::open(folder.path()).unwrap(), count);
-    folder
+/// The directory of a signer that has long known shares 1 to `count`, so that they may sign for past epochs.
+fn old_dir(count: u8) -> TempDir {
+    let dir = tempdir().unwrap();
+    local(HistoryDb::open(dir.path()).unwrap(), count);
+    dir
 }
 
 fn service(history: HistoryDb, limit: usize) -> Service {
@@ -153,7 +153,7 @@ fn target(endpoint: Endpoint) -> Target {
         endpoint,
         operator: KEY.public_key().clone(),
         network: Arc::clone(&chain().network),
-        timeout: PATIENCE,
+        timeout: TIMEOUT,
     }
 }
 
@@ -164,15 +164,13 @@ struct Running {
 }
 
 impl Running {
-    /// On a socket in its folder.
-    fn start(folder: &Path) -> Self {
-        let (runtime, path) = (runtime(), folder.join("socket"));
+    /// On a socket in `dir`.
+    fn start(dir: &Path) -> Self {
+        let (runtime, path) = (runtime(), dir.join("socket"));
         let listener = runtime.block_on(Listener::unix(&path)).unwrap();
         runtime.spawn(
-            listener.serve(
-                service(HistoryDb::open(folder).unwrap(), MAX_SERVED_SHARES),
-                CancellationToken::new(),
-            ),
+            listener
+                .serve(service(HistoryDb::open(dir).unwrap(), MAX_SERVED_SHARES), CancellationToken::new()),
         );
         Self { target: target(Endpoint::Unix(path)), _runtime: runtime }
     }

@@ -7,27 +7,27 @@ use registry::ShareOpener;
 use ssz::Decode;
 
 use super::*;
-use crate::wire::{self, Answer};
+use crate::wire::{self, WireResponse};
 
 #[test]
 fn a_request_outlasts_a_restart_of_the_signer() {
-    let folder = old_folder(1);
-    let signer = Running::start(folder.path());
+    let dir = old_dir(1);
+    let signer = Running::start(dir.path());
     let vault = node(&signer.client(), 1);
     drop(signer);
     std::thread::scope(|scope| {
         let asked = scope.spawn(|| sign(&vault, vote(19, 20, 1)));
-        let _signer = Running::start(folder.path());
+        let _signer = Running::start(dir.path());
         asked.join().unwrap().unwrap();
     });
-    let signer = Running::start(folder.path());
+    let signer = Running::start(dir.path());
     assert_eq!(sign(&node(&signer.client(), 1), vote(19, 20, 2)), Err(SignRefusal::SignerRefused));
 }
 
 #[test]
 fn a_node_starts_while_its_signer_hangs_and_heals_when_that_is_back() {
-    let folder = old_folder(1);
-    let path = folder.path().join("socket");
+    let dir = old_dir(1);
+    let path = dir.path().join("socket");
     let frozen = UnixListener::bind(&path).unwrap();
     let client = Arc::new(Client::new(
         Target { timeout: Duration::from_secs(3), ..target(Endpoint::Unix(path)) },
@@ -41,7 +41,7 @@ fn a_node_starts_while_its_signer_hangs_and_heals_when_that_is_back() {
     assert!(status.problem.unwrap().to_string().contains("no answer in time"));
 
     drop(frozen);
-    let _signer = Running::start(folder.path());
+    let _signer = Running::start(dir.path());
     let is_healed = |_| {
         client.maintain();
         sign(&vault, vote(19, 20, 1)).is_ok()
@@ -55,9 +55,9 @@ fn read_frame(stream: &mut UnixStream) -> Vec<u8> {
 
 #[test]
 fn a_lost_answer_is_asked_for_again() {
-    let folder = old_folder(1);
-    let _signer = Running::start(folder.path());
-    let (socket, path) = (folder.path().join("socket"), folder.path().join("relay"));
+    let dir = old_dir(1);
+    let _signer = Running::start(dir.path());
+    let (socket, path) = (dir.path().join("socket"), dir.path().join("relay"));
     let listener = UnixListener::bind(&path).unwrap();
     let relay = std::thread::spawn(move || {
         [true, false].map(|loses| {
@@ -65,8 +65,8 @@ fn a_lost_answer_is_asked_for_again() {
                 (listener.accept().unwrap().0, UnixStream::connect(&socket).unwrap());
             loop {
                 signer.write_all(&wire::frame(&read_frame(&mut node))).unwrap();
-                let answer = Answer::from_ssz_bytes(&read_frame(&mut signer)).unwrap();
-                let is_signed = matches!(answer, Answer::Signed(_));
+                let answer = WireResponse::from_ssz_bytes(&read_frame(&mut signer)).unwrap();
+                let is_signed = matches!(answer, WireResponse::Signed(_));
                 if !(is_signed && loses) {
                     node.write_all(&wire::frame(&answer)).unwrap();
                 }
@@ -83,14 +83,14 @@ fn a_lost_answer_is_asked_for_again() {
 
 #[test]
 fn a_signer_on_an_old_copy_of_its_history_learns_from_the_node_what_was_signed() {
-    let (folder, old) = (old_folder(1), old_folder(1));
-    let signer = Running::start(folder.path());
+    let (dir, old) = (old_dir(1), old_dir(1));
+    let signer = Running::start(dir.path());
     let client = signer.client();
     sign(&node(&client, 1), vote(19, 20, 1)).unwrap();
     drop(signer);
-    std::fs::remove_dir_all(&folder).unwrap();
-    std::fs::rename(&old, &folder).unwrap();
-    let signer = Running::start(folder.path());
+    std::fs::remove_dir_all(&dir).unwrap();
+    std::fs::rename(&old, &dir).unwrap();
+    let signer = Running::start(dir.path());
     client.maintain();
     assert_eq!(sign(&node(&signer.client(), 1), vote(19, 20, 2)), Err(SignRefusal::SignerRefused));
 }
@@ -134,11 +134,11 @@ fn until_up(client: &Client) {
 
 #[tokio::test]
 async fn a_signer_ends_when_its_history_cannot_recover() {
-    let folder = tempdir().unwrap();
-    let history = HistoryDb::open(folder.path()).unwrap();
+    let dir = tempdir().unwrap();
+    let history = HistoryDb::open(dir.path()).unwrap();
     history.transact::<(), store::StoreError>(|_| panic!("the engine fails")).unwrap_err();
-    std::fs::remove_file(folder.path().join("history.redb")).unwrap();
-    let listener = Listener::unix(&folder.path().join("socket")).await.unwrap();
+    std::fs::remove_file(dir.path().join("history.redb")).unwrap();
+    let listener = Listener::unix(&dir.path().join("socket")).await.unwrap();
     let serving = listener.serve(service(history, 1), CancellationToken::new());
     assert!(
         !tokio::time::timeout(Duration::from_secs(120), serving).await.unwrap().unwrap_err().is_transient()

@@ -1,7 +1,8 @@
-//! Every request for a signature against the schemas of the remote-signing API itself, which are not in this repository.
-//! Without them this test fails; `scripts/test` leaves it out then, and says so.
+//! Every request for a signature against the schemas of the remote-signing API itself, which are not in this
+//! repository. Without them this test fails; `scripts/test` leaves it out then, and says so.
 //!
-//! The check is stricter than the schemas, which call few fields required: a request has the fields that they name, and no other.
+//! The check is stricter than the schemas, which call few fields required: a request has the fields that they
+//! name, and no other.
 
 use serde_json::Value;
 use yaml_rust2::{Yaml, YamlLoader};

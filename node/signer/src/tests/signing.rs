@@ -70,7 +70,8 @@ pub(super) fn messages_of_gloas() -> impl Iterator<Item = Message> {
     .map(|object| Message::Object(SLOT, object))
 }
 
-/// Every kind of message on a chain whose Gloas begins in epoch 21, with what is signed for it in the epoch before.
+/// Every kind of message on a chain whose Gloas begins in epoch 21, with what is signed for it in the epoch
+/// before.
 pub(super) fn messages_through_gloas() -> impl Iterator<Item = Message> {
     let slot = Slot(672);
     let objects = |duty| {
@@ -102,8 +103,8 @@ pub(super) fn chain_with_gloas() -> Arc<ChainRules> {
 
 #[test]
 fn every_kind_of_message_gets_the_signature_of_a_local_share() {
-    let folder = old_folder(1);
-    let signer = Running::over_tls(service(HistoryDb::open(folder.path()).unwrap(), 1));
+    let dir = old_dir(1);
+    let signer = Running::over_tls(service(HistoryDb::open(dir.path()).unwrap(), 1));
     let (remote, local) = (node(&signer.client(), 1), local(in_memory(), 1));
     assert_eq!(sign(&remote, EXIT), Err(SignRefusal::NotRequested));
     request_exit(&remote);
@@ -115,8 +116,8 @@ fn every_kind_of_message_gets_the_signature_of_a_local_share() {
 
 #[test]
 fn answers_keep_their_order_over_batches_and_refusals() {
-    let folder = old_folder(140);
-    let signer = Running::start(folder.path());
+    let dir = old_dir(140);
+    let signer = Running::start(dir.path());
     let client = signer.client();
     let (remote, local) = (node(&client, 140), local(in_memory(), 140));
     assert_eq!(client.status().shares_loaded, 140);
@@ -137,8 +138,8 @@ fn answers_keep_their_order_over_batches_and_refusals() {
 
 #[test]
 fn two_nodes_on_one_signer_get_no_slashable_pair() {
-    let folder = old_folder(1);
-    let signer = Running::start(folder.path());
+    let dir = old_dir(1);
+    let signer = Running::start(dir.path());
     let (one, other) = (node(&signer.client(), 1), node(&signer.client(), 1));
     for epoch in (20..120).step_by(10) {
         let double_vote = (vote(epoch - 1, epoch, 1), vote(epoch - 1, epoch, 2));
@@ -156,10 +157,10 @@ fn two_nodes_on_one_signer_get_no_slashable_pair() {
 
 #[test]
 fn the_history_survives_a_move_to_a_signer_and_back() {
-    let (folder, data_folder) = (old_folder(1), tempdir().unwrap());
-    let history = || HistoryDb::open(data_folder.path()).unwrap();
+    let (dir, data_dir) = (old_dir(1), tempdir().unwrap());
+    let history = || HistoryDb::open(data_dir.path()).unwrap();
     sign(&local(history(), 1), vote(19, 20, 1)).unwrap();
-    let signer = Running::start(folder.path());
+    let signer = Running::start(dir.path());
     let moved = connect(Vault::open(history(), chain()).unwrap(), &signer.client(), 1);
     assert_eq!(sign(&node(&signer.client(), 1), vote(19, 20, 2)), Err(SignRefusal::SignerRefused));
     sign(&moved, vote(20, 21, 1)).unwrap();
@@ -175,8 +176,8 @@ fn what_the_node_or_its_fence_refuses_never_reaches_the_signer() {
             None
         }
     }
-    let folder = old_folder(1);
-    let signer = Running::start(folder.path());
+    let dir = old_dir(1);
+    let signer = Running::start(dir.path());
     let client = signer.client();
     let fenced =
         connect(Vault::open_replicated(in_memory(), chain(), Some(Arc::new(Closed))).unwrap(), &client, 1);
@@ -189,8 +190,8 @@ fn what_the_node_or_its_fence_refuses_never_reaches_the_signer() {
 
 #[test]
 fn a_node_whose_disk_fails_hands_out_no_remote_signature() {
-    let folder = old_folder(1);
-    let signer = Running::start(folder.path());
+    let dir = old_dir(1);
+    let signer = Running::start(dir.path());
     let (disk, is_broken) = store::faulty_disk::FaultyDisk::new();
     let vault =
         connect(Vault::open(HistoryDb::open_on(disk).unwrap(), chain()).unwrap(), &signer.client(), 1);
@@ -200,8 +201,8 @@ fn a_node_whose_disk_fails_hands_out_no_remote_signature() {
 
 #[test]
 fn a_share_that_one_node_releases_still_signs_for_another() {
-    let folder = old_folder(1);
-    let signer = Running::start(folder.path());
+    let dir = old_dir(1);
+    let signer = Running::start(dir.path());
     let client = signer.client();
     let (one, other) = (node(&client, 1), node(&signer.client(), 1));
     one.unload_shares(&[share(1).signer()]).unwrap();
@@ -213,8 +214,8 @@ fn a_share_that_one_node_releases_still_signs_for_another() {
 
 #[test]
 fn a_standby_that_joins_does_not_raise_the_watermarks_of_the_active_machine() {
-    let folder = old_folder(1);
-    let signer = Running::start(folder.path());
+    let dir = old_dir(1);
+    let signer = Running::start(dir.path());
     let (active, standby) = (node(&signer.client(), 1), signer.client());
     for epoch in [20, 21] {
         let floor =

@@ -1,4 +1,5 @@
-//! Against a test server written from web3signer's source. Like that, it computes each signing root from the JSON, and then looks for the key.
+//! Against a test server written from web3signer's source. Like that, it computes each signing root from the
+//! JSON, and then looks for the key.
 
 use std::collections::VecDeque;
 use std::sync::Mutex;
@@ -170,7 +171,7 @@ fn start(runtime: &Runtime, routes: Router<Shared>, chain: Arc<ChainRules>) -> (
 
 fn client(runtime: &Runtime, url: &str, chain: Arc<ChainRules>) -> Arc<Web3Signer> {
     let _already = rustls::crypto::aws_lc_rs::default_provider().install_default();
-    let api = Web3Api::new(&url.parse().unwrap(), None, PATIENCE).unwrap();
+    let api = Web3Api::new(&url.parse().unwrap(), None, TIMEOUT).unwrap();
     Arc::new(Web3Signer::new(api, Arc::clone(&KEY), chain, runtime.handle().clone()))
 }
 

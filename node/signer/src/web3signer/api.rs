@@ -21,26 +21,26 @@ use crate::error::{Result, SignerError};
 
 const KEYSTORES: &str = "eth/v1/keystores";
 const JSON: &str = "application/json";
-/// A list of some ten thousand keys fits.
-const MAX_ANSWER: usize = 16 << 20;
-/// For the key manager, which derives keys from passwords and exports histories.
-const SLOW_CALL: Duration = Duration::from_secs(30);
+/// Fits a list of some 10,000 keys.
+const MAX_RESPONSE_BYTES: usize = 16 << 20;
+/// Timeout of key manager calls, which derive keys or export signing histories.
+const KEY_MANAGER_TIMEOUT: Duration = Duration::from_secs(30);
 /// web3signer closes a connection after 30 s without a request.
-const IDLE: Duration = Duration::from_secs(20);
-/// Before a request is repeated.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
+/// Pause before each retry.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
-/// Where a web3signer is.
+/// A web3signer client.
 #[derive(Clone)]
 pub struct Web3Api {
     http: reqwest::Client,
     url: SafeUrl,
-    /// Scheme, host and port: behind a proxy the path may be a key.
+    /// Scheme, host and port only: a proxy's path may be a secret.
     name: String,
     timeout: Duration,
 }
 
-/// The answer to a request for a signature.
+/// The response to a signing request.
 pub(super) enum Reply {
     Signed(SignatureBytes),
     NoKey,
@@ -59,37 +59,37 @@ struct Outcome {
 }
 
 impl Web3Api {
-    /// Nothing is sent yet.
+    /// Does not connect.
     ///
     /// # Errors
     /// The HTTP client cannot be made.
     pub fn new(url: &Url, tls: Option<&ClientConfig>, timeout: Duration) -> Result<Self> {
         let tls = tls.cloned().map_or_else(|| common::tls::client(None), Ok);
         let tls = tls.map_err(|error| SignerError::Unreachable(error.0))?;
-        let http = http::client_with(Some(tls)).pool_idle_timeout(IDLE).http1_only();
+        let http = http::client_with(Some(tls)).pool_idle_timeout(IDLE_TIMEOUT).http1_only();
         let url = SafeUrl::from(url.clone());
         Ok(Self { http: http.build()?, name: url.to_string(), url, timeout })
     }
 
-    /// Its address, to be shown.
+    /// The URL for display.
     #[must_use]
     pub fn url(&self) -> &str {
         &self.name
     }
 
-    /// Asks once and changes nothing. Returns the number of its keys and the time of a round trip.
+    /// Checks web3signer and changes nothing. Returns its key count and the round-trip time.
     ///
     /// # Errors
-    /// It is not there, or its key manager API is off.
+    /// It is unreachable, or its key manager API is off.
     pub async fn probe(&self) -> Result<(usize, Duration)> {
-        // The first answer includes the handshake.
+        // The first check includes the handshake.
         self.upcheck().await?;
         Ok((self.keys().await?.len(), self.upcheck().await?))
     }
 
     pub(super) async fn upcheck(&self) -> Result<Duration> {
         let begun = Instant::now();
-        match self.repeat(|| self.request(Method::GET, "upcheck")).await?.0 {
+        match self.send_with_retry(|| self.request(Method::GET, "upcheck")).await?.0 {
             status if status.is_success() => Ok(begun.elapsed()),
             status => Err(SignerError::Unfit(format!(
                 "/upcheck answers {status}: check signer.web3signer_url and web3signer's --http-host-allowlist"
@@ -98,8 +98,8 @@ impl Web3Api {
     }
 
     pub(super) async fn keys(&self) -> Result<BTreeSet<PublicKeyBytes>> {
-        let keys: Vec<Value> = manage(self.request(Method::GET, KEYSTORES)).await?;
-        // An entry that is no BLS key is somebody else's.
+        let keys: Vec<Value> = call_key_manager(self.request(Method::GET, KEYSTORES)).await?;
+        // Entries that are not BLS keys are not ours.
         let key = |entry: &Value| PublicKeyBytes::deserialize(entry.get("validating_pubkey")?).ok();
         Ok(keys.iter().filter_map(key).collect())
     }
@@ -110,12 +110,12 @@ impl Web3Api {
         let public = format!(r#"{{"keystores":[{keystore}],"slashing_protection":{history},"passwords":[""#);
         let body = Bytes::from_owner(Zeroizing::new([&public, password, "\"]}"].concat().into_bytes()));
         let request = self.request(Method::POST, KEYSTORES).header(CONTENT_TYPE, JSON).body(body);
-        expect(manage(request).await?, &["imported", "duplicate"])
+        require_status(call_key_manager(request).await?, &["imported", "duplicate"])
     }
 
     pub(super) async fn delete(&self, key: PublicKeyBytes) -> Result<()> {
         let request = self.request(Method::DELETE, KEYSTORES).json(&json!({ "pubkeys": [key] }));
-        expect(manage(request).await?, &["deleted", "not_active", "not_found"])
+        require_status(call_key_manager(request).await?, &["deleted", "not_active", "not_found"])
     }
 
     pub(super) async fn sign(&self, key: PublicKeyBytes, body: &Value) -> Result<Reply> {
@@ -124,7 +124,10 @@ impl Web3Api {
             signature: SignatureBytes,
         }
         let path = format!("api/v1/eth2/sign/{key}");
-        match self.repeat(|| self.request(Method::POST, &path).header(ACCEPT, JSON).json(body)).await? {
+        match self
+            .send_with_retry(|| self.request(Method::POST, &path).header(ACCEPT, JSON).json(body))
+            .await?
+        {
             (status, answer) if status.is_success() => {
                 // The API's other form is the bare signature.
                 let bare = |_| parse(&[b"\"".as_slice(), answer.trim_ascii(), b"\""].concat());
@@ -135,13 +138,15 @@ impl Web3Api {
         }
     }
 
-    /// Repeats a request within the timeout while its failure may pass. Slashing protection permits the same root twice.
-    async fn repeat(&self, request: impl Fn() -> RequestBuilder) -> Result<(StatusCode, Vec<u8>)> {
+    /// Retries a request after transient failures, within the timeout. Slashing protection permits the same
+    /// root twice.
+    async fn send_with_retry(&self, request: impl Fn() -> RequestBuilder) -> Result<(StatusCode, Vec<u8>)> {
         let (begun, mut is_first) = (Instant::now(), true);
         loop {
             let outcome = send(request().timeout(self.timeout.saturating_sub(begun.elapsed()))).await;
             let may_pass = match &outcome {
-                // A conflict in its database, or a root that it will never compute: one more attempt tells which.
+                // A 500 is a database conflict, or a root that web3signer never computes: one retry tells
+                // which.
                 Ok((status, _)) => *status == StatusCode::INTERNAL_SERVER_ERROR && is_first,
                 Err(error) => matches!(error, SignerError::Unreachable(_) | SignerError::Busy),
             };
@@ -166,15 +171,15 @@ async fn send(request: RequestBuilder) -> Result<(StatusCode, Vec<u8>)> {
         408 | 502..=504 => return Err(SignerError::Unreachable(format!("its address answers {status}"))),
         _ => {}
     }
-    match http::body(response, MAX_ANSWER).await {
+    match http::body(response, MAX_RESPONSE_BYTES).await {
         Ok(body) => Ok((status, body)),
         Err(BodyError::TooLarge(_)) => Err(SignerError::Malformed),
         Err(BodyError::Broken(error)) => Err(error.into()),
     }
 }
 
-async fn manage<T: DeserializeOwned>(request: RequestBuilder) -> Result<Vec<T>> {
-    match send(request.timeout(SLOW_CALL)).await? {
+async fn call_key_manager<T: DeserializeOwned>(request: RequestBuilder) -> Result<Vec<T>> {
+    match send(request.timeout(KEY_MANAGER_TIMEOUT)).await? {
         (status, answer) if status.is_success() => Ok(parse::<Data<T>>(&answer)?.data),
         (StatusCode::NOT_FOUND | StatusCode::METHOD_NOT_ALLOWED | StatusCode::NOT_IMPLEMENTED, _) => {
             Err(SignerError::Mismatch(
@@ -186,7 +191,7 @@ async fn manage<T: DeserializeOwned>(request: RequestBuilder) -> Result<Vec<T>> 
     }
 }
 
-fn expect(mut outcomes: Vec<Outcome>, good: &[&str]) -> Result<()> {
+fn require_status(mut outcomes: Vec<Outcome>, good: &[&str]) -> Result<()> {
     let Outcome { status, message } = outcomes.pop().ok_or(SignerError::Malformed)?;
     if good.contains(&status.to_ascii_lowercase().as_str()) {
         return Ok(());
@@ -214,7 +219,7 @@ fn parse<T: DeserializeOwned>(answer: &[u8]) -> Result<T> {
 impl From<reqwest::Error> for SignerError {
     fn from(error: reqwest::Error) -> Self {
         let cause = http::cause(&error);
-        // The library hands on TLS errors as text only.
+        // `reqwest` reports TLS errors as text only.
         if cause.contains("certificate") || cause.contains("fatal alert") {
             return Self::Unfit(format!(
                 "{cause}: check that web3signer's certificate is issued by signer.ca_file and covers its address, and that its \

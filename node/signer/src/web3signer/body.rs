@@ -1,14 +1,15 @@
-//! The bodies of `POST /api/v1/eth2/sign/{key}`, by the remote-signing API 1.4 (`decisions/0131-web3signer.md`).
+//! The bodies of `POST /api/v1/eth2/sign/{key}`, by the remote-signing API 1.4
+//! (`decisions/0131-web3signer.md`).
 
 use serde_json::{Value, json};
 use types::{BeaconFork, ChainRules, Slot};
 use vault::{Message, NonSlashable};
 
-/// What a node with web3signer never signs, and what follows from that.
+/// Explains that web3signer cannot sign payload envelopes.
 pub(super) const NO_ENVELOPE: &str = "web3signer cannot sign payload envelopes, since it requires the whole payload. This operator still signs blocks, \
     but envelopes must reach their quorum without it. To sign envelopes too, use `capstan signer`";
 
-/// The request for a message, or why the API has none.
+/// Builds a signing request, or says why it cannot.
 pub(crate) fn body(message: &Message, chain: &ChainRules) -> Result<Value, &'static str> {
     let forks = &chain.beacon.forks;
     let mut fork = forks.current(chain.network.epoch_of(slot(message)));
@@ -63,11 +64,11 @@ pub(crate) fn body(message: &Message, chain: &ChainRules) -> Result<Value, &'sta
             NonSlashable::Envelope(_) => return Err(NO_ENVELOPE),
         },
     };
-    // web3signer refuses if it computes another root.
+    // web3signer refuses if its own root differs.
     let mut body = json!({ "type": kind, field: content, "signingRoot": message.signing_root(chain) });
     // Builders' domains do not depend on the fork.
     if !matches!(message, Message::Object(_, NonSlashable::Registration(_) | NonSlashable::RequestAuth(_))) {
-        // One version on both sides of the fork: the slot has chosen it already.
+        // Same version before and after the fork: the slot already chose it.
         let fork = json!({ "previous_version": fork.version, "current_version": fork.version, "epoch": fork.epoch.to_string() });
         body["fork_info"] =
             json!({ "fork": fork, "genesis_validators_root": chain.beacon.genesis.genesis_validators_root });
@@ -75,7 +76,8 @@ pub(crate) fn body(message: &Message, chain: &ChainRules) -> Result<Value, &'sta
     Ok(body)
 }
 
-/// The slot whose fork counts. What prepares a proposal is signed up to two epochs ahead, so also before Gloas.
+/// The slot that selects the fork. Proposal preparations are signed up to two epochs ahead, even before
+/// Gloas.
 const fn slot(message: &Message) -> Slot {
     match message {
         Message::Object(_, NonSlashable::PayloadAttestation(data)) => data.slot,

@@ -1,5 +1,6 @@
-//! Whether a web3signer can sign for Gloas. It tells no version, but it reads a request and checks the root before it looks for the key:
-//! a payload attestation for a key that cannot exist gets "not found" only from one that would sign it.
+//! Probes a web3signer for Gloas support. It reports no version, but it parses a request and checks the root
+//! before it looks up the key: so a payload attestation for an impossible key gets "not found" only if it
+//! supports Gloas.
 
 use std::time::{Duration, Instant};
 
@@ -12,8 +13,8 @@ use vault::{Message, NonSlashable};
 use super::api::{Reply, Web3Api};
 use super::body::{NO_ENVELOPE, body};
 
-/// One that cannot is asked again after this time: behind a proxy its upgrade is no outage.
-const AGAIN: Duration = Duration::from_secs(60);
+/// How often a lack of Gloas support is rechecked: a proxy can hide an upgrade's outage.
+const RECHECK_INTERVAL: Duration = Duration::from_secs(60);
 
 #[derive(Default)]
 enum State {
@@ -24,15 +25,15 @@ enum State {
 }
 
 #[derive(Default)]
-pub(super) struct Gloas(Mutex<State>);
+pub(super) struct GloasSupport(Mutex<State>);
 
-impl Gloas {
-    /// Asks if Gloas is scheduled and the answer may have changed.
+impl GloasSupport {
+    /// Probes if Gloas is scheduled and the result may be stale.
     pub(super) async fn check(&self, api: &Web3Api, chain: &ChainRules, was_down: bool) {
         let is_due = match &*self.0.lock() {
             State::Unknown => true,
             State::Signs => was_down,
-            State::Lacks(asked, _) => was_down || asked.elapsed() >= AGAIN,
+            State::Lacks(asked, _) => was_down || asked.elapsed() >= RECHECK_INTERVAL,
         };
         let Some(epoch) = chain.beacon.forks.epoch_of(BeaconFork::Gloas).filter(|_| is_due) else { return };
         let slot = chain.network.first_slot(epoch);
@@ -62,14 +63,14 @@ impl Gloas {
         let why = format!(
             "from epoch {epoch} on web3signer cannot sign aggregates, payload attestations and proposer preferences, and perhaps blocks; {cause}"
         );
-        if was_down || self.lack().is_some_and(|old| old != why) {
+        if was_down || self.missing_support().is_some_and(|old| old != why) {
             tracing::warn!("{why}");
         }
         *self.0.lock() = State::Lacks(Instant::now(), why);
     }
 
-    /// What it cannot sign, and why.
-    pub(super) fn lack(&self) -> Option<String> {
+    /// Describes missing support.
+    pub(super) fn missing_support(&self) -> Option<String> {
         if let State::Lacks(_, why) = &*self.0.lock() { Some(why.clone()) } else { None }
     }
 }

@@ -1,4 +1,5 @@
-//! How many requests web3signer has at a time. Each kind of work has places of its own, so that none waits behind another.
+//! Limits concurrent requests to web3signer. Each kind of work has its own lane, so that none waits behind
+//! another.
 
 use std::time::Instant;
 
@@ -7,11 +8,12 @@ use vault::{Message, NonSlashable};
 
 use crate::error::{Result, SignerError};
 
-/// For votes and blocks. With 3,000 validators a slot's 94 votes take three turns.
+/// Limit for attestations and blocks. 3,000 validators (94 a slot) need 3 turns.
 pub(crate) const URGENT: usize = 32;
-/// For what is due later in its slot. With [`AHEAD`] it stays below web3signer's 20 workers, so some are always free for votes.
+/// Limit for duties due later in the slot. Even with [`AHEAD`], some of web3signer's 20 workers stay free for
+/// attestations.
 pub(crate) const IN_SLOT: usize = 12;
-/// For what is signed ahead of time, often for all validators at once.
+/// Limit for work signed in advance, often for all validators at once.
 pub(crate) const AHEAD: usize = 4;
 
 pub(super) struct Lanes {
@@ -29,11 +31,12 @@ impl Lanes {
         }
     }
 
-    /// Waits for a place. A slot's duty that gets one only when it is `stale` is given up, so that those of later slots do not queue without end.
-    pub(super) async fn place(&self, message: &Message, stale: Instant) -> Result<SemaphorePermit<'_>> {
+    /// Waits for a permit. A slot's duty that gets one only after `stale` is given up, so that later slots'
+    /// duties do not queue without end.
+    pub(super) async fn acquire(&self, message: &Message, stale: Instant) -> Result<SemaphorePermit<'_>> {
         let lane = self.of(message);
-        let place = lane.acquire().await.ok();
-        place
+        let permit = lane.acquire().await.ok();
+        permit
             .filter(|_| std::ptr::eq(lane, &raw const self.ahead) || Instant::now() < stale)
             .ok_or(SignerError::Busy)
     }

@@ -63,7 +63,7 @@ impl SignRequest {
         Self { signer: request.signer.into(), slot: request.message.slot(), kind, object }
     }
 
-    pub(crate) fn typed(self, preset: PresetName) -> Result<Request, DecodeError> {
+    pub(crate) fn into_request(self, preset: PresetName) -> Result<Request, DecodeError> {
         let bytes = self.object.as_slice();
         let object = |object| Message::Object(self.slot, object);
         let message = match self.kind {
