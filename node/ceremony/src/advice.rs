@@ -4,7 +4,7 @@ use dkg::fault::{Failure, Fault};
 use dkg::refusal::FAILED;
 use dkg::terms::Terms;
 
-use crate::pace::may_pass;
+use crate::pace::is_retryable;
 use crate::versions::{REMEDY, Versions};
 
 /// Adds the remedy to the failure of a ceremony on these terms, where one is known.
@@ -26,7 +26,7 @@ fn remedy(failure: &Failure, terms: &Terms) -> Option<&'static str> {
     let faults = || failure.faults.iter().map(|(_, fault)| fault);
     let says =
         |words: &str| faults().any(|fault| matches!(fault, Fault::Refused(text) if text.contains(words)));
-    // ssv-dkg keeps some of its reasons to itself.
+    // ssv-dkg does not always give a reason.
     let is_unexplained = says(FAILED) || faults().any(|fault| *fault == Fault::Failed);
     if says("wrong version") {
         Some(REMEDY)
@@ -40,7 +40,7 @@ fn remedy(failure: &Failure, terms: &Terms) -> Option<&'static str> {
             "the operator's log has the reason. With --execution-url the owner's signature is checked first, and `capstan dkg ping` shows \
              whether the operator's execution client answers",
         )
-    } else if may_pass(failure, |_| false) {
+    } else if is_retryable(failure, |_| false) {
         Some("if a machine is overloaded, try again with a lower --at-once")
     } else {
         None

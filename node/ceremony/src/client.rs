@@ -21,24 +21,25 @@ use url::Url;
 
 use crate::usage;
 
-/// For an answer that the operator can give at once.
+/// Timeout of a request with an immediate response.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
-/// For the result of a ceremony: `ssv-dkg` has it after twenty seconds at best, and gives up after sixty.
+/// Timeout for a ceremony's result: `ssv-dkg` needs at least twenty seconds, and gives up after sixty.
 pub(crate) const RESULT_TIMEOUT: Duration = Duration::from_secs(65);
-/// A request has a second more for so many bytes: one about a hundred validators has megabytes, and goes to all operators over one line.
+/// Upload rate assumed for timeouts: a request for a hundred validators has megabytes, and goes to all
+/// operators over one link.
 const BYTES_PER_SECOND: usize = 20_000;
-/// An operator that has too much to do is asked again for so long: its limits are by the minute.
+/// How long to retry a busy operator; its rate limits are per minute.
 const RETRY_FOR: Duration = Duration::from_secs(75);
 pub(crate) const RETRY_PAUSE: Duration = Duration::from_secs(5);
-/// How long an operator has to tell its version.
+/// Timeout for querying an operator's version.
 const VERSION_TIMEOUT: Duration = Duration::from_secs(5);
-/// The largest file of operators that is read.
+/// Max bytes of an operators file.
 const MAX_FILE: u64 = 16 * 1024 * 1024;
 
 /// The operators with their addresses, and the client that reaches them.
 pub struct Operators {
     client: Client,
-    /// For operators on other machines, with the variable that sets the proxy.
+    /// Client for remote hosts, and the variable that sets its proxy.
     proxied: Option<(&'static str, Client)>,
     known: BTreeMap<OperatorId, (Member, Url)>,
 }
@@ -50,17 +51,17 @@ pub struct Entry {
     pub id: OperatorId,
     /// Its key as it is registered.
     pub public_key: String,
-    /// Its address, `https://host:port`. Lists of all operators have many without one.
+    /// Its URL, `https://host:port`. Often missing in lists of all operators.
     pub ip: Option<String>,
 }
 
 impl Entry {
-    /// The operator and its address.
+    /// Parses the key and the URL.
     ///
     /// # Errors
-    /// What of it cannot be used.
+    /// One of them is invalid.
     pub fn check(&self) -> Result<(Member, Url), String> {
-        // Messages have one layout of a key's text; files and the registry have several.
+        // Normalise the key: messages use one encoding, files and the registry several.
         let key = self.public_key.parse::<OperatorPublicKey>();
         let text = key.map_or_else(|_| self.public_key.clone(), |key| key.to_base64());
         let member = Member::new(self.id, text.as_bytes()).map_err(|error| error.to_string())?;
@@ -72,7 +73,7 @@ impl Entry {
 /// Which certificates are trusted.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Trust<'p> {
-    /// Certificates of authorities or operators, besides the public authorities and those of this machine.
+    /// CA or operator certificates to trust, besides the public CAs and this machine's.
     pub ca_file: Option<&'p Path>,
     /// Accept any certificate.
     pub insecure: bool,
@@ -81,7 +82,7 @@ pub struct Trust<'p> {
 /// Reads a file of operators.
 ///
 /// # Errors
-/// It cannot be read, or is another file.
+/// It is unreadable or malformed.
 pub fn read(path: &Path) -> anyhow::Result<Vec<Entry>> {
     let text = text::read(path, MAX_FILE).with_context(|| format!("cannot read {}", path.display()))?;
     serde_json::from_str(&text).map_err(|error| {
@@ -91,10 +92,10 @@ pub fn read(path: &Path) -> anyhow::Result<Vec<Entry>> {
     })
 }
 
-/// An operator's address, without a path.
+/// Parses an operator's base URL.
 ///
 /// # Errors
-/// It is none, or not for HTTPS.
+/// Not a valid HTTPS URL.
 pub fn address(text: &str) -> Result<Url, String> {
     let url: Url = text.trim().parse().map_err(|error| format!("{text} is not a valid URL: {error}"))?;
     if url.scheme() != "https" || url.host().is_none() {
@@ -104,16 +105,16 @@ pub fn address(text: &str) -> Result<Url, String> {
 }
 
 impl Operators {
-    /// Takes operators with their keys and addresses.
+    /// Builds the HTTPS client for these operators.
     ///
     /// # Errors
-    /// An entry cannot be used, or the file of authorities cannot.
+    /// An entry or the CA file is invalid.
     pub fn new(entries: &[Entry], trust: Trust<'_>) -> anyhow::Result<Self> {
         let mut known = BTreeMap::new();
         for entry in entries {
             let (member, url) =
                 entry.check().map_err(|why| usage(format!("operator {}: {why}", entry.id)))?;
-            // The lists of two committees, put together, have those twice who are in both.
+            // Merged lists of two committees repeat the operators that are in both.
             let before = known.insert(entry.id, (member.clone(), url.clone()));
             if before.is_some_and(|(other, at)| other.text != member.text || at != url) {
                 return Err(usage(format!(
@@ -123,7 +124,7 @@ impl Operators {
             }
         }
         if let Some(path) = trust.ca_file {
-            // A file that is missing may still come, so it is no error of usage.
+            // A missing file may still appear, so it is not a usage error.
             std::fs::File::open(path).with_context(|| format!("cannot read {}", path.display()))?;
         }
         let tls = Some(common::tls::client(trust.ca_file)?).filter(|_| !trust.insecure);
@@ -140,7 +141,7 @@ impl Operators {
     /// The committee of these operators.
     ///
     /// # Errors
-    /// One is not known, or they are no committee.
+    /// An id is unknown, or the set is invalid.
     pub fn committee(&self, ids: &[OperatorId]) -> anyhow::Result<Committee> {
         let member = |id: &OperatorId| {
             let known = self.known.get(id).map(|(member, _)| member.clone());
@@ -155,7 +156,8 @@ impl Operators {
         self.known.values().map(|(member, url)| (member, url))
     }
 
-    /// Sends a body to operators, all at once, and waits for every answer. Answers of more than `limit` bytes are not read.
+    /// Posts a body to operators in parallel, and waits for every response. Responses over `limit` bytes are
+    /// not read.
     pub async fn post(
         &self,
         to: impl IntoIterator<Item = OperatorId>,
@@ -167,28 +169,28 @@ impl Operators {
         self.post_timed(to, path, body, limit, TIMEOUT + upload).await.0
     }
 
-    /// As [`Self::post`] with a time limit, and how long each took.
+    /// As [`Self::post`] with a timeout; also returns latencies.
     pub(crate) async fn post_timed(
         &self,
         to: impl IntoIterator<Item = OperatorId>,
         path: &str,
         body: &[u8],
         limit: usize,
-        patience: Duration,
+        time_limit: Duration,
     ) -> (Answers, BTreeMap<OperatorId, Duration>) {
-        // One copy for all of them.
+        // Requests share one copy.
         let (body, began) = (axum::body::Bytes::copy_from_slice(body), Instant::now());
         let ask = |id| {
             let body = body.clone();
             async move {
-                let answer = self.ask(id, path, Some(body), limit, patience).await;
+                let answer = self.send_with_retry(id, path, Some(body), limit, time_limit).await;
                 ((id, answer), (id, began.elapsed()))
             }
         };
         join_all(to.into_iter().map(ask)).await.into_iter().unzip()
     }
 
-    /// The versions of the operators that tell theirs in time.
+    /// Fetches the versions of operators that reply in time.
     pub(crate) async fn versions(&self) -> BTreeMap<OperatorId, String> {
         let ask = async |(member, _): (&Member, &Url)| {
             let answer = timeout(VERSION_TIMEOUT, self.ping(member.id, limits::ANSWER)).await.ok()?;
@@ -197,18 +199,18 @@ impl Operators {
         join_all(self.all().map(ask)).await.into_iter().flatten().collect()
     }
 
-    /// Asks an operator whether it is there.
+    /// Sends an operator a health check.
     pub async fn ping(&self, id: OperatorId, limit: usize) -> Answer {
-        self.ask(id, "health_check", None, limit, TIMEOUT).await
+        self.send_with_retry(id, "health_check", None, limit, TIMEOUT).await
     }
 
-    async fn ask(
+    async fn send_with_retry(
         &self,
         id: OperatorId,
         path: &str,
         body: Option<axum::body::Bytes>,
         limit: usize,
-        patience: Duration,
+        time_limit: Duration,
     ) -> Answer {
         let Some((_, url)) = self.known.get(&id) else {
             return Answer::Silent("no address given".to_owned());
@@ -224,19 +226,19 @@ impl Operators {
                 Some(body) => client.post(&url).body(body.clone()),
                 None => client.get(&url),
             };
-            match exchange(request, limit, patience).await {
+            match send_request(request, limit, time_limit).await {
                 Ok((status, body)) if status.is_success() => return Answer::Body(body),
                 Ok((status, body)) if is_busy(status, &body) && began.elapsed() < RETRY_FOR => {
                     sleep(RETRY_PAUSE).await;
                 }
-                Ok((status, body)) => return failed(status, body),
+                Ok((status, body)) => return classify_failure(status, body),
                 Err(why) => return Answer::Silent(why + hint.as_deref().unwrap_or_default()),
             }
         }
     }
 }
 
-/// Operators of both programs refuse with 400 while all their places for ceremonies are taken.
+/// Whether an operator is busy. At their ceremony limit, both programs send 400.
 fn is_busy(status: StatusCode, body: &[u8]) -> bool {
     let text = error_text(body);
     status == StatusCode::TOO_MANY_REQUESTS
@@ -244,8 +246,9 @@ fn is_busy(status: StatusCode, body: &[u8]) -> bool {
         || text == Refusal::Full.to_string()
 }
 
-/// Operators refuse with 400. Other codes are mostly those of a reverse proxy, whose page says no more than the code.
-fn failed(status: StatusCode, body: Vec<u8>) -> Answer {
+/// Classifies an HTTP error. Operators refuse with 400; other codes mostly come from a reverse proxy's error
+/// page.
+fn classify_failure(status: StatusCode, body: Vec<u8>) -> Answer {
     let text = error_text(&body);
     let has_words = !text.trim().is_empty() && !text.trim_start().starts_with('<');
     if status == StatusCode::BAD_REQUEST && has_words {
@@ -256,25 +259,26 @@ fn failed(status: StatusCode, body: Vec<u8>) -> Answer {
     if may_pass || status.is_server_error() { Answer::Silent(why) } else { Answer::Refused(why.into_bytes()) }
 }
 
-async fn exchange(
+async fn send_request(
     request: reqwest::RequestBuilder,
     limit: usize,
-    patience: Duration,
+    time_limit: Duration,
 ) -> Result<(StatusCode, Vec<u8>), String> {
-    let response = request.timeout(patience).send().await.map_err(|error| explain(&error, patience))?;
+    let response =
+        request.timeout(time_limit).send().await.map_err(|error| describe_error(&error, time_limit))?;
     let status = response.status();
     match http::body(response, limit).await {
         Ok(body) => Ok((status, body)),
         Err(_) if !status.is_success() => Ok((status, Vec::new())),
         Err(BodyError::TooLarge(_)) => Err(format!("response exceeds the limit of {limit} bytes")),
-        Err(BodyError::Broken(error)) => Err(explain(&error, patience)),
+        Err(BodyError::Broken(error)) => Err(describe_error(&error, time_limit)),
     }
 }
 
-/// The innermost reason; the outer ones repeat the address.
-fn explain(error: &reqwest::Error, patience: Duration) -> String {
+/// The root cause plus a hint; outer errors repeat the URL.
+fn describe_error(error: &reqwest::Error, time_limit: Duration) -> String {
     if error.is_timeout() {
-        let waited = if error.is_connect() { TIMEOUT } else { patience };
+        let waited = if error.is_connect() { TIMEOUT } else { time_limit };
         return format!("no answer within {} s", waited.as_secs());
     }
     let reason = http::cause(error);
@@ -296,7 +300,7 @@ mod tests {
 
     #[test]
     fn a_proxy_is_not_quoted_as_the_operator() {
-        let failed = |code, body: &str| failed(StatusCode::from_u16(code).unwrap(), body.into());
+        let failed = |code, body: &str| classify_failure(StatusCode::from_u16(code).unwrap(), body.into());
         assert_eq!(failed(502, "<html>..."), Answer::Silent("HTTP 502 Bad Gateway".to_owned()));
         assert_eq!(failed(301, ""), Answer::Refused("HTTP 301 Moved Permanently".into()));
         assert_eq!(failed(403, "not you"), Answer::Refused("HTTP 403 Forbidden: not you".into()));

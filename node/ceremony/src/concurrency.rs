@@ -7,7 +7,7 @@ use std::sync::Arc;
 use common::connections::network_of;
 use common::sync::Mutex;
 
-/// The permits of one kind of resource.
+/// Issues permits for one resource.
 #[derive(Debug)]
 pub struct ConcurrencyLimit {
     per_address: usize,
@@ -23,13 +23,13 @@ pub struct Permit {
 }
 
 impl ConcurrencyLimit {
-    /// A limit of which no permit is taken yet.
+    /// Creates a limit with no permits taken.
     #[must_use]
     pub fn new(per_address: usize, total: usize) -> Arc<Self> {
         Arc::new(Self { per_address, total, taken: Mutex::default() })
     }
 
-    /// `None` if this address, or all together, are at the limit.
+    /// Takes a permit; `None` at the per-address or total limit.
     #[must_use]
     pub fn take(self: &Arc<Self>, from: IpAddr) -> Option<Permit> {
         let (address, mut taken) = (network_of(from), self.taken.lock());

@@ -1,5 +1,5 @@
-//! What a ceremony leaves on disk: a folder with a folder for each validator, and three files in each. With more than one validator the
-//! same three are at the top too, for all of them. The form is that of `ssv-dkg`.
+//! A ceremony's output, laid out as by `ssv-dkg`: a directory with three files for each validator. With
+//! several validators, the top directory also has these three files for all of them.
 
 use std::fs::{self, File};
 use std::io::Write;
@@ -30,30 +30,30 @@ pub const PROOFS: &str = "proofs.json";
 /// One validator's files.
 #[derive(Debug, Clone)]
 pub struct ValidatorFiles {
-    /// For the deposit contract.
+    /// The deposit data.
     pub deposit: Deposit,
-    /// For the registry.
+    /// The key shares.
     pub shares: Item,
-    /// For the next ceremony about this validator.
+    /// Proofs, for a later resign or reshare.
     pub proofs: Vec<SignedProof>,
 }
 
-/// Why files do not belong together.
+/// Invalid validator files.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum MadeError {
-    /// The deposit by itself.
+    /// Invalid deposit data.
     #[error("{DEPOSITS}: {0}")]
     Deposit(#[from] DepositError),
-    /// The key shares by themselves.
+    /// The key shares are invalid.
     #[error("{KEYSHARES}: {0}")]
     Shares(#[from] VerifyError),
-    /// Two validators.
+    /// Keys differ.
     #[error("validator mismatch: {DEPOSITS} is for validator {0}, {KEYSHARES} is for another")]
     OtherValidator(PublicKeyBytes),
-    /// Another number of proofs than operators.
+    /// Not exactly one proof per operator.
     #[error("{PROOFS} has {0} proofs, expected one per operator")]
     ProofCount(usize),
-    /// A proof that is not its operator's, or of another validator or owner.
+    /// A proof has a bad signature, or is for another validator or owner.
     #[error("{PROOFS}: the proof of operator {0} has a bad signature, or is for another validator or owner")]
     Proof(OperatorId),
     /// Other shares.
@@ -67,7 +67,7 @@ impl ValidatorFiles {
     pub fn of(validator: &Validator, network: &str) -> Self {
         let Validator { committee, terms, key, proofs, .. } = validator;
         let share_keys: Vec<_> = proofs.iter().map(|proof| proof.proof.share_key).collect();
-        let encrypted: Vec<_> = proofs.iter().map(encrypted).collect();
+        let encrypted: Vec<_> = proofs.iter().map(encrypted_share).collect();
         let operator = |member: &dkg::committee::Member| OperatorEntry {
             id: member.id,
             operator_key: String::from_utf8_lossy(&member.text).into_owned(),
@@ -113,7 +113,7 @@ impl ValidatorFiles {
             }
         }
         let share_keys: Vec<_> = self.proofs.iter().map(|proof| proof.proof.share_key).collect();
-        let encrypted: Vec<_> = self.proofs.iter().map(encrypted).collect();
+        let encrypted: Vec<_> = self.proofs.iter().map(encrypted_share).collect();
         let signature = ShareBlob::split(&payload.shares_data, self.proofs.len());
         let is_same = signature.is_some_and(|ShareBlob { signature, .. }| {
             ShareBlob::join(&signature, &share_keys, &encrypted) == payload.shares_data.as_ref()
@@ -122,8 +122,8 @@ impl ValidatorFiles {
     }
 }
 
-/// The share in a proof; zeros for one of another length, which fits nowhere.
-fn encrypted(proof: &SignedProof) -> [u8; RSA_LEN] {
+/// A proof's encrypted share; zeros (matching none) if its length is wrong.
+fn encrypted_share(proof: &SignedProof) -> [u8; RSA_LEN] {
     proof.proof.encrypted_share.as_slice().try_into().unwrap_or([0; RSA_LEN])
 }
 
@@ -133,20 +133,20 @@ pub fn keyshares(made: &ValidatorFiles) -> Keyshares {
     Keyshares::new(vec![made.shares.clone()], unix_millis())
 }
 
-/// Tries whether folders can be made in `parent`, before anybody is asked for anything. Nothing is left of it.
+/// Checks, before any operator is contacted, that directories can be made in `parent`. Leaves nothing behind.
 ///
 /// # Errors
 /// The file system refuses.
 pub fn can_write(parent: &Path) -> anyhow::Result<()> {
-    let there = parent.ancestors().find(|folder| folder.exists()).unwrap_or(Path::new("."));
+    let there = parent.ancestors().find(|dir| dir.exists()).unwrap_or(Path::new("."));
     let tried = there.join(format!(".ceremony-{:08x}", rand::rng().next_u32()));
     fs::create_dir(&tried)
         .and_then(|()| fs::remove_dir(&tried))
         .with_context(|| format!("cannot write the ceremony's files to {}", parent.display()))
 }
 
-/// Writes a ceremony's folder into `parent`, and returns its path. It appears under its name when all of it is on disk. The suffix keeps apart
-/// what begins in the same millisecond.
+/// Writes a ceremony's directory into `parent` atomically, and returns its path. `suffix` distinguishes
+/// ceremonies that are written in the same millisecond.
 ///
 /// # Errors
 /// The file system refuses; then nothing is left.
@@ -155,43 +155,43 @@ pub fn write(parent: &Path, made: &[ValidatorFiles], suffix: &str) -> anyhow::Re
     // 2024-10-21T09:56:54.375Z
     let moment = time::iso8601(unix_millis()).trim_end_matches('Z').replace('T', "--").replace(':', "-");
     let name = format!("ceremony-{moment}{suffix}");
-    let (hidden, folder) = (parent.join(format!(".{name}")), parent.join(&name));
-    let written = write_all(&hidden, made).and_then(|()| Ok(publish_new(&hidden, &folder)?));
+    let (hidden, dir) = (parent.join(format!(".{name}")), parent.join(&name));
+    let written = write_all(&hidden, made).and_then(|()| Ok(publish_new(&hidden, &dir)?));
     if written.is_err() {
-        // What cannot be removed either has a name that says what it is.
+        // Best effort: a leftover is recognisable by its name.
         let _ = fs::remove_dir_all(&hidden);
     }
     written.with_context(|| format!("cannot write the ceremony's files to {}", parent.display()))?;
-    Ok(folder)
+    Ok(dir)
 }
 
-fn write_all(folder: &Path, made: &[ValidatorFiles]) -> anyhow::Result<()> {
-    create_folder(folder)?;
+fn write_all(dir: &Path, made: &[ValidatorFiles]) -> anyhow::Result<()> {
+    create_folder(dir)?;
     for one in made {
         let Data { owner_nonce, public_key, .. } = &one.shares.data;
-        let own = folder.join(format!("{owner_nonce:06}-{public_key}"));
+        let own = dir.join(format!("{owner_nonce:06}-{public_key}"));
         create_folder(&own)?;
-        write_three(&own, &[&one.deposit], &keyshares(one), &one.proofs)?;
+        write_file_set(&own, &[&one.deposit], &keyshares(one), &one.proofs)?;
     }
     if made.len() > 1 {
         let deposits: Vec<_> = made.iter().map(|one| &one.deposit).collect();
         let shares = Keyshares::new(made.iter().map(|one| one.shares.clone()).collect(), unix_millis());
         let proofs: Vec<_> = made.iter().map(|one| &one.proofs).collect();
-        write_three(folder, &deposits, &shares, &proofs)?;
+        write_file_set(dir, &deposits, &shares, &proofs)?;
     }
     Ok(())
 }
 
-fn write_three(
-    folder: &Path,
+fn write_file_set(
+    dir: &Path,
     deposits: &impl Serialize,
     shares: &Keyshares,
     proofs: &impl Serialize,
 ) -> anyhow::Result<()> {
-    write_json(&folder.join(DEPOSITS), deposits)?;
-    write_json(&folder.join(KEYSHARES), shares)?;
-    write_json(&folder.join(PROOFS), proofs)?;
-    Ok(File::open(folder)?.sync_all()?)
+    write_json(&dir.join(DEPOSITS), deposits)?;
+    write_json(&dir.join(KEYSHARES), shares)?;
+    write_json(&dir.join(PROOFS), proofs)?;
+    Ok(File::open(dir)?.sync_all()?)
 }
 
 fn write_json(path: &Path, value: &impl Serialize) -> anyhow::Result<()> {

@@ -1,4 +1,4 @@
-//! What an operator answers to each request of a ceremony.
+//! The operator's handler of DKG ceremony requests.
 
 use std::fs;
 use std::net::IpAddr;
@@ -33,12 +33,12 @@ use super::replay_cache::ReplayCache;
 
 /// How long a body may take to arrive.
 const BODY_TIMEOUT: Duration = Duration::from_secs(90);
-/// Folders of finished ceremonies that are kept for people to look at. The operator itself needs none of them.
-const MAX_FOLDERS: usize = 10_000;
-/// Requests about existing keys at once, of one address and of all.
+/// Max directories of finished ceremonies kept for users to inspect. The operator itself needs none.
+const MAX_RESULT_DIRS: usize = 10_000;
+/// Max open resign and reshare requests, per address and in total.
 const LARGE_PER_ADDRESS: usize = 2;
 const LARGE_TOTAL: usize = 16;
-/// Calls to the execution client at once.
+/// Max concurrent execution client calls.
 const MAX_CHAIN_CALLS: usize = 2;
 /// How long a check of the execution client is cached.
 const CHAIN_CHECK_TTL: Duration = Duration::from_secs(10);
@@ -48,21 +48,21 @@ pub struct Handler {
     operator: Operator,
     accounts: Accounts,
     results: PathBuf,
-    folders: AtomicUsize,
+    result_dirs: AtomicUsize,
     limits: Mutex<RateLimit>,
-    /// Requests that are worked on at once; the others wait.
+    /// Limits the requests being computed; the others wait.
     cores: Arc<Semaphore>,
-    /// Requests about existing keys that are held at once: they have megabytes.
+    /// Limits concurrent resign and reshare requests, which take megabytes.
     large: Arc<ConcurrencyLimit>,
-    /// Calls to the execution client at once: an owner can be a contract that takes long to answer.
+    /// Limits concurrent execution client calls: an owner can be a contract that is slow to reply.
     chain_calls: Semaphore,
     replays: ReplayCache,
     chain_check: tokio::sync::Mutex<Option<(Instant, bool)>>,
     began: Instant,
 }
 
-/// Why a request is not answered with a message.
-enum Problem {
+/// Why a request gets an error response.
+enum RequestError {
     Refused(Refusal),
     TooMany,
     TooLarge,
@@ -71,22 +71,22 @@ enum Problem {
     Results,
 }
 
-impl From<Refusal> for Problem {
+impl From<Refusal> for RequestError {
     fn from(refusal: Refusal) -> Self {
         Self::Refused(refusal)
     }
 }
 
 impl Handler {
-    /// Requests may keep `cores` threads busy. Finished ceremonies go to the folder `results`.
+    /// Creates a handler that uses up to `cores` threads and saves ceremonies in `results`.
     #[must_use]
     pub fn new(operator: Operator, accounts: Accounts, results: PathBuf, cores: usize) -> Self {
-        let folders = fs::read_dir(&results).map_or(0, Iterator::count);
+        let result_dirs = fs::read_dir(&results).map_or(0, Iterator::count);
         Self {
             operator,
             accounts,
             results,
-            folders: AtomicUsize::new(folders),
+            result_dirs: AtomicUsize::new(result_dirs),
             limits: Mutex::default(),
             cores: Arc::new(Semaphore::new(cores)),
             large: ConcurrencyLimit::new(LARGE_PER_ADDRESS, LARGE_TOTAL),
@@ -116,20 +116,20 @@ impl Handler {
         let is_long = matches!(route, Route::Resign | Route::Reshare);
         let permit = if is_long { self.large.take(from) } else { None };
         if !self.limits.lock().admit(from, route, now) || (is_long && permit.is_none()) {
-            return Problem::TooMany.answer(from, route, &path);
+            return RequestError::TooMany.answer(from, route, &path);
         }
         let body = match read_body(request.into_body(), limit).await {
             Ok(body) => body,
             Err(problem) => return problem.answer(from, route, &path),
         };
-        // A task of its own: a client that hangs up must not free its permit while the work goes on.
+        // In a separate task, so that a disconnect does not free the permit while the work goes on.
         let (handler, asked) = (Arc::clone(&self), path.clone());
         let answered = tokio::spawn(async move {
-            let answered = handler.work_once(from, route, &asked, body).await;
+            let answered = handler.process_cached(from, route, &asked, body).await;
             drop(permit);
             answered
         });
-        match answered.await.unwrap_or(Err(Problem::Refused(Refusal::Failed))) {
+        match answered.await.unwrap_or(Err(RequestError::Refused(Refusal::Failed))) {
             Ok(body) => (StatusCode::OK, body).into_response(),
             Err(problem) => problem.answer(from, route, &path),
         }
@@ -140,21 +140,26 @@ impl Handler {
         self.operator.forget_old(self.began.elapsed());
     }
 
-    async fn work_once(
+    async fn process_cached(
         self: Arc<Self>,
         from: IpAddr,
         route: Route,
         path: &str,
         body: Bytes,
-    ) -> Result<Vec<u8>, Problem> {
+    ) -> Result<Vec<u8>, RequestError> {
         if route == Route::HealthCheck {
-            return Box::pin(self.work(from, route, body)).await;
+            return Box::pin(self.process(from, route, body)).await;
         }
-        let work = Box::pin(Arc::clone(&self).work(from, route, body.clone()));
+        let work = Box::pin(Arc::clone(&self).process(from, route, body.clone()));
         self.replays.answer(path, &body, work).await
     }
 
-    async fn work(self: Arc<Self>, from: IpAddr, route: Route, body: Bytes) -> Result<Vec<u8>, Problem> {
+    async fn process(
+        self: Arc<Self>,
+        from: IpAddr,
+        route: Route,
+        body: Bytes,
+    ) -> Result<Vec<u8>, RequestError> {
         let rng = rand::rng;
         match route {
             Route::HealthCheck => {
@@ -192,28 +197,28 @@ impl Handler {
         }
     }
 
-    /// Computes on a thread of its own, when a core is free.
+    /// Runs `work` on a blocking thread once a core is free.
     async fn compute<T: Send + 'static>(
         self: Arc<Self>,
-        work: impl FnOnce(&Self) -> Result<T, Problem> + Send + 'static,
-    ) -> Result<T, Problem> {
+        work: impl FnOnce(&Self) -> Result<T, RequestError> + Send + 'static,
+    ) -> Result<T, RequestError> {
         let core = Arc::clone(&self.cores).acquire_owned().await;
-        let core = core.map_err(|_| Problem::Refused(Refusal::Failed))?;
+        let core = core.map_err(|_| RequestError::Refused(Refusal::Failed))?;
         let work = move || {
             let done = work(&self);
             drop(core);
             done
         };
-        spawn_blocking(work).await.unwrap_or(Err(Problem::Refused(Refusal::Failed)))
+        spawn_blocking(work).await.unwrap_or(Err(RequestError::Refused(Refusal::Failed)))
     }
 
-    fn admit_validators(&self, from: IpAddr, route: Route, validators: usize) -> Result<(), Problem> {
+    fn admit_validators(&self, from: IpAddr, route: Route, validators: usize) -> Result<(), RequestError> {
         let is_admitted = self.limits.lock().admit_more(from, route, validators.saturating_sub(1));
-        if is_admitted { Ok(()) } else { Err(Problem::TooMany) }
+        if is_admitted { Ok(()) } else { Err(RequestError::TooMany) }
     }
 
-    /// The next round of a ceremony. Why one fails stands in this log alone.
-    fn round(&self, body: &[u8]) -> Result<Vec<u8>, Problem> {
+    /// Runs a ceremony's next round. Why it failed is only logged here.
+    fn round(&self, body: &[u8]) -> Result<Vec<u8>, RequestError> {
         let reply = self.operator.round(body, &mut rand::rng())?;
         if let Some(objection) = reply.objection {
             tracing::warn!("ceremony failed: {objection}");
@@ -221,9 +226,9 @@ impl Handler {
         Ok(reply.body)
     }
 
-    async fn check_owner<T: types::Encode>(&self, request: &OwnerRequest<T>) -> Result<(), Problem> {
+    async fn check_owner<T: types::Encode>(&self, request: &OwnerRequest<T>) -> Result<(), RequestError> {
         let owner = request.owner();
-        let _turn = self.chain_calls.acquire().await.map_err(|_| Problem::Refused(Refusal::Failed))?;
+        let _turn = self.chain_calls.acquire().await.map_err(|_| RequestError::Refused(Refusal::Failed))?;
         match self.accounts.signed(owner, request.hash(), request.signature()).await {
             Ok(true) => Ok(()),
             Ok(false) => Err(Refusal::NotTheOwner(owner).into()),
@@ -234,7 +239,7 @@ impl Handler {
         }
     }
 
-    /// The execution client is asked at most once in a while, however often somebody pings.
+    /// Whether the execution client responds; cached, however often initiators ping.
     async fn is_chain_connected(&self) -> bool {
         let mut chain_check = self.chain_check.lock().await;
         if let Some((when, is_connected)) = *chain_check
@@ -247,38 +252,38 @@ impl Handler {
         is_connected
     }
 
-    /// Writes the files of a ceremony that we were in.
-    fn store_results(&self, body: &[u8]) -> Result<Vec<u8>, Problem> {
+    /// Saves the files of a ceremony we took part in.
+    fn store_results(&self, body: &[u8]) -> Result<Vec<u8>, RequestError> {
         let results = self.operator.results(body)?;
-        let made = read(&results).map_err(|error| {
+        let made = parse_results(&results).map_err(|error| {
             tracing::warn!(ceremony = %results.identifier, "ceremony files from the initiator were not saved: {error:#}");
-            Problem::Results
+            RequestError::Results
         })?;
         let key = made.shares.data.public_key;
-        if self.folders.fetch_add(1, Ordering::Relaxed) >= MAX_FOLDERS {
-            self.folders.fetch_sub(1, Ordering::Relaxed);
+        if self.result_dirs.fetch_add(1, Ordering::Relaxed) >= MAX_RESULT_DIRS {
+            self.result_dirs.fetch_sub(1, Ordering::Relaxed);
             tracing::warn!(
                 validator = %key, folder = %self.results.display(),
-                "ceremony files not saved: limit of {MAX_FOLDERS} directories reached; archive old ones"
+                "ceremony files not saved: limit of {MAX_RESULT_DIRS} directories reached; archive old ones"
             );
             return Ok(Vec::new());
         }
         let suffix = format!("--{:08x}", rand::rng().next_u32());
         match files::write(&self.results, &[made], &suffix) {
-            Ok(folder) => {
-                tracing::info!(validator = %key, folder = %folder.display(), "key ceremony completed");
+            Ok(dir) => {
+                tracing::info!(validator = %key, folder = %dir.display(), "key ceremony completed");
                 Ok(Vec::new())
             }
             Err(error) => {
                 tracing::error!(validator = %key, "{error:#}");
-                Err(Problem::Results)
+                Err(RequestError::Results)
             }
         }
     }
 }
 
 /// Reads and checks the files that an initiator made.
-fn read(results: &ResultData) -> anyhow::Result<ValidatorFiles> {
+fn parse_results(results: &ResultData) -> anyhow::Result<ValidatorFiles> {
     let deposit: Deposit = serde_json::from_slice(&results.deposit_data).context(files::DEPOSITS)?;
     let shares: Keyshares = serde_json::from_slice(&results.keyshares).context(files::KEYSHARES)?;
     let proofs: Vec<SignedProof> = serde_json::from_slice(&results.proofs).context(files::PROOFS)?;
@@ -290,20 +295,20 @@ fn read(results: &ResultData) -> anyhow::Result<ValidatorFiles> {
     Ok(made)
 }
 
-async fn read_body(body: Body, limit: usize) -> Result<Bytes, Problem> {
+async fn read_body(body: Body, limit: usize) -> Result<Bytes, RequestError> {
     match timeout(BODY_TIMEOUT, to_bytes(body, limit)).await {
-        Err(_) => Err(Problem::Slow),
+        Err(_) => Err(RequestError::Slow),
         Ok(Err(error)) => {
             let error: &(dyn std::error::Error + 'static) = &error;
             let mut causes = std::iter::successors(Some(error), |cause| cause.source());
             let is_long = causes.any(|cause| cause.to_string().contains("length limit"));
-            Err(if is_long { Problem::TooLarge } else { Problem::Unreadable })
+            Err(if is_long { RequestError::TooLarge } else { RequestError::Unreadable })
         }
         Ok(Ok(body)) => Ok(body),
     }
 }
 
-impl Problem {
+impl RequestError {
     fn answer(self, from: IpAddr, route: Route, path: &str) -> Response {
         match self {
             Self::TooMany => {

@@ -24,19 +24,19 @@ use types::OperatorId;
 
 use super::client::{Operators, RESULT_TIMEOUT, RETRY_PAUSE, TIMEOUT};
 use super::files::{self, ValidatorFiles};
-use super::pace::{DEALING_AT_ONCE, Dealing, PER_REPETITION, TRIES, may_pass};
+use super::pace::{CEREMONIES_PER_RETRY, DEALING_AT_ONCE, DealTimings, TRIES, is_retryable};
 use super::versions::Versions;
 use super::{VERSION, version};
 
 /// The initiator.
 pub struct Initiator<'o> {
     operators: &'o Operators,
-    /// Signs its requests, with a key that was made for this run.
+    /// Signs requests, with a key generated for this run.
     signer: Signer,
     versions: Versions,
-    /// How many ceremonies are held at once.
+    /// Max concurrent ceremonies.
     at_once: NonZeroUsize,
-    /// Turns to deal.
+    /// Deal permits.
     dealing: Semaphore,
     /// The chain's name, for the files.
     network: String,
@@ -44,25 +44,25 @@ pub struct Initiator<'o> {
     out: Box<dyn Reporter>,
 }
 
-/// What ceremonies made. The operators do not have the files yet.
+/// Ceremony results, not yet sent to the operators.
 pub struct Results {
     /// The files, validator by validator.
     pub made: Vec<ValidatorFiles>,
     validators: Vec<Validator>,
 }
 
-fn seed() -> CeremonyId {
+fn random_ceremony_id() -> CeremonyId {
     let mut seed = [0; 24];
     rand::rng().fill_bytes(&mut seed);
     CeremonyId(seed)
 }
 
 impl<'o> Initiator<'o> {
-    /// Makes the key for this run, and asks the operators for their versions. Unless one is `given`, it is that of the `committee` that
-    /// will have the shares.
+    /// Generates a key for this run, and queries the operators' versions. Unless a version is `given`,
+    /// announces that of `committee`, the share holders.
     ///
     /// # Errors
-    /// No key can be made, or the version is none.
+    /// Key generation fails, or a bad version.
     pub async fn new(
         operators: &'o Operators,
         committee: &Committee,
@@ -93,7 +93,7 @@ impl<'o> Initiator<'o> {
         })
     }
 
-    /// What the operators speak.
+    /// The operators' versions.
     #[must_use]
     pub const fn versions(&self) -> &Versions {
         &self.versions
@@ -102,15 +102,15 @@ impl<'o> Initiator<'o> {
     /// Makes a new validator key for each of the terms. All succeed, or none does.
     ///
     /// # Errors
-    /// Which operator did what.
+    /// An operator failed.
     pub async fn init(&self, committee: &Committee, terms: Vec<Terms>) -> anyhow::Result<Results> {
         let total = u64::try_from(terms.len())?;
-        let repetitions = Semaphore::new(self.at_once.get().div_ceil(PER_REPETITION));
+        let repetitions = Semaphore::new(self.at_once.get().div_ceil(CEREMONIES_PER_RETRY));
         let ceremonies = terms.into_iter().map(|terms| self.new_key(committee, terms, &repetitions));
-        self.all(ceremonies, total).await
+        self.run_all(ceremonies, total).await
     }
 
-    /// Nothing of a failed try is used: the next one makes another key.
+    /// Generates one key, with retries that each start from scratch.
     async fn new_key(
         &self,
         committee: &Committee,
@@ -119,10 +119,12 @@ impl<'o> Initiator<'o> {
     ) -> anyhow::Result<Validator> {
         let (mut tries, mut turn) = (1, None);
         loop {
-            let (asked, body) = Asked::init(&self.signer, committee.clone(), terms, seed())?;
+            let (asked, body) = Asked::init(&self.signer, committee.clone(), terms, random_ceremony_id())?;
             let answers = self.begin(committee.ids(), "init", &body, limits::ANSWER).await?;
-            let failure = match self.go_on(asked, answers).await {
-                Err(failure) if tries < TRIES && may_pass(&failure, |id| self.versions.has_answered(id)) => {
+            let failure = match self.run_rounds(asked, answers).await {
+                Err(failure)
+                    if tries < TRIES && is_retryable(&failure, |id| self.versions.has_answered(id)) =>
+                {
                     failure
                 }
                 made => return Ok(made?),
@@ -138,7 +140,8 @@ impl<'o> Initiator<'o> {
         }
     }
 
-    /// Sends the request that begins ceremonies, to each operator in its version. Later messages' versions are not looked at.
+    /// Sends the first request of ceremonies, to each operator in its protocol version. Later messages'
+    /// versions are ignored.
     async fn begin(
         &self,
         to: impl Iterator<Item = OperatorId>,
@@ -146,19 +149,19 @@ impl<'o> Initiator<'o> {
         body: &[u8],
         limit: usize,
     ) -> anyhow::Result<Answers> {
-        let asked = to.map(|id| (id, self.versions.to_ask(id)));
-        let mut answers = self.post_in(asked, path, body, limit).await?;
+        let asked = to.map(|id| (id, self.versions.version_for(id)));
+        let mut answers = self.post_with_versions(asked, path, body, limit).await?;
         let refusal = |(id, answer): (&OperatorId, &Answer)| {
             if let Answer::Refused(body) = answer { Some((*id, initiator::error_text(body))) } else { None }
         };
         let refusals: Vec<_> = answers.iter().filter_map(refusal).collect();
         let again = refusals.iter().filter_map(|(id, text)| Some((*id, self.versions.wanted_by(text)?)));
-        answers.extend(self.post_in(again, path, body, limit).await?);
+        answers.extend(self.post_with_versions(again, path, body, limit).await?);
         Ok(answers)
     }
 
     /// Sends one request to operators, announcing to each the version that is given with it.
-    async fn post_in(
+    async fn post_with_versions(
         &self,
         to: impl Iterator<Item = (OperatorId, &str)>,
         path: &str,
@@ -178,7 +181,7 @@ impl<'o> Initiator<'o> {
         Ok(join_all(posts).await.into_iter().flatten().collect())
     }
 
-    /// Signs anew for existing keys of one committee.
+    /// Re-signs with a committee's existing keys.
     ///
     /// # Errors
     /// As [`Self::init`].
@@ -188,19 +191,19 @@ impl<'o> Initiator<'o> {
         messages: Vec<ResignMessage>,
         signature: &[u8],
     ) -> anyhow::Result<Results> {
-        let (resigned, body) = Resigned::ask(&self.signer, messages, signature, seed())?;
+        let (resigned, body) = Resigned::ask(&self.signer, messages, signature, random_ceremony_id())?;
         let answers = self.begin(committee.ids(), "resign", &body, limits::ANSWERS).await?;
         let validators = resigned.outputs(answers, &mut rand::rng())?;
         self.results(validators)
     }
 
-    /// Gives existing keys to other operators. Those that lose theirs have a reason to stand in the way, and a quorum of the old ones is enough: what fails
-    /// because of them is tried again without them.
+    /// Reshares existing keys to other operators. Leaving operators have a motive to obstruct, and a quorum
+    /// of the old ones is enough, so a failure that they cause is retried without them.
     ///
     /// # Errors
     /// As [`Self::init`].
     pub async fn reshare(&self, messages: Vec<ReshareMessage>, signature: &[u8]) -> anyhow::Result<Results> {
-        let (leaving, spare) = leaving(&messages);
+        let (leaving, spare) = leaving_operators(&messages);
         let mut without = BTreeSet::new();
         loop {
             let failure = match self.reshare_without(&without, messages.clone(), signature).await {
@@ -210,7 +213,7 @@ impl<'o> Initiator<'o> {
             let named = failure.downcast_ref::<Failure>().map_or(&[][..], |failure| &failure.faults);
             let in_the_way: BTreeSet<OperatorId> =
                 named.iter().map(|(id, _)| *id).filter(|id| leaving.contains(id)).collect();
-            // The same would be refused again by one that is needed.
+            // A required operator would refuse the retry too.
             let is_needed_refusal = |(id, fault): &(OperatorId, Fault)| {
                 !leaving.contains(id) && matches!(fault, Fault::Refused(_))
             };
@@ -235,19 +238,19 @@ impl<'o> Initiator<'o> {
         messages: Vec<ReshareMessage>,
         signature: &[u8],
     ) -> anyhow::Result<Results> {
-        let (ceremonies, body) = initiator::reshare(&self.signer, messages, signature, seed())?;
+        let (ceremonies, body) = initiator::reshare(&self.signer, messages, signature, random_ceremony_id())?;
         let first = ceremonies.first().context("no validators in the request")?;
         let participants = first.participants().filter(|id| !without.contains(id));
         let mut answers = self.begin(participants, "reshare", &body, limits::ANSWERS).await?;
         answers.extend(without.iter().map(|id| (*id, Answer::Silent("not contacted".to_owned()))));
         let total = ceremonies.len();
         let ceremonies = ceremonies.into_iter().zip(split_answers(answers, total));
-        let ceremonies = ceremonies.map(|(asked, answers)| self.go_on(asked, answers).err_into());
-        self.all(ceremonies, u64::try_from(total)?).await
+        let ceremonies = ceremonies.map(|(asked, answers)| self.run_rounds(asked, answers).err_into());
+        self.run_all(ceremonies, u64::try_from(total)?).await
     }
 
-    /// Runs ceremonies beside each other and gives their results in order. The first failure ends all.
-    async fn all(
+    /// Runs ceremonies concurrently and returns their results in order. The first failure ends all.
+    async fn run_all(
         &self,
         ceremonies: impl Iterator<Item = impl Future<Output = anyhow::Result<Validator>>>,
         total: u64,
@@ -262,7 +265,7 @@ impl<'o> Initiator<'o> {
         self.results(validators)
     }
 
-    async fn go_on(&self, mut asked: Asked, answers: Answers) -> Result<Validator, Failure> {
+    async fn run_rounds(&self, mut asked: Asked, answers: Answers) -> Result<Validator, Failure> {
         let body = asked.exchanges(&self.signer, answers)?;
         let participants: Vec<OperatorId> = asked.participants().collect();
         let tolerated = participants.len().saturating_sub(1) / 3;
@@ -277,11 +280,11 @@ impl<'o> Initiator<'o> {
         let passed_on = began.elapsed();
         let (answers, finished) =
             self.operators.post_timed(committee, "dkg", &body, limits::ANSWER, RESULT_TIMEOUT).await;
-        let dealing = Dealing { answered, passed_on, finished, tolerated };
+        let dealing = DealTimings { answered, passed_on, finished, tolerated };
         asked.outputs(answers, &mut rand::rng()).map_err(|failure| dealing.explain(failure))
     }
 
-    /// The files of all validators, checked.
+    /// Builds and verifies all output files.
     fn results(&self, validators: Vec<Validator>) -> anyhow::Result<Results> {
         let made: Vec<ValidatorFiles> =
             validators.iter().map(|validator| ValidatorFiles::of(validator, &self.network)).collect();
@@ -291,7 +294,8 @@ impl<'o> Initiator<'o> {
         Ok(Results { made, validators })
     }
 
-    /// Gives the operators their copies. To be called when the own ones are on disk: operators keep nothing of what failed.
+    /// Sends the operators their copies. Call it once our files are on disk, so that operators keep nothing
+    /// of a failure.
     ///
     /// # Errors
     /// The files do not fit into a message.
@@ -303,7 +307,8 @@ impl<'o> Initiator<'o> {
         stream::iter(each).buffered(self.at_once.get()).try_collect::<()>().await
     }
 
-    /// An operator that does not keep the files has its share all the same: it is in the proofs. One that is `silent` is not waited for again.
+    /// Sends one validator's files. A failure only warns: the operator's share is in the proofs. Operators in
+    /// `silent` are skipped.
     async fn hand_over_one(
         &self,
         validator: &Validator,
@@ -333,8 +338,8 @@ impl<'o> Initiator<'o> {
     }
 }
 
-/// The operators that have shares now and will have none, and how many of those who have shares are not needed.
-fn leaving(messages: &[ReshareMessage]) -> (BTreeSet<OperatorId>, usize) {
+/// Returns the operators that lose their shares, and how many old operators exceed the threshold.
+fn leaving_operators(messages: &[ReshareMessage]) -> (BTreeSet<OperatorId>, usize) {
     let Some(ReshareMessage { reshare, .. }) = messages.first() else { return Default::default() };
     let new: BTreeSet<_> = reshare.new_operators.iter().map(|operator| operator.id).collect();
     let old = || reshare.old_operators.iter().map(|operator| operator.id);

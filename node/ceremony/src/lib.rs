@@ -1,4 +1,5 @@
-//! The I/O of key ceremonies, whose rules are in [`dkg`]: the operator's HTTPS server, the initiator's client, and the files of both.
+//! The I/O of key ceremonies, whose rules are in [`dkg`]: the operator's HTTPS server, the initiator's
+//! client, and the files of both.
 
 pub mod advice;
 pub mod client;
@@ -14,10 +15,10 @@ pub mod versions;
 
 use dkg::message::Version;
 
-/// The version of `ssv-dkg` that is announced unless told otherwise.
+/// The `ssv-dkg` protocol version that is announced by default.
 pub const VERSION: &str = "v3.1.1";
 
-/// A version from the command line or the configuration.
+/// Parses a protocol version from a flag or a setting.
 ///
 /// # Errors
 /// It is longer than a message can carry.
@@ -26,7 +27,7 @@ pub fn version(text: &str) -> anyhow::Result<Version> {
         .map_err(|_| usage(format!("protocol version too long: {} characters, at most 128", text.len())))
 }
 
-/// An error that whoever gave the arguments must correct.
+/// Creates a usage error: the user must fix arguments.
 fn usage(message: String) -> anyhow::Error {
     common::Unusable(message).into()
 }

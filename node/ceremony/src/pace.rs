@@ -1,7 +1,7 @@
-//! How fast ceremonies are held, and what a failure means when they were held too fast.
+//! Limits on concurrent ceremonies, and diagnosis of failures caused by overload.
 //!
-//! An operator of `ssv-dkg` complains of every deal that it has not seen ten seconds after it got the keys. So a slow machine
-//! makes honest operators accuse each other.
+//! An `ssv-dkg` operator complains about every deal that it has not seen ten seconds after it got the keys.
+//! So a slow machine makes honest operators accuse each other.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,56 +10,58 @@ use dkg::fault::{Failure, Fault};
 use dkg::refusal::Refusal;
 use types::OperatorId;
 
-/// Ceremonies at once unless told otherwise: as many as an initiator of `ssv-dkg` asks of its operators.
+/// Default number of concurrent ceremonies, the same as for an `ssv-dkg` initiator.
 pub const AT_ONCE: u8 = 20;
-/// Ceremonies whose operators deal at once. The others wait where no operator's clock runs yet, so a slow machine slows them all down.
+/// Max ceremonies in the deal round at once. The others wait before any operator's timer starts, so a slow
+/// machine only delays them.
 pub(crate) const DEALING_AT_ONCE: usize = 4;
-/// How often a ceremony for a new key is tried.
+/// Max attempts to generate a new key.
 pub(crate) const TRIES: u32 = 3;
-/// Of so many ceremonies at once, one may be a repetition: the first try may have failed of the load.
-pub(crate) const PER_REPETITION: usize = 4;
+/// One in this many concurrent ceremonies may be a retry: overload may have caused the failure.
+pub(crate) const CEREMONIES_PER_RETRY: usize = 4;
 /// How long `ssv-dkg` waits for deals.
-const PATIENCE: Duration = Duration::from_secs(10);
-/// What `ssv-dkg` says when it has given a ceremony up.
+const DEAL_TIMEOUT: Duration = Duration::from_secs(10);
+/// Errors of `ssv-dkg` for an abandoned ceremony.
 const GIVEN_UP: [&str; 2] = ["timed out", "instance that I don't have"];
 const TOO_SLOW: &str = "too slow";
 
-/// How long the rounds of a ceremony took, from the moment at which the keys were sent.
-pub(crate) struct Dealing {
-    /// Until each operator had dealt.
+/// Timings of a ceremony's rounds, measured from when the keys were sent.
+pub(crate) struct DealTimings {
+    /// Time to each operator's deal.
     pub answered: BTreeMap<OperatorId, Duration>,
-    /// Until all deals were sent on.
+    /// Time to forwarding the deals.
     pub passed_on: Duration,
-    /// From then on, until each operator had answered to them.
+    /// Time from `passed_on` to each operator's response.
     pub finished: BTreeMap<OperatorId, Duration>,
-    /// How many bad operators a ceremony of this size is made to bear: less than a third.
+    /// Number of faulty operators that the ceremony tolerates: less than a third.
     pub tolerated: usize,
 }
 
-impl Dealing {
-    /// Complaints about deals that were late say nothing about their dealers: who was slow is named instead.
+impl DealTimings {
+    /// Rewrites `failure` to blame the slow operators where complaints are due to late deals.
     pub fn explain(&self, mut failure: Failure) -> Failure {
         let complaint = |(id, fault): &(OperatorId, Fault)| {
             if let Fault::Complaint(about) = fault { Some((*id, about.len())) } else { None }
         };
         let complaints: Vec<_> = failure.faults.iter().filter_map(complaint).collect();
-        // Nobody's time can have run out by then: it has read a deal and found it bad.
-        let is_early = |id| self.passed_on + self.finished.get(id).copied().unwrap_or_default() < PATIENCE;
+        // A complaint before the timeout means that a deal really was bad.
+        let is_early =
+            |id| self.passed_on + self.finished.get(id).copied().unwrap_or_default() < DEAL_TIMEOUT;
         if complaints.is_empty() || complaints.iter().any(|(id, _)| is_early(id)) {
             return failure;
         }
-        let (after, patience) = (self.passed_on.as_secs(), PATIENCE.as_secs());
-        let slow = self.answered.iter().filter(|(_, took)| **took >= PATIENCE / 2);
+        let (after, timeout_s) = (self.passed_on.as_secs(), DEAL_TIMEOUT.as_secs());
+        let slow = self.answered.iter().filter(|(_, took)| **took >= DEAL_TIMEOUT / 2);
         let slow = slow.map(|(id, took)| (*id, Fault::Slow(took.as_secs())));
-        if self.passed_on >= PATIENCE {
+        if self.passed_on >= DEAL_TIMEOUT {
             failure.faults.retain(|(_, fault)| !is_accusation(fault));
             failure.faults.extend(slow);
             failure.other = Some(format!(
-                "{TOO_SLOW}: the deals were forwarded after {after} s, but ssv-dkg waits only {patience} s"
+                "{TOO_SLOW}: the deals were forwarded after {after} s, but ssv-dkg waits only {timeout_s} s"
             ));
             return failure;
         }
-        // Whoever accuses more dealers than can be bad has not read their deals.
+        // An operator that accuses more than `tolerated` dealers is just behind.
         let is_behind =
             |id: &OperatorId| complaints.iter().any(|(by, about)| by == id && *about > self.tolerated);
         failure.faults.retain_mut(|(id, fault)| {
@@ -70,13 +72,13 @@ impl Dealing {
             by.retain(|by| !is_behind(by));
             !by.is_empty()
         });
-        // A dealer that uses up nearly all the time leaves the others none for reading.
+        // A very slow dealer leaves the others no time to process the deals.
         if complaints.iter().any(|(id, _)| is_behind(id)) {
             failure.faults.extend(slow);
         }
         if failure.faults.iter().any(|(_, fault)| is_accusation(fault)) {
             failure.other = Some(format!(
-                "{TOO_SLOW}, or a bad deal: ssv-dkg also reports a deal as bad if it has not processed it within {patience} s"
+                "{TOO_SLOW}, or a bad deal: ssv-dkg also reports a deal as bad if it has not processed it within {timeout_s} s"
             ));
         }
         failure
@@ -87,9 +89,9 @@ fn is_accusation(fault: &Fault) -> bool {
     matches!(fault, Fault::Complaint(_) | Fault::BadDeal(_))
 }
 
-/// Whether another try may succeed: load can be the cause, or an operator that `was_there` is gone for a moment. Whoever sends what
-/// is wrong gets no second chance.
-pub(crate) fn may_pass(failure: &Failure, was_there: impl Fn(OperatorId) -> bool) -> bool {
+/// Whether a retry may succeed: the cause can be load, or a brief outage of an operator that `was_there`.
+/// Invalid messages are never retried.
+pub(crate) fn is_retryable(failure: &Failure, was_there: impl Fn(OperatorId) -> bool) -> bool {
     let is_forgotten = |text: &str| {
         GIVEN_UP.iter().any(|words| text.contains(words)) || text == Refusal::Unknown.to_string()
     };
@@ -120,14 +122,14 @@ mod tests {
     }
 
     /// Each operator answers to the deals within a second.
-    fn dealing(answered: [u64; 4], passed_on: u64) -> Dealing {
+    fn dealing(answered: [u64; 4], passed_on: u64) -> DealTimings {
         let each = |seconds: [u64; 4]| (1..).map(OperatorId).zip(seconds.map(Duration::from_secs)).collect();
         let passed_on = Duration::from_secs(passed_on);
-        Dealing { answered: each(answered), passed_on, finished: each([1; 4]), tolerated: 1 }
+        DealTimings { answered: each(answered), passed_on, finished: each([1; 4]), tolerated: 1 }
     }
 
     fn may_be_load(failure: &Failure) -> bool {
-        may_pass(failure, |_| false)
+        is_retryable(failure, |_| false)
     }
 
     #[test]
@@ -143,7 +145,7 @@ mod tests {
     #[test]
     fn a_complaint_before_any_time_ran_out_is_misconduct() {
         let explained = dealing([1, 0, 8, 4], 8).explain(complaint());
-        assert!(explained == complaint() && !may_pass(&explained, |_| true));
+        assert!(explained == complaint() && !is_retryable(&explained, |_| true));
     }
 
     #[test]
@@ -182,7 +184,7 @@ mod tests {
         let silent = (3, Fault::Silent("no answer".to_owned()));
         assert!(may_be_load(&failure(&[(1, Fault::Failed), silent.clone()])));
         let silent = failure(&[silent]);
-        assert!(may_pass(&silent, |id| id.0 == 3) && !may_pass(&silent, |id| id.0 != 3));
+        assert!(is_retryable(&silent, |id| id.0 == 3) && !is_retryable(&silent, |id| id.0 != 3));
         let refused = |text: &str| may_be_load(&failure(&[(1, Fault::Refused(text.to_owned()))]));
         assert!(refused("operator 1, err: process message: timed out waiting for response"));
         assert!(refused(&Refusal::Unknown.to_string()) && !refused("no"));

@@ -1,4 +1,4 @@
-//! Limits the requests of a minute, for each address and in total.
+//! Limits the requests per minute, for each address and in total.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use common::connections::network_of;
 
-/// What an operator is asked for.
+/// A route of the operator's API.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Route {
     /// `POST /init`
@@ -24,7 +24,7 @@ pub enum Route {
 }
 
 impl Route {
-    /// Requests of one address in a minute.
+    /// Max requests per address and minute.
     const fn max_per_address(self) -> u32 {
         match self {
             Self::Init | Self::Resign | Self::Reshare => 200,
@@ -33,11 +33,11 @@ impl Route {
     }
 }
 
-/// Requests of everybody in a minute.
+/// Max total requests per minute.
 const MAX_TOTAL: u32 = 5000;
 const WINDOW: Duration = Duration::from_secs(60);
 
-/// Counts requests. It remembers no more addresses than requests are let through in a minute.
+/// Counts requests per minute. It tracks no more addresses than it admits requests.
 #[derive(Debug, Default)]
 pub struct RateLimit {
     since: Duration,
@@ -46,7 +46,7 @@ pub struct RateLimit {
 }
 
 impl RateLimit {
-    /// Whether another request is answered. `now` is monotonic, from any origin.
+    /// Counts a request if within limits. `now` is monotonic, from any origin.
     pub fn admit(&mut self, from: IpAddr, route: Route, now: Duration) -> bool {
         if now.saturating_sub(self.since) >= WINDOW {
             *self = Self { since: now, ..Self::default() };
@@ -54,7 +54,7 @@ impl RateLimit {
         if self.all >= MAX_TOTAL {
             return false;
         }
-        // What is refused does not count for the others.
+        // Refused requests do not add to the total.
         let count = self.by_address.entry((network_of(from), route)).or_default();
         if *count >= route.max_per_address() {
             return false;
@@ -64,7 +64,8 @@ impl RateLimit {
         true
     }
 
-    /// Whether a request that was let through may be about so many more validators. Each of them is work like a request of its own.
+    /// Charges an admitted request for `more` validators, each like a request of its own. Returns whether the
+    /// limit allows it.
     pub fn admit_more(&mut self, from: IpAddr, route: Route, more: usize) -> bool {
         let count = self.by_address.entry((network_of(from), route)).or_default();
         let wanted = count.saturating_add(u32::try_from(more).unwrap_or(u32::MAX));

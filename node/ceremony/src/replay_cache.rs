@@ -1,9 +1,9 @@
-//! A replayed request gets the answer of the first one.
+//! Gives a replayed request the original's response.
 //!
-//! Whoever takes part in a ceremony has the initiator's signed requests, and could send them to another operator before the initiator does. That one
-//! would then seem to refuse, and be blamed.
+//! Every participant has the initiator's signed requests, and could send them to another operator first. That
+//! operator would then refuse the initiator's copy, and be blamed.
 //!
-//! **Bound**: [`MAX_ANSWERS`] answers, and [`MAX_BYTES`] of them; the oldest leave first.
+//! **Bound**: [`MAX_ANSWERS`] responses and [`MAX_BYTES`] in all; the oldest leave first.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -12,19 +12,20 @@ use alloy_primitives::{B256, keccak256};
 use common::sync::Mutex;
 use tokio::sync::OnceCell;
 
-/// As many as there are ceremonies at once, with their three rounds.
+/// Enough for the three rounds of all concurrent ceremonies.
 const MAX_ANSWERS: usize = 4096;
 const MAX_BYTES: usize = 32 * 1024 * 1024;
 
-/// An answer that is there, or on its way.
+/// A response, ready or still pending.
 type Answer = Arc<OnceCell<Vec<u8>>>;
 
-/// Answers by the hash of their request, the oldest first.
+/// Responses by request hash, the oldest first.
 #[derive(Debug, Default)]
 pub struct ReplayCache(Mutex<VecDeque<(B256, Answer)>>);
 
 impl ReplayCache {
-    /// The answer that the same body got before, or is getting; otherwise that of `work`. A refusal is not kept: it may be temporary.
+    /// Returns the cached or pending response to the same request, or else runs `work`. Errors are not
+    /// cached: they may be temporary.
     ///
     /// # Errors
     /// Those of `work`.

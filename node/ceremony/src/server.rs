@@ -13,7 +13,7 @@ use tokio::net::{TcpListener, TcpStream};
 
 use super::handler::Handler;
 
-/// A handshake may take as long as a connection may be idle.
+/// Connection limits; `idle` also bounds the TLS handshake.
 const LIMITS: Limits = Limits {
     per_address: 128,
     total: 256,
@@ -25,17 +25,17 @@ const LIMITS: Limits = Limits {
 /// How often abandoned ceremonies are removed.
 const CLEANUP_INTERVAL: Duration = Duration::from_secs(60);
 
-/// A server that listens.
+/// The ceremony server.
 pub struct Server {
     listener: TcpListener,
     address: SocketAddr,
     tls: Arc<ServerConfig>,
 }
 
-/// Reads certificates and key for a server, which reads them again when they change.
+/// Loads the server's certificates and key, which are reloaded when they change.
 ///
 /// # Errors
-/// A file cannot be read, or they do not belong together.
+/// A file is unreadable, or the key does not match.
 pub fn tls(certificates: &Path, key: &Path) -> anyhow::Result<Arc<ServerConfig>> {
     Ok(common::tls::server::config(certificates, key, "key ceremonies")?)
 }
@@ -52,7 +52,7 @@ impl Server {
         Ok(Self { listener, address, tls })
     }
 
-    /// Where it listens.
+    /// Listen address.
     #[must_use]
     pub const fn address(&self) -> SocketAddr {
         self.address
@@ -73,7 +73,7 @@ impl Server {
         }
     }
 
-    /// Answers until `stop` is done; requests under way are answered first.
+    /// Serves until `stop` completes; open requests are finished first.
     pub async fn serve(self, handler: Arc<Handler>, stop: impl Future<Output = ()> + Send) {
         let session = |stream, connection| {
             serve_connection(Arc::clone(&self.tls), stream, connection, Arc::clone(&handler))
@@ -91,7 +91,7 @@ impl Server {
     }
 }
 
-/// One connection. Whatever goes wrong with it is the other side's to notice.
+/// Serves one connection. Errors are left for the client to notice.
 async fn serve_connection(
     tls: Arc<ServerConfig>,
     stream: TcpStream,

@@ -1,4 +1,5 @@
-//! Which version a ceremony announces. `ssv-dkg` refuses every version but its own, also one whose messages are the same.
+//! Chooses the protocol version to announce. `ssv-dkg` refuses every version but its own, even a compatible
+//! one.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +8,7 @@ use types::OperatorId;
 
 use crate::VERSION;
 
-/// What operators say that they speak, and what follows for the initiator.
+/// The operators' protocol versions, and the one that we announce.
 #[derive(Debug)]
 pub struct Versions {
     reported: BTreeMap<OperatorId, String>,
@@ -15,12 +16,13 @@ pub struct Versions {
 }
 
 impl Versions {
-    /// Takes the version that was given; else the one that most `needed` operators report and none of them contradicts; else [`VERSION`].
+    /// Announces `given`; else the highest version of `needed` operators, if most report one and all are
+    /// compatible; else [`VERSION`].
     #[must_use]
     pub fn agree(given: Option<&str>, reported: BTreeMap<OperatorId, String>, needed: &[OperatorId]) -> Self {
         let theirs = || needed.iter().filter_map(|id| reported.get(id)).map(String::as_str);
-        let common = theirs().max().filter(|one| theirs().all(|other| fit(one, other)));
-        // Otherwise the word of one would have the others blamed for their version.
+        let common = theirs().max().filter(|one| theirs().all(|other| are_compatible(one, other)));
+        // Require a majority, or one operator could get the others blamed.
         let common = common.filter(|_| theirs().count() > needed.len() / 2);
         let announced = given.or(common).unwrap_or(VERSION).to_owned();
         Self { reported, announced }
@@ -34,30 +36,30 @@ impl Versions {
 
     /// Whether ceremonies of this version are known to work.
     pub(crate) fn is_known(&self) -> bool {
-        fit(&self.announced, VERSION)
+        are_compatible(&self.announced, VERSION)
     }
 
-    /// Whether an operator has told its version, and so was there.
+    /// Whether an operator reported its version, and so was up.
     pub(crate) fn has_answered(&self, id: OperatorId) -> bool {
         self.reported.contains_key(&id)
     }
 
-    /// The version in which an operator is asked.
-    pub(crate) fn to_ask(&self, id: OperatorId) -> &str {
-        self.reported.get(&id).filter(|own| fit(own, &self.announced)).unwrap_or(&self.announced)
+    /// The version to send to an operator.
+    pub(crate) fn version_for(&self, id: OperatorId) -> &str {
+        self.reported.get(&id).filter(|own| are_compatible(own, &self.announced)).unwrap_or(&self.announced)
     }
 
-    /// The version that an operator's refusal asks for, if the ceremony can be held in it. `ssv-dkg` answers no ping while its execution
-    /// client hangs, and makes new keys all the same.
+    /// Returns the version that an operator's refusal asks for, if compatible. `ssv-dkg` ignores pings while
+    /// its execution client hangs, but still generates keys.
     pub(crate) fn wanted_by<'r>(&self, refusal: &'r str) -> Option<&'r str> {
         let (asked, rest) = refusal.split_once("wrong version: remote ")?.1.split_once(" local ")?;
-        rest.split([' ', ';']).next().filter(|own| *own != asked && fit(own, &self.announced))
+        rest.split([' ', ';']).next().filter(|own| *own != asked && are_compatible(own, &self.announced))
     }
 
     /// Why an operator will refuse the ceremony, if its version is the reason.
     #[must_use]
     pub fn problem(&self, id: OperatorId) -> Option<String> {
-        let own = self.reported.get(&id).filter(|own| !fit(own, &self.announced))?;
+        let own = self.reported.get(&id).filter(|own| !are_compatible(own, &self.announced))?;
         Some(format!("uses protocol version {own}, expected {}", self.announced))
     }
 }
@@ -66,7 +68,7 @@ impl Versions {
 pub const REMEDY: &str = "all participants must use the same protocol version: operators upgrade ssv-dkg or set Capstan's dkg.protocol_version; the \
     initiator sets --protocol-version";
 
-fn fit(one: &str, other: &str) -> bool {
+fn are_compatible(one: &str, other: &str) -> bool {
     is_compatible(one.as_bytes(), other.as_bytes())
 }
 
@@ -101,7 +103,7 @@ mod tests {
     fn an_operator_is_asked_in_its_own_version_only_if_that_fits() {
         let versions = agree(None, &["v3.1.0", "3.1.1", "v3.0.3", ""]);
         let ids = [1, 2, 3, 4].map(OperatorId);
-        assert_eq!(ids.map(|id| versions.to_ask(id)), ["v3.1.0", "3.1.1", "v3.1.1", "v3.1.1"]);
+        assert_eq!(ids.map(|id| versions.version_for(id)), ["v3.1.0", "3.1.1", "v3.1.1", "v3.1.1"]);
         let problem = Some("uses protocol version v3.0.3, expected v3.1.1".to_owned());
         assert_eq!(ids.map(|id| versions.problem(id)), [None, None, problem, None]);
         let wanted =
