@@ -1,6 +1,7 @@
 //! Links the allocator's settings, and finds the commit that `capstan --version` names.
 //!
-//! `CAPSTAN_COMMIT` wins. Without it only release builds look at the repository, so that a commit costs a developer no recompilation.
+//! `CAPSTAN_COMMIT` wins. Without it only release builds look at the repository, so that a commit costs a
+//! developer no recompilation.
 
 use std::path::Path;
 use std::process::Command;

@@ -168,7 +168,7 @@ pub enum OperatorCommand {
     /// Show an operator's fee, earnings and whitelist
     #[command(after_long_help = staking_help::OPERATOR_SHOW)]
     Show(OperatorShowArgs),
-    /// The other calls of its owner.
+    /// Other operator management.
     #[command(flatten)]
     Manage(Box<ManageCommand>),
 }
@@ -211,10 +211,10 @@ pub enum NetworkCommand {
 }
 
 impl Cli {
-    /// Does what was asked.
+    /// Runs the command.
     ///
     /// # Errors
-    /// Whatever the command could not do.
+    /// The command's own error.
     pub fn run(self) -> anyhow::Result<()> {
         let out = Output::new(self.json);
         match self.command {
@@ -275,7 +275,8 @@ impl Cli {
     }
 }
 
-/// Hides a rejected argument that may be a URL. It is malformed or misplaced, so no part of it is known to be harmless.
+/// Redacts a rejected argument that may be a URL. It is malformed or misplaced, so any part of it could be a
+/// secret.
 pub(crate) fn usage_error(mut error: clap::Error) -> clap::Error {
     let takes_url = error.get(ContextKind::InvalidArg).is_some_and(|flag| flag.to_string().contains("URL>"));
     for kind in [ContextKind::InvalidValue, ContextKind::InvalidArg, ContextKind::InvalidSubcommand] {
@@ -283,7 +284,7 @@ pub(crate) fn usage_error(mut error: clap::Error) -> clap::Error {
         let is_url_value = takes_url && kind == ContextKind::InvalidValue && !text.is_empty();
         if is_url_value || may_hold_url(text) {
             error.insert(kind, ContextValue::String(HIDDEN.to_owned()));
-            // Tips quote the argument.
+            // Tips would leak the URL.
             error.remove(ContextKind::Suggested);
         }
     }

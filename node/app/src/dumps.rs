@@ -1,13 +1,15 @@
 //! Keeps the process's memory out of core dumps, and from other processes of its user.
 //!
-//! Most commands can hold a key, and the operator key cannot be changed. So this is done for all, before anything is read.
+//! Most commands can hold a key, and the operator key cannot be changed. So this is done for all, before
+//! anything is read.
 
 use nix::sys::resource::{Resource, setrlimit};
 
-/// Both are needed: the limit does not stop a dump that is piped to a program, and `fs.suid_dumpable` can overrule the flag.
+/// Zeroes the core size limit, which piped dumps ignore, and clears the dumpable flag, which
+/// `fs.suid_dumpable` can undo.
 ///
 /// # Errors
-/// The system refuses one of them; the other is done all the same.
+/// A system call fails; the other one is still made.
 pub(crate) fn forbid() -> nix::Result<()> {
     let limited = setrlimit(Resource::RLIMIT_CORE, 0, 0);
     #[cfg(target_os = "linux")]

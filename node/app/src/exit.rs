@@ -4,8 +4,8 @@
 //! |---|---|---|
 //! | 0 | done | |
 //! | 1 | failed: something outside did not work | try again, or mend what the message names |
-//! | 2 | the command line, the configuration, or a file or password it names cannot be used | correct what the message names |
-//! | 3 | an operator must decide: wrong network, wrong key, damaged or foreign history, a second live copy of this operator | choose; trying again does not help |
+//! | 2 | unusable command line, configuration, or file or password named there | fix what the message names |
+//! | 3 | wrong network or key, damaged or foreign history, duplicate instance | act manually; do not retry |
 
 use std::error::Error;
 use std::io;
@@ -38,7 +38,7 @@ pub enum Exit {
 }
 
 impl Exit {
-    /// The number.
+    /// As a `u8`.
     #[must_use]
     pub const fn code(self) -> u8 {
         match self {
@@ -49,15 +49,15 @@ impl Exit {
         }
     }
 
-    /// The code for an error: what its chain of causes says, the outermost first; otherwise [`Self::Failed`].
+    /// Returns the exit code of the outermost cause that has one, or else [`Self::Failed`].
     #[must_use]
     pub fn of(error: &anyhow::Error) -> Self {
-        error.chain().find_map(class).unwrap_or(Self::Failed)
+        error.chain().find_map(exit_code_for).unwrap_or(Self::Failed)
     }
 }
 
-/// What one cause says about the code; `None` leaves it to what caused it.
-fn class(cause: &(dyn Error + 'static)) -> Option<Exit> {
+/// The exit code for one error of a chain; `None` defers to its source.
+fn exit_code_for(cause: &(dyn Error + 'static)) -> Option<Exit> {
     fn by<E: Error + 'static>(cause: &(dyn Error + 'static), exit: fn(&E) -> Option<Exit>) -> Option<Exit> {
         cause.downcast_ref().and_then(exit)
     }
@@ -68,24 +68,28 @@ fn class(cause: &(dyn Error + 'static)) -> Option<Exit> {
         by(cause, |_: &KeystoreError| Some(Exit::Usage)),
         by(cause, |_: &Decision| Some(Exit::Decide)),
         by(cause, |_: &beacon::ChainError| Some(Exit::Decide)),
-        by(cause, |error: &StoreError| decision(error.operator_must_decide())),
-        by(cause, |error: &HistoryError| decision(error.needs_manual_action())),
-        by(cause, |error: &ChainError| decision(error.needs_decision())),
+        by(cause, |error: &StoreError| decide_if(error.operator_must_decide())),
+        by(cause, |error: &HistoryError| decide_if(error.needs_manual_action())),
+        by(cause, |error: &ChainError| decide_if(error.needs_decision())),
         by(cause, |error: &files::FileError| {
             matches!(error, files::FileError::Unusable(_)).then_some(Exit::Usage)
         }),
         by(cause, |error: &FileError| (!matches!(error, FileError::Io { .. })).then_some(Exit::Usage)),
-        // A missing file may still come, as one on a disk that is mounted late does; another content does not come by itself.
+        // A missing file may still appear, as on a disk that is mounted late; wrong content does not fix
+        // itself.
         by(cause, |error: &io::Error| error.get_ref()?.is::<NotText>().then_some(Exit::Usage)),
-        by(cause, |error: &LogError| if let LogError::Store(error) = error { class(error) } else { None }),
+        by(
+            cause,
+            |error: &LogError| if let LogError::Store(error) = error { exit_code_for(error) } else { None },
+        ),
         by(cause, |error: &RulesError| {
-            decision(matches!(error, RulesError::SpecMismatch { .. })).or(Some(Exit::Usage))
+            decide_if(matches!(error, RulesError::SpecMismatch { .. })).or(Some(Exit::Usage))
         }),
         by(cause, |error: &api::ServerError| {
-            configuration(error).filter(|_| matches!(error, api::ServerError::Listen { .. }))
+            config_error_code(error).filter(|_| matches!(error, api::ServerError::Listen { .. }))
         }),
         by(cause, |error: &network::StartError| {
-            configuration(error).filter(|_| !matches!(error, network::StartError::Thread(_)))
+            config_error_code(error).filter(|_| !matches!(error, network::StartError::Thread(_)))
         }),
         by(cause, of_import),
         by(cause, of_registry),
@@ -95,14 +99,14 @@ fn class(cause: &(dyn Error + 'static)) -> Option<Exit> {
     classes.into_iter().flatten().next()
 }
 
-/// The code where trying again does not help.
-fn decision(is_needed: bool) -> Option<Exit> {
+/// Code 3 if manual action is needed.
+fn decide_if(is_needed: bool) -> Option<Exit> {
     is_needed.then_some(Exit::Decide)
 }
 
-/// The code where the configuration is wrong, unless a listen address is not up yet, as tunnels are after a boot, or its port is still taken: then
-/// trying again helps.
-fn configuration(cause: &(dyn Error + 'static)) -> Option<Exit> {
+/// Returns the exit code for a bad configuration, or `Failed` if a retry may help: the listen address is not
+/// up yet (a tunnel after boot), or its port is taken.
+fn config_error_code(cause: &(dyn Error + 'static)) -> Option<Exit> {
     let mut causes = std::iter::successors(Some(cause), |cause| (**cause).source());
     let is_address_not_free = causes.any(|cause| {
         let kind = cause.downcast_ref::<io::Error>().map(io::Error::kind);
@@ -111,13 +115,14 @@ fn configuration(cause: &(dyn Error + 'static)) -> Option<Exit> {
     Some(if is_address_not_free { Exit::Failed } else { Exit::Usage })
 }
 
-/// A document of another chain is a choice that someone made; one in another format or of the future is a wrong file.
+/// Exit code of an import error: another chain needs a decision; a wrong version or future data is a usage
+/// error.
 fn of_import(error: &ImportError) -> Option<Exit> {
     match error {
         ImportError::Version(_) | ImportError::Future { .. } => Some(Exit::Usage),
         ImportError::OtherChain { .. } => Some(Exit::Decide),
         ImportError::Unbound => None,
-        ImportError::History(error) => class(error),
+        ImportError::History(error) => exit_code_for(error),
     }
 }
 
@@ -125,35 +130,35 @@ fn of_registry(error: &RegistryError) -> Option<Exit> {
     if matches!(error, RegistryError::Urls(_)) {
         return Some(Exit::Usage);
     }
-    // The vault's failure comes in a box, since the registry does not know the vault.
+    // The vault's error is boxed, since the registry does not depend on the vault.
     if let RegistryError::Arm(failure) = error
         && let Some(LoadError::History(error)) = failure.downcast_ref()
     {
-        return class(error);
+        return exit_code_for(error);
     }
-    decision(error.operator_must_decide())
+    decide_if(error.operator_must_decide())
 }
 
 fn of_snapshot(error: &SnapshotError) -> Option<Exit> {
     if let SnapshotError::Registry(error) = error {
         let is_absent = matches!(error, RegistryError::Store(StoreError::Missing { .. }));
-        return if is_absent { Some(Exit::Usage) } else { class(error) };
+        return if is_absent { Some(Exit::Usage) } else { exit_code_for(error) };
     }
-    if error.is_of_the_file() { Some(Exit::Usage) } else { decision(error.operator_must_decide()) }
+    if error.is_of_the_file() { Some(Exit::Usage) } else { decide_if(error.operator_must_decide()) }
 }
 
 #[expect(clippy::wildcard_enum_match_arm, reason = "the others are failures, or have a cause that knows")]
 fn of_staking(error: &staking::Error) -> Option<Exit> {
     match error {
-        staking::Error::Chain(error) => class(error),
-        staking::Error::File(error) => class(error),
-        staking::Error::Stopped { source, .. } => class(&**source),
+        staking::Error::Chain(error) => exit_code_for(error),
+        staking::Error::File(error) => exit_code_for(error),
+        staking::Error::Stopped { source, .. } => exit_code_for(&**source),
         staking::Error::Argument(_) | staking::Error::Declined => Some(Exit::Usage),
         _ => None,
     }
 }
 
-/// A message with its code, which the result on standard output has reported already.
+/// An error with an exit code, whose details are already on standard output.
 #[derive(Debug, thiserror::Error)]
 #[error("{message}")]
 struct ExitError {
@@ -161,13 +166,13 @@ struct ExitError {
     message: String,
 }
 
-/// An error whose details stand in the command's result: no second document follows it.
+/// Creates an error that the printed result explains: no second JSON document follows.
 #[must_use]
 pub fn reported(exit: Exit, message: impl Into<String>) -> anyhow::Error {
     anyhow::Error::new(ExitError { exit, message: message.into() })
 }
 
-/// Whether the result has reported this error already.
+/// Whether this error was made by [`reported`].
 #[must_use]
 pub fn is_reported(error: &anyhow::Error) -> bool {
     error.is::<ExitError>()
@@ -233,12 +238,12 @@ mod tests {
 
     #[test]
     fn a_file_that_holds_something_else_must_be_mended_and_a_missing_one_may_come() {
-        let folder = tempfile::tempdir().unwrap();
+        let dir = tempfile::tempdir().unwrap();
         let read = |path: &std::path::Path| Exit::of(&files::read_secret(path).err().unwrap().into());
-        assert_eq!(read(&folder.path().join("missing")), Exit::Failed);
-        assert_eq!(read(folder.path()), Exit::Usage);
-        std::fs::write(folder.path().join("latin"), b"K\xf6ln").unwrap();
-        assert_eq!(read(&folder.path().join("latin")), Exit::Usage);
+        assert_eq!(read(&dir.path().join("missing")), Exit::Failed);
+        assert_eq!(read(dir.path()), Exit::Usage);
+        std::fs::write(dir.path().join("latin"), b"K\xf6ln").unwrap();
+        assert_eq!(read(&dir.path().join("latin")), Exit::Usage);
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Which files hold the keystores that someone named, by their content: deposit tools put other files beside them.
+//! Finds the keystores among the given paths by content, as deposit tools put other files beside them.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -10,22 +10,23 @@ use serde::de::IgnoredAny;
 use crate::exit::usage;
 use crate::output::Output;
 
-/// Keystores in one run: what a keyshares file and a patient person can bear.
+/// Max keystores per run, to bound the file size and the run time.
 const MAX_KEYSTORES: usize = 10_000;
-/// No keystore is longer, in bytes.
+/// Maximum keystore size, in bytes.
 const MAX_KEYSTORE_BYTES: u64 = 64 * 1024;
-/// Names of files that were passed over, in one line.
+/// Max skipped files named in the note.
 const MAX_NAMED: usize = 5;
 
-/// The files that were named, and the keystores in folders that were named, by name. What a folder holds besides them is told.
+/// Returns the given files, and the keystores in the given directories, sorted by name. Notes which files it
+/// skips.
 ///
 /// # Errors
-/// A folder cannot be read or holds no keystore; too many (exit code 2).
+/// A directory is unreadable or has no keystore; too many (exit code 2).
 pub fn keystore_files(named: &[PathBuf], out: Output) -> anyhow::Result<Vec<PathBuf>> {
     let mut files = Vec::new();
     for path in named {
         if path.is_dir() {
-            files.append(&mut in_folder(path, out)?);
+            files.append(&mut keystores_in_dir(path, out)?);
         } else {
             files.push(path.clone());
         }
@@ -37,9 +38,9 @@ pub fn keystore_files(named: &[PathBuf], out: Output) -> anyhow::Result<Vec<Path
     Ok(files)
 }
 
-fn in_folder(folder: &Path, out: Output) -> anyhow::Result<Vec<PathBuf>> {
-    let unreadable = || format!("cannot read directory {}", folder.display());
-    let mut inside = std::fs::read_dir(folder)
+fn keystores_in_dir(dir: &Path, out: Output) -> anyhow::Result<Vec<PathBuf>> {
+    let unreadable = || format!("cannot read directory {}", dir.display());
+    let mut inside = std::fs::read_dir(dir)
         .with_context(unreadable)?
         .map(|entry| entry.map(|entry| entry.path()))
         .collect::<Result<Vec<_>, _>>()
@@ -49,7 +50,7 @@ fn in_folder(folder: &Path, out: Output) -> anyhow::Result<Vec<PathBuf>> {
     if keystores.is_empty() {
         return Err(usage(format!(
             "no keystore (EIP-2335) found in directory {}: pass the deposit tool's output directory, usually validator_keys",
-            folder.display()
+            dir.display()
         )));
     }
     if !others.is_empty() {
@@ -59,19 +60,19 @@ fn in_folder(folder: &Path, out: Output) -> anyhow::Result<Vec<PathBuf>> {
         if more > 0 {
             names.push(format!("{more} more"));
         }
-        let (folder, names) = (folder.display(), names.join(", "));
-        out.note(format_args!("skipped files in {folder} that are not keystores: {names}"));
+        let (dir, names) = (dir.display(), names.join(", "));
+        out.note(format_args!("skipped files in {dir} that are not keystores: {names}"));
     }
     Ok(keystores)
 }
 
-/// The member `crypto` tells a keystore from other files; whether it can be opened is seen later. A file that cannot be read is passed over
-/// too, and so named.
+/// Whether the file is JSON with a `crypto` member; decryption is tried later. An unreadable file is skipped,
+/// and listed as such.
 fn is_keystore(path: &Path) -> bool {
     let Ok(text) = text::read(path, MAX_KEYSTORE_BYTES) else { return false };
     match serde_json::from_str::<BTreeMap<String, IgnoredAny>>(&text) {
         Ok(file) => file.contains_key("crypto"),
-        // A damaged keystore must not be left out of a batch: whoever opens it says what is wrong.
+        // Keep a damaged keystore in the batch, so that opening it reports the problem.
         Err(error) => {
             let is_named =
                 path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("keystore"));
@@ -90,29 +91,29 @@ mod tests {
 
     #[test]
     fn keystores_are_found_by_content_whatever_their_names() {
-        let folder = tempfile::tempdir().unwrap();
+        let dir = tempfile::tempdir().unwrap();
         let put = |name: &str, text: &str| {
-            let path = folder.path().join(name);
+            let path = dir.path().join(name);
             fs::write(&path, text).unwrap();
             path
         };
         let out = Output::new(false);
         put("deposit_data-1700000000.json", r#"[{"pubkey": "aa"}]"#);
         put(".DS_Store", "\0\0\0\u{1}Bud1");
-        fs::create_dir(folder.path().join("old")).unwrap();
-        let folders = [folder.path().to_owned()];
-        let error = keystore_files(&folders, out).unwrap_err();
+        fs::create_dir(dir.path().join("old")).unwrap();
+        let dirs = [dir.path().to_owned()];
+        let error = keystore_files(&dirs, out).unwrap_err();
         assert_eq!(Exit::of(&error), Exit::Usage);
         assert!(error.to_string().contains("no keystore"), "{error}");
         let second =
             put("keystore-m_12381_3600_1_0_0-1700000000", "\u{feff}{\"crypto\": {}, \"version\": 4}\r\n");
         let first = put("keystore-m_12381_3600_0_0_0-1700000000.json", r#"{"crypto": {}, "version": 4}"#);
-        assert_eq!(keystore_files(&folders, out).unwrap(), [first, second]);
+        assert_eq!(keystore_files(&dirs, out).unwrap(), [first, second]);
         let damaged = put("keystore-m_12381_3600_2_0_0-1700000000.json", r#"{"crypto": {"#);
-        assert!(keystore_files(&folders, out).unwrap().contains(&damaged), "told by whoever opens it");
+        assert!(keystore_files(&dirs, out).unwrap().contains(&damaged), "told by whoever opens it");
         let pasted = put("keystore-m_12381_3600_3_0_0-1700000000.json", "```\n{\"crypto\": {}}\n```");
-        assert!(keystore_files(&folders, out).unwrap().contains(&pasted), "told by whoever opens it");
-        let missing = [folder.path().join("missing")];
+        assert!(keystore_files(&dirs, out).unwrap().contains(&pasted), "told by whoever opens it");
+        let missing = [dir.path().join("missing")];
         assert_eq!(keystore_files(&missing, out).unwrap(), missing, "told by whoever opens it");
     }
 }

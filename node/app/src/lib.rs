@@ -1,7 +1,7 @@
 //! The program `capstan`: arguments, printing and exit codes.
 //!
-//! [`cli`] parses the arguments, [`commands`] call [`daemon`], [`staking`] or [`ceremony`], [`output`] prints, and [`exit`] chooses the exit code.
-//! [`ledger`] makes the reports on duties.
+//! [`cli`] parses the arguments, [`commands`] call [`daemon`], [`staking`] or [`ceremony`], [`output`]
+//! prints, and [`exit`] chooses the exit code. [`ledger`] makes the reports on duties.
 
 pub mod chain;
 pub mod cli;
@@ -34,7 +34,7 @@ pub fn main() -> ExitCode {
             "warning: cannot disable core dumps ({error}); a core dump would contain the keys: set the core file size limit to 0"
         ));
     }
-    // Two crates bring a TLS provider each; the process must choose one before anyone opens a connection.
+    // Two crates each enable a TLS provider, so one must be chosen before the first connection.
     let installed = rustls::crypto::aws_lc_rs::default_provider().install_default();
     let cli = Cli::try_parse().unwrap_or_else(|error| cli::usage_error(error).exit());
     let out = Output::new(cli.json);

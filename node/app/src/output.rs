@@ -1,7 +1,7 @@
-//! What a command says: results on standard output, everything else on standard error.
+//! Command output: results on standard output, everything else on standard error.
 //!
-//! With `--json` standard output holds exactly one JSON document: the result, or `{"error": {...}}` with the exit code. Notes
-//! and progress go to standard error in either form, so a pipe only ever sees results.
+//! With `--json` standard output holds exactly one JSON document: the result, or `{"error": {...}}` with the
+//! exit code. Notes and progress go to standard error in either form, so a pipe only ever sees results.
 
 use std::fmt::Display;
 use std::io::{self, BufRead, IsTerminal, Read, Write};
@@ -12,23 +12,23 @@ use serde::Serialize;
 
 use crate::exit::{Exit, is_reported};
 
-/// The longest answer to a question that is read, in bytes.
+/// Max bytes read of the user's reply to a prompt.
 const MAX_ANSWER: u64 = 4_096;
 
-/// Where a command speaks.
+/// A command's output.
 #[derive(Debug, Clone, Copy)]
 pub struct Output {
     json: bool,
 }
 
 impl Output {
-    /// Text for people, or JSON.
+    /// Selects text or JSON.
     #[must_use]
     pub const fn new(json: bool) -> Self {
         Self { json }
     }
 
-    /// The result: `text` for people, `value` as JSON.
+    /// Prints the result: `text`, or `value` as JSON.
     ///
     /// # Errors
     /// Standard output cannot be written (a closed pipe is no error).
@@ -43,13 +43,13 @@ impl Output {
         self.json
     }
 
-    /// A remark on the way, on standard error.
+    /// Prints a note on standard error.
     pub fn note(&self, text: impl Display) {
-        // Nobody to tell when standard error is closed.
+        // A closed standard error cannot be reported.
         let _ = write_line(&mut io::stderr().lock(), &text.to_string());
     }
 
-    /// Whether a person reads this and can answer.
+    /// Whether the session is interactive.
     #[must_use]
     pub fn is_for_a_person(&self) -> bool {
         !self.json && io::stdin().is_terminal() && io::stderr().is_terminal()
@@ -63,7 +63,7 @@ impl Output {
         Ok(matches!(self.ask(question, "y/N")?.to_lowercase().as_str(), "y" | "yes"))
     }
 
-    /// Asks for a line at the terminal; an empty one means `usual`.
+    /// Prompts for a line; an empty reply gives `usual`.
     ///
     /// # Errors
     /// The terminal cannot be read.
@@ -74,7 +74,7 @@ impl Output {
         Ok(if answer.trim().is_empty() { usual } else { answer.trim() }.to_owned())
     }
 
-    /// The end of a failed command. Gives the code back.
+    /// Prints an error and returns its exit code.
     #[must_use]
     pub fn failure(&self, error: &anyhow::Error) -> Exit {
         let exit = Exit::of(error);
@@ -122,13 +122,13 @@ impl common::Reporter for Output {
         io::stderr().is_terminal()
     }
 
-    /// Only a person at a terminal is asked.
+    /// Prompts at a terminal; else agrees.
     fn agrees(&self, question: &str) -> bool {
         !self.is_for_a_person() || self.confirm(question).unwrap_or(false)
     }
 }
 
-/// How far long work has come.
+/// A progress indicator.
 #[derive(Debug)]
 pub struct Progress {
     out: Output,
@@ -139,12 +139,12 @@ pub struct Progress {
 }
 
 impl Progress {
-    /// One more is done.
+    /// Adds one step.
     pub fn advance(&mut self) {
         self.reach(self.done.saturating_add(1));
     }
 
-    /// So many are done.
+    /// Sets the count.
     pub fn reach(&mut self, done: u64) {
         let before = std::mem::replace(&mut self.done, done);
         if let Some(bar) = &self.bar {
@@ -166,7 +166,8 @@ impl Drop for Progress {
     }
 }
 
-/// The messages of an error and its causes. Many errors repeat their cause in their own text; such a cause is left out.
+/// The messages of an error and its causes. Many errors repeat their cause in their own text; such a cause is
+/// left out.
 pub(crate) fn distinct_causes(error: &anyhow::Error) -> Vec<String> {
     let mut causes: Vec<String> = Vec::new();
     for cause in error.chain().map(ToString::to_string) {

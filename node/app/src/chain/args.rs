@@ -32,7 +32,7 @@ use crate::output::Output;
 use daemon::keys::operator_key::unreadable;
 use daemon::keys::password;
 
-/// Which registry, and through which execution client.
+/// Selects the network and execution client.
 #[derive(Debug, Clone, Default, Args)]
 #[command(group = ArgGroup::new("client").required(true).multiple(true))]
 pub struct ChainArgs {
@@ -45,12 +45,12 @@ pub struct ChainArgs {
     /// JSON-RPC URL of an execution client (http, https, ws or wss)
     #[arg(long, value_name = "URL", group = "client")]
     pub execution_url: Option<String>,
-    /// What stands in for the contract's history.
+    /// Checkpoint to use instead of old events.
     #[command(flatten)]
     pub basis: BasisArgs,
 }
 
-/// Where a checkpoint comes from, so that only the events since are read.
+/// Sources of a registry checkpoint, so that only later events are read.
 #[derive(Debug, Clone, Default, Args)]
 pub struct BasisArgs {
     /// API URL of your own node that serves checkpoints; trusted without a digest
@@ -70,8 +70,9 @@ pub struct BasisArgs {
 const BASIS: &str = "Start from a checkpoint (takes seconds)";
 
 impl BasisArgs {
-    /// The registry with these sources, if there are any. They are read here, as clap would repeat an address with its secret.
-    pub(crate) fn give(&self, registry: Registry) -> anyhow::Result<Registry> {
+    /// Adds the checkpoint sources, if any, to `registry`. Parsed here, as clap's errors would print a URL
+    /// with its secret.
+    pub(crate) fn apply_to(&self, registry: Registry) -> anyhow::Result<Registry> {
         let sources = match &self.node_url {
             Some(url) => {
                 let url = parse_url(url).map_err(|why| usage(format!("--node-url: {why}")))?;
@@ -111,7 +112,9 @@ impl ChainArgs {
         let mut first_failure = None;
         for url in clients {
             match Registry::open(&url, &network).await {
-                Ok(registry) => return self.basis.give(registry.with_reporter(Arc::new(Output::new(false)))),
+                Ok(registry) => {
+                    return self.basis.apply_to(registry.with_reporter(Arc::new(Output::new(false))));
+                }
                 Err(error @ ChainError::Url { .. }) => return Err(usage(error.to_string())),
                 Err(error) => first_failure = first_failure.or(Some(error)),
             }
@@ -122,12 +125,13 @@ impl ChainArgs {
         ))
     }
 
-    /// The same for a command whose output may be JSON, so that nobody is asked.
+    /// As [`Self::open`], reporting to `out`, so that `--json` never prompts.
     pub(crate) async fn registry(&self, out: Output) -> anyhow::Result<Registry> {
         Ok(self.open().await?.with_reporter(Arc::new(out)))
     }
 
-    /// The beacon node of the flag, or else the configuration's first. Without one, nothing finds validators that are live elsewhere.
+    /// Returns `flag`, or else the first configured beacon node URL. Without one, validators that are live
+    /// elsewhere go unnoticed.
     pub(crate) fn beacon_url(&self, flag: Option<&str>) -> anyhow::Result<Option<String>> {
         match (flag, &self.config) {
             (None, Some(file)) => Ok(locate(file)?.beacon.urls.into_iter().next()),
@@ -140,7 +144,7 @@ impl ChainArgs {
     }
 }
 
-/// What to do with the call: send it, or hand it to whoever signs.
+/// Whether to sign and send a call, or export it for a wallet.
 #[derive(Debug, Clone, Default, Args)]
 #[command(next_help_heading = "Signing", group = ArgGroup::new("way").required(true))]
 pub struct SendArgs {
@@ -192,7 +196,7 @@ impl SendArgs {
         Duration::from_secs(self.wait_seconds)
     }
 
-    /// Opens the key that is named, if any.
+    /// Builds the signing options and key.
     pub(crate) fn signing(&self, out: Output) -> anyhow::Result<Signing> {
         let mut signing = Signing::new(if let Some(file) = &self.signer_key_file {
             Wallet::Key(signer_key::read(file)?)
@@ -225,7 +229,7 @@ fn open_keystore(file: &Path, password_file: Option<&Path>, out: Output) -> anyh
     Ok(Signer::from_key(&key)?)
 }
 
-/// Where and how to make a call.
+/// Options of a contract call.
 #[derive(Debug, Clone, Args)]
 pub struct CallArgs {
     /// Network and execution client.
@@ -236,7 +240,7 @@ pub struct CallArgs {
     pub send: SendArgs,
 }
 
-/// Work whose calls cannot all be prepared at once.
+/// Options for work that takes several runs.
 #[derive(Debug, Clone, Default, Args)]
 pub struct RoundsArgs {
     /// With --calldata, exit with code 0 even if validators remain for a later run
@@ -245,11 +249,12 @@ pub struct RoundsArgs {
 }
 
 impl RoundsArgs {
-    /// Ends a command whose result has been printed. A script that sends the printed calls and stops must not take the work for done. Files
-    /// for a Safe go to people, who are told to come back.
+    /// Fails after the result is printed if validators remain, so that a script that sends the calls knows it
+    /// is not done. Safe files go to people, who only get a warning.
     ///
     /// # Errors
-    /// Calls were printed and validators left out, and the caller has not said that it runs the command again.
+    /// Calls were printed and validators left out, and the caller has not said that it runs the command
+    /// again.
     pub fn conclude(&self, bulk: &Bulk, out: Output) -> anyhow::Result<()> {
         let count = bulk.remaining;
         if count == 0 || self.in_rounds {
@@ -270,8 +275,8 @@ impl RoundsArgs {
     }
 }
 
-/// An amount that is about to be moved, with a warning if its unit seems to be forgotten.
-pub(crate) fn moved(amount: Amount) -> Amount {
+/// Returns an amount to transfer, after a warning if its unit seems to be missing.
+pub(crate) fn warn_if_unitless(amount: Amount) -> Amount {
     amount.doubt().into_iter().for_each(|warning| Output::new(false).note(warning));
     amount
 }
@@ -297,11 +302,16 @@ impl FundingArgs {
     }
 
     pub(crate) fn funding(&self) -> Funding {
-        self.amount.map(moved).map(Funding::Amount).or(self.days.map(Funding::Days)).unwrap_or_default()
+        self.amount
+            .map(warn_if_unitless)
+            .map(Funding::Amount)
+            .or(self.days.map(Funding::Days))
+            .unwrap_or_default()
     }
 }
 
-/// Public keys in one argument, as a shell makes it of a file: between commas, semicolons, blanks or line ends, or as a JSON list.
+/// Public keys in one argument, such as a pasted file: separated by commas, semicolons or whitespace, or as a
+/// JSON list.
 #[derive(Debug, Clone)]
 pub struct KeyList(Vec<PublicKeyBytes>);
 
@@ -325,7 +335,7 @@ impl FromStr for KeyList {
     }
 }
 
-/// Which validators.
+/// Validator flags.
 #[derive(Debug, Clone, Default, Args)]
 pub struct SelectionArgs {
     /// The validators' keyshares files
@@ -340,7 +350,7 @@ pub struct SelectionArgs {
 }
 
 impl SelectionArgs {
-    /// The validators in the order given, each once: a whole file may be named beside its numbered parts.
+    /// Returns the validators in order, deduplicated: a file may be given along with its numbered parts.
     ///
     /// # Errors
     /// A file cannot be read, is empty or is another owner's, or two files disagree on a validator.
@@ -381,7 +391,7 @@ impl SelectionArgs {
     }
 }
 
-/// The node that listens to the network for a command.
+/// The node to ask about operators' recent activity.
 #[derive(Debug, Clone, Default, Args)]
 pub struct ListenerArgs {
     /// HTTP API of a node or observer that follows these operators; without it, participation is unknown
@@ -393,7 +403,7 @@ pub struct ListenerArgs {
 }
 
 impl ListenerArgs {
-    /// The node's address, with its token.
+    /// The API URL, with the token added.
     pub(crate) fn url(&self) -> anyhow::Result<Option<Url>> {
         self.api_url.clone().map(|url| with_token_file(url, self.token_file.as_deref())).transpose()
     }
@@ -409,7 +419,7 @@ impl ListenerArgs {
 
 /// The result of a command that makes one call.
 #[derive(Serialize)]
-struct Done {
+struct CallResult {
     action: String,
     from: Address,
     #[serde(flatten)]
@@ -417,10 +427,14 @@ struct Done {
 }
 
 /// Makes a command's only call and prints the result.
-pub(crate) async fn conclude(mut caller: Caller<'_>, action: Action, out: Output) -> anyhow::Result<()> {
+pub(crate) async fn call_and_print(
+    mut caller: Caller<'_>,
+    action: Action,
+    out: Output,
+) -> anyhow::Result<()> {
     let (what, from) = (action.what.clone(), caller.account);
     let (outcome, _) = caller.make(action).await?;
     caller.finish()?;
-    let done = Done { action: what, from, outcome };
+    let done = CallResult { action: what, from, outcome };
     out.result(&done, format_args!("{}: {}", done.action, done.outcome))
 }

@@ -6,13 +6,13 @@ pub mod stake_args;
 pub use keyshares::{self, nonce};
 pub use staking::chain::*;
 
-/// What running nodes say.
+/// Queries to nodes' APIs.
 pub mod nodes {
     pub use super::args::ListenerArgs;
     pub use staking::chain::nodes::*;
 }
 
-/// Validators by keyshares files or keys.
+/// Validator selection by file or key.
 pub mod selection {
     pub use super::args::SelectionArgs;
     pub use staking::Selected;

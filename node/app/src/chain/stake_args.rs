@@ -1,4 +1,4 @@
-//! Arguments that tell the validators' effective balance, by which registry v2 charges.
+//! Arguments for the validators' effective balance, the basis of registry v2 fees.
 
 use std::path::PathBuf;
 
@@ -29,7 +29,7 @@ impl StakeArgs {
         stake.apply(chain.registry(out).await?).await
     }
 
-    /// The registry with these sources.
+    /// Adds these balance sources.
     ///
     /// # Errors
     /// A file or the beacon node cannot be used.

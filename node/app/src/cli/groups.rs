@@ -1,4 +1,4 @@
-//! The first page of the help: the commands in groups, the daily ones first. Clap has no headings for commands.
+//! The top-level help page, with commands in groups, everyday ones first. Clap has no headings for commands.
 
 use clap::Subcommand;
 use clap::builder::{StyledStr, Styles};
@@ -13,7 +13,7 @@ const GROUPS: [(&str, &[&str]); 5] = [
     ("Advanced", &["standby", "signer", "registry", "checkpoint", "network", "completions", "manpages"]),
 ];
 
-/// Clap's template for that page.
+/// The top-level help template.
 pub(super) fn template() -> StyledStr {
     let (commands, styles) = (Command::augment_subcommands(clap::Command::new("")), Styles::default());
     let (header, literal) = (styles.get_header(), styles.get_literal());

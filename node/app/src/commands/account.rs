@@ -7,7 +7,7 @@ use contracts_abi::call::validator;
 use contracts_abi::token;
 
 use super::staking_help as help;
-use crate::chain::args::{CallArgs, conclude};
+use crate::chain::args::{CallArgs, call_and_print};
 use crate::chain::{Action, Amount, Asset, Caller};
 use crate::exit::usage;
 use crate::output::Output;
@@ -21,7 +21,7 @@ pub enum AccountCommand {
         /// The address that receives block fees and MEV rewards
         #[arg(long, value_name = "ADDRESS", value_parser = address::parse)]
         recipient: Address,
-        /// Where and how to call.
+        /// Contract call options.
         #[command(flatten)]
         call: CallArgs,
     },
@@ -31,7 +31,7 @@ pub enum AccountCommand {
         /// The allowance, such as 300ssv; 0 revokes the approval
         #[arg(long, value_name = "AMOUNT")]
         amount: Amount,
-        /// Where and how to call.
+        /// Contract call options.
         #[command(flatten)]
         call: CallArgs,
     },
@@ -63,5 +63,5 @@ pub async fn run(command: &AccountCommand, out: Output) -> anyhow::Result<()> {
             Action { to: Some(registry.token().await?), ..action }
         }
     };
-    conclude(Caller::open(&registry, call.send.signing(out)?, None).await?, action, out).await
+    call_and_print(Caller::open(&registry, call.send.signing(out)?, None).await?, action, out).await
 }

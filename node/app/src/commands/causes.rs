@@ -1,4 +1,4 @@
-//! A node's causes in words, the same for `capstan status` and `capstan doctor`.
+//! Prints the causes of a node's problems, for `capstan status` and `doctor`.
 
 use std::fmt;
 
@@ -6,18 +6,18 @@ use api::Cause;
 use health::Urgency;
 use types::text::printable;
 
-/// The causes that nothing explains, the first cause first.
+/// Root causes (not explained by another one), in order.
 pub(super) fn roots(all: &[Cause]) -> impl Iterator<Item = &Cause> {
     all.iter().filter(|cause| cause.explained_by.is_none())
 }
 
-/// What follows from a root cause. Of several with one code, the first stands for all.
+/// The consequences of `root`. If roots share a code, only the first gets them.
 fn consequences<'a>(root: &'a Cause, all: &'a [Cause]) -> impl Iterator<Item = &'a Cause> {
     let is_first = roots(all).find(|one| one.code == root.code) == Some(root);
     all.iter().filter(move |cause| is_first && cause.explained_by.as_ref() == Some(&root.code))
 }
 
-/// Whether a root cause makes the node unready, by itself or by what follows from it.
+/// Whether a root cause, or one of its consequences, makes the node unready.
 pub(super) fn is_obstructing(root: &Cause, all: &[Cause]) -> bool {
     root.is_obstacle || consequences(root, all).any(|cause| cause.is_obstacle)
 }
@@ -27,21 +27,21 @@ pub(super) fn needs_remedy(root: &Cause, all: &[Cause]) -> bool {
     is_obstructing(root, all) || root.urgency != Urgency::None.name()
 }
 
-/// The node's words for a cause or a consequence.
-pub(super) fn words(cause: &Cause) -> &str {
+/// The message of a cause or a consequence.
+pub(super) fn message(cause: &Cause) -> &str {
     cause.consequence.as_ref().unwrap_or(&cause.sentence)
 }
 
 /// Writes a root cause after `lead`, then its remedy and its consequences.
 pub(super) fn write(f: &mut fmt::Formatter<'_>, lead: &str, root: &Cause, all: &[Cause]) -> fmt::Result {
-    // Peers and servers choose parts of this text, and must not steer the terminal.
+    // Peers and servers control parts of this text, so remove terminal escapes.
     let mut line = |text: String| writeln!(f, "{}", printable(&text, " ", usize::MAX));
     line(format!("{lead} {} [{}]", root.sentence, root.code))?;
     if needs_remedy(root, all) {
         line(format!("    -> {}", root.remedy))?;
     }
     consequences(root, all)
-        .try_for_each(|cause| line(format!("    and so: {} [{}]", words(cause), cause.code)))
+        .try_for_each(|cause| line(format!("    and so: {} [{}]", message(cause), cause.code)))
 }
 
 #[cfg(test)]

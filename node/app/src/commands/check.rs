@@ -1,7 +1,8 @@
-//! `capstan run --check`: the effective configuration, and whether what it points to is there.
+//! `capstan run --check`: prints the effective configuration, and tests what it points to.
 //!
-//! The data directory is not changed, and no client that is down is waited for. The worst finding decides the exit code: a wrong network or key (3) before a
-//! configuration that cannot be used (2) before something that does not answer (1); a node would wait for the last.
+//! It does not change the data directory or wait for clients. The worst finding sets the exit code: wrong
+//! network or key (3), unusable configuration (2), or a service that is down (1), which a node would wait
+//! for.
 
 use std::fmt::{self, Display, Write as _};
 use std::fs;
@@ -34,7 +35,7 @@ use crate::chain::Registry;
 use crate::exit::{Exit, reported, usage};
 use crate::output::Output;
 
-/// One thing that was looked at.
+/// The result of one check.
 #[derive(Debug, Serialize)]
 pub(super) struct Finding {
     pub what: &'static str,
@@ -60,16 +61,16 @@ impl Finding {
         }
     }
 
-    /// One of the doctor's. What could not be told is not ok either.
-    fn graded(graded::Finding { grade, what, detail, advice, .. }: graded::Finding, exit: Exit) -> Self {
+    /// Converts a `doctor` finding. A skipped check is not ok.
+    fn from_doctor(graded::Finding { grade, what, detail, advice, .. }: graded::Finding, exit: Exit) -> Self {
         let detail = advice.map_or_else(|| detail.clone(), |advice| format!("{detail}; {advice}"));
-        // A source chooses parts of this text, and must not steer the terminal.
+        // Servers control parts of this text, so remove terminal escapes.
         let detail = printable(&detail, " ", usize::MAX);
         match grade {
             Grade::Ok => Self::good(what, detail),
             Grade::Warning => Self::good(what, format!("warning: {detail}")),
             Grade::Skipped => {
-                // A start needs no count. If the cause would stop one, it has a line of its own.
+                // Startup needs no share count. A cause that blocks it has its own finding.
                 let exit = if what == "shares" { Exit::Ok } else { exit };
                 Self::bad(what, exit, format!("not known: {detail}"))
             }
@@ -86,10 +87,10 @@ struct Report {
     checks: Vec<Finding>,
 }
 
-/// Looks at everything and reports.
+/// Runs and prints all checks.
 ///
 /// # Errors
-/// Something is not as it must be.
+/// A check failed.
 pub async fn run(loaded: Loaded, out: Output) -> anyhow::Result<()> {
     let config = &loaded.config;
     let mut checks = Vec::new();
@@ -102,21 +103,21 @@ pub async fn run(loaded: Loaded, out: Output) -> anyhow::Result<()> {
                 format!("{} (chain {}, {} preset)", rules.name, rules.chain_id, rules.preset),
             ));
             checks.extend(rules.warning().map(|why| Finding::good("network", format!("warning: {why}"))));
-            checks.extend(settings(config, rules));
+            checks.extend(check_settings(config, rules));
             let start = async {
                 let keys = keys.as_ref().ok().filter(|_| !is_running)?;
                 Some(Box::pin(start::check(config, rules, keys.as_ref(), out)).await)
             };
             let (clients, outlook, nodes) = tokio::join!(
-                Box::pin(execution_clients(config, rules)),
+                Box::pin(check_execution_clients(config, rules)),
                 start,
-                Box::pin(beacon_nodes(config, rules))
+                Box::pin(check_beacon_nodes(config, rules))
             );
-            let start::Outlook { databases, history, findings, .. } = outlook.unwrap_or_default();
+            let start::StartupForecast { databases, history, findings, .. } = outlook.unwrap_or_default();
             checks.extend(clients);
-            checks.extend(databases.map(|(found, exit)| Finding::graded(found, exit)));
+            checks.extend(databases.map(|(found, exit)| Finding::from_doctor(found, exit)));
             checks.extend(
-                history.into_iter().chain(findings).map(|found| Finding::graded(found, Exit::Failed)),
+                history.into_iter().chain(findings).map(|found| Finding::from_doctor(found, Exit::Failed)),
             );
             checks.extend(nodes);
             if let Some(signer) = ConfiguredSigner::read(config, rules).transpose() {
@@ -134,8 +135,8 @@ pub async fn run(loaded: Loaded, out: Output) -> anyhow::Result<()> {
             standby_group::probe(&config.standby, rules, &keys.public).await,
         ));
     }
-    checks.push(Finding::of("operator key", keys.map(|keys| operator_key(keys.as_ref()))));
-    checks.push(Finding::of("network key", network_key_file(&config.p2p.key_file)));
+    checks.push(Finding::of("operator key", keys.map(|keys| describe_operator_key(keys.as_ref()))));
+    checks.push(Finding::of("network key", check_network_key(&config.p2p.key_file)));
     match certificate(&config.dkg) {
         Ok(None) => {}
         usable => {
@@ -154,7 +155,7 @@ pub async fn run(loaded: Loaded, out: Output) -> anyhow::Result<()> {
     if let Some(receivers) = Receivers::read(&config.traces).transpose() {
         checks.push(Finding::of("traces", receivers.map(|_| "the settings are valid".into())));
     }
-    checks.push(Finding::of("data folder", data_folder(&config.data_dir)));
+    checks.push(Finding::of("data folder", check_data_dir(&config.data_dir)));
     checks.extend(match is_running {
         true => {
             let why = "not known: a running node has them open; `capstan doctor` asks it for its registry and shares";
@@ -165,8 +166,8 @@ pub async fn run(loaded: Loaded, out: Output) -> anyhow::Result<()> {
     if signs && let Some(found) = look_for_history(&config.data_dir).transpose() {
         checks.push(Finding::of("slashing protection", found.map(|why| format!("warning: {why}"))));
     }
-    checks.extend(ports(config));
-    for (what, found) in reach(config).await {
+    checks.extend(check_ports(config));
+    for (what, found) in probe_reachability(config).await {
         checks.push(Finding::good(what, found.unwrap_or_else(|why| format!("warning: {why}"))));
     }
     let worst = checks.iter().map(|finding| finding.exit).max_by_key(|exit| exit.code()).unwrap_or(Exit::Ok);
@@ -178,8 +179,8 @@ pub async fn run(loaded: Loaded, out: Output) -> anyhow::Result<()> {
     Err(reported(worst, "the check found problems, see above"))
 }
 
-/// Those that loading cannot judge. Nothing is said of one that is as it should be.
-pub(super) fn settings(config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding> {
+/// Checks the settings that loading cannot validate. Valid ones give no finding.
+pub(super) fn check_settings(config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding> {
     let age = check_registry_max_age(config.safety.registry_max_age_s, rules).transpose();
     let age = age.map(|age| Finding::of("registry age", age.map(|warning| format!("dangerous: {warning}"))));
     let bootnodes = network::count_bootnodes(&config.p2p.bootnodes, &rules.bootnodes).err();
@@ -197,7 +198,7 @@ pub(super) fn settings(config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding
     age.into_iter().chain(unusable).chain(open).chain(ending).collect()
 }
 
-/// If another node has it. An observer's start is refused then.
+/// Reports a network key in use; fatal for an observer.
 pub(super) fn shared_network_key(config: &NodeConfig, is_observer: bool) -> Option<Finding> {
     let (what, why) = ("network key", KeyLock::in_use(&config.p2p.key_file)?);
     Some(if is_observer {
@@ -215,23 +216,23 @@ pub(super) const fn operator_key_state(keys: Option<&Keys>) -> &'static str {
     }
 }
 
-fn operator_key(keys: Option<&Keys>) -> String {
+fn describe_operator_key(keys: Option<&Keys>) -> String {
     let fingerprint = keys.map(|keys| format!("; fingerprint 0x{}", hex::encode(keys.public.fingerprint())));
     format!("{}{}", operator_key_state(keys), fingerprint.unwrap_or_default())
 }
 
-/// The folder itself, or the one that it would be created in.
-pub(super) fn nearest_folder(path: &Path) -> &Path {
-    path.ancestors().find(|folder| folder.is_dir()).unwrap_or_else(|| Path::new("."))
+/// `path` or its nearest ancestor that is a directory.
+pub(super) fn nearest_dir(path: &Path) -> &Path {
+    path.ancestors().find(|dir| dir.is_dir()).unwrap_or_else(|| Path::new("."))
 }
 
-pub(super) fn network_key_file(path: &Path) -> anyhow::Result<String> {
+pub(super) fn check_network_key(path: &Path) -> anyhow::Result<String> {
     if path.symlink_metadata().is_err() && !common::credentials::holds(path) {
-        let folder = nearest_folder(path);
-        access(folder, Access::WRITE_OK).map_err(|error| {
+        let dir = nearest_dir(path);
+        access(dir, Access::WRITE_OK).map_err(|error| {
             usage(format!(
                 "the file does not exist, and the current user cannot create it in {}: {error}; {}",
-                folder.display(),
+                dir.display(),
                 network_key::ELSEWHERE
             ))
         })?;
@@ -240,12 +241,12 @@ pub(super) fn network_key_file(path: &Path) -> anyhow::Result<String> {
     Ok(format!("peer id {}", network_key::read(path, Output::new(false))?.peer_id()?.to_base58()))
 }
 
-pub(super) fn data_folder(path: &Path) -> anyhow::Result<String> {
-    let there = nearest_folder(path);
+pub(super) fn check_data_dir(path: &Path) -> anyhow::Result<String> {
+    let there = nearest_dir(path);
     if path.exists() && !path.is_dir() {
         return Err(usage(format!("{} is not a directory: check data_dir", path.display())));
     }
-    // The databases inside may belong to somebody else, too, after a start as root.
+    // Check the entries too: after a start as root, they may have another owner.
     let inside = fs::read_dir(path).into_iter().flatten().flatten().map(|entry| entry.path());
     for place in std::iter::once(there.to_owned()).chain(inside) {
         let wanted = if place.is_dir() { Access::WRITE_OK | Access::EXEC_OK } else { Access::WRITE_OK };
@@ -259,14 +260,14 @@ pub(super) fn data_folder(path: &Path) -> anyhow::Result<String> {
     Ok(if path.is_dir() { "exists".into() } else { "absent; will be created at the first start".into() })
 }
 
-/// Host names, trusted peers and the router.
-pub(super) async fn reach(config: &NodeConfig) -> Vec<daemon::reach::Probed> {
+/// Probes hosts, trusted peers, the router.
+pub(super) async fn probe_reachability(config: &NodeConfig) -> Vec<daemon::reach::Probed> {
     let p2p = &config.p2p;
     let own = || network_key::read(&p2p.key_file, Output::new(false)).ok()?.peer_id().ok();
     daemon::reach::probe(p2p, if p2p.trusted_peers.is_empty() { None } else { own() }).await
 }
 
-pub(super) fn ports(config: &NodeConfig) -> Vec<Finding> {
+pub(super) fn check_ports(config: &NodeConfig) -> Vec<Finding> {
     let taken = |what, key: &str, address: SocketAddr, result: std::io::Result<()>| match result {
         Ok(()) => Finding::good(what, format!("{address} is free")),
         Err(error) => Finding::bad(
@@ -300,7 +301,7 @@ pub(super) fn ports(config: &NodeConfig) -> Vec<Finding> {
     findings
 }
 
-async fn execution_clients(config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding> {
+async fn check_execution_clients(config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding> {
     let mut findings = Vec::new();
     for url in &config.execution.urls {
         let answer = match timeout(CLIENT_TIMEOUT, Registry::open(url, rules)).await {
@@ -313,14 +314,14 @@ async fn execution_clients(config: &NodeConfig, rules: &NetworkRules) -> Vec<Fin
     findings
 }
 
-async fn beacon_nodes(config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding> {
+async fn check_beacon_nodes(config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding> {
     let what = "beacon node";
     let expected = beacon::Expectations::of(rules, None);
     let nodes = match BeaconNodes::start(&beacon_settings(config, rules), expected) {
         Ok(nodes) => nodes,
         Err(error) => return vec![Finding::of(what, Err(error.into()))],
     };
-    // Silence shows in the status below; another chain is all there is to say.
+    // Only a wrong chain is an error here; timeouts show in the status.
     if let Ok(Err(error)) = timeout(CLIENT_TIMEOUT, nodes.chain()).await {
         return vec![Finding::of(what, Err(error.into()))];
     }
@@ -336,11 +337,11 @@ async fn beacon_nodes(config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding>
         ),
     };
     let findings = nodes.status().nodes.into_iter().map(finding);
-    findings.chain(nodes.fork_notices().iter().map(fork)).collect()
+    findings.chain(nodes.fork_notices().iter().map(fork_finding)).collect()
 }
 
-/// A fork that a node could not follow. There is time for it until a day before.
-fn fork(notice: &ForkNotice) -> Finding {
+/// Reports an unsupported fork; it fails the check from a day before the fork.
+fn fork_finding(notice: &ForkNotice) -> Finding {
     let what = "fork";
     match notice.is_urgent() {
         true => Finding::bad(what, Exit::Failed, notice.to_string()),
@@ -356,12 +357,12 @@ impl Display for Report {
         }
         f.write_char('\n')?;
         for finding in &self.checks {
-            let mark = match (finding.ok, finding.exit == Exit::Ok) {
+            let label = match (finding.ok, finding.exit == Exit::Ok) {
                 (true, _) => "ok    ",
                 (false, true) => "?     ",
                 (false, false) => "FAILED",
             };
-            writeln!(f, "{mark}  {:16}  {}", finding.what, finding.detail)?;
+            writeln!(f, "{label}  {:16}  {}", finding.what, finding.detail)?;
         }
         Ok(())
     }

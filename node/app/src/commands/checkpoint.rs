@@ -1,4 +1,4 @@
-//! `capstan checkpoint`: the registry at a block, for those whose execution client has dropped its history.
+//! `capstan checkpoint`: the registry at a block, for nodes whose execution client has pruned old logs.
 
 use std::path::PathBuf;
 

@@ -81,7 +81,7 @@ pub struct ReleaseBrakeArgs {
 /// No node answers, no brake of this owner is engaged, or the release cannot be stored.
 pub fn release_brake(args: &ReleaseBrakeArgs, out: Output) -> anyhow::Result<()> {
     let request = Request::ReleaseBrake { owner: args.owner };
-    let done: Released = Control::connect(&args.node.folder()?)?.ask(&request)?;
+    let done: Released = Control::connect(&args.node.data_dir()?)?.ask(&request)?;
     let (owner, slashings) = (done.owner, plural(done.slashed.len(), "slashing"));
     out.result(
         &done,
@@ -94,17 +94,17 @@ pub fn release_brake(args: &ReleaseBrakeArgs, out: Output) -> anyhow::Result<()>
 /// # Errors
 /// No node answers, or it refuses the configuration.
 pub fn reload(args: &ReloadArgs, out: Output) -> anyhow::Result<()> {
-    let done: Reloaded = Control::connect(&args.node.folder()?)?.ask(&Request::Reload)?;
+    let done: Reloaded = Control::connect(&args.node.data_dir()?)?.ask(&Request::Reload)?;
     out.result(&done, &done)
 }
 
 /// Runs `capstan drain`.
 ///
 /// # Errors
-/// No node answers, or it finds no moment to stop.
+/// No node answers, or the wait times out.
 pub fn drain(args: &DrainArgs, out: Output) -> anyhow::Result<()> {
     let DrainArgs { slots, timeout, .. } = *args;
-    let mut node = Control::connect(&args.node.folder()?)?;
+    let mut node = Control::connect(&args.node.data_dir()?)?;
     out.note(format_args!(
         "waiting up to {timeout} s for a gap of {} with no proposal duty",
         plural(slots, "slot")

@@ -10,9 +10,9 @@ use crate::ledger::report::Report;
 use crate::ledger::source::{PlaceArgs, Source};
 use crate::output::Output;
 
-/// Slots that are summed up by default.
+/// Default length of the slot range.
 const DEFAULT_SLOTS: u64 = 64;
-/// Slots that one command sums up at most.
+/// Maximum length of the slot range.
 const MAX_SLOTS: u64 = 8_192;
 
 /// `capstan duty`
@@ -40,7 +40,7 @@ pub struct DutyArgs {
     #[arg(long, value_name = "INDEX|0xKEY")]
     pub validator: Vec<Validator>,
     /// Only duties with this role
-    #[arg(long, value_name = "ROLE", value_parser = role)]
+    #[arg(long, value_name = "ROLE", value_parser = parse_role)]
     pub role: Option<DutyRole>,
     /// Which node
     #[command(flatten)]
@@ -79,7 +79,7 @@ pub struct DutiesArgs {
     #[arg(long, value_name = "INDEX|0xKEY")]
     pub validator: Vec<Validator>,
     /// Only duties with this role
-    #[arg(long, value_name = "ROLE", value_parser = role)]
+    #[arg(long, value_name = "ROLE", value_parser = parse_role)]
     pub role: Option<DutyRole>,
     /// Maximum number of duties to list
     #[arg(long, value_name = "N", default_value_t = 40)]
@@ -89,13 +89,13 @@ pub struct DutiesArgs {
     pub place: PlaceArgs,
 }
 
-/// Text that names no kind of duty.
+/// Error for an unknown duty role.
 #[derive(Debug, thiserror::Error)]
 #[error("unknown duty role; expected one of {}", DutyRole::ALL.map(DutyRole::name).join(", "))]
-struct NoRole;
+struct UnknownRole;
 
-fn role(text: &str) -> Result<DutyRole, NoRole> {
-    DutyRole::ALL.into_iter().find(|role| role.name() == text).ok_or(NoRole)
+fn parse_role(text: &str) -> Result<DutyRole, UnknownRole> {
+    DutyRole::ALL.into_iter().find(|role| role.name() == text).ok_or(UnknownRole)
 }
 
 /// Runs `capstan duty`.
@@ -110,13 +110,13 @@ pub async fn run_slot(args: &DutyArgs, out: Output) -> anyhow::Result<()> {
     let records: Vec<_> = records.into_iter().filter(|record| filter.is_about(record)).collect();
     if records.is_empty() {
         let newest = source.newest().await?;
-        anyhow::bail!(nothing(slot, newest, is_empty, &source.name()));
+        anyhow::bail!(no_records_message(slot, newest, is_empty, &source.name()));
     }
     let report = Report::new(slot, source.name(), records);
     out.result(&report, &report)
 }
 
-fn nothing(slot: Slot, newest: Option<Slot>, is_empty: bool, source: &str) -> String {
+fn no_records_message(slot: Slot, newest: Option<Slot>, is_empty: bool, source: &str) -> String {
     match newest {
         None => format!("no duties recorded in {source}"),
         Some(newest) if newest < slot => {

@@ -1,4 +1,4 @@
-//! What the help of the contract commands shows, at most 98 columns wide.
+//! The long help of the contract commands, at most 98 columns wide.
 
 pub(crate) const OPERATOR_REGISTER: &str = "\
 The key file is decrypted first, so that an unusable key is never registered. `capstan operator key

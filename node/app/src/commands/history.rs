@@ -1,7 +1,7 @@
-//! `capstan history`: what this operator's shares have signed, as an account and as EIP-3076 documents.
+//! `capstan history`: shows the slashing protection data, and exports or imports it (EIP-3076).
 //!
-//! The history file has one owner at a time, so these commands work on the folder of a stopped node. Opening verifies every row:
-//! a damaged history is told here as at the start of the node.
+//! Only one process can open the database, so these commands need a stopped node. Opening verifies every row,
+//! so damage is reported here just as it is at startup.
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Display};
@@ -115,54 +115,55 @@ pub async fn run(command: HistoryCommand, out: Output) -> anyhow::Result<()> {
     }
 }
 
-/// The history of a stopped node.
-pub(super) fn open(folder: &Path, out: Output) -> anyhow::Result<HistoryDb> {
-    HistoryDb::open_existing(folder)
-        .inspect(|db| note_migration(db.was_migrated(), DatabaseFile::History, folder, out))
-        .map_err(|error| not_usable(error, folder))
+/// Opens the history database.
+pub(super) fn open(dir: &Path, out: Output) -> anyhow::Result<HistoryDb> {
+    HistoryDb::open_existing(dir)
+        .inspect(|db| note_migration(db.was_migrated(), DatabaseFile::History, dir, out))
+        .map_err(|error| explain_open_error(error, dir))
 }
 
-fn not_usable(error: StoreError, folder: &Path) -> anyhow::Error {
-    let folder = folder.display();
+fn explain_open_error(error: StoreError, dir: &Path) -> anyhow::Error {
+    let dir = dir.display();
     if matches!(error, StoreError::Missing { .. }) {
-        return usage(format!("--data-dir {folder}: {error}"));
+        return usage(format!("--data-dir {dir}: {error}"));
     }
     if matches!(error, StoreError::InUse { .. }) {
         return anyhow::Error::new(error).context(format!(
-            "the slashing protection database in {folder} is in use by a running node: stop the node, then try again"
+            "the slashing protection database in {dir} is in use by a running node: stop the node, then try again"
         ));
     }
     unopened(error)
 }
 
-/// Whether more than `--data-dir` says that this is a node's folder. Watermarks in a mistyped one protect nothing, and a script would go on
-/// to start the node.
-fn is_confirmed(folder: &Path, config: Option<&Loaded>) -> bool {
+/// Whether files or settings confirm that `dir` is a node's data directory. An import into a mistyped one
+/// protects nothing, and a script would start the node.
+fn is_confirmed(dir: &Path, config: Option<&Loaded>) -> bool {
     let traces = ["history.redb", "history.lock", DatabaseFile::Registry.name()];
-    if traces.iter().any(|name| folder.join(name).symlink_metadata().is_ok()) {
+    if traces.iter().any(|name| dir.join(name).symlink_metadata().is_ok()) {
         return true;
     }
     let Some(Loaded { config, .. }) = config else { return false };
     let [given, configured] =
-        [folder, &config.data_dir].map(|path| path.canonicalize().or_else(|_| absolute(path)));
+        [dir, &config.data_dir].map(|path| path.canonicalize().or_else(|_| absolute(path)));
     given.ok() == configured.ok()
 }
 
-/// The history to import into, created if the node has not run yet. With a configuration, a new one is bound to the beacon nodes' chain.
-async fn open_or_create(folder: &Path, config: Option<Loaded>, out: Output) -> anyhow::Result<HistoryDb> {
-    create_folder(folder)?;
-    // As at a start: moving the registry away too is how an operator decides for a new history.
-    let has = |name| folder.join(name).symlink_metadata().is_ok();
+/// Opens or creates the slashing protection database. With a configuration, a new one is bound to the beacon
+/// nodes' chain.
+async fn open_or_create(dir: &Path, config: Option<Loaded>, out: Output) -> anyhow::Result<HistoryDb> {
+    create_folder(dir)?;
+    // As at startup: to accept a new history, the operator must move the registry away too.
+    let has = |name| dir.join(name).symlink_metadata().is_ok();
     if has(DatabaseFile::Registry.name()) && !has("history.redb") {
-        refuse_lost_history(folder, LOST_HISTORY_REMEDY)?;
+        refuse_lost_history(dir, LOST_HISTORY_REMEDY)?;
     }
-    let db = HistoryDb::open(folder)
-        .inspect(|db| note_migration(db.was_migrated(), DatabaseFile::History, folder, out))
-        .map_err(|error| not_usable(error, folder))?;
+    let db = HistoryDb::open(dir)
+        .inspect(|db| note_migration(db.was_migrated(), DatabaseFile::History, dir, out))
+        .map_err(|error| explain_open_error(error, dir))?;
     if interchange::stored_genesis_root(&db)?.is_some() {
         return Ok(db);
     }
-    out.note(format_args!("creating a new slashing protection database in {}", folder.display()));
+    out.note(format_args!("creating a new slashing protection database in {}", dir.display()));
     let Some(Loaded { config, .. }) = config else {
         out.note(
             "warning: without --config the interchange file's chain and epochs are checked only when the node starts",
@@ -176,11 +177,11 @@ async fn open_or_create(folder: &Path, config: Option<Loaded>, out: Output) -> a
         "no beacon node is reachable: start one, or pass only --data-dir to import without checks",
     )??;
     drop(Vault::open(db, Arc::new(ChainRules::new(rules, spec)?))?);
-    open(folder, out)
+    open(dir, out)
 }
 
 fn show(args: &ShowArgs, out: Output) -> anyhow::Result<()> {
-    let db = open(&args.node.folder()?, out)?;
+    let db = open(&args.node.data_dir()?, out)?;
     let accounts = interchange::share_reports(&db)?;
     let shown = Shown {
         genesis_validators_root: interchange::stored_genesis_root(&db)?.map(|root| root.to_string()),
@@ -191,7 +192,7 @@ fn show(args: &ShowArgs, out: Output) -> anyhow::Result<()> {
 }
 
 fn export(args: &ExportArgs, out: Output) -> anyhow::Result<()> {
-    let document = interchange::export(&open(&args.node.folder()?, out)?)?;
+    let document = interchange::export(&open(&args.node.data_dir()?, out)?)?;
     write_new_secret(&args.out, format!("{}\n", serde_json::to_string_pretty(&document)?).as_bytes())?;
     let done = Exported { file: &args.out, shares: document.data.len() };
     out.result(&done, format_args!("{} written to {}", plural(done.shares, "share"), args.out.display()))
@@ -200,15 +201,15 @@ fn export(args: &ExportArgs, out: Output) -> anyhow::Result<()> {
 async fn import(args: &ImportArgs, out: Output) -> anyhow::Result<()> {
     let document = history_file::read(&args.file)?;
     let now = unix_seconds();
-    let (folder, config) = args.node.resolve()?;
-    let (data_dir, new_folder) = (absolute(&folder)?, !folder.exists());
-    if !args.new && !is_confirmed(&folder, config.as_ref()) {
+    let (dir, config) = args.node.resolve()?;
+    let (data_dir, is_new_dir) = (absolute(&dir)?, !dir.exists());
+    if !args.new && !is_confirmed(&dir, config.as_ref()) {
         return Err(usage(format!(
             "no slashing protection database in {}: fix --data-dir, or pass --new if the node has never run",
             data_dir.display()
         )));
     }
-    let db = open_or_create(&folder, config, out).await?;
+    let db = open_or_create(&dir, config, out).await?;
     let accounts = interchange::share_reports(&db)?;
     let unused_history = accounts.iter().all(|account| account.validator.is_none());
     let other_keys = OtherKeys::of(&document, &accounts);
@@ -222,11 +223,12 @@ async fn import(args: &ImportArgs, out: Output) -> anyhow::Result<()> {
             ),
         }
     })?;
-    let done = Imported { file: &args.file, data_dir, new_folder, unused_history, shares, other_keys };
+    let done =
+        Imported { file: &args.file, data_dir, new_folder: is_new_dir, unused_history, shares, other_keys };
     out.result(&done, &done)
 }
 
-/// Keys of a document that are no shares of this operator, as far as its history knows.
+/// Counts of the imported keys that are not known shares of this operator.
 #[derive(Serialize)]
 struct OtherKeys {
     /// Keys of whole validators that this operator holds shares of.
@@ -250,11 +252,11 @@ impl OtherKeys {
 struct Imported<'a> {
     file: &'a Path,
     data_dir: PathBuf,
-    /// The import has made the folder.
+    /// The import made the directory.
     new_folder: bool,
-    /// No node has had a share in this history.
+    /// No node has used this history yet.
     unused_history: bool,
-    /// Every key of the document.
+    /// Number of imported keys.
     shares: usize,
     #[serde(flatten)]
     other_keys: OtherKeys,
@@ -307,17 +309,17 @@ struct Exported<'a> {
 
 #[derive(Serialize)]
 struct Shown {
-    /// The chain the history is bound to; none before the first start.
+    /// The history's chain; `None` before the first start.
     genesis_validators_root: Option<String>,
     shares: Vec<ShownShare>,
-    /// Of all shares.
+    /// Summed total.
     slashable_pairs: usize,
 }
 
 #[derive(Serialize)]
 struct ShownShare {
     share: String,
-    /// None when the share is known by import only.
+    /// `None` if the share was only imported.
     validator: Option<String>,
     armed: bool,
     source: u64,

@@ -48,7 +48,7 @@ pub struct SsvArgs {
     #[arg(long, value_name = "FILE", default_value = "capstan.toml")]
     pub out: PathBuf,
     /// Directory for the databases and the network key [default: beside the configuration]
-    #[arg(long, value_name = "DIR", value_parser = super::node_args::directory())]
+    #[arg(long, value_name = "DIR", value_parser = super::node_args::data_dir_parser())]
     pub data_dir: Option<PathBuf>,
     /// The network, if the Go node uses a custom one
     #[arg(long, value_name = "NAME|FILE")]
@@ -73,7 +73,7 @@ struct Imported<'a> {
 /// Runs the command.
 ///
 /// # Errors
-/// The Go node's files cannot be used, or one to write is there with other content. Nothing is written then.
+/// The Go node's files are unusable, or an output file exists with other content. Nothing is written then.
 pub fn run(ImportCommand::Ssv(args): &ImportCommand, out: Output) -> Result<()> {
     let shown = args.file.display();
     let text =
@@ -91,7 +91,7 @@ pub fn run(ImportCommand::Ssv(args): &ImportCommand, out: Output) -> Result<()> 
     let mut plan = Plan { args, go, config, files: Vec::new() };
     plan.network(out)?;
     plan.operator_key(out)?;
-    plan.data_folder()?;
+    plan.plan_data_dir()?;
     plan.write(out)?;
     let done = Imported {
         written: plan.files.iter().map(|(path, _)| path).collect(),
@@ -101,7 +101,7 @@ pub fn run(ImportCommand::Ssv(args): &ImportCommand, out: Output) -> Result<()> 
     out.result(&done, &done)
 }
 
-/// What will be written once all of it is checked.
+/// The files to write once all checks have passed.
 struct Plan<'a> {
     args: &'a SsvArgs,
     go: GoSettings,
@@ -110,8 +110,8 @@ struct Plan<'a> {
 }
 
 impl Plan<'_> {
-    /// Plans a file, and names it in the setting `key`. A relative name starts beside the configuration.
-    fn file(&mut self, key: &str, name: &str, content: Zeroizing<String>) {
+    /// Plans a file, and sets `key` to its name, which is relative to the configuration's directory.
+    fn add_file(&mut self, key: &str, name: &str, content: Zeroizing<String>) {
         set(&mut self.config, key, name);
         self.files.push((files::folder_of(&self.args.out).join(name), content));
     }
@@ -137,7 +137,9 @@ impl Plan<'_> {
         networks::by_name_or_file(network).context("specify the network with --network")?;
         match networks::built_in(network) {
             Some(name) => set(&mut self.config, "network.name", name),
-            None => self.file("network.file", "network.toml", files::read_secret(Path::new(network))?.text),
+            None => {
+                self.add_file("network.file", "network.toml", files::read_secret(Path::new(network))?.text);
+            }
         }
         Ok(())
     }
@@ -153,40 +155,38 @@ impl Plan<'_> {
             })?;
             OperatorKeyFile::parse(&inline).context("OperatorPrivateKey is not a valid operator key")?;
             out.note("warning: the operator key is saved unencrypted, because it is unencrypted in the Go node's file");
-            self.file("operator.key_file", "operator.key", inline);
+            self.add_file("operator.key_file", "operator.key", inline);
             return Ok(());
         };
         operator_key::open(&key, password.as_deref(), out)?;
-        self.file("operator.key_file", "operator.json", files::read_secret(&key)?.text);
+        self.add_file("operator.key_file", "operator.json", files::read_secret(&key)?.text);
         if let Some(password) = password {
-            self.file("operator.password_file", "operator.pass", files::read_secret(&password)?.text);
+            self.add_file("operator.password_file", "operator.pass", files::read_secret(&password)?.text);
         }
         Ok(())
     }
 
-    /// The Go node's paths are often those inside its container, so the file is also looked for where ssv-stack,
-    /// eth-docker and Stereum keep it.
+    /// The Go node's paths are often those inside its container, so the file is also looked for where
+    /// ssv-stack, eth-docker and Stereum keep it.
     fn locate(&mut self, name: go_node::Name, given: Option<&Path>, flag: &str) -> Result<Option<PathBuf>> {
         let (Some(named), None) = (self.go.take(name), given) else { return Ok(given.map(Path::to_owned)) };
         let (path, near) = (Path::new(named.as_str()), files::folder_of(&self.args.file));
         let by_name = ["", "data", "ssv-node-data", "secrets", "../secrets"]
-            .map(|folder| near.join(folder).join(path.file_name().unwrap_or_default()));
+            .map(|dir| near.join(dir).join(path.file_name().unwrap_or_default()));
         let found = [near.join(path), path.to_owned()].into_iter().chain(by_name).find(|path| path.is_file());
         found
             .map(Some)
             .ok_or_else(|| usage(format!("file not found for setting {}: pass its path with {flag}", name.0)))
     }
 
-    fn data_folder(&mut self) -> Result<()> {
-        let folder =
-            self.args.data_dir.as_ref().map(absolute).transpose()?.map(|folder| folder.display().to_string());
-        set(&mut self.config, "data_dir", folder.as_deref().unwrap_or("data"));
-        let key_file =
-            folder.map_or_else(|| "network.key".to_owned(), |folder| format!("{folder}/network.key"));
+    fn plan_data_dir(&mut self) -> Result<()> {
+        let dir = self.args.data_dir.as_ref().map(absolute).transpose()?.map(|dir| dir.display().to_string());
+        set(&mut self.config, "data_dir", dir.as_deref().unwrap_or("data"));
+        let key_file = dir.map_or_else(|| "network.key".to_owned(), |dir| format!("{dir}/network.key"));
         match self.go.take(go_node::NETWORK_KEY) {
             Some(key) => {
                 hex_key::parse(&key).map_err(|why| usage(format!("NetworkPrivateKey: {why}")))?;
-                self.file("p2p.key_file", &key_file, key);
+                self.add_file("p2p.key_file", &key_file, key);
             }
             None => set(&mut self.config, "p2p.key_file", key_file),
         }
@@ -194,14 +194,13 @@ impl Plan<'_> {
     }
 
     fn write(&mut self, out: Output) -> Result<()> {
-        let (text, folder) =
-            (Zeroizing::new(toml::to_string(&self.config)?), files::folder_of(&self.args.out));
-        files::create_folder(&folder)?;
-        let draft = tempfile::NamedTempFile::with_prefix_in("imported-", &folder)?;
+        let (text, dir) = (Zeroizing::new(toml::to_string(&self.config)?), files::folder_of(&self.args.out));
+        files::create_folder(&dir)?;
+        let draft = tempfile::NamedTempFile::with_prefix_in("imported-", &dir)?;
         std::fs::write(&draft, &text)?;
         let layers = Layers { file: Some(draft.path().to_owned()), ..Layers::default() };
         let loaded = load(&layers).map_err(|error| {
-            // The draft is gone before anybody reads its name.
+            // Name the source file, not the deleted draft.
             let source = self.args.file.display().to_string();
             let problems = format!("{error:#}").replace(&draft.path().display().to_string(), &source);
             usage(format!("invalid setting in {source}; fix or remove it: {problems}"))
@@ -211,7 +210,7 @@ impl Plan<'_> {
         self.files
             .retain(|(path, content)| !files::read_secret(path).is_ok_and(|there| there.text == *content));
         self.files.iter().try_for_each(|(path, _)| files::refuse_existing(path))?;
-        self.args.data_dir.iter().try_for_each(|folder| files::create_folder(folder))?;
+        self.args.data_dir.iter().try_for_each(|dir| files::create_folder(dir))?;
         Ok(self
             .files
             .iter()

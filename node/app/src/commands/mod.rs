@@ -1,7 +1,8 @@
 //! The commands, one module each.
 //!
 //! Every module has its arguments (`clap`) and `run(args, out)`, which does the work and prints through
-//! [`crate::output::Output`]. `crate::cli` holds the tree. `causes`, `examples`, `node_args` and `staking_help` are shared by several commands.
+//! [`crate::output::Output`]. `crate::cli` holds the tree. `causes`, `examples`, `node_args` and
+//! `staking_help` are shared by several commands.
 
 pub mod account;
 pub mod backup;
@@ -46,5 +47,5 @@ pub mod validators;
 
 use std::time::Duration;
 
-/// How long a command that tests a beacon node or an execution client waits for it.
+/// Timeout for testing a beacon node or an execution client.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(10);

@@ -1,4 +1,4 @@
-//! `capstan network key`: the secp256k1 key that is the node's name among peers.
+//! `capstan network key`: the secp256k1 key that is the node's p2p identity.
 
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
@@ -62,7 +62,7 @@ pub struct ShowArgs {
 }
 
 #[derive(Serialize)]
-struct Made<'a> {
+struct CreatedKey<'a> {
     file: &'a Path,
     peer_id: String,
 }
@@ -71,7 +71,7 @@ struct Made<'a> {
 struct Shown {
     peer_id: String,
     enr: String,
-    /// For the `p2p.trusted_peers` of others.
+    /// Entry for peers' `p2p.trusted_peers`.
     address: String,
 }
 
@@ -83,7 +83,7 @@ pub fn run(command: NetworkKeyCommand, out: Output) -> anyhow::Result<()> {
     match command {
         NetworkKeyCommand::New(args) => {
             let key = create(&args.out)?;
-            let made = Made { file: &args.out, peer_id: key.peer_id()?.to_base58() };
+            let made = CreatedKey { file: &args.out, peer_id: key.peer_id()?.to_base58() };
             out.result(&made, format_args!("file     {}\npeer id  {}", args.out.display(), made.peer_id))
         }
         NetworkKeyCommand::Show(args) => show(&args, out),

@@ -73,7 +73,7 @@ struct Shown<'a> {
 /// Runs the command.
 ///
 /// # Errors
-/// A file cannot be read or written, or a password does not fit.
+/// A file cannot be read or written, or the password is wrong.
 pub fn run(command: OperatorKeyCommand, out: Output) -> Result<()> {
     match command {
         OperatorKeyCommand::New(args) => new(&args, out),

@@ -1,4 +1,4 @@
-//! What the owner of a registered operator calls: fee, earnings, privacy, whitelists, removal.
+//! Contract calls by an operator's owner: fee, earnings, privacy, whitelists, removal.
 
 use alloy_primitives::Address;
 use anyhow::ensure;
@@ -11,7 +11,7 @@ use contracts_abi::view::accounting::Books;
 use types::OperatorId;
 
 use super::staking_help as help;
-use crate::chain::args::{CallArgs, conclude};
+use crate::chain::args::{CallArgs, call_and_print};
 use crate::chain::{Action, Amount, Asset, Caller, Registry};
 use crate::exit::usage;
 use crate::output::Output;
@@ -110,13 +110,13 @@ pub struct WithdrawArgs {
     #[arg(long, value_name = "AMOUNT")]
     amount: Option<Amount>,
     /// Only the earnings in this asset
-    #[arg(long, ignore_case = true, value_parser = assets())]
+    #[arg(long, ignore_case = true, value_parser = asset_parser())]
     asset: Option<Asset>,
     #[command(flatten)]
     of: One,
 }
 
-fn assets() -> impl TypedValueParser<Value = Asset> {
+fn asset_parser() -> impl TypedValueParser<Value = Asset> {
     let values = [PossibleValue::new("eth").help("Ether"), PossibleValue::new("ssv").help("The SSV token")];
     PossibleValuesParser::new(values).try_map(|name| name.parse())
 }
@@ -142,7 +142,7 @@ pub struct ContractArgs {
 }
 
 impl ManageCommand {
-    /// The operators, and where and how to call.
+    /// The operator ids and the call options.
     fn target(&self) -> (&[OperatorId], &CallArgs) {
         match self {
             Self::Fee(
@@ -196,7 +196,7 @@ pub async fn run(command: &ManageCommand, out: Output) -> anyhow::Result<()> {
         }
     };
     action.what = format!("{whose}: {}", action.what);
-    conclude(caller, action, out).await
+    call_and_print(caller, action, out).await
 }
 
 fn fee(command: &FeeCommand, registry: &Registry, caller: &Caller<'_>) -> anyhow::Result<Action> {

@@ -34,8 +34,8 @@ pub struct OperatorRegisterArgs {
     /// File with the key's password; prompted for if omitted
     #[arg(long, value_name = "FILE")]
     pub password_file: Option<PathBuf>,
-    /// Fee per block and validator: wei per 32 ETH with registry v2, SSV base units with v1. 0 by default, and an operator with
-    /// fee 0 can never raise it
+    /// Fee per block and validator: wei per 32 ETH with registry v2, SSV base units with v1. 0 by default,
+    /// and an operator with fee 0 can never raise it
     #[arg(long, value_name = "AMOUNT")]
     pub fee: Option<Amount>,
     /// Accept validators from whitelisted accounts only
@@ -52,7 +52,7 @@ pub struct OperatorRegisterArgs {
 pub enum OperatorRegistered {
     /// The operator is registered.
     Sent {
-        /// The id that the contract gave out.
+        /// The id assigned by the contract.
         operator_id: u64,
         /// The transaction.
         transaction_hash: B256,
@@ -83,7 +83,8 @@ impl fmt::Display for OperatorRegistered {
 /// Runs the command.
 ///
 /// # Errors
-/// Wrong network, contract, key file or password; the contract refuses; the transaction does not get into a block.
+/// Wrong network, contract, key file or password; the contract refuses; the transaction does not get into a
+/// block.
 pub async fn run(args: &OperatorRegisterArgs, out: Output) -> anyhow::Result<()> {
     let done = register(args, out).await?;
     out.result(&done, &done)
@@ -96,12 +97,12 @@ pub async fn run(args: &OperatorRegisterArgs, out: Output) -> anyhow::Result<()>
 pub async fn register(args: &OperatorRegisterArgs, out: Output) -> anyhow::Result<OperatorRegistered> {
     let key = public_key(args, out)?.to_base64();
     let registry = args.chain.registry(out).await?;
-    // Whoever makes the call becomes the owner, and the registry takes any account.
+    // The sender becomes the owner, so `--calldata` can assume any account.
     let mut caller =
         Caller::open(&registry, args.send.signing(out)?, args.send.calldata.then_some(Address::ZERO)).await?;
     let fee = match args.fee {
         Some(fee) => fee.of(registry.asset())?.units,
-        None => no_fee(caller.sends(), out)?,
+        None => confirm_zero_fee(caller.sends(), out)?,
     };
     let (outcome, events) = caller
         .make(Action::new("register an operator", call::operator::register(&key, fee, args.private)))
@@ -109,7 +110,7 @@ pub async fn register(args: &OperatorRegisterArgs, out: Output) -> anyhow::Resul
     caller.finish()?;
     match outcome {
         Outcome::Sent { transaction_hash, block } => {
-            let Some(operator_id) = events.iter().find_map(|event| id_of(event, &key)) else {
+            let Some(operator_id) = events.iter().find_map(|event| registered_id(event, &key)) else {
                 bail!("transaction {transaction_hash} was mined, but its logs contain no operator id");
             };
             Ok(OperatorRegistered::Sent { operator_id, transaction_hash, block })
@@ -119,8 +120,8 @@ pub async fn register(args: &OperatorRegisterArgs, out: Output) -> anyhow::Resul
     }
 }
 
-/// Without a fee it is 0 for ever, which a person at a terminal is asked about before it is sent.
-fn no_fee(is_sent: bool, out: Output) -> anyhow::Result<U256> {
+/// Returns fee 0 after warning that it is permanent. At a terminal, asks before it is sent.
+fn confirm_zero_fee(is_sent: bool, out: Output) -> anyhow::Result<U256> {
     out.note(
         "warning: without --fee the operator is registered with fee 0. A fee of 0 can never be raised: charging a fee later \
          requires a new key and a new registration. Pass --fee AMOUNT, or --fee 0 to confirm",
@@ -132,7 +133,7 @@ fn no_fee(is_sent: bool, out: Output) -> anyhow::Result<U256> {
     Ok(U256::ZERO)
 }
 
-fn id_of(event: &RegistryEvent, key: &str) -> Option<u64> {
+fn registered_id(event: &RegistryEvent, key: &str) -> Option<u64> {
     if let RegistryEvent::OperatorAdded { operator_id, public_key, .. } = event
         && public_key == key.as_bytes()
     {
@@ -141,8 +142,8 @@ fn id_of(event: &RegistryEvent, key: &str) -> Option<u64> {
     None
 }
 
-/// The key file's public key. An encrypted file is opened although it shows the key in the clear: what is registered must
-/// be the key that the node will be able to use.
+/// Returns the operator's public key. An encrypted file is decrypted although it states that key, to be sure
+/// that the node can use the registered key.
 fn public_key(args: &OperatorRegisterArgs, out: Output) -> anyhow::Result<OperatorPublicKey> {
     let Some(key) = &args.key else {
         let mut config = locate(args.chain.config.as_deref().ok_or_else(|| usage(NO_KEY))?)?;

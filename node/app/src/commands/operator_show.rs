@@ -80,7 +80,7 @@ impl fmt::Display for Shown {
 /// Runs the command.
 ///
 /// # Errors
-/// Wrong network or contract; an id that was never given out.
+/// Wrong network or contract; an unknown operator id.
 pub async fn run(args: &OperatorShowArgs, out: Output) -> anyhow::Result<()> {
     let (registry, id) = (args.chain.registry(out).await?, args.id);
     let terms = registry.operator_terms(id).await?;

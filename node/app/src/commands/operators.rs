@@ -61,16 +61,16 @@ enum Order {
     Participation,
 }
 
-/// Operators with their terms and what was heard of them.
+/// Operators with their fees, limits and recent activity.
 #[derive(Debug, Serialize)]
 pub struct OperatorList {
     asset: Asset,
     validator_limit: u32,
-    /// In the order of the list.
+    /// The rows, in list order.
     pub operators: Vec<ListedOperator>,
 }
 
-/// One line of the list.
+/// A listed operator.
 #[derive(Debug, Serialize)]
 pub struct ListedOperator {
     /// Its id.
@@ -84,7 +84,7 @@ pub struct ListedOperator {
     validators: u32,
     legacy_validators: u32,
     is_removed: bool,
-    /// What a node has heard of it.
+    /// Activity seen by a node.
     #[serde(flatten)]
     pub activity: Activity,
 }
@@ -113,7 +113,7 @@ impl FeeIncrease {
 }
 
 impl OperatorList {
-    /// Adds to the operators' terms what the listener has heard.
+    /// Builds the list, with activity from the listener node.
     pub(super) async fn of(
         registry: &Registry,
         listener: &ListenerArgs,
@@ -139,7 +139,7 @@ impl OperatorList {
         Ok(Self { asset: registry.asset(), validator_limit: registry.validator_limit().await?, operators })
     }
 
-    /// Why it is unknown whether some were heard, each reason once.
+    /// The distinct reasons why operators' activity is unknown.
     fn unknown_because(&self) -> BTreeSet<&str> {
         let unknown = self.operators.iter().filter(|one| one.activity.heard == Answer::Unknown);
         unknown.map(|one| one.activity.heard_because.as_str()).collect()
@@ -190,7 +190,7 @@ impl fmt::Display for OperatorList {
 /// Runs the command.
 ///
 /// # Errors
-/// Wrong network or contract; an id that was never given out.
+/// Wrong network or contract; an unknown operator id.
 pub async fn run(args: &OperatorsArgs, out: Output) -> anyhow::Result<()> {
     let registry = args.chain.registry(out).await?;
     let mut list = OperatorList::of(&registry, &args.listener, &matching(args, &registry).await?).await?;
@@ -212,7 +212,7 @@ pub async fn run(args: &OperatorsArgs, out: Output) -> anyhow::Result<()> {
     out.result(&list, &list)
 }
 
-/// The operators that pass the filters which the chain can answer.
+/// Returns the operators that pass the filters on on-chain data.
 async fn matching(args: &OperatorsArgs, registry: &Registry) -> anyhow::Result<Vec<OperatorTerms>> {
     let max_fee = args.max_yearly_fee.map(|fee| fee.of(registry.asset())).transpose()?;
     let limit = registry.validator_limit().await?;

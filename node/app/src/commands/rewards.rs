@@ -12,7 +12,7 @@ use crate::exit::usage;
 use crate::ledger::source::{PlaceArgs, Source};
 use crate::output::Output;
 
-const USUAL_EPOCHS: u64 = 225;
+const DEFAULT_EPOCHS: u64 = 225;
 
 /// `capstan rewards`
 #[derive(Debug, Args)]
@@ -88,12 +88,12 @@ enum By {
 /// Runs `capstan rewards`.
 ///
 /// # Errors
-/// No node can be asked and no books be read, or the filters are refused.
+/// No node or stored rewards can be read, or the filters are invalid.
 pub async fn run(args: &RewardsArgs, out: Output) -> anyhow::Result<()> {
     if args.csv && out.is_json() {
         return Err(usage("--csv and --json are mutually exclusive"));
     }
-    let all = ask(args, &Keeper::find(&args.place, out).await?).await?;
+    let all = fetch_all(args, &RewardsSource::find(&args.place, out).await?).await?;
     let table = |by| match by {
         By::Epoch => RewardTable::by_epoch(&all),
         By::Cluster => RewardTable::by_cluster(&all),
@@ -114,30 +114,30 @@ pub async fn run(args: &RewardsArgs, out: Output) -> anyhow::Result<()> {
     out.result(&all, format!("{}\n\n{}", headline(&all), tables.join("\n")))
 }
 
-/// Who has the books.
-enum Keeper {
+/// Source of rewards.
+enum RewardsSource {
     Node(Source),
-    /// A data directory, and its last epoch with a record.
-    Folder(Books, u64),
+    /// Stored rewards, and their last recorded epoch.
+    DataDir(Books, u64),
 }
 
-impl Keeper {
-    /// As for duties: the node, or else the data directory of its configuration.
+impl RewardsSource {
+    /// Selects the running node, or else its data directory, as for duties.
     async fn find(place: &PlaceArgs, out: Output) -> anyhow::Result<Self> {
-        let (node, folder) = place.resolve()?;
-        let Some(folder) = folder.filter(|_| place.api_url.is_none()) else {
+        let (node, dir) = place.resolve()?;
+        let Some(dir) = dir.filter(|_| place.api_url.is_none()) else {
             return node
                 .map(Self::Node)
                 .ok_or_else(|| usage("no node specified: pass --config, --api-url or --data-dir"));
         };
-        let (mut silence, shown) = (None, folder.display());
+        let (mut silence, shown) = (None, dir.display());
         if let Some(node) = node {
             match node.status().await {
                 Ok(_) => return Ok(Self::Node(node)),
                 Err(error) => silence = Some(error),
             }
         }
-        let opened = Books::open(&folder).and_then(|books| Ok((books.recorded()?, books)));
+        let opened = Books::open(&dir).and_then(|books| Ok((books.recorded()?, books)));
         let (recorded, books) = opened
             .with_context(|| format!("cannot read the rewards in {shown}: run this as the node's user"))?;
         let Some((_, last)) = recorded else {
@@ -148,12 +148,12 @@ impl Keeper {
         if let Some(error) = silence {
             out.note(format_args!("{error:#}; reading the rewards in {shown}"));
         }
-        Ok(Self::Folder(books, last))
+        Ok(Self::DataDir(books, last))
     }
 
     async fn newest(&self) -> anyhow::Result<u64> {
         match self {
-            Self::Folder(_, last) => Ok(*last),
+            Self::DataDir(_, last) => Ok(*last),
             Self::Node(node) => {
                 let status = node.status().await?;
                 Ok(status.slot.checked_div(status.slots_per_epoch).unwrap_or(0).saturating_sub(REWARDS_DELAY))
@@ -161,8 +161,8 @@ impl Keeper {
         }
     }
 
-    /// The newest epochs of a range, as many as can be had at once.
-    async fn part(&self, args: &RewardsArgs, range: &Range) -> anyhow::Result<Rewards> {
+    /// Fetches the newest epochs of `range` that fit one response.
+    async fn fetch_page(&self, args: &RewardsArgs, range: &Range) -> anyhow::Result<Rewards> {
         let mut query = json!({
             "from_epoch": range.from_epoch,
             "to_epoch": range.to_epoch,
@@ -178,7 +178,7 @@ impl Keeper {
         query.as_object_mut().into_iter().for_each(|all| all.retain(|_, value| !value.is_null()));
         match self {
             Self::Node(node) => node.send(Method::GET, "/v1/rewards", |it| it.query(&query)).await,
-            Self::Folder(books, last) => {
+            Self::DataDir(books, last) => {
                 let query: RewardsQuery =
                     serde_json::from_value(query).map_err(|error| usage(error.to_string()))?;
                 if let Some(problem) = range.problem() {
@@ -194,7 +194,7 @@ impl Keeper {
     }
 }
 
-async fn ask(args: &RewardsArgs, keeper: &Keeper) -> anyhow::Result<Rewards> {
+async fn fetch_all(args: &RewardsArgs, source: &RewardsSource) -> anyhow::Result<Rewards> {
     let is_by_period = matches!(args.by, Some(By::Day | By::Month));
     let is_by_epoch = args.by.map_or(args.csv, |by| by == By::Epoch);
     let mut range = Range {
@@ -205,14 +205,14 @@ async fn ask(args: &RewardsArgs, keeper: &Keeper) -> anyhow::Result<Rewards> {
         by_day: is_by_period || (args.from_day.is_some() && !is_by_epoch),
     };
     let is_open = args.from_epoch.is_none() && args.from_day.is_none() && !is_by_period;
-    if let Some(epochs) = args.epochs.or(is_open.then_some(USUAL_EPOCHS)) {
-        let (_, last) = range.epochs(keeper.newest().await?);
+    if let Some(epochs) = args.epochs.or(is_open.then_some(DEFAULT_EPOCHS)) {
+        let (_, last) = range.epochs(source.newest().await?);
         (range.from_epoch, range.to_epoch) = (Some(last.saturating_sub(epochs - 1)), Some(last));
     }
     let mut all = Joined::default();
     loop {
-        let part = keeper.part(args, &range).await?;
-        // An older node tells that there is more only by beginning later.
+        let part = source.fetch_page(args, &range).await?;
+        // Older nodes signal more pages only by a later first epoch.
         let first = part.span().map(|(first, _)| first);
         let later = first.filter(|first| range.from_epoch.is_some_and(|from| from < *first));
         let rest = part.rest_to_epoch.or(later.map(|first| first - 1));

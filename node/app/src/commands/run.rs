@@ -16,7 +16,7 @@ use daemon::wire;
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::check;
-use super::node_args::{if_exists, trust};
+use super::node_args::{if_exists, trust_ca_file};
 use crate::exit::{Exit, decide};
 use crate::output::Output;
 
@@ -177,9 +177,11 @@ impl RunArgs {
 /// Runs the command.
 ///
 /// # Errors
-/// The configuration cannot be used, something it points to cannot be opened, or the node stopped for a reason.
+/// The configuration cannot be used, something it points to cannot be opened, or the node stopped for a
+/// reason.
 pub fn run(args: &RunArgs, out: Output) -> anyhow::Result<()> {
-    // Kubernetes restarts a container after every code, and each start of a duplicate instance can cost the other one attestations.
+    // Kubernetes restarts a container on any exit code, and each start of a duplicate instance can cost the
+    // other one attestations.
     let Some(file) = &args.halt_file else { return run_node(args, out) };
     let shown = file.display();
     if file.exists() {
@@ -206,7 +208,7 @@ pub fn run(args: &RunArgs, out: Output) -> anyhow::Result<()> {
     })
 }
 
-/// Waits for the one or the other. The first process of a container ignores the signals that it does not catch.
+/// Waits for the file's removal (`true`) or a stop signal, which a container's PID 1 ignores unless caught.
 fn is_removed_before_a_stop(file: &Path) -> anyhow::Result<bool> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     runtime.context("cannot start the async runtime")?.block_on(async {
@@ -221,7 +223,7 @@ fn is_removed_before_a_stop(file: &Path) -> anyhow::Result<bool> {
 fn run_node(args: &RunArgs, out: Output) -> anyhow::Result<()> {
     let file = args.config.clone().or_else(|| if_exists(args.config_if_exists.as_deref()?));
     let layers = Layers::of_process(file, args.flags());
-    let loaded = load(&layers).inspect(trust)?;
+    let loaded = load(&layers).inspect(trust_ca_file)?;
     layers.warnings(&loaded).iter().for_each(|warning| out.note(format_args!("warning: {warning}")));
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().thread_name("capstan").build();
     let runtime = runtime.context("cannot start the async runtime")?;

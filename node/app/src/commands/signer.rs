@@ -1,4 +1,4 @@
-//! `capstan signer`: operator key, shares and signing history, apart from the node.
+//! `capstan signer`: a remote signer with operator key, shares and signing history.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -41,7 +41,7 @@ pub struct SignerArgs {
     #[arg(long, value_name = "NAME|FILE")]
     pub network: String,
     /// Directory for the signer's slashing protection database; created if missing
-    #[arg(long, value_name = "DIR", value_parser = super::node_args::directory())]
+    #[arg(long, value_name = "DIR", value_parser = super::node_args::data_dir_parser())]
     pub data_dir: PathBuf,
     /// The operator key file
     #[arg(long, value_name = "FILE")]
@@ -99,7 +99,7 @@ impl SignerArgs {
     }
 }
 
-/// Also as Go's programs take it: `:16100` or `localhost:16100`.
+/// Parses `IP:PORT`, or Go's `:16100` and `localhost:16100`.
 fn listen_address(text: &str) -> Result<SocketAddr, &'static str> {
     let text = match text.trim().rsplit_once(':') {
         Some(("", port)) => format!("0.0.0.0:{port}"),
@@ -140,6 +140,6 @@ pub async fn run(args: &SignerArgs, out: Output) -> anyhow::Result<()> {
     let service = Service::new(key, vault, network);
     let served =
         listener.serve(if args.refuse_exits { service.without_exits() } else { service }, stop).await;
-    // Code 1 whatever the cause: the next start tells whether an operator must decide.
+    // Always exit code 1: the next startup finds out if manual action is needed.
     served.map_err(|error| anyhow!("cannot recover the slashing protection database: {error}"))
 }

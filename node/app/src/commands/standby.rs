@@ -1,4 +1,4 @@
-//! `capstan standby`: founds and dissolves a standby group.
+//! `capstan standby`: creates or dissolves a standby group.
 
 use clap::Subcommand;
 use common::words::plural;
@@ -44,29 +44,30 @@ Exit codes:
         /// Which node
         #[command(flatten)]
         node: NodeArgs,
-        /// Leave even if etcd is down or has lost data. You must then make sure that no other machine is running. This operator does not attest until the next epoch
+        /// Leave even if etcd is down or has lost data. You must then make sure that no other machine is
+        /// running. This operator does not attest until the next epoch
         #[arg(long)]
         force: bool,
     },
 }
 
 fn open(node: &NodeArgs, out: Output) -> anyhow::Result<(Group, HistoryDb)> {
-    let (folder, Loaded { config, .. }) = node.load()?;
+    let (dir, Loaded { config, .. }) = node.load()?;
     let Some(key) = operator_public_key(&config, out)?.filter(|_| config.standby.is_on()) else {
         return Err(usage("standby.etcd_urls is not set: add [standby] to the node's configuration"));
     };
     let group = group(&config.standby, &rules(&config)?, &key)?;
-    match HistoryDb::open_existing(&folder) {
+    match HistoryDb::open_existing(&dir) {
         Ok(history) => {
-            note_migration(history.was_migrated(), DatabaseFile::History, &folder, out);
+            note_migration(history.was_migrated(), DatabaseFile::History, &dir, out);
             Ok((group, history))
         }
         Err(StoreError::InUse { .. }) => {
-            Err(decide(format!("a node is running on {}: stop it first", folder.display())))
+            Err(decide(format!("a node is running on {}: stop it first", dir.display())))
         }
         Err(StoreError::Missing { .. }) => Err(usage(format!(
             "{} has no slashing protection database: use the machine that signed last. For a new operator, start the node once first",
-            folder.display()
+            dir.display()
         ))),
         Err(error) => Err(unopened(error)),
     }
@@ -75,7 +76,7 @@ fn open(node: &NodeArgs, out: Output) -> anyhow::Result<(Group, HistoryDb)> {
 /// Runs the command.
 ///
 /// # Errors
-/// As its help says.
+/// See `--help`.
 pub async fn run(command: StandbyCommand, out: Output) -> anyhow::Result<()> {
     match command {
         StandbyCommand::Init(node) => {

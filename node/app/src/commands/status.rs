@@ -1,4 +1,4 @@
-//! `capstan status`: whether a running node can do its duties, and how far it has come.
+//! `capstan status`: whether a running node can do its duties, and its sync progress.
 
 mod score;
 
@@ -73,8 +73,12 @@ impl fmt::Display for ClustersText<'_> {
         if self.0.is_empty() {
             return Ok(());
         }
-        let mut troubled: Vec<_> =
-            self.0.iter().map(|one| (one, troubles(one))).filter(|(_, found)| !found.is_empty()).collect();
+        let mut troubled: Vec<_> = self
+            .0
+            .iter()
+            .map(|one| (one, cluster_problems(one)))
+            .filter(|(_, found)| !found.is_empty())
+            .collect();
         let is_excused = |one: &Cluster| one.committee.as_ref().is_some_and(api::Committee::is_excused);
         troubled
             .sort_by_key(|(one, _)| (is_excused(one), one.is_behind(), std::cmp::Reverse(one.validators)));
@@ -100,7 +104,7 @@ impl fmt::Display for ClustersText<'_> {
 /// How many owners are listed.
 const MAX_OWNERS: usize = 5;
 
-/// The owners that cost the most, where there are several.
+/// Prints the costliest owners, if there are several.
 struct OwnersText<'a>(&'a [api::Owner]);
 
 impl fmt::Display for OwnersText<'_> {
@@ -129,7 +133,7 @@ impl fmt::Display for OwnersText<'_> {
     }
 }
 
-fn troubles(cluster: &Cluster) -> Vec<String> {
+fn cluster_problems(cluster: &Cluster) -> Vec<String> {
     if cluster.liquidated {
         return vec!["liquidated".to_owned()];
     }
@@ -152,7 +156,7 @@ fn troubles(cluster: &Cluster) -> Vec<String> {
         let state = committee.health();
         if state.is_failing() || state == State::NeedsEveryone {
             let words = match (committee.summary.as_str(), state) {
-                // An older node gives none.
+                // Empty from older nodes.
                 ("", State::NeedsEveryone) => "no operator to spare",
                 ("", _) => "no quorum",
                 (summary, _) => summary,
@@ -208,7 +212,7 @@ fn write_standby(f: &mut fmt::Formatter<'_>, standby: &api::Standby) -> fmt::Res
 fn write_beacon_node(f: &mut fmt::Formatter<'_>, node: &api::BeaconNode, is_observer: bool) -> fmt::Result {
     let state = if node.not_ready_because.is_none() { "ready" } else { "NOT READY" };
     let relay = match node.relay {
-        // It registers nobody.
+        // No relay is needed.
         _ if is_observer => "",
         Relay::Working => ", relay working",
         Relay::None => ", no relay",
@@ -221,7 +225,7 @@ fn write_beacon_node(f: &mut fmt::Formatter<'_>, node: &api::BeaconNode, is_obse
 
 fn write_causes(f: &mut fmt::Formatter<'_>, status: &Status) -> fmt::Result {
     let all = &status.causes;
-    // An older node has only sentences.
+    // Older nodes send no causes.
     if all.is_empty() {
         status.not_ready_because.iter().try_for_each(|why| writeln!(f, "  because {why}"))?;
         return status.notes.iter().try_for_each(|note| writeln!(f, "  note: {note}"));
@@ -316,7 +320,7 @@ impl fmt::Display for ValidatorsText<'_> {
     }
 }
 
-/// How far the contract is read, and how certain it is that nothing is missing.
+/// Prints the registry's sync progress, and whether it is verified complete.
 struct RegistryText<'a>(&'a RegistryStatus);
 
 impl fmt::Display for RegistryText<'_> {
@@ -444,7 +448,7 @@ mod tests {
             runway_days: Some(300),
             ..Cluster::default()
         };
-        assert_eq!(troubles(&growing), [""; 0]);
+        assert_eq!(cluster_problems(&growing), [""; 0]);
         for (cluster, words) in [
             (Cluster { runway_days: Some(0), ..growing.clone() }, "includes 2016 ETH"),
             (
@@ -453,7 +457,7 @@ mod tests {
             ),
             (Cluster { stake_problem: Some("syncing".into()), ..growing }, "may be shorter: syncing"),
         ] {
-            assert!(troubles(&cluster).join("; ").contains(words), "{words}");
+            assert!(cluster_problems(&cluster).join("; ").contains(words), "{words}");
         }
     }
 

@@ -47,7 +47,8 @@ struct Risks {
     /// Complete a move out of SSV even while the chain is not finalizing
     #[arg(long, requires = "out")]
     allow_unfinalized: bool,
-    /// Move validators whose old operators may follow another branch of the chain. If they do, and still run, the validators will be slashed
+    /// Move validators whose old operators may follow another branch of the chain. If they do, and still run,
+    /// the validators will be slashed
     #[arg(long)]
     trust_removal: bool,
 }

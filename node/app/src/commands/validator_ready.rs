@@ -1,4 +1,4 @@
-//! `capstan validator ready`: whether validators will be run, asked before their stake is deposited.
+//! `capstan validator ready`: checks, before the deposit, that operators will run the validators.
 
 use std::path::PathBuf;
 
@@ -29,7 +29,8 @@ pub struct ValidatorReadyArgs {
     days: u32,
     #[command(flatten)]
     listener: ListenerArgs,
-    /// HTTP API of an operator's node, the only source for whether its shares decrypt; repeat for each operator
+    /// HTTP API of an operator's node, the only source for whether its shares decrypt; repeat for each
+    /// operator
     #[arg(long, value_name = "ID=URL", value_parser = operator_api)]
     operator_api: Vec<(OperatorId, Url)>,
     /// File with the API token of that operator's node; repeat for each that demands one
@@ -37,10 +38,12 @@ pub struct ValidatorReadyArgs {
     operator_token_file: Vec<String>,
     #[command(flatten)]
     deposits: DepositArgs,
-    /// HTTP API of a beacon node, to read earlier deposits and effective balances. By default the nodes above are queried
+    /// HTTP API of a beacon node, to read earlier deposits and effective balances. By default the nodes above
+    /// are queried
     #[arg(long, value_name = "URL")]
     beacon_url: Option<String>,
-    /// Effective balance of each validator in the clusters, in whole ETH, if it will be higher than the other sources show
+    /// Effective balance of each validator in the clusters, in whole ETH, if it will be higher than the other
+    /// sources show
     #[arg(long, value_name = "ETHER", value_parser = clap::value_parser!(u32).range(32..=2048))]
     effective_balance: Option<u32>,
     /// The expected fee recipient
@@ -79,7 +82,8 @@ fn operator_api(text: &str) -> Result<(OperatorId, Url), &'static str> {
     Ok((id.trim().parse().map_err(|_| FORM)?, parse_url(url).map_err(|_| FORM)?))
 }
 
-/// Each address with its operator's token. The flag is read here, as clap would repeat a token given in its place.
+/// Returns each operator's API URL with its token. Parsed here, as clap would print a token passed by
+/// mistake.
 fn operator_apis(args: &ValidatorReadyArgs) -> anyhow::Result<Vec<(OperatorId, Url)>> {
     let mut apis = args.operator_api.clone();
     for text in &args.operator_token_file {
@@ -95,7 +99,8 @@ fn operator_apis(args: &ValidatorReadyArgs) -> anyhow::Result<Vec<(OperatorId, U
 /// Runs the command.
 ///
 /// # Errors
-/// A validator is not ready (exit code 1), something is unknown (3), or the files or the chain cannot be read.
+/// A validator is not ready (exit code 1), something is unknown (3), or the files or the chain cannot be
+/// read.
 pub async fn run(args: &ValidatorReadyArgs, out: Output) -> anyhow::Result<()> {
     let (named, mut check) = (args.selection.read()?, Check::default());
     named.iter().try_for_each(|one| one.owner().map(drop))?;

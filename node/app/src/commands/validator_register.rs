@@ -20,20 +20,21 @@ pub struct ValidatorRegisterArgs {
     /// The keyshares file
     #[arg(long, value_name = "FILE")]
     pub keyshares: PathBuf,
-    /// What to pay into each cluster.
+    /// The deposit for each cluster.
     #[command(flatten)]
     pub funding: FundingArgs,
     /// The effective balance to pay for.
     #[command(flatten)]
     pub stake: StakeArgs,
-    /// Which refusals to override.
+    /// Safety checks to override.
     #[command(flatten)]
     pub overrides: Overrides,
-    /// Do not verify the owner's registration logs against the blocks. If the execution client omits one, nodes reject the new
-    /// validators, and you still pay for them
+    /// Do not verify the owner's registration logs against the blocks. If the execution client omits one,
+    /// nodes reject the new validators, and you still pay for them
     #[arg(long)]
     pub trust_logs: bool,
-    /// Also write Safe files that cannot check that the previous file was executed. If one file fails, reject all later files
+    /// Also write Safe files that cannot check that the previous file was executed. If one file fails, reject
+    /// all later files
     #[arg(long, requires = "safe_batch")]
     pub trust_order: bool,
     /// Whether calls may be left for later runs.
@@ -44,10 +45,11 @@ pub struct ValidatorRegisterArgs {
     pub send: SendArgs,
 }
 
-/// Refusals that prevent a loss, turned off.
+/// Flags that turn safety checks off.
 #[derive(Debug, Default, Args)]
 pub struct Overrides {
-    /// Register validators that the beacon node reports as live. If another client still signs for them, they will be slashed
+    /// Register validators that the beacon node reports as live. If another client still signs for them, they
+    /// will be slashed
     #[arg(long)]
     pub allow_live: bool,
     /// Register validators that another owner has registered. Nodes ignore them, and you still pay for them
@@ -55,11 +57,11 @@ pub struct Overrides {
     pub ignore_other_owner: bool,
 }
 
-/// Runs the command. May be run again after a failure: what is registered already is passed over.
+/// Runs the command. It can be rerun after a failure: registered validators are skipped.
 ///
 /// # Errors
-/// Wrong network or contract; a file that does not pass its check or is for another owner or nonce; the contract
-/// refuses; a transaction does not get into a block.
+/// Wrong network or contract; a file that does not pass its check or is for another owner or nonce; the
+/// contract refuses; a transaction does not get into a block.
 pub async fn run(args: &ValidatorRegisterArgs, out: Output) -> anyhow::Result<()> {
     let done = register_all(args, out).await?;
     out.result(&done, &done)?;

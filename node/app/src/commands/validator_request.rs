@@ -1,4 +1,4 @@
-//! `capstan validator request`: what a withdrawal address asks of the beacon chain, without the operators.
+//! `capstan validator request`: beacon chain requests by a withdrawal address, without the operators.
 
 use alloy_primitives::U256;
 use clap::{Args, Subcommand};
@@ -27,7 +27,7 @@ pub enum RequestCommand {
         /// Withdraw even if a validator has a pending withdrawal
         #[arg(long)]
         allow_repeat: bool,
-        /// Which validators, and how to ask.
+        /// Validators and signing options.
         #[command(flatten)]
         args: RequestArgs,
     },
@@ -46,17 +46,17 @@ pub enum RequestCommand {
         /// Continue even if the target's cluster is left with a runway of less than 30 days
         #[arg(long)]
         allow_short_runway: bool,
-        /// Do not verify the registration logs against the blocks. If the execution client omits the target's, no runway is
-        /// checked, and its cluster may be liquidated
+        /// Do not verify the registration logs against the blocks. If the execution client omits the
+        /// target's, no runway is checked, and its cluster may be liquidated
         #[arg(long)]
         trust_logs: bool,
-        /// Which validators, and how to ask.
+        /// Validators and signing options.
         #[command(flatten)]
         args: RequestArgs,
     },
 }
 
-/// What every request takes.
+/// Shared request arguments.
 #[derive(Debug, Args)]
 pub struct RequestArgs {
     #[command(flatten)]

@@ -35,22 +35,26 @@ pub struct ValidatorSplitArgs {
     /// An additional committee; may be repeated. The validators are divided evenly among all committees
     #[arg(long, value_name = "ID,ID,..")]
     pub spread: Vec<String>,
-    /// EIP-2335 keystores, or directories of keystores (sorted by name); they use consecutive nonces in this order
+    /// EIP-2335 keystores, or directories of keystores (sorted by name); they use consecutive nonces in this
+    /// order
     #[arg(long, value_name = "FILE|FOLDER", num_args = 1.., required = true)]
     pub keystore: Vec<PathBuf>,
     /// File with the password of the keystores
     #[arg(long, value_name = "FILE")]
     pub password_file: PathBuf,
-    /// Nonce of the first validator, if other files of this owner will be registered first. By default the owner's next nonce
+    /// Nonce of the first validator, if other files of this owner will be registered first. By default the
+    /// owner's next nonce
     #[arg(long, value_name = "N")]
     pub first_nonce: Option<u16>,
     /// The shares are for `capstan validator move`, so the validators may already be registered by the owner
     #[arg(long)]
     pub moving: bool,
-    /// Version to write in the file. The layout is the same, but each ssv-keys release reads only its own version
+    /// Version to write in the file. The layout is the same, but each ssv-keys release reads only its own
+    /// version
     #[arg(long, value_name = "VERSION", default_value = VERSION, value_parser = ["v1.1.0", VERSION])]
     pub file_version: String,
-    /// The keyshares file to write. If several transactions are needed, one numbered file per transaction is also written
+    /// The keyshares file to write. If several transactions are needed, one numbered file per transaction is
+    /// also written
     #[arg(long, value_name = "FILE")]
     pub out: PathBuf,
 }
@@ -60,15 +64,15 @@ pub struct ValidatorSplitArgs {
 pub struct ValidatorsSplit {
     /// The keyshares file.
     pub file: PathBuf,
-    /// The same in files of one transaction each, in the order of registration; none if one takes all.
+    /// The file split by transaction, in registration order; empty if one transaction is enough.
     pub batches: Vec<BatchFile>,
-    /// Who must register them.
+    /// The validators' owner.
     pub owner: Address,
     /// The first committee.
     pub operators: Vec<OperatorId>,
-    /// What is in the file, in the order of registration.
+    /// The file's validators, in registration order.
     pub validators: Vec<SplitValidator>,
-    /// So many other registrations of the owner must come first.
+    /// Number of the owner's registrations that must come first.
     pub registrations_before: u64,
     /// Blocks that may hold a registration of the owner which the execution client left out.
     pub unchecked_blocks: u64,
@@ -79,7 +83,7 @@ pub struct ValidatorsSplit {
 pub struct SplitValidator {
     /// Its key.
     pub public_key: PublicKeyBytes,
-    /// The nonce it must be registered with.
+    /// Owner nonce for its registration.
     pub owner_nonce: u64,
     /// Its committee.
     pub operators: Vec<OperatorId>,
@@ -125,7 +129,8 @@ impl fmt::Display for ValidatorsSplit {
 /// Runs the command.
 ///
 /// # Errors
-/// Wrong network or contract; unknown operators; keystores that do not open, stand twice or are registered already.
+/// Wrong network or contract; unknown operators; keystores that do not decrypt, are duplicates or are
+/// registered.
 pub async fn run(args: &ValidatorSplitArgs, out: Output) -> anyhow::Result<()> {
     let done = split(args, out).await?;
     out.result(&done, &done)
@@ -171,7 +176,7 @@ pub async fn split(args: &ValidatorSplitArgs, out: Output) -> anyhow::Result<Val
     })
 }
 
-/// That of `--operators`, then those of `--spread`.
+/// Parses `--operators`, then each `--spread`.
 fn committees(args: &ValidatorSplitArgs) -> anyhow::Result<Vec<Vec<OperatorId>>> {
     let mut all = vec![committee(&args.operators)?];
     for text in &args.spread {

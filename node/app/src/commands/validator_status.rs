@@ -1,4 +1,4 @@
-//! `capstan validator status`: how validators stand on the beacon chain.
+//! `capstan validator status`: validators' state on the beacon chain.
 
 use clap::Args;
 use serde_json::json;
@@ -7,7 +7,7 @@ use staking::{Selected, Staking};
 use crate::chain::args::{ChainArgs, SelectionArgs};
 use crate::output::Output;
 
-/// Validators, and the clients that tell of them
+/// Validators, and the clients to query for them
 #[derive(Debug, Args)]
 pub struct ValidatorStatusArgs {
     #[command(flatten)]

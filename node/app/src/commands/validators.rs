@@ -1,4 +1,4 @@
-//! `capstan validators`: how each validator of this operator stands, and why.
+//! `capstan validators`: the state of each of this operator's validators.
 
 use std::fmt;
 

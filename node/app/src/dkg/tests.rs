@@ -118,7 +118,7 @@ fn execution_client() -> String {
     })
 }
 
-/// Operators 1 to 7, and a folder with what their users have.
+/// Operators 1 to 7, and a directory of their users' files.
 struct World {
     dir: TempDir,
     addresses: BTreeMap<u64, String>,
@@ -148,7 +148,7 @@ impl World {
         for (id, pem) in (1..).zip(KEYS.iter()) {
             let key = Arc::new(OperatorPrivateKey::from_pem(pem).unwrap());
             let text = key.public_key().to_base64();
-            let own = if let Some(Conduct::Reference(own)) = conduct(id) { own } else { VERSION };
+            let own = if let Some(Conduct::SsvDkg(own)) = conduct(id) { own } else { VERSION };
             let handler =
                 handler_of(own, id, Arc::clone(&key), &url, dir.path().join(format!("operator-{id}")));
             let address = match conduct(id) {
@@ -171,7 +171,7 @@ impl World {
         self.dir.path().join(name)
     }
 
-    /// Runs `capstan dkg ...` with what every ceremony needs; returns its folder.
+    /// Runs `capstan dkg ...` with the common arguments; returns its directory.
     async fn run(&self, words: &str, owner: Address, out: &str) -> anyhow::Result<Option<PathBuf>> {
         let (dir, out) = (self.dir.path().display(), self.path(out));
         let common = format!(
@@ -179,10 +179,10 @@ impl World {
             out.display()
         );
         self.command(&format!("{words} {common}")).await?;
-        let mut folders = fs::read_dir(&out).into_iter().flatten().map(|entry| entry.unwrap().path());
-        let folder = folders.next();
-        assert!(folders.next().is_none(), "one folder, and nothing hidden");
-        Ok(folder)
+        let mut dirs = fs::read_dir(&out).into_iter().flatten().map(|entry| entry.unwrap().path());
+        let dir = dirs.next();
+        assert!(dirs.next().is_none(), "one folder, and nothing hidden");
+        Ok(dir)
     }
 
     async fn command(&self, words: &str) -> anyhow::Result<()> {
@@ -201,49 +201,49 @@ fn read<T: serde::de::DeserializeOwned>(path: &Path) -> T {
     serde_json::from_str(&fs::read_to_string(path).unwrap()).unwrap()
 }
 
-/// What is in a folder of one validator.
-fn made(folder: &Path) -> ValidatorFiles {
-    let mut deposits: Vec<Deposit> = read(&folder.join("deposit_data.json"));
-    let mut shares = Keyshares::read(&folder.join("keyshares.json")).unwrap().shares;
-    let proofs: Vec<SignedProof> = read(&folder.join("proofs.json"));
+/// Reads one validator's directory.
+fn made(dir: &Path) -> ValidatorFiles {
+    let mut deposits: Vec<Deposit> = read(&dir.join("deposit_data.json"));
+    let mut shares = Keyshares::read(&dir.join("keyshares.json")).unwrap().shares;
+    let proofs: Vec<SignedProof> = read(&dir.join("proofs.json"));
     let made = ValidatorFiles { deposit: deposits.remove(0), shares: shares.remove(0), proofs };
     assert!(deposits.is_empty() && shares.is_empty());
     made.verify().unwrap();
     made
 }
 
-fn folders(of: &Path) -> Vec<PathBuf> {
-    let mut folders: Vec<_> = fs::read_dir(of).unwrap().map(|entry| entry.unwrap().path()).collect();
-    folders.retain(|path| path.is_dir());
-    folders.sort();
-    folders
+fn dirs(of: &Path) -> Vec<PathBuf> {
+    let mut dirs: Vec<_> = fs::read_dir(of).unwrap().map(|entry| entry.unwrap().path()).collect();
+    dirs.retain(|path| path.is_dir());
+    dirs.sort();
+    dirs
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn keys_are_made_signed_anew_and_given_to_others() {
     let world = World::new().await;
     let words = "init --operators 4,3,2,1 --validators 3 --first-nonce 5";
-    let folder = world.run(words, OWNER, "first").await.unwrap().unwrap();
-    let all = folders(&folder);
-    let first: Vec<_> = all.iter().map(|folder| made(folder)).collect();
+    let dir = world.run(words, OWNER, "first").await.unwrap().unwrap();
+    let all = dirs(&dir);
+    let first: Vec<_> = all.iter().map(|dir| made(dir)).collect();
     let nonces: Vec<_> = first.iter().map(|one| one.shares.data.owner_nonce).collect();
     assert_eq!((nonces.as_slice(), world.kept(1), world.kept(5)), (&[5, 6, 7][..], 3, 0));
-    let together = Keyshares::read(&folder.join("keyshares.json")).unwrap().shares;
+    let together = Keyshares::read(&dir.join("keyshares.json")).unwrap().shares;
     assert!(together.iter().zip(&first).all(|(item, one)| *item == one.shares));
 
-    let (proofs, key) = (folder.join("proofs.json"), world.path("owner.key"));
+    let (proofs, key) = (dir.join("proofs.json"), world.path("owner.key"));
     let owned = format!("--proofs {} --signer-key-file {}", proofs.display(), key.display());
     let words = format!("resign --operators 1,2,3,4 --first-nonce 20 {owned}");
-    let folder = world.run(&words, OWNER, "again").await.unwrap().unwrap();
-    for (before, after) in first.iter().zip(folders(&folder)) {
+    let dir = world.run(&words, OWNER, "again").await.unwrap().unwrap();
+    for (before, after) in first.iter().zip(dirs(&dir)) {
         let after = made(&after);
         assert_eq!(before.shares.data.public_key, after.shares.data.public_key);
         assert_eq!(before.shares.data.owner_nonce + 15, after.shares.data.owner_nonce);
     }
 
     let words = format!("reshare --operators 1,2,3,4 --new-operators 1,2,3,4,5,6,7 --first-nonce 30 {owned}");
-    let folder = world.run(&words, OWNER, "others").await.unwrap().unwrap();
-    for (before, after) in first.iter().zip(folders(&folder)) {
+    let dir = world.run(&words, OWNER, "others").await.unwrap().unwrap();
+    for (before, after) in first.iter().zip(dirs(&dir)) {
         let after = made(&after);
         assert_eq!(before.shares.data.public_key, after.shares.data.public_key);
         assert_eq!(after.shares.payload.operator_ids.len(), 7);
@@ -265,16 +265,16 @@ async fn keys_are_made_signed_anew_and_given_to_others() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_owner_that_is_a_contract_signs_in_its_own_way() {
     let world = World::new().await;
-    let folder = world.run("init --operators 1,2,3,4 --first-nonce 0", SAFE, "first").await.unwrap().unwrap();
-    let proofs = folders(&folder).remove(0).join("proofs.json");
+    let dir = world.run("init --operators 1,2,3,4 --first-nonce 0", SAFE, "first").await.unwrap().unwrap();
+    let proofs = dirs(&dir).remove(0).join("proofs.json");
     let resign = |signature: &str| {
         format!("resign --operators 1,2,3,4 --first-nonce 1 --proofs {} {signature}", proofs.display())
     };
     // Without a signature the text is shown and nobody is asked.
     assert_eq!(world.run(&resign(""), SAFE, "shown").await.unwrap(), None);
     assert!(world.run(&resign("--signature 0x5aff"), SAFE, "wrong").await.is_err());
-    let folder = world.run(&resign("--signature 0x5afe"), SAFE, "again").await.unwrap().unwrap();
-    assert_eq!(made(&folders(&folder)[0]).shares.data.owner_address, SAFE);
+    let dir = world.run(&resign("--signature 0x5afe"), SAFE, "again").await.unwrap().unwrap();
+    assert_eq!(made(&dirs(&dir)[0]).shares.data.owner_address, SAFE);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -1,18 +1,19 @@
-//! What one record says about each operator: who was missing, who was late. A pure reading of the record.
+//! Derives from one duty record which operators were missing or late. It does no I/O.
 //!
-//! *Missing* is who did not do what the duty needed next: of a duty that went through, only who was not heard at all. *Late* is who
-//! was heard more than [`LATE`] after as many others as make a quorum with it, or after the end of the round: a committee that needs
-//! such an operator waits for it, and misses its slot. Where this node is among them, *slow* is the party whose own time explains that.
+//! An operator is *missing* if it did not send what the duty needed next; in a successful duty, only if it
+//! sent nothing. It is *late* if heard more than [`LATE`] after the others that form a quorum with it, or
+//! after the round ended: a committee that needs it waits, and misses its slot. If this node is either,
+//! *slow* is the dependency whose delay explains that.
 
 use duty::FailureReason;
 use journal::{DutyRecord, DutyRole, Outcome, Party, RoundSpan, Times, Wait, quorum_time};
 use serde::Serialize;
 use types::{OperatorId, Round};
 
-/// How far behind the others is late, microseconds: what a message needs around the world and back is less.
+/// Lateness threshold in microseconds; longer than a message's round trip around the world.
 pub const LATE: u64 = 150_000;
 
-/// A wait that can cost a node its part in a round, microseconds.
+/// Microseconds of waiting that can make a node miss a round.
 const SLOW: u64 = 1_000_000;
 
 /// Something that every operator of the committee does for a duty.
@@ -21,7 +22,7 @@ const SLOW: u64 = 1_000_000;
 pub enum Step {
     /// A partial signature before consensus.
     PreSignature,
-    /// The value that is to be agreed on; the leader's.
+    /// The leader's proposal of a value to agree on.
     Proposal,
     /// A QBFT prepare.
     Prepare,
@@ -32,11 +33,11 @@ pub enum Step {
 }
 
 impl Step {
-    /// In the order in which they happen.
+    /// All steps, in chronological order.
     pub const ALL: [Self; 5] =
         [Self::PreSignature, Self::Proposal, Self::Prepare, Self::Commit, Self::PostSignature];
 
-    /// What people call it.
+    /// The display name.
     #[must_use]
     pub const fn words(self) -> &'static str {
         match self {
@@ -48,7 +49,7 @@ impl Step {
         }
     }
 
-    /// When each operator took it.
+    /// Arrival times by operator.
     #[must_use]
     pub const fn times(self, record: &DutyRecord) -> &Times {
         let heard = &record.heard;
@@ -61,7 +62,7 @@ impl Step {
         }
     }
 
-    /// Whether it belongs to a round of consensus.
+    /// Whether the step is part of a QBFT round.
     #[must_use]
     pub const fn is_in_a_round(self) -> bool {
         matches!(self, Self::Proposal | Self::Prepare | Self::Commit)
@@ -73,7 +74,7 @@ impl Step {
 pub struct Missing {
     /// Who.
     pub operator: OperatorId,
-    /// What was missing; none if nothing at all was heard of it.
+    /// The missed step; `None` if the operator sent nothing.
     pub step: Option<Step>,
 }
 
@@ -82,38 +83,38 @@ pub struct Missing {
 pub struct Late {
     /// Who.
     pub operator: OperatorId,
-    /// With what.
+    /// Late step.
     pub step: Step,
-    /// When it was heard, microseconds since the start of the slot.
+    /// Arrival time, in microseconds since the start of the slot.
     pub micros: u64,
-    /// How long after as many others as make a quorum with it; none if that is no longer than messages may take.
+    /// Delay behind the others that form a quorum with it; `None` if within [`LATE`].
     pub behind_micros: Option<u64>,
-    /// Whether the committee waited for it: there was no quorum without it.
+    /// Whether its message completed the quorum, so the committee waited.
     pub held_up: bool,
-    /// How long after the end of the round; none if it was in time for the round.
+    /// Delay after the end of the round; `None` if it was in time.
     pub after_round_micros: Option<u64>,
 }
 
 impl Late {
-    /// By how much, in microseconds.
-    pub(super) fn by(&self) -> u64 {
+    /// The delay, in microseconds.
+    pub(super) fn delay_micros(&self) -> u64 {
         self.behind_micros.max(self.after_round_micros).unwrap_or(0)
     }
 }
 
-/// What a record says about the operators.
+/// A duty's missing and late operators.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Account {
-    /// Who did not do its part.
+    /// The missing operators.
     pub missing: Vec<Missing>,
     /// Who was late.
     pub late: Vec<Late>,
-    /// What this node waited for, if it was late or missing and a measured wait is long enough to explain that.
+    /// The measured wait that explains why this node was late or missing, if there is one.
     pub slow: Option<Wait>,
 }
 
 impl Account {
-    /// Reads a record. Records of versions that did not note the committee say nothing.
+    /// Analyses a record. Old records that lack the committee give an empty result.
     #[must_use]
     pub fn of(record: &DutyRecord) -> Self {
         if record.operators.is_empty() || record.outcome == Outcome::NotSelected {
@@ -124,7 +125,7 @@ impl Account {
         account
     }
 
-    /// The first step with which this node was late; its later ones follow from that.
+    /// This node's first late step; later ones are only a consequence.
     pub(super) fn own_late(&self, record: &DutyRecord) -> Option<&Late> {
         self.late.iter().find(|late| Some(late.operator) == record.own_operator)
     }
@@ -132,16 +133,17 @@ impl Account {
     fn explain(&self, record: &DutyRecord) -> Option<Wait> {
         let is_beacon_node = |wait: &Wait| wait.party == Party::BeaconNode;
         if let Some(late) = self.own_late(record) {
-            // An answer that was there when the others spoke has delayed nothing, however long it took.
-            let in_between = late.micros.saturating_sub(late.by())..=late.micros;
+            // Data that arrived before the others' messages delayed nothing, however long it took.
+            let in_between = late.micros.saturating_sub(late.delay_micros())..=late.micros;
             let waited_for_data = record.micros.data.is_some_and(|data| in_between.contains(&data));
             let explains = |wait: &Wait| {
-                wait.delay() >= LATE.max(late.by() / 2) && (waited_for_data || !is_beacon_node(wait))
+                wait.delay() >= LATE.max(late.delay_micros() / 2)
+                    && (waited_for_data || !is_beacon_node(wait))
             };
             return record.waits.longest(explains);
         }
         let is_missing = self.missing.iter().any(|missing| Some(missing.operator) == record.own_operator);
-        // Any other reason of this node's own has its cause in its name.
+        // Other local failure reasons already name their cause.
         let is_open = reason(record).is_some_and(|reason| {
             !reason.is_own_fault()
                 || (reason == FailureReason::NoAttestationData && record.beacon_answer.is_none())
@@ -169,7 +171,7 @@ const fn has_pre_signatures(role: DutyRole) -> bool {
     }
 }
 
-/// Whether the committee agrees on something.
+/// Whether the duty has a consensus phase.
 const fn has_consensus(role: DutyRole) -> bool {
     match role {
         DutyRole::Attester
@@ -184,24 +186,24 @@ const fn has_consensus(role: DutyRole) -> bool {
     }
 }
 
-/// The span of the round whose messages the record holds.
+/// Start and end of the round whose messages are stored.
 pub(super) fn reported_round(record: &DutyRecord) -> Option<RoundSpan> {
     record.rounds.get(&record.heard.round?).copied()
 }
 
 fn missing(record: &DutyRecord) -> Vec<Missing> {
-    // A node that has stopped hears nobody.
+    // A stopped node blames no operator.
     if reason(record) == Some(FailureReason::NodeStopped) {
         return Vec::new();
     }
     let step = stuck_at(record);
-    // A later round has a proposal only if a quorum has asked for it.
+    // A later round has a proposal only after a round-change quorum.
     let could_propose =
         record.heard.round <= Some(Round::FIRST) || Some(record.heard.round_changes.len()) >= record.quorum();
     let is_missing = |operator: &&OperatorId| match step {
         _ if !record.heard.any_of(**operator) => true,
         Some(Step::Proposal) => {
-            // Only the leader proposes; that it said something else does not help.
+            // Only the leader proposes; its other messages do not count.
             could_propose && reported_round(record).and_then(|round| round.leader) == Some(**operator)
         }
         Some(step) => !step.times(record).contains_key(operator),
@@ -214,7 +216,7 @@ fn missing(record: &DutyRecord) -> Vec<Missing> {
     record.operators.iter().filter(is_missing).map(of).collect()
 }
 
-/// The step that the duty waited for in the end; none if it went through, or waited for something else than operators.
+/// The step at which the duty got stuck; `None` if it succeeded, or was not waiting for operators.
 fn stuck_at(record: &DutyRecord) -> Option<Step> {
     if record.outcome == Outcome::Submitted || record.micros.start.is_none() {
         return None;
@@ -236,7 +238,7 @@ fn stuck_at(record: &DutyRecord) -> Option<Step> {
 
 fn late(record: &DutyRecord) -> Vec<Late> {
     let mut late = Vec::new();
-    // Who answers to something that came late is not late: only the first cause is told.
+    // A response to a late message is not late itself: report only the first cause.
     let mut round_end = reported_round(record).map(|round| round.end);
     for step in Step::ALL {
         let times = step.times(record);

@@ -1,4 +1,4 @@
-//! What several failed duties have in common, each thing said once.
+//! Finds the causes that several failed duties have in common.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,22 +6,23 @@ use journal::{DutyRecord, Outcome, Party};
 use types::OperatorId;
 
 use super::account::{Account, reason};
-use super::waits::party;
+use super::waits::party_name;
 use super::words::operators;
 
-/// Fewer failures than this have nothing in common that is worth saying.
-const SEVERAL: usize = 2;
-/// Operators that are named one by one; where more are missing, it is this node that hears nobody.
-const NAMED: usize = 4;
+/// Minimum number of failures for which a common cause is reported.
+const MIN_FAILURES: usize = 2;
+/// Max missing operators to name; with more, this node is probably the one cut off.
+const MAX_NAMED: usize = 4;
 
-/// Sentences about the failed ones of these records, what explains most first. Something is common when it holds for at least half of them.
+/// Describes the causes shared by at least half of the failed duties in `records`, the best explanation
+/// first.
 pub(super) fn in_common(records: &[DutyRecord]) -> Vec<String> {
     let failed: Vec<_> = records.iter().filter(|record| record.outcome == Outcome::Failed).collect();
     let all = failed.len();
-    if all < SEVERAL {
+    if all < MIN_FAILURES {
         return Vec::new();
     }
-    let is_common = |count: usize| count >= SEVERAL && count.saturating_mul(2) >= all;
+    let is_common = |count: usize| count >= MIN_FAILURES && count.saturating_mul(2) >= all;
     let mut sentences = Vec::new();
 
     let (mut missing, mut answers) = (BTreeMap::<OperatorId, usize>::new(), BTreeMap::<&str, usize>::new());
@@ -29,22 +30,22 @@ pub(super) fn in_common(records: &[DutyRecord]) -> Vec<String> {
     for record in &failed {
         let account = Account::of(record);
         if let Some(wait) = account.slow {
-            add(slow.entry(wait.party).or_default());
+            increment(slow.entry(wait.party).or_default());
         }
-        // Whoever was absent from a duty that failed here has not caused that.
+        // Missing operators are not to blame for a local failure.
         if !account.missing.is_empty() && !reason(record).is_some_and(duty::FailureReason::is_own_fault) {
             if record.is_alone() {
-                add(&mut alone);
+                increment(&mut alone);
             } else {
-                account.missing.iter().for_each(|one| add(missing.entry(one.operator).or_default()));
+                account.missing.iter().for_each(|one| increment(missing.entry(one.operator).or_default()));
             }
         }
         if let Some(answer) = record.beacon_answer.as_deref() {
-            add(answers.entry(answer).or_default());
+            increment(answers.entry(answer).or_default());
         }
     }
     for (slow, count) in slow.into_iter().filter(|(_, count)| is_common(*count)) {
-        sentences.push(format!("in {count} of {all} this node was held up by {}", party(slow)));
+        sentences.push(format!("in {count} of {all} this node was held up by {}", party_name(slow)));
     }
     if is_common(alone) {
         sentences.push(format!(
@@ -55,7 +56,7 @@ pub(super) fn in_common(records: &[DutyRecord]) -> Vec<String> {
     for (operator, count) in missing.into_iter().filter(|(_, count)| is_common(*count)) {
         by_count.entry(count).or_default().push(operator);
     }
-    if by_count.values().map(Vec::len).sum::<usize>() > NAMED {
+    if by_count.values().map(Vec::len).sum::<usize>() > MAX_NAMED {
         sentences.push(
             "many operators were missing: `capstan status` shows whether this node hears its subnets"
                 .to_owned(),
@@ -82,7 +83,7 @@ pub(super) fn in_common(records: &[DutyRecord]) -> Vec<String> {
     sentences
 }
 
-fn add(count: &mut usize) {
+fn increment(count: &mut usize) {
     *count = count.saturating_add(1);
 }
 

@@ -1,4 +1,4 @@
-//! Many slots' duties, summed up: how they ended, why those that failed did, and a line for each that was asked for.
+//! Summarises the duties of a slot range: outcomes, failure reasons, and a line for each selected duty.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
@@ -11,29 +11,29 @@ use types::{PublicKeyBytes, Slot, ValidatorIndex};
 use super::common::in_common;
 use super::words::{duties, seconds};
 
-/// Which records.
+/// Duty filter.
 #[derive(Debug, Clone, Default)]
 pub struct Filter {
     /// Only these validators; all if empty.
     pub validators: Vec<Validator>,
     /// Only this kind of duty.
     pub role: Option<DutyRole>,
-    /// Only those that failed.
+    /// Only failed duties.
     pub failed: bool,
-    /// Only those with a warning.
+    /// Only duties with warnings.
     pub warned: bool,
 }
 
-/// A validator, by number or by key.
+/// A validator, by index or by key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Validator {
-    /// Its number.
+    /// Its index.
     Index(ValidatorIndex),
     /// Its key.
     Key(PublicKeyBytes),
 }
 
-/// Text that names no validator.
+/// Invalid validator argument.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("expected a validator index or public key (0x and 96 hex digits)")]
 pub struct NoValidator;
@@ -55,7 +55,7 @@ impl std::str::FromStr for Validator {
 }
 
 impl Filter {
-    /// Whether the record is of a validator and kind that were asked for.
+    /// Whether the record matches the validator and role filters.
     #[must_use]
     pub fn is_about(&self, record: &DutyRecord) -> bool {
         let is_theirs = |validator: &Validator| match validator {
@@ -66,12 +66,12 @@ impl Filter {
             && self.role.is_none_or(|role| role == record.role)
     }
 
-    fn shows(&self, record: &DutyRecord) -> bool {
+    fn is_listed(&self, record: &DutyRecord) -> bool {
         (!self.failed || record.outcome == Outcome::Failed) && (!self.warned || !record.warnings.is_empty())
     }
 }
 
-/// How often something happened.
+/// Tally of a reason or warning.
 #[derive(Debug, PartialEq, Eq, Serialize)]
 pub struct Count {
     /// Its name.
@@ -82,7 +82,7 @@ pub struct Count {
     pub meaning: &'static str,
 }
 
-/// The sum of many slots' duties.
+/// A summary of a range's duties.
 #[derive(Debug, Serialize)]
 pub struct Digest {
     /// The first slot.
@@ -91,15 +91,15 @@ pub struct Digest {
     pub to_slot: Slot,
     /// Where the records come from.
     pub source: String,
-    /// Duties that were to be done.
+    /// Number of scheduled duties.
     pub scheduled: usize,
-    /// Of those, submitted.
+    /// Submitted duties.
     pub submitted: usize,
-    /// Of those, failed.
+    /// Failed duties.
     pub failed: usize,
-    /// Of those, not ended.
+    /// Unfinished duties.
     pub running: usize,
-    /// Duties of which nothing was to be done.
+    /// Duties not selected to aggregate.
     pub not_selected: usize,
     /// Duties that were seen in a block.
     pub included: usize,
@@ -109,9 +109,9 @@ pub struct Digest {
     pub common: Vec<String>,
     /// Warnings, the most frequent first.
     pub warnings: Vec<Count>,
-    /// The duties that were asked for, the newest last.
+    /// The listed duties, the newest last.
     pub duties: Vec<DutyRecord>,
-    /// How many more there are, older than those.
+    /// Matching older duties that are not listed.
     pub left_out: usize,
 }
 
@@ -139,7 +139,7 @@ impl Digest {
             });
         let (not_selected, included) =
             (count(Outcome::NotSelected), records.iter().filter(|record| record.included.is_some()).count());
-        records.retain(|record| filter.shows(record));
+        records.retain(|record| filter.is_listed(record));
         let left_out = records.len().saturating_sub(limit);
         Self {
             from_slot,

@@ -10,11 +10,11 @@ use url::Url;
 
 use crate::exit::usage;
 
-/// Where a node answers when nobody says anything.
-pub(crate) const USUAL: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 16_000);
+/// The default address of a node's API.
+pub(crate) const DEFAULT_API_ADDRESS: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 16_000);
 
 pub(crate) enum Endpoint {
-    /// An address from the command line. It is sent no token of a configuration.
+    /// A URL from the command line; never sent a configuration's token.
     Url(Url),
     /// The node of a configuration.
     Local { url: Url, certificate: Option<PathBuf>, token_file: Option<PathBuf> },
@@ -43,7 +43,7 @@ impl Endpoint {
         Ok(Self::Local { url: format!("{scheme}://{address}").parse()?, certificate, token_file })
     }
 
-    /// `given` is the token of `--token-file`. Nothing is sent yet.
+    /// Builds a client, offline. `given` is `--token-file`'s token.
     pub(crate) fn client(self, given: Option<&str>, max_answer: usize) -> anyhow::Result<Client> {
         const MISSING: &str =
             "API token required: pass --token-file, or the node's --config without --api-url";
@@ -51,13 +51,13 @@ impl Endpoint {
             "wrong API token: the node expects what api.token_file held at its last start or reload";
         let (client, advice) = match (self, given) {
             (Self::Url(url), Some(token)) => (Client::with_token(url, max_answer, token)?, WRONG.to_owned()),
-            // The login may be a proxy's, which has its own words.
+            // The login may be for a proxy, so add no advice.
             (Self::Url(url), None) if url.password().is_some() => {
                 return Ok(Client::of_own_node(url, max_answer)?);
             }
             (Self::Url(url), None) => (Client::of_own_node(url, max_answer)?, MISSING.to_owned()),
             (Self::Local { url, certificate, token_file }, given) => {
-                // A file that cannot be read matters only if the node runs: a credential goes with its unit.
+                // An unreadable token matters only if the node runs: systemd credentials end with the unit.
                 let own = token_file.filter(|_| given.is_none()).map(|file| token(&file));
                 let (token, advice) = match &own {
                     Some(Ok(token)) => (Some(token.as_str()), WRONG.to_owned()),
@@ -78,21 +78,21 @@ pub(crate) fn parse_url(text: &str) -> anyhow::Result<Url> {
     api_client::parse_url(text).map_err(|_| usage("--api-url is not a valid URL (http://HOST:PORT)"))
 }
 
-/// Reads the file that a flag names. People give the token in its place, so a name that leads nowhere is not repeated.
-pub(crate) fn given_token(file: &Path) -> anyhow::Result<zeroize::Zeroizing<String>> {
+/// Reads a token file. Users may pass the token itself by mistake, so a missing file's name is not printed.
+pub(crate) fn read_token_file(file: &Path) -> anyhow::Result<zeroize::Zeroizing<String>> {
     if matches!(file.try_exists(), Ok(false)) && file.extension().is_none() {
         return Err(usage("cannot read the token file: no such file; give its path, not the token"));
     }
     token(file)
 }
 
-/// The address with the token in this file, if there is one. A command that asks several nodes cannot mix them up then.
+/// Embeds the token from `file`, if any, in the URL, so that the tokens of several nodes cannot be mixed up.
 pub(crate) fn with_token_file(url: Url, file: Option<&Path>) -> anyhow::Result<Url> {
     let Some(file) = file else { return Ok(url) };
-    Ok(api_client::with_login(url, &given_token(file)?))
+    Ok(api_client::with_login(url, &read_token_file(file)?))
 }
 
-/// Whether a node has answered, and the token or TLS stands in the way.
+/// Whether a node responded, but the token or TLS is wrong.
 pub(crate) fn is_about_access(error: &anyhow::Error) -> bool {
     error.downcast_ref().is_some_and(api_client::Error::is_about_access)
 }

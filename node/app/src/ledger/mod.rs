@@ -1,4 +1,4 @@
-//! The duty ledger in words.
+//! Duty ledger reports.
 //!
 //! * [`source`]: where the records come from: a running node, or the journal of a stopped one;
 //! * [`account`]: what a record says about each operator: who was missing, who was late;

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use duty::{DutyPhase, FailureReason, Warning};
 
-/// How the page is written anew.
+/// Regenerates the manual page.
 pub const COMMAND: &str = "UPDATE_REASONS=1 cargo test -p app --test project handbook";
 
 /// The whole page.

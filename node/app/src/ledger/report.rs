@@ -1,4 +1,5 @@
-//! The report on the duties of one slot: how each ended, who was missing, who was late, what this node did, and what to do.
+//! The report on the duties of one slot: how each ended, who was missing, who was late, what this node did,
+//! and what to do.
 //!
 //! Validators of one committee whose duties went the same way are grouped.
 
@@ -32,11 +33,11 @@ pub struct ExplainedDuty {
     /// The record.
     #[serde(flatten)]
     pub record: DutyRecord,
-    /// Who was missing and late.
+    /// Missing, late operators.
     pub account: Account,
-    /// What the reason of its failure means; none if it did not fail.
+    /// Description of the failure reason; `None` if it did not fail.
     pub meaning: Option<&'static str>,
-    /// What to do about it.
+    /// Suggested remedy.
     pub advice: Option<&'static str>,
 }
 
@@ -51,8 +52,8 @@ impl ExplainedDuty {
         }
     }
 
-    /// Whether both have the same report, apart from the validator.
-    fn is_like(&self, other: &Self) -> bool {
+    /// Whether two duties' reports differ only in the validator.
+    fn has_same_report(&self, other: &Self) -> bool {
         let same = |record: &DutyRecord| {
             (
                 record.committee_id,
@@ -85,14 +86,15 @@ impl Report {
     fn groups(&self) -> Vec<Vec<&ExplainedDuty>> {
         let mut groups: Vec<Vec<&ExplainedDuty>> = Vec::new();
         for explained in &self.duties {
-            let group =
-                groups.iter_mut().find(|group| group.first().is_some_and(|first| first.is_like(explained)));
+            let group = groups
+                .iter_mut()
+                .find(|group| group.first().is_some_and(|first| first.has_same_report(explained)));
             match group {
                 Some(group) => group.push(explained),
                 None => groups.push(vec![explained]),
             }
         }
-        // What failed is what people look for.
+        // List failed duties first.
         groups
             .sort_by_key(|group| group.first().map(|explained| explained.record.outcome != Outcome::Failed));
         groups
@@ -138,36 +140,42 @@ fn write_group(f: &mut fmt::Formatter<'_>, group: &[&ExplainedDuty]) -> fmt::Res
     let Some(first) = group.first() else { return Ok(()) };
     let record = &first.record;
     let validators = named("validator", group.iter().map(|explained| explained.record.validator_index));
-    writeln!(f, "{} of {validators}{}: {}", duty(record.role), committee(record), ending(record))?;
+    writeln!(
+        f,
+        "{} of {validators}{}: {}",
+        duty(record.role),
+        describe_committee(record),
+        describe_outcome(record)
+    )?;
     if record.outcome == Outcome::NotSelected {
         return writeln!(f, "  Nothing to do: the validator was not selected to aggregate.");
     }
     if let Some(meaning) = first.meaning {
         writeln!(f, "  {meaning}")?;
     }
-    if let Some(said) = answer(record) {
+    if let Some(said) = beacon_error(record) {
         writeln!(f, "  A beacon node said: {said}")?;
     }
     if let (Some(FailureReason::NeverStarted), Some(why)) = (reason(record), &record.beacon_answer) {
         writeln!(f, "  Why: {why}")?;
     }
-    chain(f, record)?;
-    section(f, "who was missing", &missing(record, &first.account.missing))?;
-    section(f, "who was late", &first.account.late.iter().map(late).collect::<Vec<_>>())?;
-    section(f, "who was wrong", &wrong(record))?;
-    section(f, "the rounds", &rounds(record))?;
-    section(f, "what this node did", &own(record))?;
-    section(f, "what it waited for, at the longest", &waits::measured(record))?;
-    section(f, "what to do", &to_do(first))
+    write_inclusion(f, record)?;
+    write_section(f, "who was missing", &describe_missing(record, &first.account.missing))?;
+    write_section(f, "who was late", &first.account.late.iter().map(describe_late).collect::<Vec<_>>())?;
+    write_section(f, "who was wrong", &describe_faults(record))?;
+    write_section(f, "the rounds", &rounds(record))?;
+    write_section(f, "what this node did", &describe_own_steps(record))?;
+    write_section(f, "what it waited for, at the longest", &waits::measured(record))?;
+    write_section(f, "what to do", &advice_lines(first))
 }
 
-/// What the beacon nodes said, where that is why it failed.
-fn answer(record: &DutyRecord) -> Option<&str> {
+/// The beacon node's error, if it made the duty fail.
+fn beacon_error(record: &DutyRecord) -> Option<&str> {
     let phase = reason(record)?.phase();
     matches!(phase, DutyPhase::Beacon | DutyPhase::Submission).then_some(record.beacon_answer.as_deref()?)
 }
 
-fn committee(record: &DutyRecord) -> String {
+fn describe_committee(record: &DutyRecord) -> String {
     match record.own_operator {
         Some(own) if !record.operators.is_empty() => {
             format!(" ({}; this node is operator {own})", operators(&record.operators))
@@ -176,7 +184,7 @@ fn committee(record: &DutyRecord) -> String {
     }
 }
 
-fn ending(record: &DutyRecord) -> String {
+fn describe_outcome(record: &DutyRecord) -> String {
     match record.outcome {
         Outcome::Running => "still running".to_owned(),
         Outcome::NotSelected => "not selected".to_owned(),
@@ -201,8 +209,8 @@ fn ending(record: &DutyRecord) -> String {
     }
 }
 
-/// Where in the chain it is.
-fn chain(f: &mut fmt::Formatter<'_>, record: &DutyRecord) -> fmt::Result {
+/// Prints block inclusion.
+fn write_inclusion(f: &mut fmt::Formatter<'_>, record: &DutyRecord) -> fmt::Result {
     if let Some(included) = record.included {
         let later = included.slot.get().saturating_sub(record.slot.get());
         let distance = match later {
@@ -234,7 +242,7 @@ fn chain(f: &mut fmt::Formatter<'_>, record: &DutyRecord) -> fmt::Result {
     Ok(())
 }
 
-/// Whether a block shows who did it.
+/// Whether blocks record the duty.
 const fn shows_in_blocks(role: DutyRole) -> bool {
     match role {
         DutyRole::Attester | DutyRole::Proposer | DutyRole::SyncCommittee | DutyRole::VoluntaryExit => true,
@@ -246,7 +254,7 @@ const fn shows_in_blocks(role: DutyRole) -> bool {
     }
 }
 
-fn section(f: &mut fmt::Formatter<'_>, title: &str, lines: &[String]) -> fmt::Result {
+fn write_section(f: &mut fmt::Formatter<'_>, title: &str, lines: &[String]) -> fmt::Result {
     if lines.is_empty() {
         return Ok(());
     }
@@ -254,8 +262,8 @@ fn section(f: &mut fmt::Formatter<'_>, title: &str, lines: &[String]) -> fmt::Re
     lines.iter().try_for_each(|line| writeln!(f, "    {line}"))
 }
 
-/// Operators that lack the same, on one line.
-fn missing(record: &DutyRecord, missing: &[Missing]) -> Vec<String> {
+/// Lists missing operators, a line per step.
+fn describe_missing(record: &DutyRecord, missing: &[Missing]) -> Vec<String> {
     let in_round = |step: Step| match record.heard.round {
         Some(round) if step.is_in_a_round() => format!(" in round {round}"),
         Some(_) | None => String::new(),
@@ -279,7 +287,7 @@ fn missing(record: &DutyRecord, missing: &[Missing]) -> Vec<String> {
     lines
 }
 
-fn late(late: &Late) -> String {
+fn describe_late(late: &Late) -> String {
     let mut line =
         format!("operator {}: its {} came at {}", late.operator, late.step.words(), seconds(late.micros));
     if let Some(behind) = late.behind_micros {
@@ -292,7 +300,7 @@ fn late(late: &Late) -> String {
     line
 }
 
-fn wrong(record: &DutyRecord) -> Vec<String> {
+fn describe_faults(record: &DutyRecord) -> Vec<String> {
     let mut lines = Vec::new();
     if !record.bad_partial_signatures.is_empty() {
         let who = operators(&record.bad_partial_signatures);
@@ -325,7 +333,7 @@ fn wrong_block(record: &DutyRecord, fault: &BlockFault) -> String {
     format!("operator {}: its block {flaw}; the committee {fate}", fault.leader)
 }
 
-fn mend_block(record: &DutyRecord, fault: &BlockFault) -> String {
+fn advice_for_block(record: &DutyRecord, fault: &BlockFault) -> String {
     let what = match fault.flaw {
         Flaw::Parent => "that its beacon nodes follow the chain",
         Flaw::FeeRecipient => "that its beacon nodes take the fee recipients, and override none",
@@ -339,7 +347,7 @@ fn mend_block(record: &DutyRecord, fault: &BlockFault) -> String {
 }
 
 /// The steps of this node, in the order in which they happened.
-fn own(record: &DutyRecord) -> Vec<String> {
+fn describe_own_steps(record: &DutyRecord) -> Vec<String> {
     let micros = &record.micros;
     let mut steps: Vec<(u64, String)> = Vec::new();
     let mut at = |moment: Option<u64>, what: String| steps.extend(moment.map(|moment| (moment, what)));
@@ -383,10 +391,10 @@ fn in_round(record: &DutyRecord) -> String {
     record.round.map_or_else(String::new, |round| format!(" in round {round}"))
 }
 
-fn to_do(explained: &ExplainedDuty) -> Vec<String> {
+fn advice_lines(explained: &ExplainedDuty) -> Vec<String> {
     let mut lines: Vec<String> = explained.advice.map(str::to_owned).into_iter().collect();
     let record = &explained.record;
-    lines.extend(faults(record).iter().map(|fault| mend_block(record, fault)));
+    lines.extend(faults(record).iter().map(|fault| advice_for_block(record, fault)));
     if record.outcome == Outcome::Failed && !explained.account.missing.is_empty() && is_cut_off(record) {
         lines.insert(0, "No other operator was heard: they are all down, or this node is disconnected. Check peers in /v1/status first.".to_owned());
     }

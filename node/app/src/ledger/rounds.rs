@@ -1,4 +1,4 @@
-//! The rounds of a duty's consensus, in words.
+//! Describes the QBFT rounds of a duty.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use types::Round;
 
 use super::words::{operators, seconds};
 
-/// Who led each round, and who sent what in it. Nothing for a duty with one round, which the rest of its report tells.
+/// Lists each round's leader and messages. Empty for a single round, which the rest of the report covers.
 pub(super) fn rounds(record: &DutyRecord) -> Vec<String> {
     let heard = &record.heard;
     let all: BTreeSet<Round> =

@@ -1,4 +1,5 @@
-//! Records for tests: a committee of four in slot 40, of which this node is operator 2; operator 1 leads round 1.
+//! Records for tests: a committee of four in slot 40, of which this node is operator 2; operator 1 leads
+//! round 1.
 
 use journal::{DutyRecord, Outcome, RoundSpan, StartCause, Times};
 use types::{

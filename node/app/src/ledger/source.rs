@@ -1,4 +1,4 @@
-//! Where records come from: a running node tells them over its interface, a stopped one has them in its journal.
+//! Reads duty records from a running node's API, or from a stopped node's journal.
 
 use std::path::{Path, PathBuf};
 
@@ -11,12 +11,12 @@ use serde::de::DeserializeOwned;
 use store::{DatabaseFile, JournalDb, StoreError};
 use types::Slot;
 
-use super::endpoint::{Endpoint, USUAL, given_token, is_about_access, parse_url};
+use super::endpoint::{DEFAULT_API_ADDRESS, Endpoint, is_about_access, parse_url, read_token_file};
 use crate::commands::node_args::locate;
 use crate::exit::{decide, usage};
 use crate::output::Output;
 
-/// Far more than the records of the most slots that one answer has.
+/// Max response bytes; far above the largest page of duty records.
 const MAX_ANSWER: usize = 1 << 30;
 
 /// Which node.
@@ -44,14 +44,14 @@ impl PlaceArgs {
             (Some(url), _) => Endpoint::Url(parse_url(url)?),
             _ if self.data_dir.is_some() => return Ok((None, self.data_dir.clone())),
             (None, Some(config)) => Endpoint::configured(&config.api)?,
-            (None, None) => Endpoint::Url(parse_url(&USUAL.to_string())?),
+            (None, None) => Endpoint::Url(parse_url(&DEFAULT_API_ADDRESS.to_string())?),
         };
-        let token = self.token_file.as_deref().map(given_token).transpose()?;
+        let token = self.token_file.as_deref().map(read_token_file).transpose()?;
         let client = endpoint.client(token.as_deref().map(String::as_str), MAX_ANSWER)?;
         Ok((Some(Source::Node { client }), config.map(|config| config.data_dir)))
     }
 
-    /// What to do if the node does not answer. It advises no flag that was given already.
+    /// Advice for when the node does not respond; never suggests a flag already given.
     fn advice_on_silence(&self) -> String {
         match (&self.api_url, &self.config) {
             (Some(_), _) => "no node answers at this URL: start it, or check its address".to_owned(),
@@ -66,18 +66,18 @@ impl PlaceArgs {
     }
 }
 
-/// Where the records come from.
+/// The source of duty records.
 pub enum Source {
     /// A running node.
     Node {
-        /// The way to it.
+        /// API client.
         client: Client,
     },
     /// The journal of a stopped node.
     Journal {
         /// The journal.
         log: DutyLog,
-        /// Its folder.
+        /// Directory.
         folder: PathBuf,
     },
 }
@@ -86,16 +86,16 @@ impl Source {
     /// Finds the node.
     ///
     /// # Errors
-    /// No node answers and there is no journal to read, or a node that does not answer holds it.
+    /// No node responds and there is no journal, or an unresponsive node has locked it.
     pub async fn open(place: &PlaceArgs, out: Output) -> anyhow::Result<Self> {
         let told = place.api_url.is_some();
         match place.resolve()? {
-            (Some(node), Some(folder)) if !told => match node.status().await {
+            (Some(node), Some(dir)) if !told => match node.status().await {
                 Ok(_) => Ok(node),
-                Err(error) if is_about_access(&error) && JournalDb::is_in_use(&folder) => Err(error),
+                Err(error) if is_about_access(&error) && JournalDb::is_in_use(&dir) => Err(error),
                 Err(error) => {
-                    out.note(format_args!("{error:#}; reading the journal in {}", folder.display()));
-                    Self::journal(&folder, out)
+                    out.note(format_args!("{error:#}; reading the journal in {}", dir.display()));
+                    Self::journal(&dir, out)
                 }
             },
             (Some(node), _) => match node.status().await {
@@ -105,17 +105,17 @@ impl Source {
                     "pass --api-url or --config for a running node, or --data-dir for a stopped node",
                 )),
             },
-            (None, Some(folder)) => Self::journal(&folder, out),
+            (None, Some(dir)) => Self::journal(&dir, out),
             (None, None) => Err(usage("no node specified: pass --config, --api-url or --data-dir")),
         }
     }
 
-    /// Finds the node for a question that no journal answers.
+    /// Connects to a running node, with no journal fallback.
     ///
     /// # Errors
     /// No node answers.
     pub(crate) async fn answering(place: &PlaceArgs) -> anyhow::Result<Self> {
-        let (node, folder) = place.resolve()?;
+        let (node, dir) = place.resolve()?;
         let node = match node {
             Some(node) => match node.status().await {
                 Ok(_) => Ok(node),
@@ -127,13 +127,13 @@ impl Source {
             }
             None => Err(usage("this is only available from a running node: pass --api-url or --config")),
         };
-        match folder.filter(|_| node.is_err() && place.api_url.is_none()) {
-            Some(folder) if JournalDb::is_in_use(&folder) => Err(in_use(&folder)),
+        match dir.filter(|_| node.is_err() && place.api_url.is_none()) {
+            Some(dir) if JournalDb::is_in_use(&dir) => Err(in_use_error(&dir)),
             _ => node,
         }
     }
 
-    /// The node's API, whether it answers at the moment or not.
+    /// The node's API, without checking that it responds.
     pub(crate) fn running(place: &PlaceArgs) -> anyhow::Result<Self> {
         place
             .resolve()?
@@ -146,31 +146,31 @@ impl Source {
         Ok(Self::Node { client: Endpoint::configured(&config.api)?.client(None, MAX_ANSWER)? })
     }
 
-    fn journal(folder: &Path, out: Output) -> anyhow::Result<Self> {
-        let shown = folder.display();
-        match DutyLog::open_existing(folder) {
+    fn journal(dir: &Path, out: Output) -> anyhow::Result<Self> {
+        let shown = dir.display();
+        match DutyLog::open_existing(dir) {
             Ok(log) => {
-                note_migration(log.was_migrated(), DatabaseFile::Journal, folder, out);
-                Ok(Self::Journal { log, folder: folder.to_owned() })
+                note_migration(log.was_migrated(), DatabaseFile::Journal, dir, out);
+                Ok(Self::Journal { log, folder: dir.to_owned() })
             }
             Err(LogError::Store(error @ StoreError::Missing { .. })) => {
                 Err(usage(format!("no duty journal in {shown}: {error}")))
             }
-            Err(LogError::Store(StoreError::InUse { .. })) => Err(in_use(folder)),
+            Err(LogError::Store(StoreError::InUse { .. })) => Err(in_use_error(dir)),
             Err(error) => Err(error.into()),
         }
     }
 
-    /// What it is called.
+    /// Name for messages.
     #[must_use]
     pub fn name(&self) -> String {
         match self {
             Self::Node { client } => format!("the node at {}", client.url),
-            Self::Journal { folder, .. } => format!("the journal in {}", folder.display()),
+            Self::Journal { folder: dir, .. } => format!("the journal in {}", dir.display()),
         }
     }
 
-    /// The newest slot that there may be something to tell of; none if nothing was ever recorded.
+    /// Returns the newest slot that may have records; `None` if nothing was ever recorded.
     ///
     /// # Errors
     /// The node does not answer, or the journal cannot be read.
@@ -215,7 +215,7 @@ impl Source {
         self.send(Method::GET, "/v1/validators", |request| request.query(query)).await
     }
 
-    /// What a running node says of itself.
+    /// Fetches a running node's status.
     ///
     /// # Errors
     /// It does not answer, or this is a journal.
@@ -223,12 +223,12 @@ impl Source {
         self.ask("/v1/status").await
     }
 
-    /// Any route of a running node.
+    /// Sends a GET to the node.
     pub(crate) async fn ask<T: DeserializeOwned>(&self, path: &str) -> anyhow::Result<T> {
         self.send(Method::GET, path, |request| request).await
     }
 
-    /// The same with any method, and with what `complete` adds to the request.
+    /// As [`Self::ask`] with any method; `complete` extends the request.
     pub(crate) async fn send<T: DeserializeOwned>(
         &self,
         method: Method,
@@ -242,9 +242,9 @@ impl Source {
     }
 }
 
-fn in_use(folder: &Path) -> anyhow::Error {
+fn in_use_error(dir: &Path) -> anyhow::Error {
     decide(format!(
         "a node is running on {}: query its API (--api-url, or the api settings in --config), or stop the node",
-        folder.display()
+        dir.display()
     ))
 }

@@ -1,12 +1,11 @@
-//! What this node waited for, in words. A party is blamed by its own time alone.
+//! Describes what this node waited for. Only a measured delay is ever blamed.
 
 use journal::{DutyRecord, Party, StartCause, Wait};
 
 use super::account::{Account, Late};
 use super::words::seconds;
 
-/// What a party is called.
-pub(super) const fn party(party: Party) -> &'static str {
+pub(super) const fn party_name(party: Party) -> &'static str {
     match party {
         Party::BeaconNode => "its beacon node",
         Party::RemoteSigner => "its remote signer",
@@ -18,20 +17,22 @@ pub(super) const fn party(party: Party) -> &'static str {
 
 /// A line for each wait that was measured.
 pub(super) fn measured(record: &DutyRecord) -> Vec<String> {
-    let line = |wait: Wait| format!("{:>9}  {}", seconds(wait.micros), party(wait.party));
+    let line = |wait: Wait| format!("{:>9}  {}", seconds(wait.micros), party_name(wait.party));
     record.waits.all().map(line).collect()
 }
 
-/// Why this node was late or missing, and what to do; none if it was neither, or if the duty's reason says it.
+/// Explains why this node was late or missing, with advice; `None` if it was neither, or the reason says it.
 pub(super) fn verdict(record: &DutyRecord, account: &Account) -> Option<String> {
     match (account.own_late(record), account.slow) {
-        (Some(_), Some(wait)) => Some(format!("This node was late: {}", cause(wait))),
-        (Some(late), None) => Some(format!("This node was late: {}", unexplained(record, late))),
-        (None, wait) => Some(format!("This node missed its part: {}", cause(wait?))),
+        (Some(_), Some(wait)) => Some(format!("This node was late: {}", describe_wait(wait))),
+        (Some(late), None) => {
+            Some(format!("This node was late: {}", describe_unexplained_delay(record, late)))
+        }
+        (None, wait) => Some(format!("This node missed its part: {}", describe_wait(wait?))),
     }
 }
 
-fn cause(Wait { party, micros }: Wait) -> String {
+fn describe_wait(Wait { party, micros }: Wait) -> String {
     let time = seconds(micros);
     match party {
         Party::BeaconNode => format!("its beacon node took {time} to answer. Check the beacon node."),
@@ -46,10 +47,10 @@ fn cause(Wait { party, micros }: Wait) -> String {
     }
 }
 
-fn unexplained(record: &DutyRecord, late: &Late) -> String {
-    let others = late.micros.saturating_sub(late.by());
+fn describe_unexplained_delay(record: &DutyRecord, late: &Late) -> String {
+    let others = late.micros.saturating_sub(late.delay_micros());
     let after_them = record.micros.start.map_or(0, |start| start.saturating_sub(others));
-    if after_them > late.by() / 2 {
+    if after_them > late.delay_micros() / 2 {
         let cause = match record.start_cause {
             Some(StartCause::HeadEvent) => ", on its beacon node's head event",
             Some(StartCause::Clock) => ", by its clock",

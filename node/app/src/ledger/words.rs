@@ -4,7 +4,7 @@ use common::words::{by_count, named};
 use journal::DutyRole;
 use types::OperatorId;
 
-/// A moment or a length, in seconds.
+/// Formats microseconds as seconds.
 pub(super) fn seconds(micros: u64) -> String {
     let millis = micros.saturating_add(500) / 1_000;
     format!("{}.{:03} s", millis / 1_000, millis % 1_000)

@@ -41,15 +41,15 @@ fn an_empty_machine_gets_everything_but_the_password_and_a_newer_history_is_kept
     assert!(refused.code == 3 && refused.stderr.contains("a different operator"), "{}", refused.stderr);
 }
 
-/// Gives the folder a registry with a share that was armed in the history as it is now.
-pub fn bind_registry(folder: &std::path::Path) {
-    let history = store::HistoryDb::open(folder).unwrap();
+/// Gives `dir` a registry with a share that was armed in the history as it is now.
+pub fn bind_registry(dir: &std::path::Path) {
+    let history = store::HistoryDb::open(dir).unwrap();
     let mut batch = store::Batch::new();
     let history_version = [&history.id().0[..], &history.generation().0.to_le_bytes()].concat();
     batch.put(store::RegistryTable::Binding, "history", history_version);
     batch.put(store::RegistryTable::Shares, [1; 48], []);
-    store::RegistryDb::open(folder).unwrap().commit(batch).unwrap();
-    store::JournalDb::open(folder).unwrap();
+    store::RegistryDb::open(dir).unwrap().commit(batch).unwrap();
+    store::JournalDb::open(dir).unwrap();
 }
 
 #[test]
@@ -174,8 +174,8 @@ fn a_history_is_imported_before_the_first_start() {
         assert!(refused.code == 2 && refused.stderr.contains("--new"), "{mistyped}: {}", refused.stderr);
     }
     assert!(!place.path("dtaa").exists() && !place.path("empty/history.redb").exists());
-    for folder in ["", " --data-dir data"] {
-        let checked = import(&format!("--config capstan.toml{folder}"));
+    for dir in ["", " --data-dir data"] {
+        let checked = import(&format!("--config capstan.toml{dir}"));
         assert_eq!(checked.code, 3, "the beacon node is on another chain: {}", checked.stderr);
         fs::remove_dir_all(place.path("data")).unwrap();
     }
@@ -198,12 +198,11 @@ fn a_newer_backup_is_merged_with_rows_that_it_lacks() {
 }
 
 #[test]
-fn an_import_says_if_no_node_has_run_in_the_folder() {
+fn an_import_says_if_no_node_has_run_in_the_directory() {
     let place = Place::new();
     signed(&place.path("data"), 7, &[20]);
     place.json(&["history", "export", "--data-dir", "data", "--out", "history.json"]);
-    let import =
-        |folder| place.run(&["history", "import", "history.json", "--new", "--data-dir", folder]).stdout;
+    let import = |dir| place.run(&["history", "import", "history.json", "--new", "--data-dir", dir]).stdout;
     let said = import("dtaa");
     assert!(said.contains(&format!("created the new directory {}", place.path("dtaa").display())), "{said}");
     assert!(import("dtaa").contains("no node has ever signed"));
@@ -258,8 +257,8 @@ fn a_restore_removes_what_a_killed_one_left_but_not_what_a_running_one_uses() {
     let left = place.path("data/.capstan-restore-Ab3dEf");
     fs::create_dir_all(left.join("journal")).unwrap();
     let foreign = [".capstan-old", ".capstan-backup-Ab3dEf"].map(|name| place.path("data").join(name));
-    for folder in &foreign {
-        fs::create_dir(folder).unwrap();
+    for dir in &foreign {
+        fs::create_dir(dir).unwrap();
     }
     let restore = ["restore", "saved.tar", "--data-dir", "data"];
 
@@ -270,5 +269,5 @@ fn a_restore_removes_what_a_killed_one_left_but_not_what_a_running_one_uses() {
     running.unlock().unwrap();
     place.json(&restore);
     assert!(!left.exists());
-    assert!(foreign.iter().all(|folder| folder.exists()));
+    assert!(foreign.iter().all(|dir| dir.exists()));
 }

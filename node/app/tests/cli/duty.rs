@@ -80,8 +80,8 @@ fn start(address: &str) -> (Runtime, SocketAddr) {
 }
 
 /// The journal of a stopped node, with two duties in slots 40 and 50.
-fn journal(folder: &Path) {
-    let log = DutyLog::open(folder).unwrap();
+fn journal(dir: &Path) {
+    let log = DutyLog::open(dir).unwrap();
     for slot in [40, 50].map(Slot) {
         log.write(&[record(slot, 6), record(slot, 7)]).unwrap();
     }

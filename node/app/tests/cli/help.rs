@@ -25,7 +25,7 @@ fn pages() -> Vec<Vec<String>> {
 
 #[test]
 fn every_page_is_the_one_on_file() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/help");
+    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/help");
     let place = Place::new();
     let mut expected = BTreeSet::new();
     for words in pages() {
@@ -33,7 +33,7 @@ fn every_page_is_the_one_on_file() {
         let shown = place.run(&args);
         assert_eq!(shown.code, 0);
         let name = format!("{}.txt", [&["capstan".to_owned()], words.as_slice()].concat().join("_"));
-        let file = folder.join(&name);
+        let file = dir.join(&name);
         if std::env::var_os("UPDATE_HELP").is_some() {
             fs::write(&file, &shown.stdout).unwrap();
         }
@@ -44,10 +44,8 @@ fn every_page_is_the_one_on_file() {
         );
         expected.insert(name);
     }
-    let there: BTreeSet<String> = fs::read_dir(&folder)
-        .unwrap()
-        .map(|entry| entry.unwrap().file_name().into_string().unwrap())
-        .collect();
+    let there: BTreeSet<String> =
+        fs::read_dir(&dir).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
     assert_eq!(there, expected, "pages without a command");
 }
 

@@ -1,4 +1,4 @@
-//! `capstan history` on the folder of a stopped node.
+//! `capstan history` on a stopped node's directory.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -18,9 +18,10 @@ fn chain(root: u8) -> Arc<ChainRules> {
     Arc::new(chain_rules(mainnet(), 0, Root::repeat_byte(root), &[1000, 2000, 3000, 4000, 5000], &[]))
 }
 
-/// A history on the chain `root` in which one share signed votes from epoch 10 for these targets. Gives the share.
-pub fn signed(folder: &Path, root: u8, targets: &[u64]) -> PublicKeyBytes {
-    let vault = Vault::open(HistoryDb::open(folder).unwrap(), chain(root)).unwrap();
+/// A history on the chain `root` in which one share signed votes from epoch 10 for these targets. Gives the
+/// share.
+pub fn signed(dir: &Path, root: u8, targets: &[u64]) -> PublicKeyBytes {
+    let vault = Vault::open(HistoryDb::open(dir).unwrap(), chain(root)).unwrap();
     let secret = SecretKey::from_be_bytes(&[1; 32]).unwrap();
     let share =
         SecretShare { validator: PublicKeyBytes([9; 48]), share: secret.public_key().to_bytes(), secret };
@@ -48,8 +49,8 @@ pub fn signed(folder: &Path, root: u8, targets: &[u64]) -> PublicKeyBytes {
 }
 
 /// Changes a byte of every row of this share.
-pub fn damage(folder: &Path, share: &PublicKeyBytes) {
-    let file = folder.join("history.redb");
+pub fn damage(dir: &Path, share: &PublicKeyBytes) {
+    let file = dir.join("history.redb");
     let mut bytes = std::fs::read(&file).unwrap();
     let rows = (0..bytes.len()).filter(|start| bytes[*start..].starts_with(&share.0)).collect::<Vec<_>>();
     assert!(!rows.is_empty());
@@ -61,8 +62,8 @@ fn hex(key: &PublicKeyBytes) -> String {
     key.to_string()
 }
 
-fn show(place: &Place, folder: &str) -> Value {
-    place.json(&["history", "show", "--data-dir", folder])
+fn show(place: &Place, dir: &str) -> Value {
+    place.json(&["history", "show", "--data-dir", dir])
 }
 
 #[test]
@@ -97,7 +98,7 @@ fn the_account_has_marks_votes_and_slashable_pairs() {
 }
 
 #[test]
-fn what_is_exported_raises_the_marks_of_another_history() {
+fn what_is_exported_raises_the_watermarks_of_another_history() {
     let place = Place::new();
     let share = signed(&place.path("old"), 7, &[20, 33]);
     signed(&place.path("new"), 7, &[20]);
@@ -122,7 +123,7 @@ fn what_is_exported_raises_the_marks_of_another_history() {
 }
 
 #[test]
-fn a_running_node_a_missing_folder_and_damage_are_told_apart() {
+fn a_running_node_a_missing_directory_and_damage_are_told_apart() {
     let place = Place::new();
     let absent = place.run(&["history", "show", "--data-dir", "data"]);
     assert_eq!(absent.code, 2);

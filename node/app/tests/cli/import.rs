@@ -107,7 +107,7 @@ fn the_keys_are_found_where_the_installers_keep_them() {
     for (config, keys) in [("ssv-config", "ssv-config"), (".", "ssv-node-data"), ("data", "secrets")] {
         let place = Place::new();
         place.operator_key();
-        [config, keys].iter().for_each(|folder| std::fs::create_dir_all(place.path(folder)).unwrap());
+        [config, keys].iter().for_each(|dir| std::fs::create_dir_all(place.path(dir)).unwrap());
         for (made, kept) in [("operator.json", "key"), ("operator.pass", "password")] {
             std::fs::rename(place.path(made), place.path(keys).join(kept)).unwrap();
         }

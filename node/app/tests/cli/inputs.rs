@@ -10,7 +10,7 @@ use crate::node;
 use crate::run::{check, finding, place, place_with};
 use crate::support::{Ended, Place, nowhere};
 
-/// Notepad and PowerShell put marks in front of a text that nobody types.
+/// Notepad and PowerShell put an invisible BOM in front of a text.
 #[test]
 fn a_key_made_with_a_password_file_from_windows_opens_with_the_password() {
     let place = Place::new();
@@ -71,7 +71,8 @@ fn certificates_of_the_machines_own_authorities_count() {
     assert_eq!(finding(&report, "beacon node")["ok"], true, "{report:#}");
 }
 
-/// The container image has no certificate store. "UnknownIssuer" shows that there were authorities to check against.
+/// The container image has no certificate store. "UnknownIssuer" shows that there were authorities to check
+/// against.
 #[test]
 fn the_public_authorities_are_known_without_a_certificate_store() {
     let url = node::start_secured();
@@ -97,7 +98,7 @@ fn the_public_authorities_are_known_without_a_certificate_store() {
 
 /// After a first start as root, or with a volume that a container made.
 #[test]
-fn the_check_sees_a_data_folder_that_belongs_to_another_user() {
+fn the_check_sees_a_data_directory_that_belongs_to_another_user() {
     const NOBODY: u32 = 65534;
     let place = place(nowhere());
     std::fs::create_dir(place.path("data")).unwrap();
@@ -124,9 +125,9 @@ fn the_check_sees_a_data_folder_that_belongs_to_another_user() {
     let ended = Ended::of(command.env("CAPSTAN__P2P__KEY_FILE", "data/network.key").output().unwrap());
     let report: Value = serde_json::from_str(&ended.stdout).unwrap();
     assert!(finding(&report, "network key")["detail"].to_string().contains("p2p.key_file"), "{report:#}");
-    let folder = finding(&report, "data folder");
-    assert_eq!((ended.code, &folder["ok"]), (2, &json!(false)), "{report:#}");
-    assert!(folder["detail"].as_str().unwrap().contains("chown"), "{folder}");
+    let dir = finding(&report, "data folder");
+    assert_eq!((ended.code, &dir["ok"]), (2, &json!(false)), "{report:#}");
+    assert!(dir["detail"].as_str().unwrap().contains("chown"), "{dir}");
 }
 
 /// A staker brings the history of the client that had the whole key.

@@ -1,4 +1,4 @@
-//! Commands that open the data folder of an older version.
+//! Commands that open an older version's data directory.
 
 use test_support::fixture;
 
@@ -29,8 +29,8 @@ fn a_command_that_migrates_a_database_says_so_once() {
 #[test]
 fn a_restore_says_what_it_migrates() {
     let place = Place::new();
-    for (database, folder) in [("history", "saved"), ("history", "data"), ("journal", "data")] {
-        fixture::unpack(&std::fs::read_to_string(fixture::path(database, 1)).unwrap(), &place.path(folder));
+    for (database, dir) in [("history", "saved"), ("history", "data"), ("journal", "data")] {
+        fixture::unpack(&std::fs::read_to_string(fixture::path(database, 1)).unwrap(), &place.path(dir));
     }
     place.json(&["backup", "--data-dir", "saved", "--out", "backup.tar"]);
     let said = place.run(&["restore", "backup.tar", "--data-dir", "data"]).stderr;

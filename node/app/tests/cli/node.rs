@@ -1,4 +1,5 @@
-//! Beacon nodes and execution clients for a `capstan` that runs beside the test. Each function gives an address.
+//! Beacon nodes and execution clients for a `capstan` that runs beside the test. Each function gives an
+//! address.
 
 use axum::Router;
 use axum::http::StatusCode;

@@ -1,4 +1,5 @@
-//! What was released keeps working: lines are added to the lists in `tests/released`, and never changed or removed.
+//! What was released keeps working: lines are added to the lists in `tests/released`, and never changed or
+//! removed.
 
 pub mod calls;
 

@@ -16,7 +16,8 @@ use types::{Address, Epoch, Root, Slot};
 use crate::history::signed;
 use crate::support::Place;
 
-/// Every epoch loses 13 gwei and two payloads, one of them of 70 gwei; but 599 is unknown for a stranger's reason.
+/// Every epoch loses 13 gwei and two payloads, one of them of 70 gwei; but 599 is unknown for a stranger's
+/// reason.
 struct Node {
     newest: Sums,
 }

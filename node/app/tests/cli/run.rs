@@ -28,8 +28,8 @@ pub fn place(beacon: &str) -> Place {
     place_with(beacon, &format!("{}/token", nowhere().replace("//", "//user:secret@")))
 }
 
-/// A folder with everything a node needs, on these clients. It has a loopback address of its own, so that no other test (and
-/// no other process) has its ports.
+/// A directory with all a node needs, on these clients. It has a loopback address of its own, so that no
+/// other test (and no other process) has its ports.
 pub fn place_with(beacon: &str, execution: &str) -> Place {
     static PLACES: AtomicU32 = AtomicU32::new(1);
     let number = PLACES.fetch_add(1, Ordering::Relaxed);

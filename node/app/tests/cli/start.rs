@@ -1,5 +1,5 @@
-//! The start of a node when something outside is not as it should be: it waits and says so, or ends because an operator must
-//! decide.
+//! The start of a node when something outside is not as it should be: it waits and says so, or ends because
+//! an operator must decide.
 
 mod access;
 mod causes;
@@ -34,7 +34,7 @@ use crate::run::{place, place_with};
 use crate::support::{Place, nowhere};
 
 /// A node that said nothing of what is waited for by then is ended, and the test fails.
-const PATIENCE: Duration = Duration::from_secs(60);
+const MAX_WAIT: Duration = Duration::from_secs(60);
 
 /// A running node.
 struct Node<'a> {
@@ -59,7 +59,7 @@ impl<'a> Node<'a> {
         let (alive, ended) = mpsc::sync_channel::<()>(0);
         let pid = process.id();
         thread::spawn(move || {
-            if ended.recv_timeout(PATIENCE) == Err(mpsc::RecvTimeoutError::Timeout) {
+            if ended.recv_timeout(MAX_WAIT) == Err(mpsc::RecvTimeoutError::Timeout) {
                 signal("-KILL", pid);
             }
         });
@@ -175,7 +175,8 @@ fn a_beacon_node_that_syncs_is_no_reason_to_wait() {
     node.stop();
 }
 
-/// The log, the status and the metrics of a node whose beacon node has a fork that it does not know, in so many seconds.
+/// The log, the status and the metrics of a node whose beacon node has a fork that it does not know, in so
+/// many seconds.
 fn told_of_a_fork(seconds: u64) -> (String, Value, String) {
     let place = place(&node::start_with_heze(node::epoch_in(seconds)));
     let mut node = Node::start(&place);
@@ -231,7 +232,7 @@ fn status_probe_and_metrics_name_the_same_first_cause_and_a_dead_spare_is_a_note
     let spare = r#"capstan_cause{code="spare_beacon_node_down",fault="beacon_node",stops="nothing",urgency="ticket","#;
     let began = std::time::Instant::now();
     while !node.get("/metrics").contains(spare) {
-        assert!(began.elapsed() < PATIENCE, "{}", node.status());
+        assert!(began.elapsed() < MAX_WAIT, "{}", node.status());
         thread::sleep(Duration::from_millis(100));
     }
     let (status, metrics) = (node.status(), node.get("/metrics"));
@@ -330,7 +331,7 @@ fn the_checks_before_a_start_notice_a_lost_history() {
 }
 
 #[test]
-fn two_nodes_never_share_a_folder() {
+fn two_nodes_never_share_a_directory() {
     let place = place(nowhere());
     let mut first = Node::start(&place);
     first.until("answering");

@@ -1,4 +1,4 @@
-//! Runs the binary in a folder of its own.
+//! Runs the binary in its own directory.
 
 use std::io::Write;
 use std::net::Ipv4Addr;
@@ -10,7 +10,8 @@ use std::sync::LazyLock;
 use serde_json::Value;
 use tokio::net::TcpSocket;
 
-/// The variable that names a release's program. It runs in place of this build, and `released::calls` records its answers.
+/// The variable that names a release's program. It runs in place of this build, and `released::calls` records
+/// its answers.
 pub const RECORD_RELEASE: &str = "CAPSTAN_RECORD_RELEASE";
 
 /// An address on this machine at which nobody answers: the tests hold the port, and do not listen.
@@ -19,9 +20,9 @@ pub fn nowhere() -> &'static str {
     &HELD.1
 }
 
-/// A folder, and the binary in it.
+/// A directory to run a binary in.
 pub struct Place {
-    folder: tempfile::TempDir,
+    dir: tempfile::TempDir,
     /// Address of its node, if it has one.
     pub address: Ipv4Addr,
 }
@@ -39,11 +40,11 @@ impl Place {
     }
 
     pub fn at(address: Ipv4Addr) -> Self {
-        Self { folder: tempfile::tempdir().unwrap(), address }
+        Self { dir: tempfile::tempdir().unwrap(), address }
     }
 
     pub fn path(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
+        self.dir.path().join(name)
     }
 
     pub fn write(&self, name: &str, content: &str, mode: u32) {
@@ -58,12 +59,12 @@ impl Place {
         file.write_all(content.as_bytes()).unwrap();
     }
 
-    /// The binary with these arguments, in the folder, with an environment of its own.
+    /// The binary with these arguments, in the directory, with its own environment.
     pub fn command(&self, args: &[&str]) -> Command {
         let program =
             std::env::var_os(RECORD_RELEASE).unwrap_or_else(|| env!("CARGO_BIN_EXE_capstan").into());
         let mut command = Command::new(program);
-        command.args(args).current_dir(self.folder.path()).env_clear().stdin(Stdio::null());
+        command.args(args).current_dir(self.dir.path()).env_clear().stdin(Stdio::null());
         command
     }
 

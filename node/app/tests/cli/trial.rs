@@ -10,7 +10,7 @@ use crate::node;
 use crate::run::{NETWORK, finding};
 use crate::support::{Ended, Place, nowhere};
 
-/// A Go node's folder. Its key files are pipes, so that whoever opens one waits for ever.
+/// A Go node's directory. Its key files are pipes, so that opening one blocks for ever.
 fn go_node(beacon: &str, execution: &str) -> Place {
     let place = Place::new();
     std::fs::create_dir(place.path("ssv")).unwrap();
@@ -25,9 +25,9 @@ fn go_node(beacon: &str, execution: &str) -> Place {
     place
 }
 
-fn trial(place: &Place, folder: &str, more: &[&str]) -> Ended {
+fn trial(place: &Place, dir: &str, more: &[&str]) -> Ended {
     let args =
-        ["trial", "ssv/config.yaml", "--operator", "1", "--network", "network.toml", "--data-dir", folder];
+        ["trial", "ssv/config.yaml", "--operator", "1", "--network", "network.toml", "--data-dir", dir];
     place.run(&[&args, more].concat())
 }
 
@@ -69,14 +69,14 @@ fn an_optimistic_beacon_node_and_a_client_that_is_down_are_named_and_a_sound_nod
 }
 
 #[test]
-fn the_running_nodes_folder_and_ports_are_refused() {
+fn the_running_nodes_directory_and_ports_are_refused() {
     let place = go_node(nowhere(), nowhere());
-    for (folder, more, words) in [
+    for (dir, more, words) in [
         ("ssv/trial", &[][..], "which the running node uses"),
         ("trial", &["--p2p-tcp-port", "13001"], "is used by the running node"),
     ] {
-        let ended = trial(&place, folder, more);
+        let ended = trial(&place, dir, more);
         assert!(ended.code == 2 && ended.stderr.contains(words), "{}", ended.stderr);
-        assert!(!place.path(folder).exists());
+        assert!(!place.path(dir).exists());
     }
 }

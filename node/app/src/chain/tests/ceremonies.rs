@@ -1,4 +1,5 @@
-//! Keys of a ceremony: its operators and the owner's nonce are looked up on the chain, which then takes what came out.
+//! Keys of a ceremony: its operators and the owner's nonce are looked up on the chain, which then takes what
+//! came out.
 
 use std::fs;
 
@@ -12,22 +13,22 @@ use crate::cli::{Cli, Command};
 use crate::commands::dkg;
 use crate::dkg::tests::{authority, operator};
 
-/// Runs `capstan dkg ...`, and returns the folder that it made in `out`.
+/// Runs `capstan dkg ...`, and returns its new directory in `out`.
 async fn run(world: &World, words: &str, out: &str) -> anyhow::Result<PathBuf> {
-    let (folder, owner) = (world.path(out), account(1));
+    let (dir, owner) = (world.path(out), account(1));
     let common = format!(
         "--network {} --fork-version 0x00000001 --execution-url {} --ca-file {} --owner {owner} --withdrawal {owner} --out {}",
         world.path("network.toml").display(),
         world.url,
         authority().display(),
-        folder.display()
+        dir.display()
     );
     let words = format!("capstan dkg {words} {common}");
     let Command::Dkg(command) = Cli::try_parse_from(words.split_whitespace())?.command else {
         panic!("another command")
     };
     dkg::run(command, OUT).await?;
-    Ok(fs::read_dir(&folder)?.next().unwrap()?.path())
+    Ok(fs::read_dir(&dir)?.next().unwrap()?.path())
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -32,7 +32,7 @@ pub(super) const OUT: Output = Output::new(true);
 static OPERATORS: LazyLock<Vec<OperatorPrivateKey>> =
     LazyLock::new(|| (0..5).map(|_| OperatorPrivateKey::generate().unwrap()).collect());
 
-/// An execution client with the registry, and a folder with the files of its users.
+/// An execution client with the registry, and a directory with its users' files.
 struct World {
     anvil: Anvil,
     url: String,

@@ -68,7 +68,8 @@ async fn operators_can_sign_for_what_was_split_and_registered() {
     }
 }
 
-/// Two files made before either is registered have nonces that follow each other, and are taken in that order only.
+/// Two files made before either is registered have nonces that follow each other, and are taken in that order
+/// only.
 #[tokio::test(flavor = "multi_thread")]
 async fn two_files_can_be_split_before_the_first_is_registered() {
     let world = World::with_operators(4).await;

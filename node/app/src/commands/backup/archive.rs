@@ -1,6 +1,7 @@
 //! The backup file: a tar archive whose last member lists the SHA-256 of all others.
 //!
-//! People unpack it to look inside, and pack it again. So its members may lie in a folder, in any order, beside what their system adds.
+//! Users unpack and repack it. So its members may be in a subdirectory, in any order, and next to metadata
+//! files of their OS.
 
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
@@ -20,10 +21,10 @@ use crate::exit::usage;
 
 const MANIFEST: &str = "manifest.json";
 const FORMAT: u32 = 1;
-/// Bounds what is read into memory; databases never are.
+/// Max bytes read into memory; databases are streamed.
 const MAX_MEMBER: u64 = 256 * 1024 * 1024;
 const MAX_MEMBERS: usize = 100_000;
-/// Bytes of a long name, or of the attributes that may hold one.
+/// Max bytes of a GNU long name or a PAX header in the tar file.
 const MAX_EXTENSION: u64 = 64 * 1024;
 
 #[derive(Serialize, Deserialize)]
@@ -60,11 +61,11 @@ impl<W: Write> Writer<W> {
     }
 
     /// Adds the files below `base/name`.
-    pub(super) fn add_folder(&mut self, base: &Path, name: &Path) -> io::Result<()> {
+    pub(super) fn add_dir(&mut self, base: &Path, name: &Path) -> io::Result<()> {
         for entry in fs::read_dir(base.join(name))? {
             let name = name.join(entry?.file_name());
             match base.join(&name) {
-                path if path.is_dir() => self.add_folder(base, &name)?,
+                path if path.is_dir() => self.add_dir(base, &name)?,
                 path => self.add(name, File::open(path)?)?,
             }
         }
@@ -78,20 +79,20 @@ impl<W: Write> Writer<W> {
     }
 }
 
-/// An archive whose checksums hold.
+/// A checksum-verified backup.
 pub(super) struct Archive {
     file: File,
-    /// The folder in it that has the manifest.
+    /// The directory that has the manifest.
     root: PathBuf,
 }
 
-/// What macOS and Windows put beside other files.
-fn is_litter(name: &Path) -> bool {
+/// Whether this is macOS or Windows metadata.
+fn is_os_metadata(name: &Path) -> bool {
     let name = name.file_name().unwrap_or_default().as_bytes();
     name.starts_with(b"._") || [&b".DS_Store"[..], b"Thumbs.db", b"desktop.ini"].contains(&name)
 }
 
-/// The name that an extension gives the next member, if any.
+/// Reads the next member's name from a GNU or PAX header.
 fn long_name(entry: &mut tar::Entry<'_, impl Read>) -> anyhow::Result<Option<PathBuf>> {
     ensure!(entry.size() <= MAX_EXTENSION, "an entry name is too long");
     let path = |bytes: &[u8]| PathBuf::from(OsStr::from_bytes(bytes.strip_suffix(b"\0").unwrap_or(bytes)));
@@ -112,7 +113,7 @@ impl Archive {
         let file = File::open(path).map_err(|error| usage(format!("cannot read {shown}: {error}")))?;
         let mut archive = Self { file, root: PathBuf::new() };
         archive.verify().map_err(|error| {
-            // The tar library quotes the bytes that it cannot read.
+            // The tar library's errors quote the archive's bytes.
             let why = if error.is::<io::Error>() {
                 "truncated, or not an uncompressed tar file: copy it again".to_owned()
             } else {
@@ -137,7 +138,7 @@ impl Archive {
             );
         }
         let mut found = BTreeMap::new();
-        self.each(|name, mut content| {
+        self.for_each_member(|name, mut content| {
             ensure!(found.len() < MAX_MEMBERS, "too many files");
             ensure!(
                 found.insert(name.to_owned(), sha256(&mut content)?).is_none(),
@@ -153,8 +154,8 @@ impl Archive {
         let manifest: Manifest = serde_json::from_slice(&manifest)?;
         ensure!(manifest.format == FORMAT, "backup format {} needs a newer Capstan", manifest.format);
         found.remove(&self.root.join(MANIFEST));
-        // What lay in a database's folder was saved with it.
-        for (name, sum) in manifest.sha256.iter().filter(|(name, _)| !is_litter(name)) {
+        // OS metadata in database directories is saved too.
+        for (name, sum) in manifest.sha256.iter().filter(|(name, _)| !is_os_metadata(name)) {
             let found = found.remove(&self.root.join(name));
             ensure!(found.is_some(), "corrupt archive, {name:?} is missing: use another copy");
             ensure!(
@@ -168,10 +169,13 @@ impl Archive {
         }
     }
 
-    fn each(&self, mut visit: impl FnMut(&Path, &mut dyn Read) -> anyhow::Result<()>) -> anyhow::Result<()> {
+    fn for_each_member(
+        &self,
+        mut visit: impl FnMut(&Path, &mut dyn Read) -> anyhow::Result<()>,
+    ) -> anyhow::Result<()> {
         (&self.file).rewind()?;
         let mut next_name = None;
-        // Raw, since the library reads extensions of any length.
+        // Raw mode: the library does not limit header sizes.
         for entry in tar::Archive::new(&self.file).entries_with_seek()?.raw(true) {
             let mut entry = entry?;
             let kind = entry.header().entry_type();
@@ -181,7 +185,7 @@ impl Archive {
             }
             let name = next_name.take().map_or_else(|| entry.path().map(Into::into), Ok)?;
             let name: PathBuf = name.components().filter(|part| *part != Component::CurDir).collect();
-            if kind.is_dir() || kind == EntryType::XGlobalHeader || is_litter(&name) {
+            if kind.is_dir() || kind == EntryType::XGlobalHeader || is_os_metadata(&name) {
                 continue;
             }
             let stays_inside = name.components().all(|part| matches!(part, Component::Normal(_)));
@@ -193,9 +197,9 @@ impl Archive {
 
     pub(super) fn read(&self, member: &str) -> anyhow::Result<Option<Zeroizing<Vec<u8>>>> {
         let mut found: Option<Zeroizing<Vec<u8>>> = None;
-        self.each(|name, content| {
+        self.for_each_member(|name, content| {
             if name == Path::new(member) {
-                // Room for any key: a vector that grows leaves copies behind.
+                // Preallocated: a growing vector would leave copies of keys.
                 content
                     .take(MAX_MEMBER)
                     .read_to_end(found.insert(Zeroizing::new(Vec::with_capacity(64 * 1024))))?;
@@ -205,10 +209,10 @@ impl Archive {
         Ok(found)
     }
 
-    /// Writes the files below `folder` into `base`, durably. False if there are none.
-    pub(super) fn unpack(&self, folder: &str, base: &Path) -> anyhow::Result<bool> {
-        self.each(|name, content| {
-            if let Some(parent) = name.parent().filter(|parent| parent.starts_with(folder)) {
+    /// Durably extracts the files below `dir` into `base`. Returns whether any exist.
+    pub(super) fn unpack(&self, dir: &str, base: &Path) -> anyhow::Result<bool> {
+        self.for_each_member(|name, content| {
+            if let Some(parent) = name.parent().filter(|parent| parent.starts_with(dir)) {
                 fs::create_dir_all(base.join(parent))?;
                 let mut file = File::create_new(base.join(name))?;
                 io::copy(content, &mut file)?;
@@ -217,6 +221,6 @@ impl Archive {
             Ok(())
         })
         .with_context(|| format!("cannot unpack into {}", base.display()))?;
-        Ok(base.join(folder).is_dir())
+        Ok(base.join(dir).is_dir())
     }
 }

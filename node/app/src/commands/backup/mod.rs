@@ -13,14 +13,14 @@ use daemon::config::{Key, Kind, Loaded};
 use daemon::events::subscribers;
 use tempfile::TempDir;
 
-/// Members of the archive, besides the folders of the databases.
+/// Names of the archive's members, besides database directories.
 const HISTORY: &str = "history.json";
 const CONFIG: &str = "capstan.toml";
 const OPERATOR_KEY: &str = "operator.key";
 const REGISTRY: &str = store::DatabaseFile::Registry.name();
 const JOURNAL: &str = store::DatabaseFile::Journal.name();
 
-/// The files of a configuration that a backup holds, by their names in it.
+/// The configured files to back up, each with its name in the archive.
 fn saved_files(Loaded { config, .. }: &Loaded) -> impl Iterator<Item = (&'static str, &PathBuf)> {
     let files = [
         (OPERATOR_KEY, config.operator.key_file.as_ref()),
@@ -28,12 +28,13 @@ fn saved_files(Loaded { config, .. }: &Loaded) -> impl Iterator<Item = (&'static
         ("network.toml", config.network.file.as_ref()),
         ("subscribers.toml", config.events.subscribers_file.as_ref()),
     ];
-    // A credential of a stopped unit can be neither read nor put back, and must not keep the history from either.
+    // Skip a stopped systemd unit's credentials: they are inaccessible, and must not fail a backup or
+    // restore.
     let is_at_hand = |path: &&PathBuf| !common::credentials::holds(path) || path.exists();
     files.into_iter().filter_map(move |(name, path)| Some((name, path.filter(is_at_hand)?)))
 }
 
-/// Every other file that the configuration or its subscribers name: passwords, tokens and certificates.
+/// Files named by the configuration or subscribers but not saved: passwords, tokens and certificates.
 fn unsaved_files(loaded: &Loaded) -> impl Iterator<Item = PathBuf> {
     let is_file = |key: &Key| key.kind == Kind::Path && key.path.ends_with("file");
     let settings = loaded.rows.iter().filter(move |row| Key::find(row.key).is_some_and(is_file));
@@ -43,14 +44,15 @@ fn unsaved_files(loaded: &Loaded) -> impl Iterator<Item = PathBuf> {
         .filter(|path| saved_files(loaded).all(|(_, saved)| saved != path))
 }
 
-/// Whether there is such a file. A lookup that fails is an error, so that nothing is left out or left unchecked because of it.
+/// Whether `path` exists. A failed lookup is an error, so that it never causes a file to be left out or
+/// unchecked.
 fn exists(path: &Path) -> anyhow::Result<bool> {
     path.try_exists()
         .with_context(|| format!("cannot read {}: check the path and its permissions", path.display()))
 }
 
-/// A private folder on the same file system, removed on drop.
-fn work_folder(inside: &Path, prefix: &str) -> anyhow::Result<TempDir> {
+/// Creates a private temporary directory in `inside`.
+fn create_work_dir(inside: &Path, prefix: &str) -> anyhow::Result<TempDir> {
     let made =
         tempfile::Builder::new().prefix(prefix).permissions(Permissions::from_mode(0o700)).tempdir_in(inside);
     made.with_context(|| {

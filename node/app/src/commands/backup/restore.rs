@@ -20,13 +20,13 @@ use vault::HistoryBackup;
 
 use super::archive::Archive;
 use super::{
-    CONFIG, HISTORY, JOURNAL, OPERATOR_KEY, REGISTRY, exists, saved_files, unsaved_files, work_folder,
+    CONFIG, HISTORY, JOURNAL, OPERATOR_KEY, REGISTRY, create_work_dir, exists, saved_files, unsaved_files,
 };
 use crate::commands::node_args::NodeArgs;
 use crate::exit::{decide, usage};
 use crate::output::Output;
 
-/// How the name of a work folder begins. A restore deletes such folders, so nothing else may be named like this.
+/// Name prefix of temporary directories. A restore deletes all that have it, so nothing else may use it.
 const WORK_PREFIX: &str = ".capstan-restore-";
 
 /// `capstan restore`
@@ -58,9 +58,9 @@ pub struct RestoreArgs {
 struct Restored {
     shares: usize,
     written: Vec<PathBuf>,
-    /// These were there already.
+    /// Files that existed.
     kept: Vec<PathBuf>,
-    /// The configuration names them and the backup does not have them.
+    /// Files that the configuration names but the backup lacks.
     missing: Vec<PathBuf>,
 }
 
@@ -72,11 +72,11 @@ pub fn run(args: &RestoreArgs, out: Output) -> Result<()> {
     let archive = Archive::open(&args.file)?;
     let mut done = Restored::default();
     if let Some(path) = &args.node.config {
-        done.file(&archive, CONFIG, path)?;
+        done.restore_file(&archive, CONFIG, path)?;
     }
-    // Only the configuration says where the data belongs, so it is written first and taken back after a refusal.
+    // The configuration locates the data directory, so it is written first, and removed if the restore fails.
     let new_config = done.written.first().cloned();
-    let config = done.data(&archive, &args.node, out).map_err(|error| match new_config {
+    let config = done.restore_data(&archive, &args.node, out).map_err(|error| match new_config {
         Some(path) if fs::remove_file(&path).is_ok() => error.context(format!(
             "restore with the backup's configuration failed ({} was not written)",
             path.display()
@@ -84,13 +84,13 @@ pub fn run(args: &RestoreArgs, out: Output) -> Result<()> {
         _ => error,
     })?;
     for (name, path) in config.iter().flat_map(saved_files) {
-        done.file(&archive, name, path)?;
+        done.restore_file(&archive, name, path)?;
     }
     done.missing.extend(config.iter().flat_map(unsaved_files).filter(|path| !path.exists()));
     out.result(&done, &done)
 }
 
-/// Key files that do not state their public key pass; the registry refuses a wrong one at the start.
+/// Fails on a different operator key. A file without a public key passes; startup checks it.
 fn refuse_other_operator(archive: &Archive, path: &Path) -> Result<()> {
     let Some(saved) = archive.read(OPERATOR_KEY)? else { return Ok(()) };
     if !exists(path)? {
@@ -106,20 +106,21 @@ fn refuse_other_operator(archive: &Archive, path: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Keeps another restore out of the folder while the handle lives. A file system without locks keeps nobody out.
-fn claim(folder: &Path) -> Result<fs::File> {
-    let shown = folder.display();
+/// Locks `dir` against other restores until the handle is dropped. Has no effect on a file system without
+/// locks.
+fn lock_dir(dir: &Path) -> Result<fs::File> {
+    let shown = dir.display();
     let handle =
-        fs::File::open(folder).with_context(|| format!("cannot open {shown}: check its permissions"))?;
+        fs::File::open(dir).with_context(|| format!("cannot open {shown}: check its permissions"))?;
     if matches!(handle.try_lock(), Err(fs::TryLockError::WouldBlock)) {
         return Err(decide(format!("another restore is running on {shown}: wait for it to finish")));
     }
     Ok(handle)
 }
 
-/// Removes the work folders of restores that were killed: each may hold a whole journal.
-fn remove_old_work(folder: &Path, own: &Path) -> Result<()> {
-    for entry in fs::read_dir(folder)? {
+/// Removes the temporary directories of killed restores: each may hold a whole journal.
+fn remove_old_work(dir: &Path, own: &Path) -> Result<()> {
+    for entry in fs::read_dir(dir)? {
         let (name, path) = entry.map(|entry| (entry.file_name(), entry.path()))?;
         if name.to_string_lossy().starts_with(WORK_PREFIX) && own.file_name() != Some(&name) && path.is_dir()
         {
@@ -130,7 +131,7 @@ fn remove_old_work(folder: &Path, own: &Path) -> Result<()> {
 }
 
 impl Restored {
-    fn file(&mut self, archive: &Archive, name: &str, path: &Path) -> Result<()> {
+    fn restore_file(&mut self, archive: &Archive, name: &str, path: &Path) -> Result<()> {
         let list = match archive.read(name)? {
             _ if exists(path)? => &mut self.kept,
             None => &mut self.missing,
@@ -144,30 +145,31 @@ impl Restored {
         Ok(())
     }
 
-    /// Restores the data folder if the backup fits the node, and returns the node's configuration.
-    fn data(&mut self, archive: &Archive, node: &NodeArgs, out: Output) -> Result<Option<Loaded>> {
-        let (folder, config) = node.resolve()?;
+    /// Restores the data directory if the backup fits the node, and returns its configuration.
+    fn restore_data(&mut self, archive: &Archive, node: &NodeArgs, out: Output) -> Result<Option<Loaded>> {
+        let (dir, config) = node.resolve()?;
         if let Some(path) = config.as_ref().and_then(|loaded| loaded.config.operator.key_file.as_ref()) {
             refuse_other_operator(archive, path)?;
         }
-        self.databases(archive, &folder, out)?;
+        self.restore_databases(archive, &dir, out)?;
         Ok(config)
     }
 
-    /// Safe to interrupt: the history becomes provisional first, and only then is the unbound registry moved in.
-    fn databases(&mut self, archive: &Archive, folder: &Path, out: Output) -> Result<()> {
-        let shown = folder.display();
-        files::create_folder(folder)?;
-        let _claimed = claim(folder)?;
-        let work = work_folder(folder, WORK_PREFIX)?;
+    /// Restores the databases. Crash-safe: the history is made provisional before the unbound registry moves
+    /// in.
+    fn restore_databases(&mut self, archive: &Archive, dir: &Path, out: Output) -> Result<()> {
+        let shown = dir.display();
+        files::create_folder(dir)?;
+        let _claimed = lock_dir(dir)?;
+        let work = create_work_dir(dir, WORK_PREFIX)?;
         let work = work.path();
-        if fs::metadata(work)?.uid() == 0 && fs::metadata(folder)?.uid() != 0 {
+        if fs::metadata(work)?.uid() == 0 && fs::metadata(dir)?.uid() != 0 {
             return Err(usage(format!(
                 "refusing to restore into {shown} as root, since the node could not open the files: run this as the node's user"
             )));
         }
-        // Every node holds this lock, an observer too.
-        let journal = match JournalDb::open_existing(folder) {
+        // Nodes and observers lock the journal.
+        let journal = match JournalDb::open_existing(dir) {
             Err(StoreError::Missing { .. }) => None,
             Err(StoreError::InUse { .. }) => {
                 return Err(decide(format!("a node is running on {shown}: stop it first")));
@@ -175,15 +177,15 @@ impl Restored {
             other => Some(other?),
         };
         let was_migrated = journal.as_ref().is_some_and(JournalDb::was_migrated);
-        databases::note_migration(was_migrated, DatabaseFile::Journal, folder, out);
-        remove_old_work(folder, work)?;
+        databases::note_migration(was_migrated, DatabaseFile::Journal, dir, out);
+        remove_old_work(dir, work)?;
         let mut unpacked = Vec::new();
         if archive.unpack(REGISTRY, work)? {
             registry::unbind_history(work).context("the backup's registry")?;
             unpacked.push(REGISTRY);
         }
         if journal.is_some() {
-            self.kept.push(folder.join(JOURNAL));
+            self.kept.push(dir.join(JOURNAL));
         } else if archive.unpack(JOURNAL, work)? {
             JournalDb::open_existing(work).context("the backup's journal")?;
             unpacked.push(JOURNAL);
@@ -191,28 +193,28 @@ impl Restored {
 
         let has_rewards = archive.unpack(DAYS_FOLDER, work)?;
 
-        let _locked = self.history(archive, folder, out)?;
-        // A newer registry would never tell the restored history of the shares and exits in between.
-        if exists(&folder.join(REGISTRY))? {
-            fs::rename(folder.join(REGISTRY), work.join("replaced"))?;
+        let _locked = self.restore_history(archive, dir, out)?;
+        // A newer registry would not replay later shares and exits into the restored history.
+        if exists(&dir.join(REGISTRY))? {
+            fs::rename(dir.join(REGISTRY), work.join("replaced"))?;
         }
         for name in unpacked {
             for file in [format!("{name}.lock"), name.to_owned()] {
-                files::publish_over(&work.join(&file), &folder.join(&file))
+                files::publish_over(&work.join(&file), &dir.join(&file))
                     .with_context(|| format!("cannot write {file} in {shown}"))?;
             }
-            self.written.push(folder.join(name));
+            self.written.push(dir.join(name));
         }
         if has_rewards {
-            rewards::restore_days(work, folder)
+            rewards::restore_days(work, dir)
                 .with_context(|| format!("cannot write {DAYS_FOLDER} in {shown}"))?;
-            self.written.push(folder.join(DAYS_FOLDER));
+            self.written.push(dir.join(DAYS_FOLDER));
         }
-        Ok(fs::File::open(folder)?.sync_all()?)
+        Ok(fs::File::open(dir)?.sync_all()?)
     }
 
-    fn history(&mut self, archive: &Archive, folder: &Path, out: Output) -> Result<Option<HistoryDb>> {
-        let path = folder.join("history.redb");
+    fn restore_history(&mut self, archive: &Archive, dir: &Path, out: Output) -> Result<Option<HistoryDb>> {
+        let path = dir.join("history.redb");
         let shown = path.display();
         let saved: HistoryBackup = match archive.read(HISTORY)? {
             Some(bytes) => {
@@ -225,8 +227,8 @@ impl Restored {
             }
             None => return Ok(None),
         };
-        let db = HistoryDb::open(folder).map_err(databases::unopened)?;
-        databases::note_migration(db.was_migrated(), DatabaseFile::History, folder, out);
+        let db = HistoryDb::open(dir).map_err(databases::unopened)?;
+        databases::note_migration(db.was_migrated(), DatabaseFile::History, dir, out);
         let ahead = saved.count_newer_shares(&db)?;
         if ahead > 0 {
             return Err(decide(format!(

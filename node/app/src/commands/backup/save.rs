@@ -22,14 +22,14 @@ use vault::HistoryBackup;
 
 use super::archive::{Archive, Writer};
 use super::{
-    CONFIG, HISTORY, JOURNAL, OPERATOR_KEY, REGISTRY, exists, saved_files, unsaved_files, work_folder,
+    CONFIG, HISTORY, JOURNAL, OPERATOR_KEY, REGISTRY, create_work_dir, exists, saved_files, unsaved_files,
 };
 use crate::commands::history;
 use crate::commands::node_args::NodeArgs;
 use crate::exit::{decide, usage};
 use crate::output::Output;
 
-/// How the name of a work folder begins.
+/// Prefix of the temporary directory.
 const WORK_PREFIX: &str = ".capstan-backup-";
 
 /// `capstan backup`
@@ -64,20 +64,19 @@ struct Saved<'a> {
 /// # Errors
 /// The history or a key cannot be read, the history is not the registry's, or the file cannot be written.
 pub fn run(args: &BackupArgs, out: Output) -> anyhow::Result<()> {
-    let (folder, config) = args.node.resolve()?;
+    let (dir, config) = args.node.resolve()?;
     files::refuse_existing(&args.out)?;
     let is_there = |name| {
-        folder
-            .join(name)
+        dir.join(name)
             .try_exists()
-            .with_context(|| format!("cannot read {}: run this as the node's user", folder.display()))
+            .with_context(|| format!("cannot read {}: run this as the node's user", dir.display()))
     };
     let has_history = is_there("history.redb")?;
     if !has_history && !is_there(JOURNAL)? {
-        return Err(usage(format!("no node has run in {}: check data_dir", folder.display())));
+        return Err(usage(format!("no node has run in {}: check data_dir", dir.display())));
     }
     if !has_history {
-        let lack = format!("{} has no slashing protection database", folder.display());
+        let lack = format!("{} has no slashing protection database", dir.display());
         match &config {
             Some(loaded) if !loaded.config.observer.selection().is_observer() => {
                 return Err(decide(format!("{lack}: keep the earlier backups, and restore one")));
@@ -87,28 +86,28 @@ pub fn run(args: &BackupArgs, out: Output) -> anyhow::Result<()> {
         }
     }
     let beside = files::folder_of(&args.out);
-    let work = work_folder(&beside, WORK_PREFIX)?;
+    let work = create_work_dir(&beside, WORK_PREFIX)?;
     let mut writer = Writer::new(NamedTempFile::new_in(&work)?);
 
-    // The history comes last: it must know every share and exit that the saved registry has read.
+    // Save the signing history last: it must cover every share and exit in the saved registry.
     let mut contents = Vec::new();
-    contents.extend(add_rewards(&mut writer, &folder, out)?.then_some(DAYS_FOLDER));
-    contents.extend(add_database::<JournalTable>(&mut writer, &folder, work.path(), out)?.map(|_| JOURNAL));
-    let registry = add_database::<RegistryTable>(&mut writer, &folder, work.path(), out)?;
+    contents.extend(add_rewards(&mut writer, &dir, out)?.then_some(DAYS_FOLDER));
+    contents.extend(add_database::<JournalTable>(&mut writer, &dir, work.path(), out)?.map(|_| JOURNAL));
+    let registry = add_database::<RegistryTable>(&mut writer, &dir, work.path(), out)?;
     contents.extend(registry.as_ref().map(|_| REGISTRY));
     let bound = registry.as_ref().map(databases::bound_history).transpose()?.flatten();
-    let (history, last_commit) = match Control::find(&folder)? {
-        Some(mut node) => (node.ask(&Request::History)?, HistoryDb::witnessed(&folder)),
+    let (history, last_commit) = match Control::find(&dir)? {
+        Some(mut node) => (node.ask(&Request::History)?, HistoryDb::witnessed(&dir)),
         None if has_history => {
-            let db = history::open(&folder, out)?;
+            let db = history::open(&dir, out)?;
             (Some(HistoryBackup::from_db(&db)?), Some((db.id(), db.generation())))
         }
         None => (None, None),
     };
     if let Some(bound) = bound
-        && let Some(cause) = mismatch(bound, history.is_some(), last_commit)
+        && let Some(cause) = history_mismatch(bound, history.is_some(), last_commit)
     {
-        return Err(decide(format!("the slashing protection database in {} {cause}", folder.display())));
+        return Err(decide(format!("the slashing protection database in {} {cause}", dir.display())));
     }
     if let Some(history) = &history {
         writer.add(HISTORY, Cursor::new(serde_json::to_vec(history)?))?;
@@ -152,8 +151,9 @@ pub fn run(args: &BackupArgs, out: Output) -> anyhow::Result<()> {
     out.result(&saved, &saved)
 }
 
-/// Why the history is not the one that the registry's shares were armed in, and what to do. A backup of it would push good ones out of a rotation.
-fn mismatch(
+/// Explains why the signing history is not the one the shares were armed in, if so. Backing it up would push
+/// good backups out of a rotation.
+fn history_mismatch(
     bound: HistoryVersion,
     has_history: bool,
     last_commit: Option<(FileId, Generation)>,
@@ -180,17 +180,18 @@ fn mismatch(
     ))
 }
 
-/// Adds a verified copy and returns it. A node can do without these databases, so damage does not stop the backup of the rest.
+/// Adds a verified database copy and returns it. A node can do without these databases, so a damaged one is
+/// only skipped.
 fn add_database<T: Table + Ord>(
     writer: &mut Writer<impl Write>,
-    folder: &Path,
+    dir: &Path,
     work: &Path,
     out: Output,
 ) -> anyhow::Result<Option<SledFile<T>>> {
     let name = T::LINEAGE.file.name();
-    match SledFile::<T>::open_copy(folder, work) {
+    match SledFile::<T>::open_copy(dir, work) {
         Ok(copy) => {
-            writer.add_folder(work, Path::new(name)).context("cannot write the backup").map(|()| Some(copy))
+            writer.add_dir(work, Path::new(name)).context("cannot write the backup").map(|()| Some(copy))
         }
         Err(StoreError::Missing { .. }) => Ok(None),
         Err(StoreError::Damaged { detail, .. }) => {
@@ -203,12 +204,13 @@ fn add_database<T: Table + Ord>(
     }
 }
 
-/// Adds the sums by day, and tells whether there are any. A day that cannot be read does not stop the backup of the rest.
-fn add_rewards(writer: &mut Writer<impl Write>, folder: &Path, out: Output) -> anyhow::Result<bool> {
+/// Adds the daily reward totals, and returns whether there are any. An unreadable day is skipped with a
+/// warning.
+fn add_rewards(writer: &mut Writer<impl Write>, dir: &Path, out: Output) -> anyhow::Result<bool> {
     let left_out = |what: &str, error: &std::io::Error| {
         out.note(format_args!("warning: {what} cannot be read and is not in the backup: {error}"));
     };
-    let Ok(books) = Books::open(folder).inspect_err(|error| left_out(DAYS_FOLDER, error)) else {
+    let Ok(books) = Books::open(dir).inspect_err(|error| left_out(DAYS_FOLDER, error)) else {
         return Ok(false);
     };
     let Ok(files) = books.backup().inspect_err(|error| left_out(DAYS_FOLDER, error)) else {

@@ -13,7 +13,7 @@ use staking::{Staking, TopUp};
 use types::OperatorId;
 
 use super::help;
-use crate::chain::args::{CallArgs, FundingArgs, committee, conclude, moved};
+use crate::chain::args::{CallArgs, FundingArgs, call_and_print, committee, warn_if_unitless};
 use crate::chain::history::History;
 use crate::chain::stake_args::StakeArgs;
 use crate::chain::{
@@ -119,7 +119,7 @@ pub async fn deposit(args: &DepositArgs, out: Output) -> anyhow::Result<()> {
     let open =
         async || anyhow::Ok(Staking::from(without_beacon.apply(of.call.chain.registry(out).await?).await?));
     let (mut staking, mut stake_problem) = (open().await?, None);
-    // A fixed amount needs no beacon node, and a timer must pay while its beacon node is down.
+    // A fixed amount needs no beacon node, and a scheduled top-up must work when it is down.
     let beacon_url = of.call.chain.beacon_url(stake.beacon_url.as_deref())?;
     if let Some(url) = beacon_url.as_ref().filter(|_| funding.days.is_some()) {
         staking = match staking.with_beacon_node(url).await {
@@ -188,8 +188,15 @@ pub async fn run(command: &CallCommand, out: Output) -> anyhow::Result<()> {
     };
     let cluster = history.cluster(&ids);
     let funds = registry.funds(owner, &cluster).await?;
-    let subject =
-        Subject { registry: &registry, caller: &caller, history: &history, ids: &ids, owner, cluster, funds };
+    let subject = ClusterCall {
+        registry: &registry,
+        caller: &caller,
+        history: &history,
+        ids: &ids,
+        owner,
+        cluster,
+        funds,
+    };
     let mut action = match command {
         CallCommand::Withdraw(args) => match subject.withdraw(args, out).await? {
             Some(action) => action,
@@ -204,34 +211,34 @@ pub async fn run(command: &CallCommand, out: Output) -> anyhow::Result<()> {
         CallCommand::UpdateBalance(args) => subject.update_balance(args).await?,
     };
     action.what = format!("cluster {} of {owner}: {}", listed(&ids), action.what);
-    conclude(caller, action, out).await
+    call_and_print(caller, action, out).await
 }
 
-/// An existing cluster, and who is about to change it.
-struct Subject<'a> {
+/// An existing cluster and the caller changing it.
+struct ClusterCall<'a> {
     registry: &'a Registry,
     caller: &'a Caller<'a>,
     history: &'a History,
     ids: &'a [OperatorId],
     owner: Address,
     cluster: ClusterRef,
-    /// As the contract charges now.
+    /// At current on-chain charges.
     funds: Funds,
 }
 
-impl Subject<'_> {
+impl ClusterCall<'_> {
     fn is_legacy(&self) -> bool {
         self.registry.books(self.funds.asset) == Books::Legacy
     }
 
-    /// `None` if `--keep-days` or `--all` finds nothing, so that it can be repeated.
+    /// Builds the call. `None` if `--keep-days` or `--all` finds nothing to take.
     async fn withdraw(self, args: &WithdrawArgs, out: Output) -> anyhow::Result<Option<Action>> {
         self.caller.must_be(self.owner)?;
         let funds = self.registry.outlook(self.history, self.ids).await?;
         let Funds { asset, balance, .. } = funds;
         let needed = |days| Funds { balance: U256::ZERO, ..funds }.deposit_for(self.registry.blocks_in(days));
         let amount = match args.amount {
-            Some(amount) => moved(amount).of(asset)?,
+            Some(amount) => warn_if_unitless(amount).of(asset)?,
             None => asset.money(balance.saturating_sub(args.keep_days.map_or(U256::ZERO, needed))),
         };
         if amount.units.is_zero() && args.amount.is_none() {
@@ -243,7 +250,7 @@ impl Subject<'_> {
             asset.money(balance)
         );
         let left = Funds { balance: balance.saturating_sub(amount.units), ..funds };
-        // Below its own figure for the collateral, the contract refuses.
+        // Below the on-chain collateral, the contract itself reverts.
         if !funds.is_liquidated && left.balance >= self.funds.collateral {
             if left.is_liquidatable() && !args.allow_short_runway {
                 let why = format!(
@@ -304,7 +311,7 @@ impl Subject<'_> {
             .paying(amount.units))
     }
 
-    /// What the owner pays into a cluster that starts anew.
+    /// The deposit for reactivating or migrating a cluster.
     async fn opening_deposit(&self, funding: &FundingArgs) -> anyhow::Result<Money> {
         self.caller.must_be(self.owner)?;
         let funds = self.registry.quote_cluster(self.history, self.ids, Added::Count(0)).await?.funds;

@@ -41,11 +41,11 @@ pub struct CheckArgs {
 }
 
 #[derive(Serialize)]
-struct Checked {
+struct CheckResult {
     usable: bool,
     obstacles: Vec<String>,
     silent: Vec<OperatorId>,
-    /// Those that the cluster has, and the new ones.
+    /// Validator count, including the new ones.
     validators: u32,
     network_fee_per_year: Money,
     cost_per_year: Money,
@@ -58,7 +58,7 @@ struct Checked {
     list: OperatorList,
 }
 
-impl fmt::Display for Checked {
+impl fmt::Display for CheckResult {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{}", self.list)?;
         writeln!(f, "usable            {}", if self.usable { "yes" } else { "NO" })?;
@@ -112,7 +112,7 @@ pub async fn run(args: &CheckArgs, out: Output) -> anyhow::Result<()> {
     obstacles.extend(bad_keys.map(|error| error.to_string()));
     let list = OperatorList::of(&registry, &args.listener, &terms).await?;
     let money = |units| funds.asset.money(units);
-    let checked = Checked {
+    let checked = CheckResult {
         usable: obstacles.is_empty(),
         obstacles,
         silent: list

@@ -28,18 +28,18 @@ pub struct ListArgs {
 
 #[derive(Serialize)]
 struct Clusters {
-    clusters: Vec<Listed>,
+    clusters: Vec<ListedCluster>,
 }
 
 #[derive(Serialize)]
-struct Listed {
+struct ListedCluster {
     owner: Address,
     operators: Vec<u64>,
     validators: u32,
     is_liquidated: bool,
-    /// Anyone may liquidate it now.
+    /// Can be liquidated now.
     is_liquidatable: bool,
-    /// The same once the oracles have reported its effective balance.
+    /// Liquidatable once the oracles report its effective balance.
     is_liquidatable_after_report: bool,
     fee_recipient: Address,
     asset: Asset,
@@ -88,7 +88,7 @@ pub async fn run(args: &ListArgs, out: Output) -> anyhow::Result<()> {
             let charged = registry.funds(owner, &cluster).await?;
             let funds = registry.outlook(&history, &ids).await?;
             let money = |units| funds.asset.money(units);
-            clusters.push(Listed {
+            clusters.push(ListedCluster {
                 owner,
                 operators: cluster.operator_ids,
                 validators: cluster.cluster.validator_count,
@@ -119,7 +119,7 @@ mod tests {
     #[test]
     fn one_is_singular_and_a_cluster_below_its_collateral_stands_out() {
         let money = Asset::Eth.money(U256::ZERO);
-        let one = || Listed {
+        let one = || ListedCluster {
             owner: Address::ZERO,
             operators: vec![1, 2, 3, 4],
             validators: 1,
@@ -138,7 +138,7 @@ mod tests {
         let text = Clusters { clusters: vec![one()] }.to_string();
         assert!(text.starts_with("1 cluster\n"), "{text}");
         assert!(text.contains(" 1 validator ") && text.contains("runway 1 day at"), "{text}");
-        let text = Clusters { clusters: vec![Listed { is_liquidatable: true, ..one() }] }.to_string();
+        let text = Clusters { clusters: vec![ListedCluster { is_liquidatable: true, ..one() }] }.to_string();
         assert!(text.contains("LIQUIDATABLE") && !text.contains("runway"), "{text}");
     }
 }

@@ -27,21 +27,23 @@ pub struct ReachArgs {
     #[arg(long, value_name = "FILE", required_unless_present = "operator_url")]
     pub operators_file: Option<PathBuf>,
     /// An operator's address; its key is read from the chain. Repeat for each
-    #[arg(long, value_name = "ID=URL", value_parser = named_url, requires = "execution_url")]
+    #[arg(long, value_name = "ID=URL", value_parser = parse_operator_url, requires = "execution_url")]
     pub operator_url: Vec<(OperatorId, String)>,
     /// JSON-RPC URL of an execution client, to read operator keys and the owner's next nonce from the chain
     #[arg(long, value_name = "URL", group = "client")]
     pub execution_url: Option<String>,
-    /// What stands in for the contract's history.
+    /// Checkpoint to use instead of old events.
     #[command(flatten)]
     pub basis: crate::chain::args::BasisArgs,
     /// PEM file with additional trusted certificates: CAs, or the operators' self-signed certificates
     #[arg(long, value_name = "FILE")]
     pub ca_file: Option<PathBuf>,
-    /// Accept any TLS certificate. Operators still sign their messages, but anyone on the network path can read or block them
+    /// Accept any TLS certificate. Operators still sign their messages, but anyone on the network path can
+    /// read or block them
     #[arg(long)]
     pub insecure: bool,
-    /// Protocol version to announce; v3.1.0 and v3.1.1 are compatible. By default the version that all operators report, or else v3.1.1
+    /// Protocol version to announce; v3.1.0 and v3.1.1 are compatible. By default the version that all
+    /// operators report, or else v3.1.1
     #[arg(long, value_name = "TEXT")]
     pub protocol_version: Option<String>,
     /// Number of concurrent ceremonies. Lower it if ceremonies fail as too slow
@@ -49,7 +51,7 @@ pub struct ReachArgs {
     pub at_once: u8,
 }
 
-/// What the validators will be.
+/// The validators' parameters.
 #[derive(Debug, Clone, Args)]
 pub struct TermsArgs {
     /// Name of a built-in network, or a network file
@@ -70,7 +72,8 @@ pub struct TermsArgs {
     /// Deposit amount per validator, from 32 to 2048 ETH: in gwei, or with a unit, as in 64eth
     #[arg(long, value_name = "GWEI", default_value_t = LEAST_STAKE, value_parser = gwei)]
     pub amount: u64,
-    /// Sign one step of a two-step deposit: --amount may be as low as 1 ETH. Operators that run ssv-dkg refuse less than 32
+    /// Sign one step of a two-step deposit: --amount may be as low as 1 ETH. Operators that run ssv-dkg
+    /// refuse less than 32
     #[arg(long, requires = "amount")]
     pub partial: bool,
     /// Nonce of the first validator; by default the owner's next nonce on chain
@@ -81,8 +84,8 @@ pub struct TermsArgs {
     pub out: PathBuf,
 }
 
-fn named_url(text: &str) -> Result<(OperatorId, String), String> {
-    // The text is not quoted: it may hold a password.
+fn parse_operator_url(text: &str) -> Result<(OperatorId, String), String> {
+    // Errors omit the text: it may hold a password.
     const FORM: &str = "expected ID=https://host:port";
     let (id, url) = text.split_once('=').ok_or(FORM)?;
     let id = id.trim().parse().map_err(|_| FORM)?;
@@ -106,10 +109,10 @@ pub struct Prepared {
     pub network: String,
 }
 
-/// Reads files and, where it may, the chain.
+/// Loads the operators and the terms.
 ///
 /// # Errors
-/// Something cannot be read, or does not fit together.
+/// An input is unreadable or contradicts another.
 pub async fn prepare(
     reach: &ReachArgs,
     terms: &TermsArgs,
@@ -123,7 +126,7 @@ pub async fn prepare(
         None => None,
         Some(url) => {
             let registry = Registry::open(url, &rules).await?.with_reporter(std::sync::Arc::new(out));
-            Some(History::read_for_shares(&reach.basis.give(registry)?, terms.owner, ids).await?)
+            Some(History::read_for_shares(&reach.basis.apply_to(registry)?, terms.owner, ids).await?)
         }
     };
     let chain = ChainState { rules, history };
@@ -177,7 +180,8 @@ impl ChainState {
         Ok(terms)
     }
 
-    /// The operators of the file and of the command line. Keys of the chain win: the chain refuses any others later.
+    /// Merges the operators of the file and the flags. Keys must match the chain's: others would be refused
+    /// later.
     fn operators(&self, reach: &ReachArgs, ids: &[OperatorId]) -> anyhow::Result<Operators> {
         let mut entries = match &reach.operators_file {
             Some(file) => client::read(file)?,
@@ -212,18 +216,18 @@ impl ChainState {
 }
 
 impl ReachArgs {
-    /// Makes the client for these operators.
+    /// Builds the client for `entries`.
     ///
     /// # Errors
-    /// An entry or the file of authorities cannot be used.
+    /// An entry or the CA file is invalid.
     pub fn open(&self, entries: &[Entry]) -> anyhow::Result<Operators> {
         Operators::new(entries, Trust { ca_file: self.ca_file.as_deref(), insecure: self.insecure })
     }
 
-    /// The initiator of ceremonies after which `committee` has the shares.
+    /// Creates the initiator; `committee` will hold the shares.
     ///
     /// # Errors
-    /// No key can be made.
+    /// Key setup fails.
     pub async fn initiator<'o>(
         &self,
         operators: &'o Operators,
@@ -237,7 +241,7 @@ impl ReachArgs {
     }
 }
 
-/// A number without a unit is in gwei, as with `ssv-dkg`.
+/// Parses an amount, in gwei by default as in `ssv-dkg`.
 fn gwei(text: &str) -> Result<u64, &'static str> {
     const FORM: &str = "expected a whole number of gwei, or a number with a unit: 32eth";
     if let Ok(gwei) = text.parse() {

@@ -21,12 +21,12 @@ use crate::chain::{nonce, signer_key};
 use crate::exit::usage;
 use crate::output::Output;
 
-/// The largest file of proofs that is read: a hundred validators of 13 operators have 2 MB.
+/// Max bytes of a proofs file. A hundred validators with 13 operators take 2 MB.
 const MAX_PROOFS: u64 = 64 * 1024 * 1024;
-/// Validators that one signature of the owner is for.
+/// Max validators that one owner signature covers.
 const MAX_VALIDATORS: usize = 100;
 
-/// What the owner has, and how it agrees.
+/// The owner's proofs and signature.
 #[derive(Debug, Clone, Args)]
 pub struct OwnedArgs {
     /// The proofs.json of the ceremony that generated the keys, for one or many validators
@@ -40,13 +40,13 @@ pub struct OwnedArgs {
     pub signer_key_file: Option<PathBuf>,
 }
 
-/// What an owner says whatever it asks for.
+/// Arguments shared by resign and reshare.
 #[derive(Debug, Args)]
 pub struct RequestArgs {
-    /// What the owner has.
+    /// Proofs, signature.
     #[command(flatten)]
     pub owned: OwnedArgs,
-    /// What the validators will be.
+    /// The validators' parameters.
     #[command(flatten)]
     pub terms: TermsArgs,
     /// How to reach the operators.
@@ -60,7 +60,7 @@ pub struct ResignArgs {
     /// Ids of the operators that have the shares
     #[arg(long, value_name = "ID,ID,..", value_delimiter = ',', required = true)]
     pub operators: Vec<OperatorId>,
-    /// What both requests need.
+    /// Shared arguments.
     #[command(flatten)]
     pub request: RequestArgs,
 }
@@ -74,12 +74,12 @@ pub struct ReshareArgs {
     /// Ids of the 4, 7, 10 or 13 new operators
     #[arg(long, value_name = "ID,ID,..", value_delimiter = ',', required = true)]
     pub new_operators: Vec<OperatorId>,
-    /// What both requests need.
+    /// Shared arguments.
     #[command(flatten)]
     pub request: RequestArgs,
 }
 
-/// What the owner must sign before anything happens.
+/// The text that the owner must sign first.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 struct ToSign {
     owner: Address,
@@ -117,8 +117,8 @@ fn read(path: &Path) -> anyhow::Result<Vec<Vec<SignedProof>>> {
     }
 }
 
-/// One message for each validator, with nonces that follow each other.
-fn messages<T>(
+/// Builds one message for each validator, with consecutive nonces.
+fn build_messages<T>(
     proofs: Vec<Vec<SignedProof>>,
     first: &Terms,
     message: impl Fn(Vec<SignedProof>, &Terms) -> Result<T, ::dkg::initiator::RequestError>,
@@ -132,8 +132,8 @@ fn messages<T>(
         .collect()
 }
 
-/// The owner's signature, or `None` after it was said what is to be signed.
-async fn signature<T: Encode>(
+/// The owner's signature, or `None` after printing the text to sign.
+async fn owner_signature<T: Encode>(
     owned: &OwnedArgs,
     reach: &ReachArgs,
     first: &Terms,
@@ -171,8 +171,8 @@ pub async fn resign(args: &ResignArgs, out: Output) -> anyhow::Result<()> {
     let proofs = read(&owned.proofs)?;
     let Prepared { operators, first, network } = prepare(reach, terms, &ids, out).await?;
     let committee = operators.committee(&ids)?;
-    let messages = messages(proofs, &first, |proofs, terms| resign_message(&committee, proofs, terms))?;
-    let Some(signature) = signature(owned, reach, &first, &messages, out).await? else {
+    let messages = build_messages(proofs, &first, |proofs, terms| resign_message(&committee, proofs, terms))?;
+    let Some(signature) = owner_signature(owned, reach, &first, &messages, out).await? else {
         return Ok(());
     };
     let initiator = reach.initiator(&operators, &committee, network, out).await?;
@@ -193,8 +193,9 @@ pub async fn reshare(args: &ReshareArgs, out: Output) -> anyhow::Result<()> {
     everybody.dedup();
     let Prepared { operators, first, network } = prepare(reach, terms, &everybody, out).await?;
     let (old, new) = (operators.committee(&old)?, operators.committee(&new)?);
-    let messages = messages(proofs, &first, |proofs, terms| reshare_message(&old, &new, proofs, terms))?;
-    let Some(signature) = signature(owned, reach, &first, &messages, out).await? else {
+    let messages =
+        build_messages(proofs, &first, |proofs, terms| reshare_message(&old, &new, proofs, terms))?;
+    let Some(signature) = owner_signature(owned, reach, &first, &messages, out).await? else {
         return Ok(());
     };
     let initiator = reach.initiator(&operators, &new, network, out).await?;

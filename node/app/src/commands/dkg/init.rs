@@ -17,7 +17,7 @@ pub struct InitArgs {
     /// Number of validators; they use consecutive nonces
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=500))]
     pub validators: u16,
-    /// What the validators will be.
+    /// The validators' parameters.
     #[command(flatten)]
     pub terms: TermsArgs,
     /// How to reach the operators.

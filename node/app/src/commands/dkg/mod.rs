@@ -1,4 +1,4 @@
-//! `capstan dkg ...`: validator keys that never exist whole.
+//! `capstan dkg ...`: distributed validator key generation.
 
 pub mod args;
 pub mod existing;
@@ -45,7 +45,7 @@ pub enum DkgCommand {
 /// Runs the command.
 ///
 /// # Errors
-/// Whatever it could not do.
+/// The subcommand's error.
 pub async fn run(command: DkgCommand, out: Output) -> anyhow::Result<()> {
     match command {
         DkgCommand::Operator(args) => operator::run(&args, out).await,
@@ -56,27 +56,27 @@ pub async fn run(command: DkgCommand, out: Output) -> anyhow::Result<()> {
     }
 }
 
-/// What a ceremony made.
+/// A ceremony's result.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Finished {
-    /// The folder with all files.
+    /// The output directory.
     pub folder: PathBuf,
     /// The keyshares file for the registration of all validators.
     pub keyshares: PathBuf,
-    /// Who must register them.
+    /// The validators' owner.
     pub owner: Address,
-    /// Who has the shares.
+    /// The share holders.
     pub operators: Vec<OperatorId>,
     /// The validators, in the order of registration.
     pub validators: Vec<MadeValidator>,
 }
 
-/// One validator.
+/// New validator.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct MadeValidator {
     /// Its key.
     pub public_key: PublicKeyBytes,
-    /// The nonce it must be registered with.
+    /// Owner nonce for its registration.
     pub owner_nonce: u64,
 }
 
@@ -88,7 +88,7 @@ enum Kind {
     Reshare,
 }
 
-/// Writes the files of a ceremony, gives the operators theirs, and tells of them; or says what to do about its failure.
+/// Saves a ceremony's files, sends the operators copies and prints the result; or adds a remedy to its error.
 async fn finish(
     kind: Kind,
     initiator: &Initiator<'_>,
@@ -99,7 +99,7 @@ async fn finish(
 ) -> anyhow::Result<()> {
     let results = results.map_err(|error| with_remedy(error, terms, initiator.versions()))?;
     let made = results.made.as_slice();
-    let folder = files::write(parent, made, "")?;
+    let dir = files::write(parent, made, "")?;
     initiator.hand_over(&results).await?;
     let item = |one: &ValidatorFiles| MadeValidator {
         public_key: one.shares.data.public_key,
@@ -109,9 +109,9 @@ async fn finish(
     let keyshares = match made {
         [one] => {
             let MadeValidator { public_key, owner_nonce } = item(one);
-            folder.join(format!("{owner_nonce:06}-{public_key}")).join(KEYSHARES)
+            dir.join(format!("{owner_nonce:06}-{public_key}")).join(KEYSHARES)
         }
-        _ => folder.join(KEYSHARES),
+        _ => dir.join(KEYSHARES),
     };
     let validators = made.iter().map(item).collect();
     if terms.is_partial() && kind == Kind::Init {
@@ -120,7 +120,7 @@ async fn finish(
              --amount ...`. Register the key shares from only one of the two ceremonies, and keep those shares",
         );
     }
-    let done = Finished { folder, keyshares, owner: terms.owner, operators, validators };
+    let done = Finished { folder: dir, keyshares, owner: terms.owner, operators, validators };
     out.result(&done, format!("{done}\n{}", done.next_step(kind, terms.is_partial())))
 }
 
@@ -144,7 +144,7 @@ impl Finished {
         let file = self.keyshares.display();
         let register = format!("{them} as {owner}: capstan validator register --keyshares {file} ...");
         match kind {
-            // Removing and registering again would skip the wait for the old operators.
+            // A manual remove and register would skip the wait for the old operators.
             Kind::Reshare => format!(
                 "If registered, move {them} to the new operators: capstan validator move --keyshares {file} ...\n\
                  Otherwise register {register}"

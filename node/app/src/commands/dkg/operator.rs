@@ -45,7 +45,8 @@ pub struct OperatorArgs {
     /// Port to listen on
     #[arg(long, value_name = "N", default_value_t = 3030)]
     pub port: u16,
-    /// Execution client, to verify owners' signatures; repeat for several. Without one, resign and reshare are refused
+    /// Execution client, to verify owners' signatures; repeat for several. Without one, resign and reshare
+    /// are refused
     #[arg(long, value_name = "URL")]
     pub execution_url: Vec<String>,
     /// Refuse requests for any other chain: name of a public network
@@ -54,7 +55,8 @@ pub struct OperatorArgs {
     /// Directory for the files of finished ceremonies
     #[arg(long, value_name = "DIR", default_value = "ceremonies")]
     pub out: PathBuf,
-    /// Protocol version to announce; initiators with another version are refused, but v3.1.0 and v3.1.1 are compatible
+    /// Protocol version to announce; initiators with another version are refused, but v3.1.0 and v3.1.1 are
+    /// compatible
     #[arg(long, value_name = "TEXT", default_value = VERSION)]
     pub protocol_version: String,
 }

@@ -32,30 +32,31 @@ pub struct PingArgs {
     /// Accept any TLS certificate
     #[arg(long)]
     pub insecure: bool,
-    /// Protocol version that the ceremony will announce; operators that would refuse it are not ready. By default the version that all operators report, or else v3.1.1
+    /// Protocol version that the ceremony will announce; operators that would refuse it are not ready. By
+    /// default the version that all operators report, or else v3.1.1
     #[arg(long, value_name = "TEXT")]
     pub protocol_version: Option<String>,
 }
 
-/// What came back.
+/// Ping results.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Pinged {
-    /// One for each operator, ascending.
+    /// Responses, sorted by operator id.
     pub operators: Vec<Pong>,
 }
 
-/// One operator.
+/// Ping result.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Pong {
     /// Its id.
     pub id: OperatorId,
     /// Its address.
     pub url: String,
-    /// The version it speaks; absent when it does not answer as an operator.
+    /// Its protocol version; `None` without a valid response.
     pub version: Option<String>,
-    /// Whether its execution client answers, which it needs for keys that are there.
+    /// Whether its execution client responds, as resign and reshare require.
     pub is_chain_connected: bool,
-    /// What is wrong.
+    /// Why not ready.
     pub problem: Option<String>,
 }
 

@@ -1,4 +1,4 @@
-//! Beacon nodes, each by itself and through the node's own client, and the clock against theirs.
+//! Checks the beacon nodes, singly and together, and compares the local clock with theirs.
 
 use std::fmt::Display;
 use std::time::Duration;
@@ -18,11 +18,12 @@ use super::habits;
 use super::report::{Finding, Grade, millis, whole_millis};
 use crate::commands::CLIENT_TIMEOUT;
 
-/// Slots to wait for an event: some have no block, and topics that a node does not know take two to be given up.
+/// Slots to wait for an event: some slots are empty, and dropping unsupported topics takes two.
 const EVENT_SLOTS: u64 = 5;
-/// Each second of dated answers halves the error of the clock's offset.
+/// Each second of `Date` headers halves the clock offset's error.
 const CLOCK_SAMPLING: Duration = Duration::from_secs(8);
-/// The public key of the secret 1. Any key does for a question, but some nodes refuse what is no point of the curve.
+/// The public key of secret key 1. A query can use any key, but some beacon nodes reject invalid curve
+/// points.
 const ANY_KEY: &str =
     "0x97f1d3a73197d7942695638c4fa9ac0fc3688c4f9774b905a14e3a3f171bac586c55e83ff97a1aeffb3af00adb22c6bb";
 const REACH_IT: &str =
@@ -33,18 +34,19 @@ const OPTIMISTIC: &str =
 pub(crate) async fn check(config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding> {
     let each = join_all(config.beacon.urls.iter().map(|url| check_one(url, config, rules)));
     let (each, together) = tokio::join!(each, check_together(config, rules));
-    let serves = |found: &&anyhow::Result<Tested>| matches!(found, Ok(Tested::Serves(_)));
+    let serves = |found: &&anyhow::Result<TestResult>| matches!(found, Ok(TestResult::Serves(_)));
     let are_enough = each.iter().filter(serves).count() >= beacon_settings(config, rules).agreement;
-    let failed = |error| vec![Grade::Failed.of("beacon node", error, REACH_IT).failed_because(unavailable)];
+    let failed =
+        |error| vec![Grade::Failed.of("beacon node", error, REACH_IT).failed_because(unavailable_reason)];
     let findings = each.into_iter().map(|tested| match tested? {
-        Tested::Serves(findings) => Ok(findings),
-        Tested::Unready(node) => Ok(vec![unready(node, are_enough)]),
+        TestResult::Serves(findings) => Ok(findings),
+        TestResult::Unready(node) => Ok(vec![unready_finding(node, are_enough)]),
     });
     findings.chain([together]).flat_map(|found| found.unwrap_or_else(failed)).collect()
 }
 
-/// What one beacon node has shown.
-enum Tested {
+/// One beacon node's test result.
+enum TestResult {
     Serves(Vec<Finding>),
     Unready(Unready),
 }
@@ -53,18 +55,18 @@ enum Tested {
 struct Unready {
     name: String,
     why: String,
-    /// It is for lack of its execution client.
+    /// Its execution client is the cause.
     is_optimistic: bool,
 }
 
-fn unavailable(detail: &str) -> Reason {
+fn unavailable_reason(detail: &str) -> Reason {
     Reason::BeaconUnavailable {
         detail: format!("a beacon node that is needed cannot serve duties ({detail})"),
     }
 }
 
-/// `are_enough`: duties go on with the other beacon nodes.
-fn unready(Unready { name, why, is_optimistic }: Unready, are_enough: bool) -> Finding {
+/// `are_enough`: the other beacon nodes cover the duties.
+fn unready_finding(Unready { name, why, is_optimistic }: Unready, are_enough: bool) -> Finding {
     let found = Grade::Failed.of(
         "beacon node",
         format!("{name}: {why}"),
@@ -72,7 +74,7 @@ fn unready(Unready { name, why, is_optimistic }: Unready, are_enough: bool) -> F
     );
     let detail = format!("beacon node {}", found.detail);
     let reason = match (is_optimistic, are_enough) {
-        (false, false) => unavailable(&found.detail),
+        (false, false) => unavailable_reason(&found.detail),
         (false, true) => Reason::SpareBeaconNodeDown { name, why },
         (true, false) => Reason::BeaconOptimistic { detail },
         (true, true) => Reason::BeaconNodeOptimistic { detail },
@@ -80,29 +82,29 @@ fn unready(Unready { name, why, is_optimistic }: Unready, are_enough: bool) -> F
     found.because(reason)
 }
 
-/// A node that does not answer is no error here: its status says why.
+/// Connects to beacon nodes. A timeout only shows in their status.
 async fn connect(settings: &Settings, rules: &NetworkRules) -> anyhow::Result<BeaconNodes> {
     let nodes = BeaconNodes::start(settings, Expectations::of(rules, None))?;
     timeout(CLIENT_TIMEOUT, nodes.chain()).await.ok().transpose()?;
     Ok(nodes)
 }
 
-async fn check_one(url: &str, config: &NodeConfig, rules: &NetworkRules) -> anyhow::Result<Tested> {
+async fn check_one(url: &str, config: &NodeConfig, rules: &NetworkRules) -> anyhow::Result<TestResult> {
     let nodes =
         connect(&Settings::new(vec![url.to_owned()], Duration::from_millis(rules.slot_millis())), rules)
             .await?;
-    let Some(status) = nodes.status().nodes.pop() else { return Ok(Tested::Serves(Vec::new())) };
+    let Some(status) = nodes.status().nodes.pop() else { return Ok(TestResult::Serves(Vec::new())) };
     let name = status.name;
     if let Some(why) = status.not_ready_because {
         let is_optimistic = status.optimistic == Some(true) && status.syncing == Some(false);
-        return Ok(Tested::Unready(Unready { name: name.to_string(), why, is_optimistic }));
+        return Ok(TestResult::Unready(Unready { name: name.to_string(), why, is_optimistic }));
     }
     let event = timeout(
         Duration::from_millis(rules.slot_millis().saturating_mul(EVENT_SLOTS)),
         nodes.subscribe().recv(),
     )
     .await;
-    let Some(status) = nodes.status().nodes.pop() else { return Ok(Tested::Serves(Vec::new())) };
+    let Some(status) = nodes.status().nodes.pop() else { return Ok(TestResult::Serves(Vec::new())) };
     let (head, latency) = (
         status.head_slot.unwrap_or_default(),
         Duration::from_micros(status.latency_micros.unwrap_or_default()),
@@ -115,7 +117,8 @@ async fn check_one(url: &str, config: &NodeConfig, rules: &NetworkRules) -> anyh
     if needs_relay {
         nodes.check_relays().await;
     }
-    let relay = nodes.status().nodes.pop().filter(|_| needs_relay).map(|node| relay(&name, &node.relay));
+    let relay =
+        nodes.status().nodes.pop().filter(|_| needs_relay).map(|node| relay_finding(&name, &node.relay));
     let of_node = |what: &str| format!("beacon node {name} {what}");
     let offline =
         |_: &str| Reason::BeaconNodeOptimistic { detail: of_node("reports its execution client offline") };
@@ -129,7 +132,7 @@ async fn check_one(url: &str, config: &NodeConfig, rules: &NetworkRules) -> anyh
             "beacon validators",
             validators.map(|_| format!("{name}: answers")),
             "duties cannot be fetched without this route: allow POST or GET /eth/v1/beacon/states/head/validators through every proxy",
-        ).coded(Code::ValidatorsUnknown),
+        ).with_code(Code::ValidatorsUnknown),
         Grade::at_most(latency.as_millis(), 100, 1_000).of(
             "beacon latency",
             format!("{name}: {}", millis(latency)),
@@ -150,11 +153,11 @@ async fn check_one(url: &str, config: &NodeConfig, rules: &NetworkRules) -> anyh
             LIVENESS_FLAGS,
         ).failed_because(|_| Reason::LivenessUnknown),
     ];
-    let deadlines = habits::deadlines(&name.to_string(), &chain.deadlines, rules);
-    Ok(Tested::Serves(findings.into_iter().chain(relay).chain(deadlines).collect()))
+    let deadlines = habits::check_deadlines(&name.to_string(), &chain.deadlines, rules);
+    Ok(TestResult::Serves(findings.into_iter().chain(relay).chain(deadlines).collect()))
 }
 
-fn relay(name: &impl Display, state: &RelayState) -> Finding {
+fn relay_finding(name: &impl Display, state: &RelayState) -> Finding {
     let (grade, detail, advice) = match state {
         RelayState::Working => (Grade::Ok, "a relay answers".to_owned(), ""),
         RelayState::None => (
@@ -182,7 +185,7 @@ fn relay(name: &impl Display, state: &RelayState) -> Finding {
     })
 }
 
-/// Forks and clock, which compare the nodes.
+/// Checks forks and clock on all nodes.
 async fn check_together(config: &NodeConfig, rules: &NetworkRules) -> anyhow::Result<Vec<Finding>> {
     let nodes = connect(&beacon_settings(config, rules), rules).await?;
     if nodes.status().head_slot().is_none() {
@@ -190,7 +193,7 @@ async fn check_together(config: &NodeConfig, rules: &NetworkRules) -> anyhow::Re
             .map(|what| Grade::Skipped.of(what, "no beacon node answers", REACH_IT))
             .into());
     }
-    // Head events may show a date to be wrong.
+    // Head events can expose a wrong `Date`.
     let _events = nodes.subscribe();
     sleep(CLOCK_SAMPLING).await;
     nodes.complete_clocks().await;
@@ -208,7 +211,7 @@ async fn check_together(config: &NodeConfig, rules: &NetworkRules) -> anyhow::Re
     if nodes.chain().await?.forks.epoch_of(BeaconFork::Gloas).is_some_and(|epoch| epoch != Epoch::FAR_FUTURE)
     {
         let versions: Vec<_> = status.nodes.iter().filter_map(|node| node.version.as_deref()).collect();
-        findings.extend(habits::under_gloas(&versions));
+        findings.extend(habits::check_gloas_clients(&versions));
     }
     findings.extend(status.nodes.iter().filter_map(|node| {
         let detail = format!("{}: {}", node.name, node.date_problem()?);
@@ -219,14 +222,14 @@ async fn check_together(config: &NodeConfig, rules: &NetworkRules) -> anyhow::Re
         );
         Some(found.because(Reason::BeaconNodeWrongDate { detail }))
     }));
-    findings.push(clock(
+    findings.push(clock_finding(
         &status.nodes.iter().filter_map(|node| node.clock).collect::<Vec<_>>(),
         rules.slot_millis(),
     ));
     Ok(findings)
 }
 
-fn clock(offsets: &[ClockOffset], slot_millis: u64) -> Finding {
+fn clock_finding(offsets: &[ClockOffset], slot_millis: u64) -> Finding {
     let advice = "check that chrony or systemd-timesyncd runs here and on the beacon nodes (timedatectl)";
     let state = ClockState::default().with_measurements(offsets);
     let Some(ahead) = state.ahead_millis else {
@@ -248,14 +251,16 @@ mod tests {
     fn only_a_relay_that_is_known_to_work_is_ok_and_none_fails_the_node() {
         let all =
             [RelayState::Working, RelayState::Unknown, RelayState::None, RelayState::Failing("502".into())];
-        let grades = all.map(|state| relay(&"a", &state).grade);
+        let grades = all.map(|state| relay_finding(&"a", &state).grade);
         assert_eq!(grades, [Grade::Ok, Grade::Skipped, Grade::Warning, Grade::Warning]);
     }
 
     #[test]
     fn a_beacon_node_is_blamed_neither_for_its_execution_client_nor_for_duties_that_go_on() {
         let code = |is_optimistic, are_enough| {
-            unready(Unready { name: "a".into(), why: "b".into(), is_optimistic }, are_enough).code.unwrap()
+            unready_finding(Unready { name: "a".into(), why: "b".into(), is_optimistic }, are_enough)
+                .code
+                .unwrap()
         };
         assert_eq!([code(false, false), code(false, true)], ["beacon_unavailable", "spare_beacon_node_down"]);
         assert_eq!([code(true, false), code(true, true)], ["beacon_optimistic", "beacon_node_optimistic"]);
@@ -263,7 +268,8 @@ mod tests {
 
     #[test]
     fn the_clock_is_graded_as_the_node_does() {
-        let at = |ahead_micros| clock(&[ClockOffset { ahead_micros, error_micros: 10_000 }], 12_000).grade;
+        let at =
+            |ahead_micros| clock_finding(&[ClockOffset { ahead_micros, error_micros: 10_000 }], 12_000).grade;
         assert_eq!([50_000, -200_000, 900_000].map(at), [Grade::Ok, Grade::Warning, Grade::Failed]);
     }
 }

@@ -1,4 +1,4 @@
-//! The committees of a running node, as that node judges them.
+//! Checks the committee health that a running node reports.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -12,7 +12,7 @@ use super::report::{Finding, Grade};
 
 const WHAT: &str = "committees";
 
-/// Names the gravest committee. It is a failure of this node only if none works.
+/// Reports the worst committee. The check fails only if no committee works.
 pub(super) fn check(all: &[Committee]) -> Finding {
     let counted: Vec<_> = all.iter().filter(|one| one.health() != State::Idle && !one.is_excused()).collect();
     let count = |holds: fn(State) -> bool| counted.iter().filter(|one| holds(one.health())).count();
@@ -30,11 +30,11 @@ pub(super) fn check(all: &[Committee]) -> Finding {
         counted.iter().min_by_key(|one| (Reverse(one.health()), Reverse(one.registered_validators)));
     if let Some((one, code)) = gravest.and_then(|one| Some((one, code_of(one)?))) {
         let operators: Vec<_> = one.operators.iter().map(|member| member.operator).collect();
-        // An older node gives no words.
+        // Older nodes send no summary.
         let words = if one.summary.is_empty() { "too few operators" } else { &one.summary };
         parts.push(format!("that of operators {} has {words}", listed(&operators)));
         let grade = if working == 0 && unknown == 0 { Grade::Failed } else { Grade::Warning };
-        return grade.of(WHAT, parts.join("; "), code.remedy()).coded(code);
+        return grade.of(WHAT, parts.join("; "), code.remedy()).with_code(code);
     }
     if working == 0 {
         let detail = if parts.len() > 1 { parts.join("; ") } else { "no recent duties".to_owned() };

@@ -1,4 +1,4 @@
-//! The doctor's verdict: its findings, which of them follow from another, and the first cause.
+//! The result of `capstan doctor`: its findings, which follow from others, and the root cause.
 
 use std::fmt::{self, Display};
 
@@ -14,7 +14,7 @@ use crate::commands::causes;
 pub(crate) struct Diagnosis {
     #[serde(flatten)]
     pub report: Report,
-    /// The running node's; of a stopped or an older node, those that the checks have found.
+    /// The running node's causes; for a stopped or older node, those the checks found.
     causes: Vec<Cause>,
 }
 
@@ -22,12 +22,12 @@ impl Diagnosis {
     pub(super) fn new(checks: Vec<Finding>, status: Option<&Status>, role: Role) -> Self {
         let reasons = checks.iter().filter_map(|finding| finding.reason.clone()).collect();
         let found = daemon::view::causes(&judge(reasons, role));
-        // An older node has sentences without causes.
+        // Older nodes send messages but no causes.
         let is_told =
             |status: &&Status| !status.causes.is_empty() || (status.ready && status.notes.is_empty());
         let causes = status.filter(is_told).map_or_else(|| found.clone(), |status| status.causes.clone());
         let place = |finding: Finding| {
-            let finding = refined(finding, &causes);
+            let finding = refine_stall_code(finding, &causes);
             let same = causes.iter().chain(&found).find(|cause| finding.code.as_ref() == Some(&cause.code));
             finding.explained_by(same.and_then(|cause| cause.explained_by.as_deref()))
         };
@@ -35,12 +35,13 @@ impl Diagnosis {
     }
 }
 
-/// The doctor sees only that a client's newest block is old. A running node knows whether the chain has a newer one.
-fn refined(finding: Finding, causes: &[Cause]) -> Finding {
+/// Refines "no new blocks" to a stalled execution client or a halted chain; only a running node can tell
+/// which.
+fn refine_stall_code(finding: Finding, causes: &[Cause]) -> Finding {
     let is_named = |code: &Code| causes.iter().any(|cause| cause.code == code.name());
     match [Code::ExecutionStalled, Code::ChainHalted].into_iter().find(is_named) {
         Some(code) if finding.code.as_deref() == Some(Code::NoNewBlocks.name()) => {
-            Finding { advice: Some(code.remedy().into()), ..finding.coded(code) }
+            Finding { advice: Some(code.remedy().into()), ..finding.with_code(code) }
         }
         Some(_) | None => finding,
     }
@@ -50,7 +51,8 @@ impl Display for Diagnosis {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.report.fmt(f)?;
         let all = &self.causes;
-        // A failure that no node would start with, such as a key that does not open, has no code and comes before any note.
+        // A failure that prevents startup, such as a key that does not decrypt, has no code and takes
+        // priority over notes.
         let has_worse =
             self.report.checks.iter().any(|found| found.grade == Grade::Failed && found.code.is_none());
         let is_named = |first: &&Cause| {
@@ -59,7 +61,7 @@ impl Display for Diagnosis {
         let mut failed = self.report.checks.iter().filter(|found| found.grade == Grade::Failed).peekable();
         let is_port =
             |found: &Finding| found.detail.starts_with("cannot listen on") && found.detail.contains("in use");
-        // A node that is replaced has a registered key: another one would sign nothing.
+        // A replacement node needs a registered key, or it would sign nothing.
         let is_unseen = |found: &Finding| {
             matches!((found.what, found.grade), ("shares", Grade::Skipped) | ("registration", Grade::Warning))
         };

@@ -12,14 +12,15 @@ use super::habits;
 use super::report::{Finding, Grade, millis};
 use crate::commands::CLIENT_TIMEOUT;
 
-/// Slots since the chain's last block, as the running node's beacon nodes tell; 0 unless one of them is fit to tell.
+/// Slots since the last block, according to the running node's beacon nodes; 0 if none of them is ready.
 pub(super) fn empty_slots(status: &api::Status) -> u64 {
     let is_told = status.beacon.nodes.iter().any(|node| node.not_ready_because.is_none());
     status.beacon.head_slot.filter(|_| is_told).map_or(0, |head| status.slot.saturating_sub(head))
 }
 
-/// A client is not failed for `empty_slots`, in which the chain had no block. They still warn: a beacon node that is cut off stalls its client too.
-/// `if_pruned` is the grade of one that lacks the contract's first block. Returns the findings of each client.
+/// Returns each execution client's findings. Lag due to `empty_slots` (slots without a block) only warns: an
+/// isolated beacon node stalls its client too. `if_pruned` is the grade of a client that lacks the contract's
+/// first block.
 pub(crate) async fn check(
     urls: &[Url],
     rules: &NetworkRules,
@@ -30,7 +31,7 @@ pub(crate) async fn check(
     if each.iter().all(|findings| findings.iter().any(|found| found.reason.is_some())) {
         return each;
     }
-    // The node goes on with the client that works.
+    // The node fails over to a working client.
     let as_spare = |found: Finding, url: &Url| {
         let (name, why) = (SafeUrl::from(url.clone()).to_string(), found.detail.clone());
         let reason = found.reason.is_some().then_some(Reason::SpareExecutionClientDown { name, why });
@@ -40,7 +41,7 @@ pub(crate) async fn check(
     spares.map(|(findings, url)| findings.into_iter().map(|found| as_spare(found, url)).collect()).collect()
 }
 
-fn unavailable(detail: &str) -> Reason {
+fn unavailable_reason(detail: &str) -> Reason {
     Reason::ExecutionUnavailable { detail: format!("execution client {detail}") }
 }
 
@@ -49,7 +50,9 @@ async fn check_one(url: &Url, rules: &NetworkRules, empty_slots: u64, if_pruned:
         Ok(client) => client,
         Err(error) => {
             let advice = "check that the execution client is on this network, and that execution.urls has its JSON-RPC port";
-            return vec![Grade::Failed.of("execution client", error, advice).failed_because(unavailable)];
+            return vec![
+                Grade::Failed.of("execution client", error, advice).failed_because(unavailable_reason),
+            ];
         }
     };
     let Probe { name, syncing, lags, head, head_time, latency, .. } = &client;
@@ -88,7 +91,7 @@ async fn check_one(url: &Url, rules: &NetworkRules, empty_slots: u64, if_pruned:
             "upgrade the client or allow this method: it is required on chains without bloom filters",
         ),
     ];
-    findings.extend(Box::pin(habits::old_headers(&client, rules)).await);
+    findings.extend(Box::pin(habits::check_old_headers(&client, rules)).await);
     findings
 }
 
@@ -99,7 +102,9 @@ async fn history(client: &Probe, rules: &NetworkRules, if_pruned: Grade) -> Find
             let detail = format!(
                 "{name}: has logs only from block {oldest} on, but the contract's first block is {first}"
             );
-            return if_pruned.of(what, detail, client.advice_on_history().await).failed_because(unavailable);
+            return if_pruned
+                .of(what, detail, client.advice_on_history().await)
+                .failed_because(unavailable_reason);
         }
         Ok(_) => client.read_first_block(rules).await,
         Err(error) => Err(error),
@@ -107,10 +112,10 @@ async fn history(client: &Probe, rules: &NetworkRules, if_pruned: Grade) -> Find
     let read = read.map(|()| format!("{name}: has the contract's first block, {first}"));
     Grade::Failed
         .on_error(what, read, "check that the client answers eth_getLogs and eth_getBlockReceipts")
-        .failed_because(unavailable)
+        .failed_because(unavailable_reason)
 }
 
-/// One of `execution.history_urls`.
+/// Checks one history client's URL.
 pub(crate) async fn check_history(url: Url, rules: &NetworkRules) -> Finding {
     let name = Probe::history(&url, rules, CLIENT_TIMEOUT).await;
     let detail = name.map(|name| format!("{name}: has the contract's first block, {}", rules.deploy_block));

@@ -1,4 +1,4 @@
-//! The gas limit that builders are told, against the chain's.
+//! Compares the gas limit sent to builders with the chain's.
 
 use operator::DEFAULT_GAS_LIMIT;
 use registry::Probe;
@@ -8,7 +8,7 @@ use url::Url;
 use super::report::{Finding, Grade};
 use crate::commands::CLIENT_TIMEOUT;
 
-/// Asks the first execution client that is at the head. `set` is `proposals.gas_limit`.
+/// Compares `set` (`proposals.gas_limit`) with the first synced execution client's.
 pub(crate) async fn check(set: Option<u64>, urls: &[Url], rules: &NetworkRules) -> Finding {
     for url in urls {
         if let Ok(Probe { gas_limit: Some(chain), lags: false, .. }) =
@@ -24,7 +24,7 @@ pub(crate) async fn check(set: Option<u64>, urls: &[Url], rules: &NetworkRules) 
     )
 }
 
-/// Far is more than a quarter of the chain's, either way.
+/// Warns if our gas limit is over 25% off the chain's.
 fn compare(set: Option<u64>, chain: u64) -> Finding {
     let (ours, source) = set
         .map_or((DEFAULT_GAS_LIMIT, "by default, unless the committee signs another value"), |set| {

@@ -1,4 +1,4 @@
-//! Where a client, though it works, differs from what duties expect.
+//! Checks for quirks of working clients that can affect duties.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,11 @@ const GETH_INDEXED_BLOCKS: u64 = 2_350_000;
 const ROUNDING_MILLIS: u64 = 10;
 
 /// Compares the deadlines of a beacon node's configuration with those that are built in.
-pub(super) fn deadlines(name: &str, theirs: &BTreeMap<String, u64>, rules: &NetworkRules) -> Option<Finding> {
+pub(super) fn check_deadlines(
+    name: &str,
+    theirs: &BTreeMap<String, u64>,
+    rules: &NetworkRules,
+) -> Option<Finding> {
     let differs = |(key, basis_points): (&String, &u64)| {
         let (ours, theirs) =
             (rules.due_millis(key)?, rules.slot_millis().saturating_mul(*basis_points) / 10_000);
@@ -29,8 +33,8 @@ pub(super) fn deadlines(name: &str, theirs: &BTreeMap<String, u64>, rules: &Netw
         .then(|| Grade::Warning.of("beacon deadlines", format!("{name}: {}", differences.join("; ")), advice))
 }
 
-/// `versions` are those of the beacon nodes that answer, on a chain that has scheduled Gloas.
-pub(super) fn under_gloas(versions: &[&str]) -> Option<Finding> {
+/// Warns if all responding beacon nodes are Grandine. For chains with Gloas scheduled.
+pub(super) fn check_gloas_clients(versions: &[&str]) -> Option<Finding> {
     let is_grandine = |version: &&str| version.to_lowercase().starts_with("grandine");
     (!versions.is_empty() && versions.iter().all(is_grandine)).then(|| {
         Grade::Warning.of(
@@ -41,8 +45,8 @@ pub(super) fn under_gloas(versions: &[&str]) -> Option<Finding> {
     })
 }
 
-/// For a first start that reads `blocks` from the client at `url`. Geth does not tell how far its index reaches.
-pub(super) async fn log_index(url: &Url, blocks: u64) -> Option<Finding> {
+/// Notes if a first sync of `blocks` exceeds Geth's default log index. Geth does not report its real extent.
+pub(super) async fn check_log_index(url: &Url, blocks: u64) -> Option<Finding> {
     let unindexed = blocks.checked_sub(GETH_INDEXED_BLOCKS)?;
     let version = Probe::version(url, CLIENT_TIMEOUT).await.ok()?;
     version.to_lowercase().starts_with("geth").then(|| {
@@ -54,8 +58,8 @@ pub(super) async fn log_index(url: &Url, blocks: u64) -> Option<Finding> {
     })
 }
 
-/// For a client that has pruned the contract's first block.
-pub(super) async fn old_headers(client: &Probe, rules: &NetworkRules) -> Option<Finding> {
+/// Warns if the contract's first block header is pruned.
+pub(super) async fn check_old_headers(client: &Probe, rules: &NetworkRules) -> Option<Finding> {
     (client.has_header(rules.deploy_block).await == Some(false)).then(|| {
         Grade::Warning.of(
             "execution headers",
@@ -82,15 +86,15 @@ mod tests {
             ("INCLUSION_LIST_DUE_BPS", 6_667),
         ];
         let mut theirs = BTreeMap::from(published.map(|(key, value)| (key.to_owned(), value)));
-        assert!(deadlines("a", &theirs, &rules).is_none());
+        assert!(check_deadlines("a", &theirs, &rules).is_none());
         theirs.insert("ATTESTATION_DUE_BPS_GLOAS".to_owned(), 2_000);
-        let found = deadlines("a", &theirs, &rules).unwrap();
+        let found = check_deadlines("a", &theirs, &rules).unwrap();
         assert_eq!(found.detail, "a: ATTESTATION_DUE_BPS_GLOAS is 2400 ms, and 3000 ms in Capstan");
     }
 
     #[test]
     fn grandine_is_warned_of_only_without_another_client() {
-        let warns = |versions: &[&str]| under_gloas(versions).is_some();
+        let warns = |versions: &[&str]| check_gloas_clients(versions).is_some();
         assert!(warns(&["Grandine/2.0.0"]) && !warns(&["Grandine/2.0.0", "teku/v26.8.0"]) && !warns(&[]));
     }
 }

@@ -1,4 +1,4 @@
-//! Disk, memory and open files, and with them the processor.
+//! Checks disk, memory, open files and CPU.
 
 use std::os::unix::fs::FileExt;
 use std::path::Path;
@@ -18,7 +18,7 @@ const WRITES: u64 = 15;
 
 /// `node` is the running node's process.
 pub(crate) fn check(data_dir: &Path, node: Option<Process>) -> Vec<Finding> {
-    let disk = check::nearest_folder(data_dir);
+    let disk = check::nearest_dir(data_dir);
     let read = |path: &str| fs::read_to_string(path).unwrap_or_default();
     let space: Vec<_> = disks::measure(disk).into_iter().map(disk_space).collect();
     let full = space.iter().find(|found| matches!(found.reason, Some(Reason::DiskFull { .. })));
@@ -26,21 +26,21 @@ pub(crate) fn check(data_dir: &Path, node: Option<Process>) -> Vec<Finding> {
         let untested = Grade::Skipped.of("disk speed", error, "run this as the node's user");
         untested.explained_by(full.and_then(|found| found.code.as_deref()))
     });
-    let folder = Grade::Failed.on_error(
+    let dir = Grade::Failed.on_error(
         "data folder",
-        check::data_folder(data_dir),
+        check::check_data_dir(data_dir),
         "run this as the node's user, who must own data_dir",
     );
-    [folder, speed]
+    [dir, speed]
         .into_iter()
         .chain(space)
         .chain([memory(read), processor::check(read), open_files(node)])
         .collect()
 }
 
-/// Every vote waits for two durable writes.
-fn disk_speed(folder: &Path) -> io::Result<Finding> {
-    let file = tempfile::tempfile_in(folder)?;
+/// Times a disk sync; attesting needs two.
+fn disk_speed(dir: &Path) -> io::Result<Finding> {
+    let file = tempfile::tempfile_in(dir)?;
     let write = |number| {
         let began = Instant::now();
         file.write_all_at(&[1; 4096], number * 4096).and_then(|()| file.sync_data()).map(|()| began.elapsed())
@@ -54,7 +54,7 @@ fn disk_speed(folder: &Path) -> io::Result<Finding> {
     Ok(found.failed_because(|_| Reason::DiskSlow { millis: whole_millis(median) }))
 }
 
-/// It warns well before the node does, since the databases have yet to grow.
+/// Grades free space, warning well before the node does: databases grow.
 fn disk_space(disk: Disk) -> Finding {
     let (what, advice) = ("disk space", "keep 10 GiB free: a full disk stops all signing");
     let Some(free) = disk.space.map(|space| space.free_bytes / MIB) else {

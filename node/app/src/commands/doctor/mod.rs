@@ -1,4 +1,4 @@
-//! `capstan doctor`: tests the machine and everything outside that duties depend on.
+//! `capstan doctor`: tests the machine and the external services that duties need.
 
 pub(super) mod beacon_node;
 mod committees;
@@ -102,7 +102,7 @@ pub(super) async fn examine(args: &DoctorArgs, out: Output) -> anyhow::Result<Di
     ));
     checks.push(Grade::Failed.on_error(
         "network key",
-        check::network_key_file(&config.p2p.key_file),
+        check::check_network_key(&config.p2p.key_file),
         "check p2p.key_file",
     ));
     checks.push(
@@ -140,7 +140,7 @@ pub(super) async fn examine(args: &DoctorArgs, out: Output) -> anyhow::Result<Di
             true => Some(Box::pin(start::check(&config, &rules, keys.as_ref(), out)).await),
             false => None,
         };
-        // A node that has read the history needs it again only if it loses its registry.
+        // A synced node needs old logs again only if it loses its registry.
         let can_do_without = match &outlook {
             Some(outlook) => outlook.history.as_ref().is_none_or(|found| found.grade != Grade::Failed),
             None => status.is_some_and(|status| status.operator.id.is_some()),
@@ -180,22 +180,22 @@ pub(super) async fn examine(args: &DoctorArgs, out: Output) -> anyhow::Result<Di
     checks.extend(outlook.findings);
     checks.extend(traces::check(&config.traces).await);
     checks.extend(status.iter().flat_map(node::check));
-    // A node that runs has tried all this itself, and says in its notes what fails.
+    // A running node makes these probes itself, and reports failures in its notes.
     if status.is_none() {
-        checks.extend(check::reach(&config).await.into_iter().map(peers::probed));
+        checks.extend(check::probe_reachability(&config).await.into_iter().map(peers::probe_finding));
     }
     checks.extend(match &status {
         Some(status) => peers::check(&node, status, &config.p2p)
             .await
             .unwrap_or_else(|error| vec![Grade::Failed.of("peers", error, "see the node's log")]),
-        None if is_running => without_api(&config, denial),
-        None => without_node(&config, role),
+        None if is_running => findings_without_api(&config, denial),
+        None => findings_without_node(&config, role),
     });
 
     Ok(Diagnosis::new(checks, status.as_ref(), role))
 }
 
-/// Settings that only a start would find fault with.
+/// Checks settings that only startup would reject.
 fn refused_settings(config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding> {
     let found = |found: check::Finding| {
         let (grade, advice) = if found.ok {
@@ -205,10 +205,10 @@ fn refused_settings(config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding> {
         };
         grade.of(found.what, found.detail.trim_start_matches("warning: "), advice)
     };
-    check::settings(config, rules).into_iter().map(found).collect()
+    check::check_settings(config, rules).into_iter().map(found).collect()
 }
 
-fn without_api(config: &NodeConfig, denial: Option<anyhow::Error>) -> Vec<Finding> {
+fn findings_without_api(config: &NodeConfig, denial: Option<anyhow::Error>) -> Vec<Finding> {
     let address = SocketAddr::new(config.api.listen, config.api.port);
     let silent = Grade::Failed.of(
         "node",
@@ -222,8 +222,8 @@ fn without_api(config: &NodeConfig, denial: Option<anyhow::Error>) -> Vec<Findin
     std::iter::once(denial.map_or(silent, denied)).chain(NEED_THE_NODE.map(skipped)).collect()
 }
 
-fn without_node(config: &NodeConfig, role: Role) -> Vec<Finding> {
-    let ports = check::ports(config).into_iter().map(|port| {
+fn findings_without_node(config: &NodeConfig, role: Role) -> Vec<Finding> {
+    let ports = check::check_ports(config).into_iter().map(|port| {
         Grade::Failed.when(!port.ok).of(port.what, port.detail, "free the port before starting the node")
     });
     let skipped =

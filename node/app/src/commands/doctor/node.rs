@@ -1,11 +1,12 @@
-//! What the running node says of itself. The doctor has no opinion of its own here, so it cannot disagree with `capstan status`.
+//! Turns the running node's status into findings. Nothing is judged anew here, so they cannot disagree with
+//! `capstan status`.
 
 use api::{Cause, Status};
 use health::{Code, Fault, Reason, Urgency};
 
 use super::processor::ADVICE;
 use super::report::{Finding, Grade};
-use crate::commands::causes::{is_obstructing, roots, words};
+use crate::commands::causes::{is_obstructing, message, roots};
 
 const NOTE: &str = "this does not affect readiness";
 
@@ -20,17 +21,17 @@ pub(super) fn check(status: &Status) -> Vec<Finding> {
         let found = Grade::Warning.when(basis.is_wrong());
         found
             .of("registry", basis.to_string(), "see CHECKPOINTS.md in the manual")
-            .coded(Code::CheckpointWrong)
+            .with_code(Code::CheckpointWrong)
     });
     let mut findings = vec![readiness(status), lag.because(Reason::Overloaded { millis })];
     findings.extend(basis);
     findings.extend(status.registry.completeness.audit.iter().map(|audit| Grade::Ok.of("audit", audit, "")));
-    // Why others do not is among the node's causes.
+    // The node's causes explain unready shares.
     let api::ValidatorsStatus { ready, mine, .. } = status.validators;
     findings.extend((ready > 0).then(|| Grade::Ok.of("shares", format!("{ready} of {mine} can sign"), "")));
     let all = &status.causes;
     if all.is_empty() {
-        // An older node has only sentences.
+        // Older nodes send no causes.
         findings.extend(status.notes.iter().map(|note| Grade::Warning.of("note", note, NOTE)));
     }
     let is_note =
@@ -39,7 +40,7 @@ pub(super) fn check(status: &Status) -> Vec<Finding> {
     findings
 }
 
-/// Names the root causes alone.
+/// Readiness, by root causes.
 fn readiness(status: &Status) -> Finding {
     let (what, all) = ("node", &status.causes);
     if status.ready {
@@ -54,10 +55,10 @@ fn readiness(status: &Status) -> Finding {
     with_remedy(Grade::Failed.of(what, named.join("; "), ""), first)
 }
 
-/// What is as it should be, such as a new operator without validators, is no warning.
+/// Reports a note. A harmless one, such as having no validators yet, is no warning.
 fn note(cause: &Cause) -> Finding {
     let is_harmless = cause.fault == Fault::Nobody.name() && cause.urgency == Urgency::None.name();
-    with_remedy(Grade::Warning.when(!is_harmless).of("note", words(cause), NOTE), cause)
+    with_remedy(Grade::Warning.when(!is_harmless).of("note", message(cause), NOTE), cause)
 }
 
 fn with_remedy(found: Finding, cause: &Cause) -> Finding {

@@ -1,4 +1,4 @@
-//! What only a running node knows: its peers, its committees, and whether others can reach it.
+//! Checks a running node's peers, its committees, and whether others can reach it.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -20,27 +20,31 @@ pub(super) async fn check(node: &Source, status: &Status, p2p: &P2pSection) -> a
     let Committees { committees, .. } = node.ask("/v1/committees").await?;
     let connected = || peers.iter().filter(|peer| peer.state == "connected");
     let meshed = || connected().filter(|peer| !peer.mesh.is_empty());
-    let mut findings =
-        vec![Grade::Warning.when(connected().count() < 3).of("peers", versions(connected()), OPEN_PORTS)];
+    let mut findings = vec![Grade::Warning.when(connected().count() < 3).of(
+        "peers",
+        summarise_versions(connected()),
+        OPEN_PORTS,
+    )];
     if status.validators.mine > 0 {
-        let detail = format!("on the committees' subnets: {}", versions(meshed()));
+        let detail = format!("on the committees' subnets: {}", summarise_versions(meshed()));
         findings.push(Grade::at_least(meshed().count(), 3, 1).of("committee peers", detail, OPEN_PORTS));
     }
-    // That of a host name is in the node's record.
+    // For a host name, use the announced IP.
     let stated = || status.peers.addresses.iter().find_map(|address| ip_in(address));
     let external = p2p.external_address.as_ref().and_then(|host| host.ip().or_else(stated));
     findings.extend([super::committees::check(&committees), reachable(&peers, external)]);
     if status.validators.mine == 0 {
-        excuse_idle(&mut findings);
+        skip_port_findings(&mut findings);
     }
     let is_alone = connected().next().is_none();
-    let coded =
-        |found: Finding| if is_alone && found.code.is_none() { found.coded(Code::NoPeers) } else { found };
+    let coded = |found: Finding| {
+        if is_alone && found.code.is_none() { found.with_code(Code::NoPeers) } else { found }
+    };
     Ok(findings.into_iter().map(coded).collect())
 }
 
-/// A host name, a trusted peer or the router, before the start.
-pub(super) fn probed((what, found): Probed) -> Finding {
+/// Grades a probe of a host name, trusted peer or the router.
+pub(super) fn probe_finding((what, found): Probed) -> Finding {
     let grade = Grade::Warning.when(found.is_err());
     grade.of(
         what,
@@ -53,8 +57,9 @@ fn ip_in(multiaddress: &str) -> Option<IpAddr> {
     multiaddress.split('/').nth(2)?.parse().ok()
 }
 
-/// Peers are sought by subnet, and a node without validators is on none: their absence says nothing about its ports.
-fn excuse_idle(findings: &mut [Finding]) {
+/// Skips the port findings of a node without validators: it is on no subnet, so a lack of peers proves
+/// nothing.
+fn skip_port_findings(findings: &mut [Finding]) {
     for finding in findings.iter_mut().filter(|finding| finding.advice.as_deref() == Some(OPEN_PORTS)) {
         finding.grade = Grade::Skipped;
         finding.advice = Some(
@@ -63,7 +68,7 @@ fn excuse_idle(findings: &mut [Finding]) {
     }
 }
 
-pub(crate) fn versions<'a>(peers: impl Iterator<Item = &'a Peer>) -> String {
+pub(crate) fn summarise_versions<'a>(peers: impl Iterator<Item = &'a Peer>) -> String {
     let mut counts = BTreeMap::<&str, usize>::new();
     for peer in peers {
         *counts
@@ -74,7 +79,8 @@ pub(crate) fn versions<'a>(peers: impl Iterator<Item = &'a Peer>) -> String {
     if named.is_empty() { "none".to_owned() } else { named.join(", ") }
 }
 
-/// A peer that dialled in proves the TCP port. One with a private address proves it only for a node that announces a private address itself.
+/// Checks that an inbound peer proves the TCP port open. A peer with a private address counts only if our
+/// external address is private too.
 pub(crate) fn reachable(peers: &[Peer], external: Option<IpAddr>) -> Finding {
     let inbound: Vec<_> = peers.iter().filter(|peer| peer.direction.as_deref() == Some("inbound")).collect();
     let address = |peer: &&Peer| ip_in(peer.address.as_ref()?);

@@ -1,23 +1,24 @@
-//! Whether work on this machine waits for the processor.
+//! Checks this machine for CPU contention.
 //!
-//! It only warns: the node may have a higher priority than what waits. Whether the node itself starves is its `lag`.
+//! It only warns: the node may have a higher priority than the waiting tasks. The `lag` check covers the
+//! node.
 
 use super::report::{Finding, Grade};
 
 pub(super) const ADVICE: &str = "duties are waiting for CPU: move other work off this machine, or raise the CPU limit of the container or unit";
-/// The share of time in which work waits, in percent, that a machine with room to spare stays below.
+/// Warning threshold for the share of time in which tasks wait for a CPU, in percent.
 const BUSY_PERCENT: f64 = 25.0;
-/// The share of scheduling periods in which a container may hit its limit, in percent.
+/// Warning threshold for a container's throttled CPU scheduling periods, in percent.
 const THROTTLED_PERCENT: u64 = 10;
 
-/// `read` gives the text of a file, or nothing.
+/// `read` returns a file's text, or "".
 pub(super) fn check(read: impl Fn(&str) -> String) -> Finding {
     let pressure = pressure(&read("/proc/pressure/cpu"))
         .map(|percent| (percent > BUSY_PERCENT, format!("tasks wait for CPU {percent:.0} % of the time")));
-    // The second is the place under cgroup v1.
+    // The second path is for cgroup v1.
     let throttling = ["/sys/fs/cgroup/cpu.stat", "/sys/fs/cgroup/cpu/cpu.stat"]
         .into_iter()
-        .find_map(|path| throttled(&read(path)))
+        .find_map(|path| throttled_percent(&read(path)))
         .map(|percent| {
             (
                 percent > THROTTLED_PERCENT,
@@ -35,7 +36,7 @@ pub(super) fn check(read: impl Fn(&str) -> String) -> Finding {
     Grade::Warning.when(is_short.contains(&true)).of("processor", details.join("; "), ADVICE)
 }
 
-/// The higher of the last ten seconds and the last minute.
+/// CPU pressure: the higher of the 10 s and 60 s averages.
 fn pressure(text: &str) -> Option<f64> {
     let fields = text.lines().find_map(|line| line.strip_prefix("some "))?.split_whitespace();
     let averages =
@@ -43,8 +44,7 @@ fn pressure(text: &str) -> Option<f64> {
     averages.filter_map(|percent| percent.parse().ok()).reduce(f64::max)
 }
 
-/// `None` without a limit.
-fn throttled(stat: &str) -> Option<u64> {
+fn throttled_percent(stat: &str) -> Option<u64> {
     let field = |name| stat.lines().find_map(|line| line.strip_prefix(name)?.trim().parse::<u64>().ok());
     field("nr_throttled ")?.saturating_mul(100).checked_div(field("nr_periods ")?)
 }

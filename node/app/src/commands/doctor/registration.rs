@@ -11,22 +11,22 @@ use crate::output::Output;
 
 const WHAT: &str = "registration";
 
-/// What the contract says of the operator.
-pub(super) enum Terms {
+/// The operator's state in the contract.
+pub(super) enum Lookup {
     Found(OperatorTerms),
     Unregistered,
-    /// With what each client has failed.
+    /// The error of each client tried.
     NotKnown(Vec<ChainError>),
 }
 
-/// With its `id`, no log is read. Without, a history client stands in for clients that have pruned them.
+/// Looks the operator up by `id`, or else by key in the logs, with history clients as a fallback.
 pub(super) async fn look_up(
     config: &NodeConfig,
     rules: &NetworkRules,
     key: &OperatorPublicKey,
     id: Option<OperatorId>,
     out: Output,
-) -> Terms {
+) -> Lookup {
     let mut problems = Vec::new();
     let history = config.execution.history_urls.iter().filter(|_| id.is_none());
     for url in config.execution.urls.iter().chain(history) {
@@ -38,14 +38,14 @@ pub(super) async fn look_up(
             }
         };
         match Box::pin(lookup).await {
-            Ok(terms) => return terms.map_or(Terms::Unregistered, Terms::Found),
+            Ok(terms) => return terms.map_or(Lookup::Unregistered, Lookup::Found),
             Err(error) => problems.push(error),
         }
     }
-    Terms::NotKnown(problems)
+    Lookup::NotKnown(problems)
 }
 
-impl Terms {
+impl Lookup {
     pub(super) const fn is_removed(&self) -> bool {
         matches!(self, Self::Found(terms) if terms.is_removed)
     }
@@ -67,13 +67,13 @@ impl Terms {
                     "run `capstan operator register`, or check operator.key_file",
                 )
                 .because(Reason::OperatorUnregistered),
-            Self::NotKnown(problems) => not_looked_up(problems),
+            Self::NotKnown(problems) => failed_lookup_finding(problems),
         }
     }
 }
 
-/// No client has the logs in which the key would be found.
-pub(super) fn pruned() -> Finding {
+/// The finding if the registration's logs are pruned.
+pub(super) fn pruned_finding() -> Finding {
     Grade::Skipped.of(
         WHAT,
         "the execution client has pruned the contract's events",
@@ -81,8 +81,8 @@ pub(super) fn pruned() -> Finding {
     )
 }
 
-/// A client that has answered tells more than one that is down, and its connection needs no fixing.
-fn not_looked_up(problems: &[ChainError]) -> Finding {
+/// Reports a failed lookup, preferring the error of a client that responded: it says more.
+fn failed_lookup_finding(problems: &[ChainError]) -> Finding {
     let has_answered = |error: &&ChainError| {
         !matches!(
             error,
@@ -90,21 +90,21 @@ fn not_looked_up(problems: &[ChainError]) -> Finding {
         )
     };
     match problems.iter().find(has_answered) {
-        Some(ChainError::Pruned { .. }) => pruned(),
+        Some(ChainError::Pruned { .. }) => pruned_finding(),
         Some(error) => {
             let advice = "the execution client answers, but not with what this check needs: fix what is named here, or \
                           run this again while the node is running";
-            Grade::Skipped.of(WHAT, in_settings(error), advice)
+            Grade::Skipped.of(WHAT, with_setting_names(error), advice)
         }
         None => {
-            let problem = problems.last().map(in_settings).unwrap_or_default();
+            let problem = problems.last().map(with_setting_names).unwrap_or_default();
             Grade::Skipped.of(WHAT, problem, "fix the execution client connection first")
         }
     }
 }
 
-/// These errors name the flags of the staking commands, which `doctor` lacks.
-fn in_settings(error: &ChainError) -> String {
+/// Formats `error` with settings in place of flags that `doctor` lacks.
+fn with_setting_names(error: &ChainError) -> String {
     let text = error.to_string().replace("--execution-url; ", "");
     text.replace("--execution-url", "execution.urls").replace("--network", "network.name")
 }
@@ -121,8 +121,8 @@ mod tests {
     fn the_connection_is_blamed_only_if_no_client_has_answered() {
         let pruned = ChainError::Refused { method: "eth_getLogs", code: 4444, message: "pruned".into() };
         let blames_connection = |found: &Finding| found.advice.as_deref().unwrap().contains("connection");
-        assert!(blames_connection(&not_looked_up(&[down()])));
-        let found = not_looked_up(&[pruned, down()]);
+        assert!(blames_connection(&failed_lookup_finding(&[down()])));
+        let found = failed_lookup_finding(&[pruned, down()]);
         assert!(!blames_connection(&found) && found.detail.contains("pruned"), "{found:?}");
     }
 
@@ -130,7 +130,7 @@ mod tests {
     fn no_flag_is_advised() {
         for error in [down(), ChainError::Pruned { block: 7 }] {
             assert!(error.to_string().contains("--"));
-            let found = not_looked_up(&[error]);
+            let found = failed_lookup_finding(&[error]);
             assert!(!format!("{found:?}").contains("--"), "{found:?}");
         }
     }

@@ -13,19 +13,19 @@ use types::text::printable;
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Grade {
     Ok,
-    /// It cannot be tested as things are.
+    /// The check could not be run.
     Skipped,
     Warning,
     Failed,
 }
 
 impl Grade {
-    /// For a figure that should be low.
+    /// Grades a value; lower is better.
     pub(crate) fn at_most<T: PartialOrd + Copy>(value: T, good: T, bearable: T) -> Self {
         Self::Warning.when(value > good).max(Self::Failed.when(value > bearable))
     }
 
-    /// For a figure that should be high.
+    /// Grades a value; higher is better.
     pub(crate) fn at_least<T: PartialOrd + Copy>(value: T, good: T, bearable: T) -> Self {
         Self::Warning.when(value < good).max(Self::Failed.when(value < bearable))
     }
@@ -35,7 +35,7 @@ impl Grade {
         if is_wrong { self } else { Self::Ok }
     }
 
-    /// A finding of this grade. A good one needs no advice.
+    /// Creates a finding of this grade; `Ok` has no advice.
     pub(crate) fn of(self, what: &'static str, detail: impl Display, advice: &'static str) -> Finding {
         Finding {
             grade: self,
@@ -48,7 +48,7 @@ impl Grade {
         }
     }
 
-    /// A finding of this grade for an error, else a good one.
+    /// Creates a finding: this grade for `Err`, else `Ok`.
     pub(crate) fn on_error(
         self,
         what: &'static str,
@@ -68,22 +68,23 @@ pub(crate) struct Finding {
     pub what: &'static str,
     pub detail: String,
     pub advice: Option<Cow<'static, str>>,
-    /// The code that a node has for the same cause. It is text, since a newer node may have further ones.
+    /// The node's health code for this problem. A string, since newer nodes may have more codes.
     pub code: Option<String>,
-    /// The code of the cause from which this follows.
+    /// Code of the root cause of this finding.
     pub explained_by: Option<String>,
-    /// What a node would say of it.
+    /// The matching health reason.
     #[serde(skip)]
     pub reason: Option<Reason>,
 }
 
 impl Finding {
-    /// With this code, unless nothing is wrong.
-    pub(crate) fn coded(self, code: Code) -> Self {
+    /// Sets the code of a warning or failure.
+    pub(crate) fn with_code(self, code: Code) -> Self {
         if self.grade < Grade::Warning { self } else { Self { code: Some(code.name().to_owned()), ..self } }
     }
 
-    /// With this reason and its code, unless nothing is wrong. The causes of a stopped node are made of these reasons.
+    /// Sets the reason and code of a warning or failure. A stopped node's causes are derived from these
+    /// reasons.
     pub(crate) fn because(self, reason: impl Into<Option<Reason>>) -> Self {
         match reason.into().filter(|_| self.grade >= Grade::Warning) {
             Some(reason) => {
@@ -93,13 +94,15 @@ impl Finding {
         }
     }
 
-    /// As [`Self::because`], for a reason that is an obstacle and so no match for a mere warning. It is made from the detail.
+    /// As [`Self::because`], but for failures only, as the reason makes a node unready. `reason` is given the
+    /// detail.
     pub(crate) fn failed_because(self, reason: impl FnOnce(&str) -> Reason) -> Self {
         let reason = (self.grade == Grade::Failed).then(|| reason(&self.detail));
         self.because(reason)
     }
 
-    /// As a consequence of the cause with this code, if there is one. Its own advice would send the reader to the wrong place.
+    /// Links the finding to its root cause, if any, and replaces its own advice, which would mislead the
+    /// reader.
     pub(crate) fn explained_by(self, cause: Option<&str>) -> Self {
         let Some(cause) = cause else { return self };
         let advice =
@@ -110,7 +113,7 @@ impl Finding {
 
 #[derive(Serialize)]
 pub(crate) struct Report {
-    /// The worst of all.
+    /// The worst grade.
     pub grade: Grade,
     pub checks: Vec<Finding>,
 }
@@ -121,7 +124,6 @@ impl Report {
     }
 }
 
-/// For a reason's sentence.
 pub(crate) fn whole_millis(time: Duration) -> u64 {
     time.as_millis().try_into().unwrap_or(u64::MAX)
 }
@@ -133,16 +135,16 @@ pub(crate) fn millis(time: Duration) -> String {
 impl Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for Finding { grade, what, detail, advice, code, .. } in &self.checks {
-            let mark = match grade {
+            let label = match grade {
                 Grade::Ok => "ok",
                 Grade::Skipped => "skipped",
                 Grade::Warning => "WARNING",
                 Grade::Failed => "FAILED",
             };
-            // Peers and servers choose parts of this text, and must not steer the terminal.
+            // Peers and servers control parts of this text, so remove terminal escapes.
             let safe = |text: &str| printable(text, " ", usize::MAX);
             let code = code.as_ref().map(|code| format!(" [{code}]")).unwrap_or_default();
-            writeln!(f, "{mark:8} {what:19} {}{}", safe(detail), safe(&code))?;
+            writeln!(f, "{label:8} {what:19} {}{}", safe(detail), safe(&code))?;
             advice.iter().try_for_each(|advice| writeln!(f, "{:28} -> {}", "", safe(advice)))?;
         }
         Ok(())

@@ -9,7 +9,7 @@ use daemon::inspection::Stored;
 use daemon::rehearsal::Rehearsal;
 use registry::{Rehearsed, ShareFault};
 
-use super::registration::Terms;
+use super::registration::Lookup;
 use super::report::{Finding, Grade};
 
 const WHAT: &str = "shares";
@@ -23,8 +23,8 @@ pub(crate) fn not_known(why: &str) -> Finding {
     Grade::Skipped.of(WHAT, format!("how many would sign cannot be told: {why}"), "fix that, and try again")
 }
 
-/// "3 of 4 shares would sign, `when`", and how many would not for each reason.
-fn counted(signing: usize, when: &str, others: &[String], config: &NodeConfig) -> String {
+/// Formats "3 of 4 shares would sign, `when`", then the rest by reason.
+fn describe_counts(signing: usize, when: &str, others: &[String], config: &NodeConfig) -> String {
     let all = signing.saturating_add(others.len());
     let mut text = format!("{signing} of {} would sign", plural(all, "share"));
     if all == 0 {
@@ -41,7 +41,7 @@ fn counted(signing: usize, when: &str, others: &[String], config: &NodeConfig) -
     text
 }
 
-/// The checkpoint that a start would take.
+/// Reports the checkpoint used at startup.
 pub(crate) fn checkpoint(Rehearsal { taken, sources, warnings, .. }: &Rehearsal) -> Finding {
     let first =
         format!("{} at block {}, from {}", taken.digest, taken.block.number, plural(*sources, "source"));
@@ -53,7 +53,8 @@ pub(crate) fn checkpoint(Rehearsal { taken, sources, warnings, .. }: &Rehearsal)
     )
 }
 
-/// A share that waits signs at any node that has read the logs, so a move would cost its duties. A broken one signs nowhere.
+/// Grades a checkpoint's shares. Waiting ones fail the check: unlike broken ones, they sign on a node synced
+/// from logs.
 pub(crate) fn of_checkpoint(rehearsal: &Rehearsal, config: &NodeConfig) -> Finding {
     let Rehearsed { operator, signing, not_signing, proven, unproven_recipients, lacking, opened, .. } =
         &rehearsal.taken;
@@ -63,7 +64,7 @@ pub(crate) fn of_checkpoint(rehearsal: &Rehearsal, config: &NodeConfig) -> Findi
     let minutes = rehearsal.wait.as_secs().div_ceil(60);
     let when = format!("within {} after the checkpoint is loaded", plural(minutes, "minute"));
     let faults: Vec<_> = not_signing.iter().map(|(_, fault)| fault.to_string()).collect();
-    let mut detail = counted(signing.len(), &when, &faults, config);
+    let mut detail = describe_counts(signing.len(), &when, &faults, config);
     let trusted = signing.len().saturating_sub(*proven);
     let mut add = |applies: bool, words: &dyn Display| detail.extend(applies.then(|| format!("; {words}")));
     add(!opened && !signing.is_empty(), &"they were not decrypted");
@@ -83,7 +84,7 @@ pub(crate) fn of_checkpoint(rehearsal: &Rehearsal, config: &NodeConfig) -> Findi
         .of(WHAT, detail, ADVICE)
 }
 
-/// After a gap, a share that the registry signs with needs no new proof.
+/// Counts shares that the stored registry already signs with as proven.
 pub(super) fn keep_proven(taken: &mut Rehearsed, stored: &Stored) {
     if stored.checkpoint.is_some_and(|basis| basis.signs_unproven) {
         return;
@@ -96,7 +97,7 @@ pub(super) fn keep_proven(taken: &mut Rehearsed, stored: &Stored) {
     taken.signing.extend(known);
 }
 
-/// Never a failure: a node that has a registry does better running, and only then finds what its shares wait for.
+/// Grades a stored registry's shares. Never fails: only a running node can fetch what its shares wait for.
 pub(super) fn of_registry(stored: &Stored, config: &NodeConfig) -> Finding {
     let trusts = config.checkpoint.trust_shares;
     let faults = stored.not_signing.iter().map(|(_, fault)| *fault);
@@ -110,7 +111,7 @@ pub(super) fn of_registry(stored: &Stored, config: &NodeConfig) -> Finding {
     let signing = stored.signing.len().saturating_sub(stored.braked).saturating_add(trusted.len());
     let when =
         format!("as soon as the node has caught up from block {}, or in the epoch after", stored.block);
-    let mut detail = counted(signing, &when, &others, config);
+    let mut detail = describe_counts(signing, &when, &others, config);
     let ends_trust = !trusts && stored.checkpoint.is_some_and(|basis| basis.signs_unproven);
     if ends_trust {
         detail += "; but checkpoint.trust_shares is off now, so those without a proof would wait";
@@ -118,26 +119,26 @@ pub(super) fn of_registry(stored: &Stored, config: &NodeConfig) -> Finding {
     Grade::Warning.when(ends_trust || !others.is_empty()).of(WHAT, detail, "see CHECKPOINTS.md in the manual")
 }
 
-/// Before any log is read, the contract's count is all there is.
-pub(super) fn of_contract(terms: &Terms, config: &NodeConfig) -> Finding {
+/// Estimates the shares from the contract's validator count.
+pub(super) fn of_contract(terms: &Lookup, config: &NodeConfig) -> Finding {
     match terms {
-        Terms::Found(terms) if terms.is_removed => {
+        Lookup::Found(terms) if terms.is_removed => {
             Grade::Failed.of(WHAT, "no share would sign: the operator was removed", "register a new key")
         }
-        Terms::Found(terms) => {
+        Lookup::Found(terms) => {
             let count = usize::try_from(terms.validators.saturating_add(terms.legacy_validators));
             let mut found = of_logs(count.unwrap_or(usize::MAX), config);
             found.detail += " (by the contract's count; no share was decrypted)";
             found
         }
-        Terms::Unregistered => unregistered(),
-        Terms::NotKnown(_) => not_known(&terms.finding().detail),
+        Lookup::Unregistered => unregistered(),
+        Lookup::NotKnown(_) => not_known(&terms.finding().detail),
     }
 }
 
-/// Shares that are read from the logs wait for nothing else.
+/// Reports shares read from logs, which need no proof.
 pub(crate) fn of_logs(count: usize, config: &NodeConfig) -> Finding {
-    Grade::Ok.of(WHAT, counted(count, AFTER_READING, &[], config), "")
+    Grade::Ok.of(WHAT, describe_counts(count, AFTER_READING, &[], config), "")
 }
 
 fn unregistered() -> Finding {

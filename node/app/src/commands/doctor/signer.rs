@@ -1,4 +1,4 @@
-//! The remote signer: whether it fits, how far away it is, and whether it holds the shares.
+//! Checks the remote signer: its compatibility, its latency, and whether it has the shares.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use types::NetworkRules;
 
 use super::report::{Finding, Grade, millis, whole_millis};
 
-/// A vote waits for up to five round trips.
+/// Attesting takes up to five round trips.
 const GOOD: Duration = Duration::from_millis(20);
 const BEARABLE: Duration = Duration::from_millis(200);
 
@@ -33,7 +33,7 @@ pub(super) async fn check(
             return vec![Grade::Failed.of("signer", error, ADVICE).because(reason)];
         }
     };
-    // The running node also knows whether the chain fits.
+    // A running node also detects a chain mismatch.
     let seen = status.and_then(|status| status.signer.as_ref());
     let problem = seen.and_then(|seen| seen.problem.as_ref());
     let mut findings = vec![

@@ -31,7 +31,7 @@ pub(super) async fn check(
     let (members, grade) =
         (answers.len(), if answers.iter().any(Result::is_ok) { Grade::Warning } else { Grade::Failed });
     let finding = |answer: anyhow::Result<String>| {
-        // A node goes on as long as one member answers.
+        // The node works while one etcd member is up.
         let error = answer.as_ref().err().filter(|_| grade == Grade::Failed);
         let reason = error.and_then(anyhow::Error::downcast_ref).map(StandbyError::reason);
         grade.on_error("etcd", answer, "no machine can sign without an etcd quorum").because(reason)

@@ -1,6 +1,7 @@
-//! What a start would come to, for a node that does not run: its databases, where its registry would come from, and its shares.
+//! Predicts the startup of a stopped node: checks its databases, the source of its registry, and its shares.
 //!
-//! `doctor` and `run --check` both print this. A source or a history client is asked only if the start would ask it.
+//! Used by `doctor` and `run --check`. Checkpoint sources and history clients are queried only if startup
+//! would.
 
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt;
@@ -22,26 +23,26 @@ use crate::commands::CLIENT_TIMEOUT;
 use crate::exit::Exit;
 use crate::output::Output;
 
-/// All that was found.
+/// Startup forecast.
 #[derive(Default)]
-pub(crate) struct Outlook {
-    /// Nothing is said of a data directory without a registry that is in order.
+pub(crate) struct StartupForecast {
+    /// The databases' check; `None` if they are fine but there is no registry.
     pub databases: Option<(Finding, Exit)>,
-    /// Why the logs that are needed cannot be read, if no checkpoint takes their place.
+    /// Why the required logs are unavailable, unless a checkpoint replaces them.
     pub history: Option<Finding>,
-    /// The checkpoint, the shares and the audit.
+    /// Findings on checkpoint, shares, audit.
     pub findings: Vec<Finding>,
-    /// The operator in the contract.
+    /// The registration check.
     pub registration: Option<Finding>,
 }
 
 /// Whether the logs from some block on can be read.
 pub(crate) enum Logs {
-    /// They can; with the chain's newest block.
+    /// Available; `head` is the latest block.
     Kept { head: u64 },
-    /// Every client answers, and none has them.
+    /// Every client has pruned the logs.
     Pruned(Finding),
-    /// A client that may have them does not answer, or syncs.
+    /// A client that may have the logs is down or syncing.
     NotKnown(String),
 }
 
@@ -51,12 +52,12 @@ pub(crate) async fn check(
     rules: &NetworkRules,
     keys: Option<&Keys>,
     out: Output,
-) -> Outlook {
+) -> StartupForecast {
     let stored = match inspect(config, rules, keys).await {
         Ok(stored) => stored,
         Err(refusal) => {
             let findings = keys.iter().map(|_| shares::not_known("see `databases`")).collect();
-            return Outlook { databases: Some(refusal), findings, ..Outlook::default() };
+            return StartupForecast { databases: Some(refusal), findings, ..StartupForecast::default() };
         }
     };
     let databases = stored.as_ref().map(|stored| {
@@ -67,19 +68,19 @@ pub(crate) async fn check(
     });
     let next = stored.as_ref().map_or(rules.deploy_block, |stored| stored.block.saturating_add(1));
     let has_sources = !config.checkpoint.sources.is_empty();
-    let start = Start { config, rules, keys, stored: stored.as_ref(), out };
+    let start = StartupCheck { config, rules, keys, stored: stored.as_ref(), out };
     if has_sources && stored.is_none() {
         return start.by_checkpoint().await;
     }
     let outlook = match logs_from(next, config, rules).await {
         Logs::Pruned(_) if has_sources => start.by_checkpoint().await,
         Logs::Kept { head } => start.by_logs(head).await,
-        Logs::Pruned(found) => start.stuck(found),
+        Logs::Pruned(found) => start.without_logs(found),
         Logs::NotKnown(why) => {
-            start.stuck(Grade::Skipped.of("execution history", why, "fix the execution client first"))
+            start.without_logs(Grade::Skipped.of("execution history", why, "fix the execution client first"))
         }
     };
-    Outlook { databases, ..outlook }
+    StartupForecast { databases, ..outlook }
 }
 
 async fn inspect(
@@ -87,13 +88,13 @@ async fn inspect(
     rules: &NetworkRules,
     keys: Option<&Keys>,
 ) -> Result<Option<Stored>, (Finding, Exit)> {
-    let folder = &config.data_dir;
+    let dir = &config.data_dir;
     let names = ["history.redb", "registry", "journal"];
-    if names.iter().all(|name| matches!(folder.join(name).try_exists(), Ok(false))) {
+    if names.iter().all(|name| matches!(dir.join(name).try_exists(), Ok(false))) {
         return Ok(None);
     }
     let refusal = |error: &anyhow::Error, text: String| match Exit::of(error) {
-        Exit::Ok | Exit::Failed if !is_of_the_content(error) => {
+        Exit::Ok | Exit::Failed if !is_content_error(error) => {
             let advice = "run this as the node's user, with room for a copy of the databases in TMPDIR";
             (Grade::Skipped.of("databases", text, advice), Exit::Failed)
         }
@@ -109,18 +110,18 @@ async fn inspect(
     let inspected = Box::pin(inspection::inspect(config, rules, keys, scratch.path(), CLIENT_TIMEOUT)).await;
     inspected.map_err(|error| {
         let text = format!("{error:#}");
-        // A copy that cannot be written is named as it is.
-        let [copy, original] = [scratch.path(), folder].map(|path| path.display().to_string());
+        // Name the original path, unless the copy failed.
+        let [copy, original] = [scratch.path(), dir].map(|path| path.display().to_string());
         refusal(&error, if Exit::of(&error) == Exit::Failed { text } else { text.replace(&copy, &original) })
     })
 }
 
-/// The engine refuses the copy for what is in it, and so the original too.
-fn is_of_the_content(error: &anyhow::Error) -> bool {
+/// Whether the database's content is at fault, and not just the copying.
+fn is_content_error(error: &anyhow::Error) -> bool {
     matches!(error.downcast_ref(), Some(error @ StoreError::Engine { .. }) if !error.may_pass())
 }
 
-/// Asks the execution clients, and the history clients if none of those has block `next`.
+/// Checks whether an execution client, or else a history client, has logs from `next` on.
 pub(crate) async fn logs_from(next: u64, config: &NodeConfig, rules: &NetworkRules) -> Logs {
     let parsed = |urls: &[String]| urls.iter().filter_map(|url| url.parse().ok()).collect::<Vec<Url>>();
     let ask = async |url: Url| {
@@ -153,7 +154,7 @@ pub(crate) async fn logs_from(next: u64, config: &NodeConfig, rules: &NetworkRul
     }
 }
 
-struct Start<'a> {
+struct StartupCheck<'a> {
     config: &'a NodeConfig,
     rules: &'a NetworkRules,
     keys: Option<&'a Keys>,
@@ -161,26 +162,26 @@ struct Start<'a> {
     out: Output,
 }
 
-impl Start<'_> {
-    fn stuck(&self, history: Finding) -> Outlook {
+impl StartupCheck<'_> {
+    fn without_logs(&self, history: Finding) -> StartupForecast {
         let found = |_| match history.grade {
             Grade::Failed => Grade::Failed.of("shares", "no share would sign", "see `execution history`"),
             Grade::Ok | Grade::Skipped | Grade::Warning => shares::not_known("no execution client tells"),
         };
-        Outlook {
+        StartupForecast {
             findings: self.keys.iter().map(found).collect(),
             registration: self
                 .keys
                 .filter(|_| history.grade == Grade::Failed)
-                .map(|_| registration::pruned()),
+                .map(|_| registration::pruned_finding()),
             history: Some(history),
             databases: None,
         }
     }
 
-    async fn by_logs(&self, head: u64) -> Outlook {
+    async fn by_logs(&self, head: u64) -> StartupForecast {
         let Self { config, rules, stored, .. } = *self;
-        let mut outlook = Outlook::default();
+        let mut outlook = StartupForecast::default();
         if !config.checkpoint.sources.is_empty() {
             let detail = "not needed, so no source was asked: the registry goes on from the logs";
             outlook.findings.push(Grade::Ok.of("checkpoint", detail, ""));
@@ -195,7 +196,9 @@ impl Start<'_> {
             outlook.registration = Some(terms.finding());
         }
         if let (None, Some(Ok(url))) = (stored, config.execution.urls.first().map(|url| url.parse())) {
-            outlook.findings.extend(habits::log_index(&url, head.saturating_sub(rules.deploy_block)).await);
+            outlook
+                .findings
+                .extend(habits::check_log_index(&url, head.saturating_sub(rules.deploy_block)).await);
         }
         let rests_on_checkpoint = stored.is_some_and(|stored| stored.checkpoint.is_some());
         let is_long = head.saturating_sub(rules.deploy_block) > Timing::of(rules).proven_first;
@@ -205,7 +208,7 @@ impl Start<'_> {
         outlook
     }
 
-    async fn by_checkpoint(&self) -> Outlook {
+    async fn by_checkpoint(&self) -> StartupForecast {
         let Self { config, rules, keys, stored, out } = *self;
         out.note("trying the checkpoint as a start would; on a public network this takes minutes");
         let operator = keys.map(|keys| Operator { key: keys.public.clone(), opener: keys.opener() });
@@ -214,22 +217,23 @@ impl Start<'_> {
             Some(Err(why)) => {
                 let (cause, advice) = ("no checkpoint was taken", "fix `checkpoint` first");
                 let shares = keys.map(|_| shares::not_known(cause));
-                return Outlook {
-                    findings: std::iter::once(not_taken(&why)).chain(shares).collect(),
+                return StartupForecast {
+                    findings: std::iter::once(rejected_checkpoint_finding(&why)).chain(shares).collect(),
                     registration: keys.map(|_| Grade::Skipped.of("registration", cause, advice)),
-                    ..Outlook::default()
+                    ..StartupForecast::default()
                 };
             }
-            None => return Outlook::default(),
+            None => return StartupForecast::default(),
         };
-        let mut outlook = Outlook { findings: vec![shares::checkpoint(&rehearsal)], ..Outlook::default() };
+        let mut outlook =
+            StartupForecast { findings: vec![shares::checkpoint(&rehearsal)], ..StartupForecast::default() };
         if let Some(keys) = keys {
             if let Some(stored) = stored {
                 shares::keep_proven(&mut rehearsal.taken, stored);
             }
             outlook.findings.push(shares::of_checkpoint(&rehearsal, config));
             let terms = match rehearsal.taken.operator {
-                None => registration::Terms::Unregistered,
+                None => registration::Lookup::Unregistered,
                 id => registration::look_up(config, rules, &keys.public, id, out).await,
             };
             outlook.registration = Some(terms.finding());
@@ -239,8 +243,8 @@ impl Start<'_> {
     }
 }
 
-/// A checkpoint that a start would not take. One that cannot be confirmed may be true, and is of no use either.
-pub(crate) fn not_taken(why: &NotTaken) -> Finding {
+/// Reports a checkpoint that startup would reject. An unconfirmed one may be correct, but is unusable too.
+pub(crate) fn rejected_checkpoint_finding(why: &NotTaken) -> Finding {
     let advice = match why {
         NotTaken::Unconfirmed(_) => "fix the execution client, or use a newer checkpoint",
         NotTaken::Unavailable(_) | NotTaken::Refused(_) => {
@@ -251,7 +255,8 @@ pub(crate) fn not_taken(why: &NotTaken) -> Finding {
     Grade::Failed.of("checkpoint", why, advice).failed_because(reason)
 }
 
-/// What reading the whole history in the background will take. No duty waits for it, but only it shows a false checkpoint.
+/// Reports the cost of the background audit of all logs. No duty waits for it, but only it detects a false
+/// checkpoint.
 pub(crate) async fn audit(config: &NodeConfig, rules: &NetworkRules, rests_on_checkpoint: bool) -> Finding {
     let advice = "no duty waits for it, but the registry rests on the checkpoint until the audit has run: see CHECKPOINTS.md in the manual";
     match Box::pin(daemon::audit::forecast(config, rules)).await {

@@ -1,4 +1,4 @@
-//! Whether the receiver of traces takes them.
+//! Checks the receivers of exported traces.
 
 use daemon::config::TracesSection;
 use daemon::traces::Receivers;

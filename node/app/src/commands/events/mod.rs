@@ -1,4 +1,4 @@
-//! `capstan events`: read the event log, and look after its subscribers.
+//! `capstan events`: reads the event log, and manages its subscribers.
 
 mod read;
 mod subscribers;

@@ -15,7 +15,7 @@ use crate::ledger::source::{PlaceArgs, Source};
 use crate::output::Output;
 
 const PAGE: usize = 1_000;
-/// Below the time that a node has for an answer.
+/// Long-poll time; below the request timeout.
 const WAIT_SECONDS: u64 = 5;
 const RECONNECT: Duration = Duration::from_millis(500);
 const MAX_CURSOR_FILE: u64 = 256;
@@ -73,18 +73,18 @@ pub(super) async fn run(args: &ReadArgs, out: Output) -> anyhow::Result<()> {
         final_only: args.final_only,
     };
     let filter = text.parse().map_err(|error| usage(error.0))?;
-    // A follower that opened the journal would keep the node from starting.
+    // With `--follow`, an open journal would keep the node from starting.
     let source =
         if args.follow { Source::running(&args.place)? } else { Source::open(&args.place, out).await? };
-    if let Source::Journal { log, folder } = source {
+    if let Source::Journal { log, folder: dir } = source {
         drop(log);
-        let log = EventLog::open_existing(&folder)?;
+        let log = EventLog::open_existing(&dir)?;
         return print_pages(args, out, async |start| Ok(log.read(start, &filter, PAGE)?)).await;
     }
     print_pages(args, out, async |start| {
         let mut is_announced = false;
         loop {
-            match ask(&source, start, &text, args.follow).await {
+            match fetch_page(&source, start, &text, args.follow).await {
                 Err(error)
                     if args.follow && error.downcast_ref().is_some_and(api_client::Error::is_transient) =>
                 {
@@ -100,8 +100,13 @@ pub(super) async fn run(args: &ReadArgs, out: Output) -> anyhow::Result<()> {
     .await
 }
 
-async fn ask(source: &Source, start: Start, filter: &FilterText, follow: bool) -> anyhow::Result<Page> {
-    // `now` becomes a cursor at once, or a restart of the node while we wait would move it.
+async fn fetch_page(
+    source: &Source,
+    start: Start,
+    filter: &FilterText,
+    follow: bool,
+) -> anyhow::Result<Page> {
+    // Resolve `now` to a cursor at once, or a node restart during the wait would move it.
     let wait = if follow && start != Start::Now { WAIT_SECONDS } else { 0 };
     let query = [
         ("after", &start.to_string()),
@@ -139,7 +144,7 @@ async fn print_pages(
     }
 }
 
-/// One write for each line, so that a killed process leaves no half line.
+/// Prints an event in one write, so that a kill leaves no partial line.
 fn print(event: &Event, out: Output) -> io::Result<()> {
     let line = match out.is_json() {
         true => serde_json::to_string(event)?,

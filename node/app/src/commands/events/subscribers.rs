@@ -49,9 +49,9 @@ pub(super) async fn run(command: &SubscribersCommand, out: Output) -> anyhow::Re
             let status: EventsStatus = Source::running(place)?.ask("/v1/events/subscribers").await?;
             out.result(
                 &status,
-                lines(
+                format_lines(
                     &status.subscribers,
-                    subscriber,
+                    format_subscriber,
                     "no subscribers: configure them in events.subscribers_file",
                 ),
             )
@@ -60,7 +60,7 @@ pub(super) async fn run(command: &SubscribersCommand, out: Output) -> anyhow::Re
             let (source, query) = (Source::running(place)?, [("subscriber", subscriber)]);
             let found: api::DeadLetters =
                 source.send(Method::GET, "/v1/events/dead-letters", |request| request.query(&query)).await?;
-            out.result(&found, lines(&found.dead_letters, letter, "no dead letters"))
+            out.result(&found, format_lines(&found.dead_letters, format_dead_letter, "no dead letters"))
         }
         SubscribersCommand::Resend { id, action } => {
             let done: api::Resent = action.post("/v1/events/resend", id.as_deref()).await?;
@@ -95,11 +95,11 @@ impl SubscriberArgs {
     }
 }
 
-fn lines<T>(all: &[T], line: fn(&T) -> String, none: &str) -> String {
+fn format_lines<T>(all: &[T], line: fn(&T) -> String, none: &str) -> String {
     if all.is_empty() { none.to_owned() } else { all.iter().map(line).collect::<Vec<_>>().join("\n") }
 }
 
-fn subscriber(status: &SubscriberStatus) -> String {
+fn format_subscriber(status: &SubscriberStatus) -> String {
     let SubscriberStatus { name, delivered, backlog, dead_letters, left_out, problem } = status;
     let problem = problem.as_ref().map(|problem| format!("; last attempt: {problem}")).unwrap_or_default();
     format!(
@@ -107,7 +107,7 @@ fn subscriber(status: &SubscriberStatus) -> String {
     )
 }
 
-fn letter(DeadLetter { subscriber, reason, refused_at, queued, event }: &DeadLetter) -> String {
+fn format_dead_letter(DeadLetter { subscriber, reason, refused_at, queued, event }: &DeadLetter) -> String {
     let queued = if *queued { " (queued again)" } else { "" };
     format!("{refused_at}  {subscriber}  {}  {}  {reason}{queued}", event.kind, event.id)
 }

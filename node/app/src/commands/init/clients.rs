@@ -16,18 +16,18 @@ use crate::commands::CLIENT_TIMEOUT;
 use crate::exit::usage;
 use crate::output::Output;
 
-/// For the timeouts of the first requests, when the network is not known yet.
-const USUAL_SLOT: Duration = Duration::from_secs(12);
+/// Slot time for request timeouts until the network is known.
+const DEFAULT_SLOT_TIME: Duration = Duration::from_secs(12);
 
 /// Clients that answer, all on one network.
 pub(super) struct Clients {
-    /// Only its addresses are set.
+    /// Only the URLs are set.
     pub config: NodeConfig,
     pub rules: NetworkRules,
 }
 
-/// Reads addresses as `capstan run` does.
-pub(super) fn read(beacon: &[String], execution: &[String], history: &[String]) -> Result<NodeConfig> {
+/// Parses URLs as `capstan run` does.
+pub(super) fn parse_urls(beacon: &[String], execution: &[String], history: &[String]) -> Result<NodeConfig> {
     let flags = [("beacon.urls", beacon), ("execution.urls", execution), ("execution.history_urls", history)];
     let flags = flags.map(|(key, values)| Flag { key, values: values.to_vec() }).into();
     Ok(load_partial(&Layers { flags, ..Layers::default() })?.config)
@@ -43,7 +43,7 @@ impl Clients {
         };
         let beacon = given(&args.beacon_url, "beacon node", "http://127.0.0.1:5052")?;
         let execution = given(&args.execution_url, "execution client", "http://127.0.0.1:8545")?;
-        let config = read(&beacon, &execution, &args.history_url)?;
+        let config = parse_urls(&beacon, &execution, &args.history_url)?;
         if config.beacon.urls.is_empty() || config.execution.urls.is_empty() {
             return Err(usage("addresses of the clients needed: pass --beacon-url and --execution-url"));
         }
@@ -61,7 +61,7 @@ impl Clients {
             chains.extend(beacon_chain(url).await?);
         }
         chains.extend(named.iter().map(|rules| ("--network".to_owned(), rules.chain_id)));
-        let rules = one_network(&chains, named)?;
+        let rules = common_network(&chains, named)?;
         for url in &urls {
             match Box::pin(Probe::connect(url, &rules, CLIENT_TIMEOUT)).await {
                 Ok(_) => {}
@@ -77,10 +77,10 @@ impl Clients {
     }
 }
 
-/// A beacon node's name and its execution chain, if it tells that.
+/// Returns a beacon node's name and chain id, if it reports one.
 async fn beacon_chain(url: &str) -> Result<Option<(String, u64)>> {
     let nodes =
-        BeaconNodes::start(&Settings::new(vec![url.to_owned()], USUAL_SLOT), Expectations::default())?;
+        BeaconNodes::start(&Settings::new(vec![url.to_owned()], DEFAULT_SLOT_TIME), Expectations::default())?;
     let chain = timeout(CLIENT_TIMEOUT, nodes.chain()).await;
     let name = format!("beacon node {}", SafeUrl::from(url.parse::<url::Url>()?));
     let Ok(chain) = chain else {
@@ -92,8 +92,8 @@ async fn beacon_chain(url: &str) -> Result<Option<(String, u64)>> {
     Ok(chain?.deposit_chain_id.map(|id| (name, id)))
 }
 
-/// `chains` are the chain ids, each with who has told it.
-fn one_network(chains: &[(String, u64)], named: Option<NetworkRules>) -> Result<NetworkRules> {
+/// The network that all (source, chain id) pairs share.
+fn common_network(chains: &[(String, u64)], named: Option<NetworkRules>) -> Result<NetworkRules> {
     let built_in = |id: u64| {
         NetworkRules::builtin_names().flat_map(NetworkRules::builtin).find(|rules| rules.chain_id == id)
     };
@@ -124,7 +124,7 @@ mod tests {
 
     #[test]
     fn the_network_is_found_by_its_chain_id() {
-        let on = |ids: [u64; 2]| one_network(&[("a".to_owned(), ids[0]), ("b".to_owned(), ids[1])], None);
+        let on = |ids: [u64; 2]| common_network(&[("a".to_owned(), ids[0]), ("b".to_owned(), ids[1])], None);
         assert_eq!(on([560_048; 2]).unwrap().name, "hoodi");
         assert!(on([560_048, 1]).unwrap_err().to_string().contains("a is on hoodi, but b is on mainnet"));
         assert!(on([100; 2]).unwrap_err().to_string().starts_with("unknown network: a is on chain 100"));

@@ -1,4 +1,5 @@
-//! The files that `init` writes. All are planned first, and the configuration is written last: where it exists, the rest is complete.
+//! The files that `init` writes. All are planned first, and the configuration is written last: where it
+//! exists, the rest is complete.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
@@ -29,7 +30,7 @@ const PACKAGE_DATA: &str = "/var/lib/capstan";
 const HEADER: &str =
     "# SETTINGS.md in the manual lists all settings. Relative paths start in this directory.\n";
 
-/// The directory of a configuration, and what is to be written into it.
+/// The configuration's directory, and the files planned for it.
 pub(super) struct Directory {
     config: PathBuf,
     path: PathBuf,
@@ -49,8 +50,8 @@ impl Directory {
     }
 
     /// Refuses flags that the existing configuration contradicts, since they would be ignored.
-    pub(super) fn must_fit(&self, args: &InitArgs, existing: &NodeConfig) -> Result<()> {
-        let given = clients::read(&args.beacon_url, &args.execution_url, &args.history_url)?;
+    pub(super) fn check_flags_match(&self, args: &InitArgs, existing: &NodeConfig) -> Result<()> {
+        let given = clients::parse_urls(&args.beacon_url, &args.execution_url, &args.history_url)?;
         let lacks = |given: &[String], existing: &[String]| {
             let same = |one: &String, other: &String| url::Url::parse(one) == url::Url::parse(other);
             given.iter().any(|one| !existing.iter().any(|other| same(one, other)))
@@ -116,7 +117,8 @@ impl Directory {
         Ok(())
     }
 
-    /// Takes the key and the password that exist, and makes the others. Returns whether the key has a password.
+    /// Plans to copy an existing key and password, or to generate them. Returns whether the key has a
+    /// password.
     fn plan_key(&mut self, args: &InitArgs, data_dir: &Path, out: Output) -> Result<bool> {
         let here = |name: &str| Some(self.path.join(name)).filter(|path| path.symlink_metadata().is_ok());
         let (key, password_file) =
@@ -137,7 +139,7 @@ impl Directory {
                 )));
             }
             operator_key::open(&key, password_file.as_deref(), out)?;
-            // The key first: after an interruption, a password alone would get a new key.
+            // Copy the key first: if interrupted, a lone password would get a new key.
             self.copy(&key, KEY)?;
             password_file.iter().try_for_each(|file| self.copy(file, PASSWORD))?;
             return Ok(is_encrypted);
@@ -162,7 +164,7 @@ impl Directory {
         Ok(true)
     }
 
-    /// Two configurations with one key would be a duplicate instance.
+    /// Finds a configuration using the key: a duplicate instance.
     fn other_user_of_the_key(&self) -> Option<PathBuf> {
         let mut paths = fs::read_dir(&self.path).ok()?.flatten().map(|entry| entry.path());
         paths.find(|path| {
@@ -171,7 +173,7 @@ impl Directory {
         })
     }
 
-    /// Plans a copy, unless it is there already.
+    /// Plans a file copy, unless it exists.
     fn copy(&mut self, from: &Path, name: &str) -> Result<()> {
         let (path, text) = (self.path.join(name), files::read_secret(from)?.text);
         if !files::read_secret(&path).is_ok_and(|there| there.text == text) {
@@ -181,8 +183,8 @@ impl Directory {
         Ok(())
     }
 
-    /// Root becomes the directory's owner, so that the files are the node's and the checks see what the node will.
-    /// Returns whether the command was run as root for another user.
+    /// If run as root, switches to the directory's owner, so that the node owns the files and the checks see
+    /// what it will. Returns whether the user was switched.
     pub(super) fn become_owner(&self) -> Result<bool> {
         let owner = fs::metadata(&self.path).ok().filter(|owner| geteuid().is_root() && owner.uid() != 0);
         let Some(owner) = owner else { return Ok(false) };
@@ -192,12 +194,12 @@ impl Directory {
             .with_context(|| {
                 format!("cannot become the owner of {}: run this as that user", self.path.display())
             })?;
-        // A change of user resets this.
+        // `setuid` resets this flag.
         crate::dumps::forbid().context("cannot disable core dumps")?;
         Ok(true)
     }
 
-    /// Returns the files that were written.
+    /// Writes the files; returns the paths.
     pub(super) fn write(self) -> Result<Vec<PathBuf>> {
         files::create_folder(&self.path)?;
         self.planned.iter().try_for_each(|(path, _)| files::refuse_existing(path))?;

@@ -1,4 +1,4 @@
-//! The ways to the contract's history, for execution clients that have pruned it.
+//! Advice for when the execution clients have pruned the contract's old logs.
 
 use daemon::config::NodeConfig;
 use daemon::setup::execution_urls;
@@ -8,11 +8,11 @@ use types::NetworkRules;
 use crate::commands::CLIENT_TIMEOUT;
 use crate::commands::doctor::start::{Logs, logs_from};
 
-/// A client needs the receipts of so many blocks to go on from the checkpoints that nodes offer.
+/// Blocks whose receipts a client must keep to continue from a checkpoint that nodes serve.
 const BLOCKS_FOR_A_CHECKPOINT: u64 = 1_000;
 
-/// Each way, whether it works with these clients, and how long it takes. Empty if the node needs none.
-pub(super) async fn ways(config: &NodeConfig, rules: &NetworkRules) -> Vec<String> {
+/// Lists the ways to get the contract's history, with feasibility and duration. Empty if not needed.
+pub(super) async fn list_options(config: &NodeConfig, rules: &NetworkRules) -> Vec<String> {
     let has_another = !config.checkpoint.sources.is_empty() || config.data_dir.join("registry").exists();
     if has_another || !matches!(logs_from(rules.deploy_block, config, rules).await, Logs::Pruned(_)) {
         return Vec::new();

@@ -1,4 +1,4 @@
-//! `capstan init`: from the addresses of two clients to a node that can start.
+//! `capstan init`: sets up a node from the URLs of its two clients.
 
 mod clients;
 mod directory;
@@ -52,11 +52,12 @@ pub struct InitArgs {
     /// A network file, if the clients are on no built-in network; or the name that they must have
     #[arg(long, value_name = "NAME|FILE")]
     pub network: Option<String>,
-    /// The configuration to write [default: /etc/capstan/capstan.toml if that directory exists, else capstan.toml]
+    /// The configuration to write [default: /etc/capstan/capstan.toml if that directory exists, else
+    /// capstan.toml]
     #[arg(long, value_name = "FILE")]
     pub config: Option<PathBuf>,
     /// Data directory [default: /var/lib/capstan for /etc/capstan, else data beside the configuration]
-    #[arg(long, value_name = "DIR", value_parser = super::node_args::directory())]
+    #[arg(long, value_name = "DIR", value_parser = super::node_args::data_dir_parser())]
     pub data_dir: Option<PathBuf>,
     /// An operator key to copy, instead of making one
     #[arg(long, value_name = "FILE")]
@@ -75,7 +76,7 @@ struct Initialized {
     /// Other SSV clients on this machine.
     other_nodes: Vec<neighbours::Neighbour>,
     doctor: Diagnosis,
-    /// The ways to the contract's history, if the execution clients lack it.
+    /// How to get the contract's history, if the execution clients lack it.
     history: Vec<String>,
     /// What to know before the first start.
     warnings: Vec<&'static str>,
@@ -85,7 +86,7 @@ struct Initialized {
 /// Runs the command.
 ///
 /// # Errors
-/// The clients or the files that exist cannot be used, and nothing is written; or a check fails afterwards.
+/// The clients or existing files are unusable, and nothing is written; or a check fails afterwards.
 pub async fn run(args: &InitArgs, out: Output) -> anyhow::Result<()> {
     let has_package = Path::new(PACKAGE_CONFIG).parent().is_some_and(Path::is_dir);
     let usual = Path::new(if has_package { PACKAGE_CONFIG } else { "capstan.toml" });
@@ -95,7 +96,7 @@ pub async fn run(args: &InitArgs, out: Output) -> anyhow::Result<()> {
     other_nodes.iter().for_each(|node| out.note(node));
 
     if file.exists() {
-        directory.must_fit(args, &locate(&file)?)?;
+        directory.check_flags_match(args, &locate(&file)?)?;
         out.note(format_args!("{} exists, and stays as it is", file.display()));
     } else {
         let asks = !other_nodes.is_empty() && args.key.is_none() && out.is_for_a_person();
@@ -111,7 +112,7 @@ pub async fn run(args: &InitArgs, out: Output) -> anyhow::Result<()> {
     let doctor = Box::pin(doctor::examine(&DoctorArgs { config: Some(file.clone()) }, out)).await?;
     let config = load_config(Some(&file))?.config;
     let rules = daemon::setup::rules(&config)?;
-    let history = Box::pin(history::ways(&config, &rules)).await;
+    let history = Box::pin(history::list_options(&config, &rules)).await;
     let next = next_commands(&doctor, &file, if is_for_root { "sudo " } else { "" });
     let is_unregistered = grade_of(&doctor, "registration") == Some(Grade::Warning);
     let is_new = !config.data_dir.join("history.redb").exists();

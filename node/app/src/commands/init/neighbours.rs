@@ -1,4 +1,4 @@
-//! A Go node or an Anchor on this machine. Its operator probably wants a trial or a move, not a new key.
+//! Detects a local Go node or Anchor, whose operator probably wants a trial or a move, not a new key.
 
 use std::path::{Path, PathBuf};
 use std::{fmt, fs};
@@ -16,7 +16,7 @@ const MAX_FILE: u64 = 64 * 1024;
 pub(super) struct Neighbour {
     /// `ssv` or `anchor`.
     client: &'static str,
-    /// What `capstan trial` reads its settings from, if that was found.
+    /// The client's settings file for `capstan trial`, if found.
     file: Option<PathBuf>,
 }
 
@@ -29,7 +29,8 @@ pub(super) fn find(directory: &Path) -> Vec<Neighbour> {
         go_file.map(|file| Neighbour { client: "ssv", file: Some(file) }).into_iter().collect();
     for process in fs::read_dir("/proc").into_iter().flatten().flatten() {
         let file = process.path().join("cmdline");
-        let running = fs::read(&file).ok().and_then(|words| running(&String::from_utf8_lossy(&words), file));
+        let running =
+            fs::read(&file).ok().and_then(|words| parse_cmdline(&String::from_utf8_lossy(&words), file));
         if let Some(one) = running.filter(|one| found.iter().all(|known| known.client != one.client)) {
             found.push(one);
         }
@@ -37,8 +38,8 @@ pub(super) fn find(directory: &Path) -> Vec<Neighbour> {
     found
 }
 
-/// `words` are the content of a process's `cmdline`, which is at `file`.
-fn running(words: &str, file: PathBuf) -> Option<Neighbour> {
+/// Recognises an SSV client by `words`, read from its `cmdline` `file`.
+fn parse_cmdline(words: &str, file: PathBuf) -> Option<Neighbour> {
     let mut words = words.split('\0');
     match Path::new(words.next()?).file_name()?.to_str()? {
         "ssvnode" if words.any(|word| word == "start-node") => Some(Neighbour { client: "ssv", file: None }),
@@ -68,7 +69,8 @@ mod tests {
 
     #[test]
     fn only_a_running_node_counts() {
-        let client = |words: &str| running(&words.replace(' ', "\0"), PathBuf::new()).map(|one| one.client);
+        let client =
+            |words: &str| parse_cmdline(&words.replace(' ', "\0"), PathBuf::new()).map(|one| one.client);
         assert_eq!(client("/go/bin/ssvnode start-node --config=/config/config.yaml"), Some("ssv"));
         assert_eq!(client("anchor node --network hoodi"), Some("anchor"));
         assert_eq!(["anchor build", "vi ssvnode start-node", ""].map(client), [None; 3]);

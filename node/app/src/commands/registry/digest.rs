@@ -51,7 +51,7 @@ struct NodeDigest {
 }
 
 pub(super) async fn run(args: &DigestArgs, out: Output) -> anyhow::Result<()> {
-    if args.block.is_some() || args.place.folder()?.is_some() {
+    if args.block.is_some() || args.place.data_dir()?.is_some() {
         let shown = Shown::of(&args.place.read(args.block)?);
         return out.result(&shown, &shown);
     }

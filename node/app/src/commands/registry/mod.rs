@@ -1,4 +1,4 @@
-//! `capstan registry`: the contract's state as this node knows it, compared and handed on.
+//! `capstan registry`: compares, exports and imports the node's copy of contract state.
 
 mod digest;
 mod restore;
@@ -42,7 +42,7 @@ pub async fn run(command: RegistryCommand, out: Output) -> anyhow::Result<()> {
     }
 }
 
-/// Whose registry.
+/// Node selection.
 #[derive(Debug, Clone, Default, Args)]
 pub struct Place {
     /// Configuration of the node
@@ -54,8 +54,8 @@ pub struct Place {
 }
 
 impl Place {
-    /// The data folder that is meant, if one is.
-    fn folder(&self) -> anyhow::Result<Option<PathBuf>> {
+    /// The selected data directory, if any.
+    fn data_dir(&self) -> anyhow::Result<Option<PathBuf>> {
         if self.data_dir.is_some() {
             return Ok(self.data_dir.clone());
         }
@@ -64,12 +64,12 @@ impl Place {
     }
 
     fn read(&self, block: Option<u64>) -> anyhow::Result<Snapshot> {
-        let folder = self.folder()?.ok_or_else(|| usage("no node specified: pass --config or --data-dir"))?;
-        Ok(Snapshot::of_data_folder(&folder, block)?)
+        let dir = self.data_dir()?.ok_or_else(|| usage("no node specified: pass --config or --data-dir"))?;
+        Ok(Snapshot::of_data_folder(&dir, block)?)
     }
 }
 
-/// A state, as it is shown.
+/// A registry's summary.
 #[derive(Debug, Serialize)]
 struct Shown {
     network: String,

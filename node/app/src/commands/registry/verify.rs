@@ -78,7 +78,7 @@ pub(super) async fn run(args: &VerifyArgs, out: Output) -> anyhow::Result<()> {
     let truth = Snapshot::of_clients(&urls, &rules, ours.block, read).await?;
     drop(progress);
     if truth.block != ours.block {
-        // It took so long that the block went out of reach: a running node has gone on as well.
+        // The sync took so long that our block is too old; a running node has advanced too.
         ensure!(
             args.snapshot.is_none(),
             "the sync took too long: block {} is no longer available for comparison",
@@ -111,12 +111,12 @@ fn rules(args: &VerifyArgs, ours: &Snapshot) -> anyhow::Result<NetworkRules> {
     Ok(rules)
 }
 
-/// What came of it.
+/// Verify result.
 #[derive(Debug, Serialize)]
 struct Verified {
     same: bool,
     block: u64,
-    /// None when both have the same block there.
+    /// The client's block hash, if it differs.
     #[serde(skip_serializing_if = "Option::is_none")]
     other_block_hash: Option<String>,
     digest: String,

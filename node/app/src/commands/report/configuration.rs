@@ -1,4 +1,4 @@
-//! The configuration, or what can be saved of a broken one: where the node is, and which secrets to look for.
+//! Loads the configuration, or salvages a broken one, to find the node and the secrets to redact.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -10,20 +10,20 @@ use daemon::config::{KEYS, Key, Kind, Layers, Loaded, load};
 use daemon::describe::{self, Description};
 use daemon::events::subscribers;
 
-use crate::commands::node_args::trust;
+use crate::commands::node_args::trust_ca_file;
 
-/// No configuration, token or list of headers is longer.
+/// Max bytes of a configuration, token or header file.
 const MAX_FILE: u64 = 1024 * 1024;
 
 pub(super) struct Configuration {
-    /// Or why it cannot be used, without its values.
+    /// The configuration, or a redacted error.
     pub loaded: Result<Loaded, String>,
     has_file: bool,
-    /// The file and the variables as they stand. Never a part of the report.
+    /// Raw text of the file and variables. Never included in the report.
     raw: String,
-    /// Values by key: checked ones, or else those of the lines that can be read by themselves.
+    /// Settings by key: validated, or else salvaged line by line from a broken file.
     values: BTreeMap<String, String>,
-    /// The same of the running node.
+    /// The running node's settings.
     in_force: BTreeMap<String, String>,
     api: Option<SocketAddr>,
 }
@@ -31,7 +31,7 @@ pub(super) struct Configuration {
 impl Configuration {
     pub(super) fn read(file: Option<&Path>) -> Self {
         let layers = Layers::of_process(file.map(Path::to_owned), Vec::new());
-        let (loaded, text) = (load(&layers).inspect(trust), file.and_then(read_file));
+        let (loaded, text) = (load(&layers).inspect(trust_ca_file), file.and_then(read_file));
         let is_ours = |name: &str| name.starts_with("CAPSTAN") || name.to_lowercase().ends_with("_proxy");
         let variables = layers.environment.iter().filter(|(name, _)| is_ours(name));
         let raw =
@@ -49,8 +49,8 @@ impl Configuration {
         Self { loaded, has_file: file.is_some(), raw, values, in_force: BTreeMap::new(), api: None }
     }
 
-    /// What the running node says counts more than the file, which may have changed since.
-    pub(super) fn prefer(&mut self, node: &Description) {
+    /// Prefers the running node's settings to the file, which may have changed since.
+    pub(super) fn prefer_running_node(&mut self, node: &Description) {
         self.in_force = node.settings.iter().map(|one| (one.key.clone(), one.value.clone())).collect();
         self.api = Some(node.api);
     }
@@ -69,10 +69,10 @@ impl Configuration {
         values.get(key).is_some_and(|value| !value.is_empty())
     }
 
-    /// The file of a setting that is in force. The node's path may start at a directory that is not ours. One that
-    /// leads nowhere is left empty: it may be the secret itself, and errors repeat it.
+    /// Returns the file that setting `key` names. The node's working directory may differ from ours. A
+    /// missing file gives an empty path: the value may be a secret, which errors would print.
     pub(super) fn file(&self, key: &str) -> Option<PathBuf> {
-        // From here, a relative one may lead to another node's token.
+        // A relative path could resolve to another node's token.
         let of_node = self
             .in_force
             .get(key)
@@ -81,7 +81,7 @@ impl Configuration {
         self.is_set(key).then(|| paths.find(|path| path.is_file()).unwrap_or_default())
     }
 
-    /// The file of the token, if the node demands it.
+    /// The API token file, if the node requires one.
     pub(super) fn token_file(&self) -> Option<PathBuf> {
         let required = self.in_force.get("api.require_token").or(self.values.get("api.require_token"));
         self.file("api.token_file")
@@ -100,7 +100,8 @@ impl Configuration {
         self.api.or_else(configured)
     }
 
-    /// Everything secret that a server may have seen. Keys and the operator key's password never leave the node, and are not opened.
+    /// Collects the secrets a server may have seen. Keys and the operator key's password never leave the
+    /// node, and are not read.
     pub(super) fn secrets(&self) -> Secrets {
         let mut secrets =
             self.loaded.as_ref().map(|loaded| describe::secrets(&loaded.config)).unwrap_or_default();
@@ -108,7 +109,7 @@ impl Configuration {
         let words = self.raw.split(|letter: char| letter.is_whitespace() || "\"'".contains(letter));
         // Addresses may lack their scheme.
         words.filter(|word| urls::with_scheme(word) != *word).for_each(|word| secrets.add_url(word));
-        // What builders are shown, in hex.
+        // Builder auth data, in hex.
         for rest in self.raw.split("auth_data").skip(1) {
             let digits = rest.split(['"', '\'']).nth(1).unwrap_or_default().trim().trim_start_matches("0x");
             if let Ok(bytes) = hex::decode(digits) {
@@ -139,12 +140,12 @@ impl Configuration {
     }
 }
 
-/// A pipe is left alone: it would hang, or lose what the node is to read.
+/// Reads regular files only: a pipe would hang, or lose the node's input.
 fn read_file(path: &Path) -> Option<String> {
     path.is_file().then(|| text::read(path, MAX_FILE).ok()).flatten().map(|text| text.as_str().to_owned())
 }
 
-/// The values of the variables, of the lines that are TOML by themselves, and with a file the defaults.
+/// Salvages settings from variables, valid TOML lines and, if there is a file, defaults.
 fn salvage(text: Option<&str>, layers: &Layers) -> BTreeMap<String, String> {
     let (mut lines, mut section) = (BTreeMap::new(), String::new());
     for line in text.unwrap_or_default().lines().map(str::trim) {
@@ -166,7 +167,7 @@ fn salvage(text: Option<&str>, layers: &Layers) -> BTreeMap<String, String> {
         if let Some((_, value)) = variable {
             return Some(value.clone());
         }
-        // A line that is broken does not mean the default, which may be another node's directory or port.
+        // A broken line must not fall back to the default, which may be another node's directory or port.
         let value =
             lines.get(key.path).cloned().unwrap_or_else(|| text.and(key.default).map(str::to_owned))?;
         Some(if key.kind == Kind::Path { base.join(value).display().to_string() } else { value })
@@ -175,21 +176,21 @@ fn salvage(text: Option<&str>, layers: &Layers) -> BTreeMap<String, String> {
     values.filter(|(_, value)| value != "[]").collect()
 }
 
-/// An error without what it quotes of the configuration. A secret in the wrong place is not known to be one, so every value counts as one, and so
-/// does every word of the file that looks like a key and is no setting's name.
+/// Redacts configuration text from an error. A misplaced secret cannot be recognised, so this hides every
+/// quoted value, and every word of the file that looks like a key and is no setting's name.
 fn without_values(error: &str, raw: &str) -> String {
     let mut unquoted = String::new();
     let (mut is_quoted, mut is_escaped) = (false, false);
     for letter in error.chars() {
-        // The parser names the mark that it expected in backticks.
-        let is_mark = letter == '"' && !is_escaped && (is_quoted || !unquoted.ends_with('`'));
+        // A quote in backticks is one that the parser expected.
+        let is_delimiter = letter == '"' && !is_escaped && (is_quoted || !unquoted.ends_with('`'));
         is_escaped = is_quoted && !is_escaped && letter == '\\';
-        if is_mark && !is_quoted {
+        if is_delimiter && !is_quoted {
             unquoted.push_str("\"***\"");
         } else if !is_quoted {
             unquoted.push(letter);
         }
-        is_quoted = (is_quoted != is_mark) && letter != '\n';
+        is_quoted = (is_quoted != is_delimiter) && letter != '\n';
     }
     let raw = raw.to_lowercase();
     let is_part = |letter: char| letter.is_alphanumeric() || letter == '-';

@@ -7,15 +7,15 @@ use serde::Serialize;
 
 use super::scrub::Scrubber;
 
-/// The folder in the archive.
-const FOLDER: &str = "capstan-report";
+/// Top directory in the tar.
+const TOP_DIR: &str = "capstan-report";
 const IDENTIFYING: &str = "the operator's id, public keys of validators and shares, addresses of owners and fee recipients, \
     IP addresses and ids of this node and its peers, host names of its clients, and paths on its machine";
 
 enum Content {
     Text(String),
     Json(String),
-    /// Of keys and numbers alone. A password that is found in a key by chance must not spoil it.
+    /// Keys and numbers only. Not redacted: a chance match with a password would corrupt it.
     Verbatim(String),
 }
 
@@ -39,19 +39,19 @@ impl Part {
         Ok(Self::new(holds, Content::Json(serde_json::to_string_pretty(value)? + "\n")))
     }
 
-    /// One JSON document a line.
+    /// A JSON Lines part.
     pub(super) fn lines(holds: impl Into<String>, values: &[impl Serialize]) -> anyhow::Result<Self> {
         let lines = values.iter().map(|value| serde_json::to_string(value).map(|line| line + "\n"));
         Ok(Self::new(holds, Content::Json(lines.collect::<Result<_, _>>()?)))
     }
 
-    /// For a type that has no room for anybody's words.
+    /// Creates an unredacted part; never for free text.
     pub(super) fn verbatim(holds: impl Into<String>, value: &impl Serialize) -> anyhow::Result<Self> {
         Ok(Self::new(holds, Content::Verbatim(serde_json::to_string(value)? + "\n")))
     }
 
-    /// Says what the part lacks.
-    pub(super) fn noting(mut self, notes: impl IntoIterator<Item = String>) -> Self {
+    /// Adds notes on omissions.
+    pub(super) fn with_notes(mut self, notes: impl IntoIterator<Item = String>) -> Self {
         self.notes.extend(notes);
         self
     }
@@ -61,13 +61,13 @@ impl Part {
 #[derive(Serialize)]
 pub(super) struct Summary {
     pub created: String,
-    parts: Vec<Held>,
+    parts: Vec<IncludedPart>,
     missing: Vec<Missing>,
     identifying: &'static str,
 }
 
 #[derive(Serialize)]
-struct Held {
+struct IncludedPart {
     name: &'static str,
     holds: String,
     notes: Vec<String>,
@@ -79,7 +79,7 @@ struct Missing {
     because: String,
 }
 
-/// A report in the making. Nothing gets into it past the scrubber but [`Part::verbatim`].
+/// A report being built. Every part is redacted, except those of [`Part::verbatim`].
 pub(super) struct Contents {
     scrubber: Scrubber,
     summary: Summary,
@@ -102,23 +102,23 @@ impl Contents {
                 Content::Verbatim(text) => text,
             };
             let notes = notes.iter().map(|note| self.scrubber.text(note)).collect();
-            self.summary.parts.push(Held { name, holds: self.scrubber.text(&holds), notes });
+            self.summary.parts.push(IncludedPart { name, holds: self.scrubber.text(&holds), notes });
             self.files.push((name, text));
             Ok(())
         });
         if let Err(error) = added {
-            self.lack(&[name], &crate::output::distinct_causes(&error).join(": "));
+            self.add_missing(&[name], &crate::output::distinct_causes(&error).join(": "));
         }
     }
 
-    pub(super) fn lack(&mut self, names: &[&'static str], because: &str) {
+    pub(super) fn add_missing(&mut self, names: &[&'static str], because: &str) {
         let because = self.scrubber.text(because);
         self.summary
             .missing
             .extend(names.iter().copied().map(|name| Missing { name, because: because.clone() }));
     }
 
-    /// The tar archive, which begins with the summary.
+    /// Builds the tar archive, with the summary first.
     pub(super) fn pack(self) -> anyhow::Result<(Summary, Vec<u8>)> {
         let Self { summary, files, .. } = self;
         let lists = [
@@ -133,7 +133,7 @@ impl Contents {
             header.set_uid(0);
             header.set_gid(0);
             header.set_mtime(unix_seconds());
-            tar.append_data(&mut header, format!("{FOLDER}/{name}"), text.as_bytes())?;
+            tar.append_data(&mut header, format!("{TOP_DIR}/{name}"), text.as_bytes())?;
         }
         Ok((summary, tar.into_inner()?))
     }
@@ -146,7 +146,7 @@ impl fmt::Display for Summary {
                 text.lines().map(|line| types::text::printable(line, " ", usize::MAX)).collect();
             lines.join("\n    ")
         };
-        for Held { name, holds, notes } in &self.parts {
+        for IncludedPart { name, holds, notes } in &self.parts {
             writeln!(f, "  {name:26}{holds}")?;
             notes.iter().try_for_each(|note| writeln!(f, "    note: {}", indented(note)))?;
         }

@@ -1,4 +1,5 @@
-//! Where copies of the databases and the report itself are written: never into the data directory unasked, and never into a running node's last space.
+//! Chooses where to write the report and database copies: never in the data directory unless asked, nor in a
+//! running node's last free space.
 
 use std::fs::{self, Permissions};
 use std::io::{self, IsTerminal, Write};
@@ -16,9 +17,9 @@ use crate::exit::usage;
 use crate::output::Output;
 
 const MIB: u64 = 1024 * 1024;
-/// What is left free on a running node's disk.
+/// Bytes kept free on a running node's disk.
 const RESERVE: u64 = 256 * MIB;
-/// Memory, for a machine whose only disk is full.
+/// A RAM disk, in case the only disk is full.
 const SHARED_MEMORY: &str = "/dev/shm";
 const ELSEWHERE: &str =
     "cannot write the report: give --out a file on another disk, or - for standard output";
@@ -26,7 +27,7 @@ const ELSEWHERE: &str =
 pub(super) enum Destination {
     Stdout,
     File(PathBuf),
-    /// A new name in the working directory, or else in the temporary one.
+    /// A new file in the working or else the temporary directory.
     Anywhere,
 }
 
@@ -39,7 +40,7 @@ struct Written<'a> {
 }
 
 impl Destination {
-    /// Refuses what it can before anything is collected.
+    /// Validates `--out` before anything is collected.
     pub(super) fn new(path: Option<&Path>, out: Output) -> Result<Self> {
         match path {
             None => Ok(Self::Anywhere),
@@ -79,8 +80,8 @@ impl Destination {
                 let time: String =
                     summary.created.chars().filter(|letter| !"-:.".contains(*letter)).collect();
                 let name = format!("capstan-report-{time}.tar");
-                let folders = [PathBuf::new(), std::env::temp_dir(), SHARED_MEMORY.into()];
-                disks.first_of(&folders, |folder| write(folder.join(&name))).context(ELSEWHERE)?
+                let dirs = [PathBuf::new(), std::env::temp_dir(), SHARED_MEMORY.into()];
+                disks.try_each_dir(&dirs, |dir| write(dir.join(&name))).context(ELSEWHERE)?
             }
         };
         let written = Written { file: &file, bytes: tar.len(), summary };
@@ -91,7 +92,7 @@ impl Destination {
 pub(super) struct Disks {
     data_dir: Option<PathBuf>,
     is_in_use: bool,
-    /// The report's folder.
+    /// Report directory.
     beside: PathBuf,
 }
 
@@ -101,7 +102,7 @@ impl Disks {
             Destination::File(path) => files::folder_of(path),
             Destination::Stdout | Destination::Anywhere => PathBuf::from("."),
         };
-        let data_dir = data_dir.and_then(|folder| folder.canonicalize().ok());
+        let data_dir = data_dir.and_then(|dir| dir.canonicalize().ok());
         Self { is_in_use: data_dir.as_deref().is_some_and(JournalDb::is_in_use), data_dir, beside }
     }
 
@@ -110,28 +111,28 @@ impl Disks {
         self.is_in_use
     }
 
-    /// A private folder for the copy of a database of this size, removed on drop.
+    /// Creates a private temporary directory for a database copy of this size.
     pub(super) fn scratch(&self, bytes: u64) -> Result<TempDir> {
-        let make = |folder: &Path| {
+        let make = |dir: &Path| {
             // Opening a database writes to it.
-            self.require_room(folder, bytes.saturating_add(bytes / 4).saturating_add(4 * MIB))?;
+            self.require_room(dir, bytes.saturating_add(bytes / 4).saturating_add(4 * MIB))?;
             let private = Permissions::from_mode(0o700);
-            Ok(tempfile::Builder::new().prefix(".capstan-report-").permissions(private).tempdir_in(folder)?)
+            Ok(tempfile::Builder::new().prefix(".capstan-report-").permissions(private).tempdir_in(dir)?)
         };
-        let folders = [std::env::temp_dir(), self.beside.clone(), SHARED_MEMORY.into()];
-        self.first_of(&folders, make)
+        let dirs = [std::env::temp_dir(), self.beside.clone(), SHARED_MEMORY.into()];
+        self.try_each_dir(&dirs, make)
             .context("no room for a copy of the database: set TMPDIR to a directory on another disk")
     }
 
-    /// Tries each folder that is outside the data directory.
-    fn first_of<T>(&self, folders: &[PathBuf], attempt: impl Fn(&Path) -> Result<T>) -> Result<T> {
+    /// Tries each of `dirs` outside the data directory.
+    fn try_each_dir<T>(&self, dirs: &[PathBuf], attempt: impl Fn(&Path) -> Result<T>) -> Result<T> {
         let mut failures = Vec::new();
-        for folder in folders {
-            let real = Path::new(".").join(folder).canonicalize().ok();
+        for dir in dirs {
+            let real = Path::new(".").join(dir).canonicalize().ok();
             if real.zip(self.data_dir.as_ref()).is_some_and(|(real, data_dir)| real.starts_with(data_dir)) {
                 continue;
             }
-            match attempt(folder) {
+            match attempt(dir) {
                 Ok(done) => return Ok(done),
                 Err(error) => failures.push(format!("{error:#}")),
             }
@@ -139,24 +140,25 @@ impl Disks {
         bail!(failures.join("; "))
     }
 
-    fn require_room(&self, folder: &Path, bytes: u64) -> Result<()> {
-        let shown = folder.display();
-        let (free, _) = space(folder).with_context(|| format!("cannot use {shown}"))?;
+    fn require_room(&self, dir: &Path, bytes: u64) -> Result<()> {
+        let shown = dir.display();
+        let (free, _) = space(dir).with_context(|| format!("cannot use {shown}"))?;
         let device = |path: &Path| path.metadata().ok().map(|found| found.dev());
-        let is_shared = self.is_in_use && self.data_dir.as_deref().and_then(device) == device(folder);
+        let is_shared = self.is_in_use && self.data_dir.as_deref().and_then(device) == device(dir);
         let (reserve, whose) = if is_shared { (RESERVE, ", which the running node needs") } else { (0, "") };
         ensure!(free >= bytes.saturating_add(reserve), "{shown} has only {} KiB free{whose}", free / 1024);
         Ok(())
     }
 }
 
-/// Free and all bytes of the disk that `folder` is on.
-pub(super) fn space(folder: &Path) -> io::Result<(u64, u64)> {
-    let disk = rustix::fs::statvfs(folder)?;
+/// Free and total bytes of the disk that `dir` is on.
+pub(super) fn space(dir: &Path) -> io::Result<(u64, u64)> {
+    let disk = rustix::fs::statvfs(dir)?;
     Ok((disk.f_bavail.saturating_mul(disk.f_frsize), disk.f_blocks.saturating_mul(disk.f_frsize)))
 }
 
-/// Bytes of a file, or of what can be read below a folder, `except` in the entry of that name. Links below it are not followed.
+/// Size in bytes of a file or a directory's readable content, without the entry `except`. Links inside are
+/// not followed.
 pub(super) fn size(path: &Path, except: Option<&str>) -> u64 {
     let Ok(entries) = fs::read_dir(path) else { return path.metadata().map_or(0, |found| found.len()) };
     let entries = entries.flatten().filter(|entry| except.is_none_or(|name| entry.file_name() != name));

@@ -1,4 +1,5 @@
-//! The signing history, from a copy of its file: that needs no lock, changes nothing, and costs a running node no work.
+//! Reports the signing history from a copy of its file: that needs no lock, and does not affect a running
+//! node.
 
 use anyhow::Context;
 use common::words::plural;
@@ -9,30 +10,30 @@ use vault::interchange::{self, Interchange, ShareReport};
 
 use super::configuration::Configuration;
 use super::contents::{Contents, Part};
-use super::{Subject, ask, disks, within};
+use super::{ReportSource, ask, disks, run_with_timeout};
 
 const FILE: &str = "history.redb";
 const WATERMARKS: &str = "slashing-protection.json";
 const SHARES: &str = "shares.json";
-/// A copy from the middle of a commit fails its verification, and another is taken.
+/// Copy attempts: a copy taken during a commit fails verification.
 const ATTEMPTS: u32 = 3;
-/// Attestations of all shares together. Beyond it each share's oldest are left out.
+/// Max attestations across all shares. Beyond it, each share's oldest are left out.
 const MAX_ATTESTATIONS: usize = 100_000;
 const UNBOUND: &str = "nothing was signed yet: the slashing protection database has never seen a chain";
 
-pub(super) async fn collect(subject: &Subject, configuration: &Configuration, contents: &mut Contents) {
+pub(super) async fn collect(subject: &ReportSource, configuration: &Configuration, contents: &mut Contents) {
     let status = subject.node.as_ref().ok().map(|(_, status)| status);
     let observes =
         ["observer.owners", "observer.operators", "observer.clusters"].map(|key| configuration.is_set(key));
     if status.map_or(observes.contains(&true), |status| status.is_observer) {
-        contents.lack(&[WATERMARKS, SHARES], "an observer signs nothing");
+        contents.add_missing(&[WATERMARKS, SHARES], "an observer signs nothing");
         return;
     }
     let (watermarks, shares) = match read(subject).await {
         Ok((watermarks, shares)) => (watermarks.context(UNBOUND), shares_part(shares)),
         Err(error) => {
             let told =
-                ask::<Option<HistoryBackup>>(subject.folder.as_deref(), Request::History, subject.timeout)
+                ask::<Option<HistoryBackup>>(subject.data_dir.as_deref(), Request::History, subject.timeout)
                     .await;
             let watermarks = told.ok().flatten().flatten().and_then(|history| history.to_interchange());
             (watermarks.with_context(|| crate::output::distinct_causes(&error).join(": ")), Err(error))
@@ -44,12 +45,13 @@ pub(super) async fn collect(subject: &Subject, configuration: &Configuration, co
             &watermarks,
         )
     });
-    contents.add(WATERMARKS, watermarks.map(|part| part.noting(elsewhere(configuration, status))));
+    contents
+        .add(WATERMARKS, watermarks.map(|part| part.with_notes(other_history_notes(configuration, status))));
     contents.add(SHARES, shares);
 }
 
-/// What this operator may have signed besides.
-fn elsewhere(configuration: &Configuration, status: Option<&api::Status>) -> Vec<String> {
+/// Notes on signing history kept elsewhere.
+fn other_history_notes(configuration: &Configuration, status: Option<&api::Status>) -> Vec<String> {
     let signer = status.and_then(|status| status.signer.as_ref()).map(|signer| signer.kind.as_str());
     let has_signer = ["signer.address", "signer.socket"].iter().any(|key| configuration.is_set(key));
     let notes = [
@@ -85,19 +87,19 @@ fn shares_part(mut shares: Vec<ShareReport>) -> anyhow::Result<Part> {
     let holds =
         format!("each share's validator and recent attestations: {}", plural(pairs, "slashable pair"));
     let note = is_cut.then(|| format!("only the latest {} of each share", plural(each, "attestation")));
-    Ok(Part::verbatim(holds, &shares)?.noting(note))
+    Ok(Part::verbatim(holds, &shares)?.with_notes(note))
 }
 
-async fn read(subject: &Subject) -> anyhow::Result<(Option<Interchange>, Vec<ShareReport>)> {
-    let folder = subject.folder()?.to_owned();
-    let scratch = subject.disks.scratch(disks::size(&folder.join(FILE), None))?;
+async fn read(subject: &ReportSource) -> anyhow::Result<(Option<Interchange>, Vec<ShareReport>)> {
+    let data_dir = subject.data_dir()?.to_owned();
+    let scratch = subject.disks.scratch(disks::size(&data_dir.join(FILE), None))?;
     let (to, attempts) = (scratch.path().to_owned(), if subject.disks.is_in_use() { ATTEMPTS } else { 1 });
     let work = move || {
-        let open = || open_history_copy(&folder, &to);
+        let open = || open_history_copy(&data_dir, &to);
         let db = (1..attempts).fold(open(), |opened, _| opened.or_else(|_| open()))?;
         let watermarks =
             interchange::stored_genesis_root(&db)?.map(|_| interchange::export(&db)).transpose()?;
         Ok((watermarks, interchange::share_reports(&db)?))
     };
-    within(subject.database_timeout(), "copying the slashing protection database", work).await
+    run_with_timeout(subject.database_timeout(), "copying the slashing protection database", work).await
 }

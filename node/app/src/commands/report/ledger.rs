@@ -13,23 +13,23 @@ use store::{Archive, DatabaseFile, JournalDb, StoreError};
 use types::Slot;
 
 use super::contents::{Contents, Part};
-use super::{Subject, disks, within};
+use super::{ReportSource, disks, run_with_timeout};
 use crate::exit::usage;
 use crate::ledger::digest::{Digest, Filter};
 use crate::ledger::source::Source;
 
 const DEFAULT_SLOTS: u64 = 256;
 const MAX_SLOTS: u64 = 8_192;
-/// Of the duties' records. Beyond it the oldest slots are left out.
+/// Max bytes of duty records; the oldest slots are left out.
 const MAX_BYTES: usize = 64 * 1024 * 1024;
-/// Slots that a node is asked for at once: few, since it has duties to do.
+/// Slots per request to a running node: few, to spare its duties.
 const SLOTS_AT_ONCE: u64 = 16;
-/// Duties that the summary lists.
+/// Max duties in the summary.
 const LISTED: usize = 40;
 const EVENTS: u64 = 5_000;
 const EVENTS_AT_ONCE: usize = 1_000;
 
-/// The slots that were asked for.
+/// The requested slot range.
 #[derive(Clone, Copy)]
 pub(super) struct Slots {
     from: Option<u64>,
@@ -49,8 +49,8 @@ impl Slots {
         }
     }
 
-    /// The first and the last one.
-    fn ends(self, newest: Option<u64>) -> Result<(u64, u64)> {
+    /// The first and last slot.
+    fn bounds(self, newest: Option<u64>) -> Result<(u64, u64)> {
         let farthest = self.from.map_or(u64::MAX, |from| from.saturating_add(MAX_SLOTS - 1));
         let to = self.to.or(newest).context("no slot with duties is known")?.min(farthest);
         let from = self.from.unwrap_or(to.saturating_sub(DEFAULT_SLOTS - 1));
@@ -66,7 +66,7 @@ struct Duties {
     notes: Vec<String>,
 }
 
-pub(super) async fn collect(subject: &Subject, slots: Slots, contents: &mut Contents) {
+pub(super) async fn collect(subject: &ReportSource, slots: Slots, contents: &mut Contents) {
     let (mut duties, mut events) = (None, None);
     if let Ok((node, status)) = &subject.node {
         // Until a beacon node has answered, a node may not know the slot.
@@ -79,12 +79,13 @@ pub(super) async fn collect(subject: &Subject, slots: Slots, contents: &mut Cont
         events = Some(read_events(page).await);
     }
     let (duties, events) = match (duties, events) {
-        (Some(duties), Some(events)) if subject.folder.is_none() || (duties.is_ok() && events.is_ok()) => {
+        (Some(duties), Some(events)) if subject.data_dir.is_none() || (duties.is_ok() && events.is_ok()) => {
             (duties, events)
         }
         (duties, events) => {
             let copied = Box::pin(read_journal(subject, slots)).await;
-            let (in_copy, events_in_copy) = copied.unwrap_or_else(|error| (Err(same(&error)), Err(error)));
+            let (in_copy, events_in_copy) =
+                copied.unwrap_or_else(|error| (Err(flatten_error(&error)), Err(error)));
             (
                 duties.and_then(Result::ok).map_or(in_copy, Ok),
                 events.and_then(Result::ok).map_or(events_in_copy, Ok),
@@ -95,30 +96,32 @@ pub(super) async fn collect(subject: &Subject, slots: Slots, contents: &mut Cont
         Ok(Duties { records, ends: (from, to), source, notes }) => {
             let holds =
                 format!("slots {from} to {to} from {source}: {}", plural(records.len(), "duty record"));
-            contents.add("duties.jsonl", Part::lines(holds, &records).map(|part| part.noting(notes)));
+            contents.add("duties.jsonl", Part::lines(holds, &records).map(|part| part.with_notes(notes)));
             let digest =
                 Digest::new((Slot(from), Slot(to)), source.to_owned(), records, &Filter::default(), LISTED);
             contents.add("duties.txt", Ok(Part::text("their summary", &digest)));
         }
-        Err(error) => contents.lack(&["duties.jsonl", "duties.txt"], &same(&error).to_string()),
+        Err(error) => {
+            contents.add_missing(&["duties.jsonl", "duties.txt"], &flatten_error(&error).to_string());
+        }
     }
     contents.add("events.jsonl", events);
 }
 
-/// The error in one sentence, for a second part that it spoils.
-fn same(error: &anyhow::Error) -> anyhow::Error {
+/// Flattens an error to one line, so that it can be reused.
+fn flatten_error(error: &anyhow::Error) -> anyhow::Error {
     anyhow::anyhow!(crate::output::distinct_causes(error).join(": "))
 }
 
-/// Opening a journal writes to it, and keeps a node from starting. So a copy is opened.
-async fn read_journal(subject: &Subject, slots: Slots) -> Result<(Result<Duties>, Result<Part>)> {
-    let (folder, timeout) = (subject.folder()?, subject.database_timeout());
-    let bytes = disks::size(&folder.join(DatabaseFile::Journal.name()), Some("duties"));
+/// Reads a copy of the journal: opening the original writes to it and blocks a node.
+async fn read_journal(subject: &ReportSource, slots: Slots) -> Result<(Result<Duties>, Result<Part>)> {
+    let (data_dir, timeout) = (subject.data_dir()?, subject.database_timeout());
+    let bytes = disks::size(&data_dir.join(DatabaseFile::Journal.name()), Some("duties"));
     let scratch = subject.disks.scratch(bytes)?;
     let (whole, archive) = (scratch.path().join("whole"), scratch.path().join("archive"));
-    match open_copy(JournalDb::open_view, folder, &whole, timeout).await {
+    match open_copy(JournalDb::open_view, data_dir, &whole, timeout).await {
         Ok(db) => {
-            let duties = read_copy(db, folder, slots, timeout).await;
+            let duties = read_copy(db, data_dir, slots, timeout).await;
             let events = async {
                 let log = EventLog::open_existing(&whole)?;
                 read_events(async |start| Ok(log.read(start, &events::Filter::default(), EVENTS_AT_ONCE)?))
@@ -128,13 +131,13 @@ async fn read_journal(subject: &Subject, slots: Slots) -> Result<(Result<Duties>
         }
         Err(error) => {
             let older = async {
-                let db = open_copy(JournalDb::open_archive_view, folder, &archive, timeout).await?;
-                read_copy(db, folder, slots, timeout).await
+                let db = open_copy(JournalDb::open_archive_view, data_dir, &archive, timeout).await?;
+                read_copy(db, data_dir, slots, timeout).await
             };
             let Some(mut duties) = older.await.ok().filter(|duties| !duties.records.is_empty()) else {
                 return Err(error);
             };
-            duties.notes.push(format!("the newest duties are missing: {}", same(&error)));
+            duties.notes.push(format!("the newest duties are missing: {}", flatten_error(&error)));
             Ok((Ok(duties), Err(error)))
         }
     }
@@ -148,35 +151,35 @@ async fn open_copy(
 ) -> Result<JournalDb> {
     let (from, to) = (from.to_owned(), to.to_owned());
     std::fs::create_dir(&to)?;
-    within(timeout, "copying the journal", move || Ok(open(&from, &to)?)).await
+    run_with_timeout(timeout, "copying the journal", move || Ok(open(&from, &to)?)).await
 }
 
-async fn read_copy(db: JournalDb, folder: &Path, slots: Slots, timeout: Duration) -> Result<Duties> {
+async fn read_copy(db: JournalDb, data_dir: &Path, slots: Slots, timeout: Duration) -> Result<Duties> {
     let (archive, log) = (db.archive(), DutyLog::new(Arc::new(db)));
     // The search for the newest record may meet a damaged file.
     let end_of_archive =
         || Some(archive.files().ok()?.last_key_value()?.0.saturating_add(Archive::SLOTS - 1));
     let newest = log.newest().map_or_else(|_| end_of_archive(), |newest| newest.map(Slot::get));
-    read_duties(&Source::Journal { log, folder: folder.to_owned() }, slots, newest, timeout).await
+    read_duties(&Source::Journal { log, folder: data_dir.to_owned() }, slots, newest, timeout).await
 }
 
-/// From the newest slot backwards, so that a bound costs the oldest.
+/// Reads duty records newest first, so that limits drop the oldest.
 async fn read_duties(
     source: &Source,
     slots: Slots,
     newest: Option<u64>,
-    patience: Duration,
+    time_limit: Duration,
 ) -> Result<Duties> {
-    let ((from, to), began) = (slots.ends(newest)?, Instant::now());
+    let ((from, to), began) = (slots.bounds(newest)?, Instant::now());
     let (name, step) = match source {
         Source::Node { .. } => ("the running node", SLOTS_AT_ONCE),
-        // Damage costs only the slots that it lies in.
+        // Single slots, so damage loses the least.
         Source::Journal { .. } => ("the journal", 1),
     };
     let (mut pieces, mut bytes, mut notes, mut failures) = (Vec::new(), 0_usize, Vec::new(), Vec::new());
     let (mut first, mut next) = (to, Some(to));
     while let Some(last) = next.filter(|last| *last >= from) {
-        if bytes >= MAX_BYTES || began.elapsed() > patience {
+        if bytes >= MAX_BYTES || began.elapsed() > time_limit {
             let limit = if bytes >= MAX_BYTES { "size" } else { "time" };
             notes.push(format!(
                 "slots {from} to {last} are left out at the {limit} limit: run again with --to-slot {last}"
@@ -196,7 +199,7 @@ async fn read_duties(
     }
     if let Some((_, error)) = failures.first() {
         let count: u64 = failures.iter().map(|(count, _)| count).sum();
-        let why = format!("{} cannot be read: {}", plural(count, "slot"), same(error));
+        let why = format!("{} cannot be read: {}", plural(count, "slot"), flatten_error(error));
         if pieces.is_empty() {
             bail!(why);
         }
@@ -212,7 +215,7 @@ async fn read_duties(
 
 async fn read_events(page: impl AsyncFn(Start) -> Result<Page>) -> Result<Part> {
     let (mut events, mut start) = (Vec::new(), Start::Last(EVENTS));
-    // One page more, for those that are written meanwhile.
+    // One extra page, for events written meanwhile.
     for _ in 0..=EVENTS / u64::try_from(EVENTS_AT_ONCE)? {
         let Page { events: more_events, next, more } = page(start).await?;
         events.extend(more_events);
@@ -230,7 +233,7 @@ mod tests {
 
     #[test]
     fn a_range_is_bounded_whichever_ends_are_given() {
-        let ends = |from, to, newest| Slots::new(from, to).and_then(|slots| slots.ends(newest)).ok();
+        let ends = |from, to, newest| Slots::new(from, to).and_then(|slots| slots.bounds(newest)).ok();
         assert_eq!(ends(None, None, Some(1_000)), Some((745, 1_000)));
         assert_eq!(ends(None, Some(7), None), Some((0, 7)));
         assert_eq!(ends(Some(10), None, Some(1_000_000)), Some((10, 8_201)));

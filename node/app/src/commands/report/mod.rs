@@ -1,4 +1,5 @@
-//! `capstan report`: one file for an incident or a bug report. Each part is collected by itself, and one that fails is listed with its reason.
+//! `capstan report`: one file for an incident or a bug report. Each part is collected by itself, and one that
+//! fails is listed with its reason.
 
 mod configuration;
 mod contents;
@@ -26,13 +27,13 @@ use self::disks::{Destination, Disks};
 use self::ledger::Slots;
 use self::scrub::Scrubber;
 use super::node_args::NodeArgs;
-use crate::ledger::endpoint::{Endpoint, given_token, parse_url};
+use crate::ledger::endpoint::{Endpoint, parse_url, read_token_file};
 use crate::ledger::source::Source;
 use crate::output::Output;
 
-/// A database may take so many times as long to be copied and verified as the node may take to answer.
-const DATABASE_PATIENCE: u32 = 12;
-const NO_FOLDER: &str = "the data directory is not known: pass --config or --data-dir";
+/// Timeout for copying and verifying a database, as a multiple of `--timeout`.
+const DATABASE_TIMEOUT_FACTOR: u32 = 12;
+const NO_DATA_DIR: &str = "the data directory is not known: pass --config or --data-dir";
 
 /// `capstan report`
 #[derive(Debug, Args)]
@@ -78,21 +79,21 @@ pub struct ReportArgs {
 }
 
 /// What the parts are collected from.
-struct Subject {
-    folder: Option<PathBuf>,
+struct ReportSource {
+    data_dir: Option<PathBuf>,
     /// The running node's API and its status, or why there is none.
     node: Result<(Source, api::Status), String>,
     disks: Disks,
     timeout: Duration,
 }
 
-impl Subject {
-    fn folder(&self) -> anyhow::Result<&Path> {
-        self.folder.as_deref().context(NO_FOLDER)
+impl ReportSource {
+    fn data_dir(&self) -> anyhow::Result<&Path> {
+        self.data_dir.as_deref().context(NO_DATA_DIR)
     }
 
     fn database_timeout(&self) -> Duration {
-        self.timeout.saturating_mul(DATABASE_PATIENCE)
+        self.timeout.saturating_mul(DATABASE_TIMEOUT_FACTOR)
     }
 }
 
@@ -104,17 +105,17 @@ pub async fn run(args: &ReportArgs, out: Output) -> anyhow::Result<()> {
     let slots = Slots::new(args.from_slot, args.to_slot)?;
     let destination = Destination::new(args.out.as_deref(), out)?;
     let told_url = args.api_url.as_deref().map(parse_url).transpose()?;
-    let token = args.token_file.as_deref().map(given_token).transpose()?;
+    let token = args.token_file.as_deref().map(read_token_file).transpose()?;
     let token = token.as_deref().map(String::as_str);
     let timeout = Duration::from_secs(args.timeout);
     let mut configuration = Configuration::read(args.node.config.as_deref());
-    let folder = args.node.data_dir.clone().or_else(|| configuration.data_dir());
+    let data_dir = args.node.data_dir.clone().or_else(|| configuration.data_dir());
 
-    // Half of the time is the clients', so that one that hangs does not make the node seem hung.
+    // Clients get half the timeout, so that a hung client does not make the node seem hung.
     let timeout_ms = args.timeout.saturating_mul(500);
-    let own = ask::<Description>(folder.as_deref(), Request::Describe { timeout_ms }, timeout).await;
+    let own = ask::<Description>(data_dir.as_deref(), Request::Describe { timeout_ms }, timeout).await;
     if let Ok(Some(description)) = &own {
-        configuration.prefer(description);
+        configuration.prefer_running_node(description);
     }
     let mut secrets = configuration.secrets();
     told_url.iter().for_each(|url| secrets.add_url(url.as_str()));
@@ -123,14 +124,15 @@ pub async fn run(args: &ReportArgs, out: Output) -> anyhow::Result<()> {
 
     let api = match told_url {
         Some(url) => Ok(Endpoint::Url(url)),
-        None => running::address(&configuration, folder.as_deref()),
+        None => running::address(&configuration, data_dir.as_deref()),
     };
     let node = running::collect(api, token, timeout, &mut contents).await;
-    let subject = Subject { disks: Disks::new(folder.as_deref(), &destination), folder, node, timeout };
+    let subject =
+        ReportSource { disks: Disks::new(data_dir.as_deref(), &destination), data_dir, node, timeout };
     Box::pin(ledger::collect(&subject, slots, &mut contents)).await;
     history::collect(&subject, &configuration, &mut contents).await;
     Box::pin(describe(own, &configuration, &subject, &mut contents)).await;
-    contents.add("system.json", system::part(subject.folder.as_deref()));
+    contents.add("system.json", system::part(subject.data_dir.as_deref()));
 
     let (summary, tar) = contents.pack()?;
     destination.write(&subject.disks, &summary, &tar, out)
@@ -140,7 +142,7 @@ pub async fn run(args: &ReportArgs, out: Output) -> anyhow::Result<()> {
 async fn describe(
     own: anyhow::Result<Option<Description>>,
     configuration: &Configuration,
-    subject: &Subject,
+    subject: &ReportSource,
     contents: &mut Contents,
 ) {
     let (own, unasked) = own.map_or_else(|error| (None, Some(error)), |own| (own, None));
@@ -160,28 +162,29 @@ async fn describe(
     };
     let settings = description.as_ref().map_err(|why| anyhow!("{why}"));
     let settings = settings.and_then(|found| Part::json(format!("the settings {source}"), &found.settings));
-    contents.add("settings.json", settings.map(|part| part.noting(note)));
+    contents.add("settings.json", settings.map(|part| part.with_notes(note)));
 
     let clients = description.as_ref().ok().map(|found| &found.clients);
     let versions = json!({ "command": crate::cli::VERSION, "running_node": node, "clients": clients });
     let note = clients.is_none().then(|| "without the settings, the clients were not asked".to_owned());
     let part = Part::json("the versions of Capstan and its clients", &versions);
-    contents.add("versions.json", part.map(|part| part.noting(note)));
+    contents.add("versions.json", part.map(|part| part.with_notes(note)));
 }
 
-/// Asks the node in `folder` over its control socket; `None` if none listens there.
+/// Sends a request to the control socket in `dir`; `None` if no node listens.
 async fn ask<T: DeserializeOwned + Send + 'static>(
-    folder: Option<&Path>,
+    data_dir: Option<&Path>,
     request: Request,
     timeout: Duration,
 ) -> anyhow::Result<Option<T>> {
-    let Some(folder) = folder.map(Path::to_owned) else { return Ok(None) };
-    let work = move || Control::find(&folder)?.map(|mut node| node.ask(&request)).transpose();
-    within(timeout, "asking the node", work).await
+    let Some(data_dir) = data_dir.map(Path::to_owned) else { return Ok(None) };
+    let work = move || Control::find(&data_dir)?.map(|mut node| node.ask(&request)).transpose();
+    run_with_timeout(timeout, "asking the node", work).await
 }
 
-/// Runs blocking work on a thread that is left behind if it hangs. The runtime would wait for one of its own at the exit.
-async fn within<T: Send + 'static>(
+/// Runs blocking work with a timeout, on a detached thread: the runtime would wait for a hung thread of its
+/// own at exit.
+async fn run_with_timeout<T: Send + 'static>(
     timeout: Duration,
     what: &str,
     work: impl FnOnce() -> anyhow::Result<T> + Send + 'static,

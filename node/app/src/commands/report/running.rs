@@ -1,4 +1,4 @@
-//! What only a running node can tell: the answers of its API.
+//! Collects the API responses of a running node.
 
 use std::fs::File;
 use std::path::Path;
@@ -13,10 +13,11 @@ use store::JournalDb;
 use super::configuration::Configuration;
 use super::contents::{Contents, Part};
 use crate::commands::status::StatusText;
-use crate::ledger::endpoint::{Endpoint, USUAL};
+use crate::ledger::endpoint::{DEFAULT_API_ADDRESS, Endpoint};
 use crate::ledger::source::Source;
 
-/// File, route and what it holds; the status first. Answers are copied as they come, so that a node of another version loses nothing.
+/// File name, route and description; the status first. Responses are copied as is, so no field of another
+/// version is lost.
 const ROUTES: [(&str, &str, &str); 7] = [
     ("status.json", "/v1/status", "readiness, its causes, and each part of the node"),
     ("committees.json", "/v1/committees", "each committee, and who takes part"),
@@ -29,16 +30,15 @@ const ROUTES: [(&str, &str, &str); 7] = [
 const STATUS_TEXT: &str = "status.txt";
 const MAX_ANSWER: usize = 64 * 1024 * 1024;
 
-/// Where the node answers, or why it is not asked.
-pub(super) fn address(configuration: &Configuration, folder: Option<&Path>) -> Result<Endpoint, String> {
-    // Whoever answers at a stopped node's port is another node.
-    let is_stopped =
-        |folder: &&Path| File::open(folder.join("journal.lock")).is_ok() && !JournalDb::is_in_use(folder);
-    if let Some(folder) = folder.filter(is_stopped) {
-        return Err(format!("no node is running on {}", folder.display()));
+/// The node's API endpoint, or why there is none.
+pub(super) fn address(configuration: &Configuration, dir: Option<&Path>) -> Result<Endpoint, String> {
+    // A server on a stopped node's port must be another node.
+    let is_stopped = |dir: &&Path| File::open(dir.join("journal.lock")).is_ok() && !JournalDb::is_in_use(dir);
+    if let Some(dir) = dir.filter(is_stopped) {
+        return Err(format!("no node is running on {}", dir.display()));
     }
-    let is_unnamed = folder.is_none() && !configuration.has_file();
-    let address = configuration.api().or(is_unnamed.then_some(USUAL));
+    let is_unnamed = dir.is_none() && !configuration.has_file();
+    let address = configuration.api().or(is_unnamed.then_some(DEFAULT_API_ADDRESS));
     let address =
         address.ok_or("no node has told the address of its API: if one runs, pass --config or --api-url")?;
     let endpoint =
@@ -46,7 +46,8 @@ pub(super) fn address(configuration: &Configuration, folder: Option<&Path>) -> R
     endpoint.map_err(|error| error.to_string())
 }
 
-/// Adds the answers, and returns the node if it has told its status. All routes are asked at once: a node may hang in some only.
+/// Adds the API responses, and returns the node if it sent its status. Routes are queried in parallel, as
+/// only some may hang.
 pub(super) async fn collect(
     api: Result<Endpoint, String>,
     token: Option<&str>,
@@ -55,8 +56,8 @@ pub(super) async fn collect(
 ) -> Result<(Source, api::Status), String> {
     let client = api.and_then(|api| api.client(token, MAX_ANSWER).map_err(|error| error.to_string()));
     let client = client.inspect_err(|why| {
-        contents.lack(&[STATUS_TEXT], why);
-        contents.lack(&ROUTES.map(|(name, ..)| name), why);
+        contents.add_missing(&[STATUS_TEXT], why);
+        contents.add_missing(&ROUTES.map(|(name, ..)| name), why);
     })?;
     let ask =
         |(_, route, _)| client.send::<Value>(Method::GET, route, move |request| request.timeout(timeout));
@@ -70,7 +71,7 @@ pub(super) async fn collect(
     };
     match &status {
         Ok(status) => contents.add(STATUS_TEXT, Ok(Part::text("the status in words", &StatusText(status)))),
-        Err(why) => contents.lack(&[STATUS_TEXT], why),
+        Err(why) => contents.add_missing(&[STATUS_TEXT], why),
     }
     for ((name, _, holds), answer) in ROUTES.into_iter().zip(answers) {
         contents.add(name, answer.map_err(Into::into).and_then(|answer| Part::json(holds, &answer)));

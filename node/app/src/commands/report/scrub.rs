@@ -1,10 +1,12 @@
-//! The last guard: the parts are made without secrets, but older records and older nodes may have a server's words as they came.
+//! Final redaction pass: parts are built without secrets, but older records and nodes may quote a server's
+//! message verbatim.
 
 use std::collections::HashSet;
 
 use common::Secrets;
 
-/// Texts that are remembered to be harmless; further ones are searched each time. A ledger repeats the same keys and words.
+/// Max strings cached as free of secrets; others are searched each time. A ledger repeats the same keys and
+/// words.
 const MAX_REMEMBERED: usize = 100_000;
 
 pub(super) struct Scrubber {
@@ -21,7 +23,8 @@ impl Scrubber {
         with_bare_urls(&self.secrets.hide(text))
     }
 
-    /// Changes only the strings that are values, so the JSON stays valid and keeps its names and numbers whatever the password is.
+    /// Redacts string values only, so the JSON stays valid and keeps its keys and numbers whatever the
+    /// password is.
     pub(super) fn json(&mut self, json: &str) -> anyhow::Result<String> {
         let (mut shown, mut rest) = (String::with_capacity(json.len()), json);
         while let Some(start) = rest.find('"') {
@@ -45,7 +48,7 @@ impl Scrubber {
     }
 }
 
-/// Every URL with scheme, host and port alone: it may be of a client that is no longer configured.
+/// Cuts every URL to scheme, host and port: it may belong to a client no longer configured.
 fn with_bare_urls(text: &str) -> String {
     let (mut shown, mut rest) = (String::new(), text);
     while let Some((before, after)) = rest.split_once("://") {

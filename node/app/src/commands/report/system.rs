@@ -1,4 +1,4 @@
-//! The machine, and the data directory from outside: what a node that cannot start is often missing.
+//! Describes the machine and lists the data directory, which often explains a failed startup.
 
 use std::fs::{self, DirEntry};
 use std::io;
@@ -12,7 +12,7 @@ use store::DatabaseFile;
 use super::contents::Part;
 use super::disks;
 
-/// Entries of the data directory that are listed.
+/// Max data directory entries to list.
 const MAX_ENTRIES: usize = 100;
 
 pub(super) fn part(data_dir: Option<&Path>) -> anyhow::Result<Part> {
@@ -21,9 +21,9 @@ pub(super) fn part(data_dir: Option<&Path>) -> anyhow::Result<Part> {
         let rest = text.lines().find_map(|line| line.strip_prefix(start))?;
         Some(rest.trim_matches([' ', '\t', ':', '"']).to_owned())
     };
-    let listing = data_dir.map(|folder| {
-        listing(folder).unwrap_or_else(
-            |error| json!({ "path": folder.display().to_string(), "problem": error.to_string() }),
+    let listing = data_dir.map(|dir| {
+        listing(dir).unwrap_or_else(
+            |error| json!({ "path": dir.display().to_string(), "problem": error.to_string() }),
         )
     });
     let system = json!({
@@ -43,22 +43,22 @@ pub(super) fn part(data_dir: Option<&Path>) -> anyhow::Result<Part> {
     Part::json("the machine, its free space, and the data directory's files", &system)
 }
 
-fn listing(folder: &Path) -> io::Result<Value> {
+fn listing(dir: &Path) -> io::Result<Value> {
     let databases = [DatabaseFile::Journal.name(), DatabaseFile::Registry.name()];
     let entry = |entry: DirEntry| {
         let (found, name) = (entry.metadata().ok()?, entry.file_name().to_string_lossy().into_owned());
-        // Any other folder may be huge, if the data directory is somebody's home.
+        // Other directories may be huge, if the data directory is a user's home.
         let bytes =
             if databases.contains(&name.as_str()) { disks::size(&entry.path(), None) } else { found.len() };
         let modified = iso8601(u64::try_from(found.mtime()).unwrap_or_default().saturating_mul(1_000));
         let mode = format!("{:o}", found.mode() & 0o7777);
         Some(json!({ "name": name, "bytes": bytes, "mode": mode, "user": found.uid(), "modified": modified }))
     };
-    let (free, all) = disks::space(folder)?;
-    let mut entries: Vec<_> = fs::read_dir(folder)?.flatten().take(MAX_ENTRIES).collect();
+    let (free, all) = disks::space(dir)?;
+    let mut entries: Vec<_> = fs::read_dir(dir)?.flatten().take(MAX_ENTRIES).collect();
     entries.sort_by_key(DirEntry::file_name);
     let entries: Vec<_> = entries.into_iter().filter_map(entry).collect();
     Ok(
-        json!({ "path": folder.display().to_string(), "free_bytes": free, "disk_bytes": all, "entries": entries }),
+        json!({ "path": dir.display().to_string(), "free_bytes": free, "disk_bytes": all, "entries": entries }),
     )
 }

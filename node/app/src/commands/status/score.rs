@@ -1,4 +1,4 @@
-//! The estimate of the score in `capstan status`, and what cost most of it.
+//! Prints the estimated score in `capstan status`, and its biggest losses.
 
 use std::fmt;
 
@@ -6,7 +6,7 @@ use api::{Percent, Score, ScoreWindow};
 use common::time::iso8601;
 use common::words::{listed, plural};
 
-/// Losses that a line names.
+/// Max losses on one line.
 const NAMED: usize = 3;
 
 pub(super) fn write(f: &mut fmt::Formatter<'_>, Score { day, month }: &Score) -> fmt::Result {

@@ -10,16 +10,16 @@ use crate::commands::doctor::report::{Finding, Grade};
 use crate::commands::doctor::start::{self, Logs};
 use crate::commands::doctor::{beacon_node, execution, gas_limit, machine};
 
-/// The findings, and whether there is an execution client and a beacon node to begin with.
+/// Returns the findings, and whether the execution clients and beacon nodes allow a trial.
 pub(super) async fn check(config: &NodeConfig, rules: &NetworkRules) -> anyhow::Result<(Vec<Finding>, bool)> {
     let mut findings = machine::check(&config.data_dir, None);
-    // What the system does not tell of its load, the trial measures.
+    // Drop skipped checks: the trial measures the load itself.
     findings.retain(|finding| finding.grade != Grade::Skipped);
 
     let (urls, history) = (execution_urls(config)?, &config.execution.history_urls);
     let if_pruned = Grade::Failed.when(history.is_empty() && config.checkpoint.sources.is_empty());
     let mut quiet = config.clone();
-    // The test for a relay is an empty registration.
+    // The relay test would send a registration.
     quiet.proposals.builder = false;
     let (clients, archives, beacon_nodes, gas_limit) = tokio::join!(
         execution::check(&urls, rules, 0, if_pruned),
@@ -44,7 +44,7 @@ pub(super) async fn check(config: &NodeConfig, rules: &NetworkRules) -> anyhow::
     let is_audited = match start::logs_from(rules.deploy_block, config, rules).await {
         _ if has_sources => true,
         Logs::Kept { head } => head.saturating_sub(rules.deploy_block) > Timing::of(rules).proven_first,
-        // The history clients have failed above.
+        // The history clients' check failed.
         Logs::Pruned(_) => return Ok((findings, false)),
         Logs::NotKnown(_) => false,
     };

@@ -1,4 +1,5 @@
-//! Grades what a trial has seen. What it could not see is [`Grade::Skipped`], and keeps the verdict from being good.
+//! Grades a trial's results. Anything it could not observe is [`Grade::Skipped`], which prevents a good
+//! verdict.
 
 use common::words::plural;
 use daemon::config::NodeConfig;
@@ -7,12 +8,13 @@ use journal::DutyRole;
 use operator::dry_run::{BeaconQuery, DryRunResults, Outcome, ResponseStats};
 use types::NetworkRules;
 
-use crate::commands::doctor::peers::{reachable, versions};
+use crate::commands::doctor::peers::{reachable, summarise_versions};
 use crate::commands::doctor::report::{Finding, Grade, millis};
 use crate::commands::doctor::{shares, start};
 
-/// One in so many duties, slots or messages may go wrong with a warning: the chain has late blocks and reorganisations, and the network bad peers.
-const BEARABLE: u64 = 50;
+/// Up to one in this many duties, slots or messages may fail with only a warning: late blocks, reorgs and bad
+/// peers are normal.
+const TOLERATED_ONE_IN: u64 = 50;
 
 const REPORT_IT: &str =
     "if the clients and the machine are healthy, please report this and attach report.json";
@@ -23,8 +25,8 @@ pub(super) fn of(seen: &Seen, order: &Order, config: &NodeConfig, rules: &Networ
         seen.failure.iter().map(|failure| Grade::Failed.of("trial", failure, "fix the reported problem"));
     let mut findings: Vec<_> = failure.collect();
     findings.push(validators(seen));
-    findings.extend(own_start(seen.start.as_ref(), config));
-    // Without validators the node is on no subnet, and nobody seeks it.
+    findings.extend(check_startup(seen.start.as_ref(), config));
+    // Without validators the node is on no subnet, so no peer dials it.
     findings.extend((seen.status.validators.mine > 0).then(|| port(seen, config)));
     if seen.first_slot.is_none() {
         findings.push(Grade::Skipped.of(
@@ -35,9 +37,10 @@ pub(super) fn of(seen: &Seen, order: &Order, config: &NodeConfig, rules: &Networ
         return findings;
     }
     let tally = &seen.tally;
-    findings.extend([length(tally, order.epochs, rules), running_node(tally)]);
+    findings.extend([check_duration(tally, order.epochs, rules), running_node(tally)]);
     findings.extend(duties(tally));
-    findings.extend(tally.questions.iter().map(|(question, answers)| answers_to(*question, answers, rules)));
+    findings
+        .extend(tally.questions.iter().map(|(question, answers)| check_responses(*question, answers, rules)));
     if order.asks_block && !tally.questions.contains_key(&BeaconQuery::Block) {
         let detail = "no block was requested: every slot was close to an SSV validator's proposal";
         findings.push(Grade::Skipped.of(
@@ -57,13 +60,13 @@ pub(super) fn of(seen: &Seen, order: &Order, config: &NodeConfig, rules: &Networ
     findings
 }
 
-/// Good without any, a warning for a few, and failed for more.
-fn share(wrong: u64, all: u64) -> Grade {
-    Grade::at_most(wrong, 0, all / BEARABLE)
+/// Ok if none is wrong, a warning for a few, else failed.
+fn grade_error_rate(wrong: u64, all: u64) -> Grade {
+    Grade::at_most(wrong, 0, all / TOLERATED_ONE_IN)
 }
 
-/// The duties below are judged as if every share signed, so one that would not is a failure.
-fn own_start(start: Option<&Start>, config: &NodeConfig) -> Vec<Finding> {
+/// Checks that all shares would sign after startup, as the grading of duties assumes.
+fn check_startup(start: Option<&Start>, config: &NodeConfig) -> Vec<Finding> {
     match start {
         Some(Start::Logs(count)) => vec![shares::of_logs(*count, config)],
         Some(Start::Checkpoint(rehearsal)) => {
@@ -72,7 +75,7 @@ fn own_start(start: Option<&Start>, config: &NodeConfig) -> Vec<Finding> {
             vec![shares::checkpoint(rehearsal), Finding { grade: found.grade.max(lost), ..found }]
         }
         Some(Start::NotTaken(why)) => {
-            vec![start::not_taken(why), shares::not_known("no checkpoint was taken")]
+            vec![start::rejected_checkpoint_finding(why), shares::not_known("no checkpoint was taken")]
         }
         None => vec![shares::not_known("the trial did not come to the operator's validators")],
     }
@@ -101,8 +104,8 @@ fn validators(seen: &Seen) -> Finding {
     }
 }
 
-/// Each validator votes once in an epoch.
-fn length(tally: &DryRunResults, epochs: u64, rules: &NetworkRules) -> Finding {
+/// Checks that the trial ran long enough.
+fn check_duration(tally: &DryRunResults, epochs: u64, rules: &NetworkRules) -> Finding {
     let wanted = epochs.saturating_mul(rules.slots_per_epoch());
     let grade = if tally.slots < rules.slots_per_epoch() {
         Grade::Skipped
@@ -139,9 +142,9 @@ fn duties(tally: &DryRunResults) -> Vec<Finding> {
         let grade = if role == DutyRole::Proposer {
             Grade::Failed.when(wrong > 0)
         } else {
-            share(wrong, done + wrong)
+            grade_error_rate(wrong, done + wrong)
         };
-        // Without votes, or with most of them undecided, nothing was tried.
+        // Without attestations, or if most are undecided, skip.
         let is_untried = is_vote && done + wrong <= excused && grade != Grade::Failed;
         let grade = if is_untried { Grade::Skipped } else { grade };
         let named = Outcome::ALL
@@ -166,8 +169,8 @@ fn duties(tally: &DryRunResults) -> Vec<Finding> {
     findings
 }
 
-/// What a lack of attestation data costs is graded with the duties, and aggregates earn nothing.
-fn answers_to(question: BeaconQuery, answers: &ResponseStats, rules: &NetworkRules) -> Finding {
+/// Grades the beacon node's responses. Missing attestation data is graded with the duties.
+fn check_responses(question: BeaconQuery, answers: &ResponseStats, rules: &NetworkRules) -> Finding {
     let ResponseStats { asked, failed, slowest, last_failure } = answers;
     let mut detail = format!("{} of {asked} requests answered", asked - failed);
     if failed < asked {
@@ -188,10 +191,10 @@ fn answers_to(question: BeaconQuery, answers: &ResponseStats, rules: &NetworkRul
     )
 }
 
-/// Each guard by itself, and all together: several rare ones cost as much as one that lasts.
+/// Grades the guards that tripped, singly and together: several brief trips add up.
 fn guards(trips: &[Trip], unready_slots: u64, slots: u64) -> Vec<Finding> {
     let advice = "the node would not have been ready: see GUARDS.md in the manual";
-    let grade = |unready| Grade::at_most(unready, 0, (slots / BEARABLE).max(1));
+    let grade = |unready| Grade::at_most(unready, 0, (slots / TOLERATED_ONE_IN).max(1));
     let finding = |trip: &Trip| {
         let detail =
             format!("in {} from slot {}: {}", plural(trip.slots, "slot"), trip.first_slot, trip.message);
@@ -224,7 +227,7 @@ fn messages(seen: &Seen) -> Finding {
     if accepted + rejected == 0 {
         return Grade::Skipped.of("messages", detail, OPEN_PORTS);
     }
-    share(rejected, accepted + rejected).of(
+    grade_error_rate(rejected, accepted + rejected).of(
         "messages",
         detail,
         "the rules are listed below; please report them",
@@ -233,10 +236,11 @@ fn messages(seen: &Seen) -> Finding {
 
 fn peers(seen: &Seen) -> Finding {
     let meshed = || seen.peers.iter().filter(|peer| peer.state == "connected" && !peer.mesh.is_empty());
-    Grade::at_least(meshed().count(), 3, 1).of("committee peers", versions(meshed()), OPEN_PORTS)
+    Grade::at_least(meshed().count(), 3, 1).of("committee peers", summarise_versions(meshed()), OPEN_PORTS)
 }
 
-/// Only a peer that dials in proves a port open. It counts as closed if this machine cannot reach it at the announced address either.
+/// Grades the TCP port. Only an inbound peer proves it open; it is closed if this machine cannot reach the
+/// announced address either.
 fn port(seen: &Seen, config: &NodeConfig) -> Finding {
     let found = reachable(&seen.peers, seen.port.as_ref().map(|(address, _)| *address));
     let (detail, port) = (&found.detail, config.p2p.tcp_port);
@@ -322,7 +326,7 @@ mod tests {
     #[test]
     fn what_was_not_seen_is_skipped() {
         let (seen, rules) = (Seen::default(), NetworkRules::builtin("mainnet").unwrap());
-        let short = length(&DryRunResults { slots: 31, ..DryRunResults::default() }, 1, &rules);
+        let short = check_duration(&DryRunResults { slots: 31, ..DryRunResults::default() }, 1, &rules);
         for finding in
             [validators(&seen), messages(&seen), resources(&seen), running_node(&seen.tally), short]
         {

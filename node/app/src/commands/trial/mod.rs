@@ -20,7 +20,7 @@ use self::secrets::Secrets;
 use crate::exit::{Exit, reported, usage};
 use crate::output::Output;
 
-/// The files of the report: for people, and as JSON.
+/// File names of the report, as text and as JSON.
 const REPORTS: [&str; 2] = ["report.txt", "report.json"];
 
 const HELP: &str = "\
@@ -131,7 +131,7 @@ impl TrialArgs {
 /// Runs the command.
 ///
 /// # Errors
-/// The running node's configuration or the folder cannot be used, or the verdict is not good.
+/// The running node's configuration or the directory is unusable, or the verdict is not good.
 pub fn run(args: &TrialArgs, out: Output) -> anyhow::Result<()> {
     let (operator, mut node) = (OperatorId(args.operator), RunningNode::read(&args.file)?);
     if let Some(url) = &args.node_api_url {
@@ -139,12 +139,12 @@ pub fn run(args: &TrialArgs, out: Output) -> anyhow::Result<()> {
     }
     let layers = node.layers(operator, args.flags())?;
     let loaded = load(&layers)
-        .inspect(super::node_args::trust)
+        .inspect(super::node_args::trust_ca_file)
         .with_context(|| format!("settings not given as flags are read from {}", args.file.display()))?;
     let config = loaded.config.clone();
     let rules = rules(&config)?;
     folder::claim(&config.data_dir, &node.folders)?;
-    // An earlier verdict must not stand for a trial that fails before it has its own.
+    // Remove old reports, so that a trial that fails early leaves no stale verdict.
     for path in REPORTS.map(|name| config.data_dir.join(name)).into_iter().filter(|path| path.exists()) {
         std::fs::remove_file(&path).with_context(|| format!("cannot remove {}", path.display()))?;
     }

@@ -1,4 +1,4 @@
-//! The report of a trial, for people and as JSON. Every text that a server had a part in passes [`Secrets`].
+//! The report of a trial, as text and as JSON. [`Secrets`] redacts all text that may come from a server.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -10,15 +10,15 @@ use types::NetworkRules;
 use super::secrets::Secrets;
 use crate::commands::doctor::report::{self as doctor, Finding, Grade};
 
-/// What no trial can see.
+/// Steps no trial covers.
 const NEEDS_A_KEY: &str = "decrypting shares, signing, submitting, exits, MEV builder blocks";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Verdict {
-    /// Everything was seen, and nothing failed.
+    /// Every check ran, and none failed.
     Good,
-    /// Nothing failed, but something could not be seen.
+    /// No check failed, but some could not be run.
     Unknown,
     Bad,
 }
@@ -42,7 +42,7 @@ pub(super) struct Report {
     version: &'static str,
     network: String,
     operator: u64,
-    /// The running node's program.
+    /// The other client's name.
     beside: &'static str,
     first_slot: Option<u64>,
     slots: u64,
@@ -54,13 +54,13 @@ pub(super) struct Report {
     reasons: Vec<Reason>,
     guards: Vec<Trip>,
     messages: Messages,
-    /// By the name of the call.
+    /// Count by API call name.
     beacon_requests: BTreeMap<&'static str, u64>,
     resources: Option<Usage>,
     not_tried: Vec<&'static str>,
 }
 
-/// Duties that were not done for one reason, and the first of them.
+/// Duties not done for one reason: their count and first example.
 #[derive(Serialize)]
 struct Reason {
     role: &'static str,
@@ -74,7 +74,7 @@ struct Reason {
 
 #[derive(Serialize)]
 struct Messages {
-    /// Own ones. What is accepted is passed on, as by every peer.
+    /// Messages we published; relayed ones do not count.
     sent: u64,
     accepted: u64,
     /// By rule.
@@ -145,7 +145,7 @@ impl Report {
     }
 
     /// The names of the checks with this grade, each once.
-    fn named(&self, grade: Grade) -> String {
+    fn names_with_grade(&self, grade: Grade) -> String {
         let mut names = Vec::new();
         for finding in self.findings.checks.iter().filter(|finding| finding.grade == grade) {
             if !names.contains(&finding.what) {
@@ -178,9 +178,11 @@ impl fmt::Display for Report {
         writeln!(f, "not tried: {}\n", self.not_tried.join("; "))?;
         match self.verdict {
             Verdict::Good if self.findings.grade == Grade::Ok => write!(f, "verdict: good"),
-            Verdict::Good => write!(f, "verdict: good (warnings: {})", self.named(Grade::Warning)),
-            Verdict::Unknown => write!(f, "verdict: unknown (not seen: {})", self.named(Grade::Skipped)),
-            Verdict::Bad => write!(f, "verdict: bad (failed: {})", self.named(Grade::Failed)),
+            Verdict::Good => write!(f, "verdict: good (warnings: {})", self.names_with_grade(Grade::Warning)),
+            Verdict::Unknown => {
+                write!(f, "verdict: unknown (not seen: {})", self.names_with_grade(Grade::Skipped))
+            }
+            Verdict::Bad => write!(f, "verdict: bad (failed: {})", self.names_with_grade(Grade::Failed)),
         }
     }
 }

@@ -1,12 +1,12 @@
-//! Keeps the addresses of clients out of a report. Our own messages have scheme, host and port alone, but a provider's host name may identify an
-//! account, and a server's error may repeat the path or the headers that it was asked with.
+//! Redacts the clients' addresses in a report. Our own messages show only scheme, host and port, but a
+//! provider's host name may identify an account, and a server's error may echo the request's path or headers.
 
 use daemon::config::NodeConfig;
 use url::Url;
 
 pub(super) struct Secrets {
     keys: common::Secrets,
-    /// Each with what stands in its place; the longest first.
+    /// Host names and their replacements, longest first.
     hosts: Vec<(String, String)>,
 }
 
@@ -29,7 +29,7 @@ impl Secrets {
             if let Some(host) = host.filter(|host| !hosts.contains(host)) {
                 let label = format!("host-{}", hosts.len() + 1);
                 all.push((format!("://{host}"), format!("://{label}")));
-                // A container's name may be a word of the report.
+                // An undotted name may also be an ordinary word.
                 all.extend(host.contains('.').then(|| (host.clone(), label)));
                 hosts.push(host);
             }

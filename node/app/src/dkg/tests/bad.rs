@@ -1,4 +1,5 @@
-//! Each operator in turn does not do its part: the command ends in time, names it and why, and nothing is left of the ceremony.
+//! Each operator in turn does not do its part: the command ends in time, names it and why, and nothing is
+//! left of the ceremony.
 
 use std::convert::Infallible;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -34,10 +35,11 @@ pub enum Conduct {
     /// Joins, and then refuses to go on.
     Leaves,
     /// As `ssv-dkg` of this version: it takes no other, and no deposit below 32 ether.
-    Reference(&'static str),
+    SsvDkg(&'static str),
     /// The same while its execution client hangs: it tells no version.
     Unpingable(&'static str),
-    /// As a reshare is refused by `ssv-dkg` 3.1.0 and earlier, which announces this version: without a reason.
+    /// As a reshare is refused by `ssv-dkg` 3.1.0 and earlier, which announces this version: without a
+    /// reason.
     Secretive(&'static str),
     /// Its reverse proxy does not reach it for the first so many requests to this path.
     Away(&'static str, usize),
@@ -123,7 +125,7 @@ impl Conduct {
             }
             (Self::Unpingable(_), "/health_check") => Some("no".to_owned()),
             (Self::Secretive(_), "/reshare") => Some(::dkg::refusal::FAILED.to_owned()),
-            (Self::Reference(own) | Self::Unpingable(own), "/init" | "/resign" | "/reshare") => {
+            (Self::SsvDkg(own) | Self::Unpingable(own), "/init" | "/resign" | "/reshare") => {
                 let message = decode::<SignedTransport>(body, body.len()).unwrap().message;
                 let theirs = String::from_utf8_lossy(&message.version);
                 if theirs != own {
@@ -178,7 +180,7 @@ impl Conduct {
             | Self::Away(..)
             | Self::Small
             | Self::Leaves
-            | Self::Reference(_)
+            | Self::SsvDkg(_)
             | Self::Fails(_)
             | Self::OneAtATime => {}
             Self::WrongSignature => output.deposit_signature = output.nonce_signature,
@@ -220,15 +222,14 @@ async fn whoever_does_not_do_its_part_is_named_in_time_and_nothing_is_left() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_operator_that_is_to_leave_cannot_keep_its_shares_by_not_going_on() {
     let before = World::new().await;
-    let folder =
-        before.run("init --operators 1,2,3,4 --first-nonce 0", OWNER, "first").await.unwrap().unwrap();
-    let proofs = folders(&folder).remove(0).join("proofs.json");
+    let dir = before.run("init --operators 1,2,3,4 --first-nonce 0", OWNER, "first").await.unwrap().unwrap();
+    let proofs = dirs(&dir).remove(0).join("proofs.json");
     let world = World::with("server", Some((1, Conduct::Leaves))).await;
     let owned =
         format!("--proofs {} --signer-key-file {}", proofs.display(), world.path("owner.key").display());
     let to = |new| format!("reshare --operators 1,2,3,4 --new-operators {new} --first-nonce 1 {owned}");
-    let folder = world.run(&to("2,3,4,5"), OWNER, "others").await.unwrap().unwrap();
-    let after = made(&folders(&folder)[0]);
+    let dir = world.run(&to("2,3,4,5"), OWNER, "others").await.unwrap().unwrap();
+    let after = made(&dirs(&dir)[0]);
     assert_eq!(after.shares.payload.operator_ids, [2, 3, 4, 5].map(OperatorId));
     // One that stays is needed.
     let error = world.run(&to("1,2,3,5"), OWNER, "none").await.unwrap_err().to_string();

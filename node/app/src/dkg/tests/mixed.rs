@@ -1,4 +1,5 @@
-//! Ceremonies with operators that behave as those of `ssv-dkg` do: of one version, for whole deposits, and impatient.
+//! Ceremonies with operators that behave as those of `ssv-dkg` do: of one version, for whole deposits, and
+//! impatient.
 
 use super::*;
 use crate::exit::Exit;
@@ -16,7 +17,7 @@ impl World {
 
     /// The arguments by which the owner asks about the one validator of this ceremony.
     fn owned(&self, ceremony: &Path) -> String {
-        let proofs = folders(ceremony).remove(0).join("proofs.json");
+        let proofs = dirs(ceremony).remove(0).join("proofs.json");
         format!("--proofs {} --signer-key-file {}", proofs.display(), self.path("owner.key").display())
     }
 
@@ -39,12 +40,12 @@ async fn a_deposit_is_signed_in_two_steps_unless_an_operator_cannot() {
         world.owned(&first)
     );
     let second = world.run(&rest, OWNER, "second").await.unwrap().unwrap();
-    let [first, second] = [first, second].map(|folder| made(&folders(&folder)[0]).deposit);
+    let [first, second] = [first, second].map(|dir| made(&dirs(&dir)[0]).deposit);
     assert_eq!((first.amount, second.amount), (1_000_000_000, 31_000_000_000));
     assert_eq!((first.pubkey, first.withdrawal_credentials), (second.pubkey, second.withdrawal_credentials));
     assert_eq!(world.kept(1), 2);
 
-    let world = World::with("server", Some((3, Conduct::Reference(VERSION)))).await;
+    let world = World::with("server", Some((3, Conduct::SsvDkg(VERSION)))).await;
     let error = world.failure(&format!("{small} --partial")).await;
     assert!(
         error.starts_with("operator 3 refused") && error.contains("do not sign deposits below 32"),
@@ -54,7 +55,7 @@ async fn a_deposit_is_signed_in_two_steps_unless_an_operator_cannot() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_operator_is_asked_in_its_version_and_ping_agrees_with_the_ceremony() {
-    let world = World::with("server", Some((3, Conduct::Reference("v3.1.0")))).await;
+    let world = World::with("server", Some((3, Conduct::SsvDkg("v3.1.0")))).await;
     world.ping("").await.unwrap();
     let owned = world.owned(&world.run(INIT, OWNER, "first").await.unwrap().unwrap());
     for (words, out) in [("resign", "again"), ("reshare --new-operators 2,3,4,5", "others")] {
@@ -62,7 +63,7 @@ async fn each_operator_is_asked_in_its_version_and_ping_agrees_with_the_ceremony
         world.run(&words, OWNER, out).await.unwrap().unwrap();
     }
 
-    let world = World::with("server", Some((3, Conduct::Reference("v3.0.3")))).await;
+    let world = World::with("server", Some((3, Conduct::SsvDkg("v3.0.3")))).await;
     assert_eq!(world.ping("").await.unwrap_err().to_string(), "1 operator is not ready for a ceremony");
     world.ping("--operators 3 --protocol-version v3.0.3").await.unwrap();
     let error = world.failure(INIT).await;
@@ -78,7 +79,7 @@ async fn each_operator_is_asked_in_its_version_and_ping_agrees_with_the_ceremony
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_version_that_all_report_is_taken_unless_one_is_given() {
-    let world = World::of("server", |_| Some(Conduct::Reference("v3.2.0"))).await;
+    let world = World::of("server", |_| Some(Conduct::SsvDkg("v3.2.0"))).await;
     world.ping("").await.unwrap();
     world.run(INIT, OWNER, "first").await.unwrap().unwrap();
     assert!(world.ping("--protocol-version v3.1.1").await.is_err());
@@ -95,8 +96,8 @@ async fn an_operator_that_tells_its_version_only_by_refusing_is_asked_again() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_operator_that_is_away_for_a_moment_spoils_nothing() {
     let world = World::with("server", Some((2, Conduct::Away("/dkg", 1)))).await;
-    let folder = world.run(&format!("{INIT} --validators 2"), OWNER, "first").await.unwrap().unwrap();
-    assert_eq!((folders(&folder).len(), world.kept(2)), (2, 2));
+    let dir = world.run(&format!("{INIT} --validators 2"), OWNER, "first").await.unwrap().unwrap();
+    assert_eq!((dirs(&dir).len(), world.kept(2)), (2, 2));
     let error = World::with("server", Some((2, Conduct::Away("/init", 3)))).await.failure(INIT).await;
     assert_eq!(error, "operator 2 did not answer: HTTP 502 Bad Gateway");
 }
@@ -117,8 +118,8 @@ async fn a_result_is_waited_for_longer_than_other_answers() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn operators_deal_in_few_ceremonies_at_once() {
     let world = World::with("server", Some((2, Conduct::Small))).await;
-    let folder = world.run(&format!("{INIT} --validators 8"), OWNER, "first").await.unwrap().unwrap();
-    assert_eq!(folders(&folder).len(), 8);
+    let dir = world.run(&format!("{INIT} --validators 8"), OWNER, "first").await.unwrap().unwrap();
+    assert_eq!(dirs(&dir).len(), 8);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -144,8 +145,8 @@ async fn an_entry_that_cannot_be_used_spoils_no_other() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_ceremony_that_fails_is_tried_three_times() {
     let world = World::with("server", Some((2, Conduct::Fails(2)))).await;
-    let folder = world.run(INIT, OWNER, "first").await.unwrap().unwrap();
-    assert_eq!((made(&folders(&folder)[0]).shares.data.owner_nonce, world.kept(1)), (0, 1));
+    let dir = world.run(INIT, OWNER, "first").await.unwrap().unwrap();
+    assert_eq!((made(&dirs(&dir)[0]).shares.data.owner_nonce, world.kept(1)), (0, 1));
     let error = World::with("server", Some((2, Conduct::Fails(3)))).await.failure(INIT).await;
     assert!(
         error.starts_with("operator 2 reported a ceremony failure") && error.contains("--at-once"),
@@ -156,9 +157,9 @@ async fn a_ceremony_that_fails_is_tried_three_times() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn ceremonies_can_be_held_one_by_one() {
     let world = World::with("server", Some((2, Conduct::OneAtATime))).await;
-    let folder =
+    let dir =
         world.run(&format!("{INIT} --validators 3 --at-once 1"), OWNER, "first").await.unwrap().unwrap();
-    assert_eq!(folders(&folder).len(), 3);
+    assert_eq!(dirs(&dir).len(), 3);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -177,6 +178,6 @@ async fn a_key_is_taken_in_any_layout_of_its_text() {
     let (whole, listed) = (key.to_base64(), fs::read_to_string(&file).unwrap());
     let without_line_end = format!("{}LS0=", whole.strip_suffix("LS0K").unwrap());
     fs::write(&file, listed.replace(&whole, &without_line_end)).unwrap();
-    let folder = world.run(INIT, OWNER, "first").await.unwrap().unwrap();
-    assert_eq!(made(&folders(&folder)[0]).shares.data.operators[0].operator_key, whole);
+    let dir = world.run(INIT, OWNER, "first").await.unwrap().unwrap();
+    assert_eq!(made(&dirs(&dir)[0]).shares.data.operators[0].operator_key, whole);
 }

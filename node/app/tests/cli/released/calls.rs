@@ -1,4 +1,5 @@
-//! Commands as scripts run them. A list in `tests/released/calls` has one a line, in order: its words, ` => `, and what a release answered.
+//! Commands as scripts run them. A list in `tests/released/calls` has one a line, in order: its words,
+//! ` => `, and what a release answered.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -51,7 +52,8 @@ fn is_implied(word: &str, all: &BTreeSet<String>) -> bool {
     rests.any(|rest| rest.starts_with(['.', '[', ':']))
 }
 
-/// Runs the commands of a list, with `variables` replaced. Each must answer all that is listed; a release's program adds to the list.
+/// Runs the commands of a list, with `variables` replaced. Each must answer all that is listed; a release's
+/// program adds to the list.
 pub fn check(list: &str, place: &Place, variables: &[(&str, &str)]) {
     let file = format!("{}/tests/released/calls/{list}.txt", env!("CARGO_MANIFEST_DIR"));
     let is_recording = std::env::var_os(RECORD_RELEASE).is_some();

@@ -1,4 +1,5 @@
-//! A running operator whose validator is slashed: two owners, two beacon nodes of which one lies, a kill and a release.
+//! A running operator whose validator is slashed: two owners, two beacon nodes of which one lies, a kill and
+//! a release.
 
 use beacon::{BeaconNodes, Expectations, Settings};
 use crypto::rsa::OperatorPublicKey;

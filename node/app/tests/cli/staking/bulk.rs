@@ -18,7 +18,8 @@ fn assert_registered(chain: &Chain, count: u64) {
     assert_eq!(chain.events().into_iter().filter_map(added).collect::<Vec<_>>(), expected);
 }
 
-/// Blocks are made by the test, so that every kill falls into unfinished work, with or without a transaction in the pool.
+/// Blocks are made by the test, so that every kill falls into unfinished work, with or without a transaction
+/// in the pool.
 #[test]
 fn a_registration_that_is_killed_twenty_times_ends_complete_and_pays_once() {
     let chain = Chain::start(&SMALL_BLOCKS);

@@ -86,7 +86,7 @@ fn funded_for(days: u32) -> Chain {
 }
 
 #[test]
-fn a_timer_pays_only_below_its_mark_and_notices_a_liquidation() {
+fn a_timer_pays_only_below_its_threshold_and_notices_a_liquidation() {
     let chain = funded_for(100);
     chain.rpc.call("anvil_mine", &json!([3]));
     let pays = |words: &str| !chain.ok(&of_cluster(&format!("deposit {words}")))["action"].is_null();
@@ -259,7 +259,8 @@ fn an_operators_terms_change_and_show_in_the_list() {
     assert_eq!((listed("--room 3000"), listed("--room 3001")), (vec![1, 3, 4, 5], vec![]));
 }
 
-/// The keystore was written by ethers.js. The execution client holds its accounts' keys, so it serves as the remote signer.
+/// The keystore was written by ethers.js. The execution client holds its accounts' keys, so it serves as the
+/// remote signer.
 #[test]
 fn a_keystore_and_a_remote_signer_sign() {
     let chain = Chain::start(&[]);

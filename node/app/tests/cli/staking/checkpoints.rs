@@ -21,7 +21,7 @@ use crate::run::place_with;
 use crate::support::nowhere;
 
 /// For anything that a node does.
-const PATIENCE: Duration = Duration::from_secs(90);
+const MAX_WAIT: Duration = Duration::from_secs(90);
 /// More than lie between two checkpoints and after the newest, on the minimal preset.
 const KEPT: u64 = 100;
 const SERVE: &str = "[checkpoint]\nserve = true\n";
@@ -151,7 +151,7 @@ impl Node {
             if fits(&answer) {
                 return answer;
             }
-            assert!(began.elapsed() < PATIENCE, "{path}: {answer}\n{}", self.log());
+            assert!(began.elapsed() < MAX_WAIT, "{path}: {answer}\n{}", self.log());
             std::thread::sleep(Duration::from_millis(100));
         }
     }
@@ -330,7 +330,7 @@ fn a_node_that_demands_a_token_serves_checkpoints_with_it() {
         if ended.code == 0 {
             break;
         }
-        assert!(began.elapsed() < PATIENCE, "{}", ended.stderr);
+        assert!(began.elapsed() < MAX_WAIT, "{}", ended.stderr);
         std::thread::sleep(Duration::from_millis(300));
     }
     chain.refused(&list, "401");

@@ -1,4 +1,5 @@
-//! Execution clients that lag, ask for absurd fees or reorganise: no money is lost, and no failure passes for a success.
+//! Execution clients that lag, ask for absurd fees or reorganise: no money is lost, and no failure passes for
+//! a success.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 
@@ -7,7 +8,8 @@ use test_support::execution::proxy;
 use super::*;
 
 impl Chain {
-    /// From now on, a proxy stands before the execution client. `hook` may change a request's parameters or answer it.
+    /// From now on, a proxy stands before the execution client. `hook` may change a request's parameters or
+    /// answer it.
     fn proxy(&mut self, hook: impl Fn(&str, &mut Value) -> Option<Value> + Send + Sync + 'static) {
         self.url = proxy::before(self.rpc, hook).0;
     }
@@ -112,7 +114,8 @@ fn a_registration_skips_only_what_the_logs_confirm() {
     chain.refused(REGISTER, "inconsistent execution client data");
 }
 
-/// Another transaction of the account replaces the first batch: before the second is signed, or too late to hold it back.
+/// Another transaction of the account replaces the first batch: before the second is signed, or too late to
+/// hold it back.
 #[test]
 fn a_reorganisation_between_batches_stops_the_run() {
     for (moment, registered) in [("eth_estimateGas", 0), ("eth_sendRawTransaction", 1)] {

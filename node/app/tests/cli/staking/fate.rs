@@ -1,4 +1,5 @@
-//! Transactions that are replaced, dropped or reorganised away are called so, and a stuck one can be replaced. No payment is made twice.
+//! Transactions that are replaced, dropped or reorganised away are called so, and a stuck one can be
+//! replaced. No payment is made twice.
 
 use std::process::Child;
 

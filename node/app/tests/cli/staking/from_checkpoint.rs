@@ -1,4 +1,5 @@
-//! From a checkpoint, behind a client that has pruned the history, `split` and `ready` answer as from all logs. Moves are in `moving`.
+//! From a checkpoint, behind a client that has pruned the history, `split` and `ready` answer as from all
+//! logs. Moves are in `moving`.
 
 use std::sync::Arc;
 
@@ -17,10 +18,10 @@ use super::*;
 impl Chain {
     /// Writes the checkpoint of the latest block to a file, and returns the options that name it.
     pub(super) fn checkpoint(&self) -> String {
-        let folder = tempfile::tempdir().unwrap();
+        let dir = tempfile::tempdir().unwrap();
         let rules = NetworkRules::from_toml(&network_file(31337, 12)).unwrap();
         let config = RegistryConfig {
-            folder: folder.path().to_owned(),
+            folder: dir.path().to_owned(),
             timing: Timing::of(&rules),
             rules: Arc::new(rules),
             urls: vec![self.anvil.url.parse().unwrap()],

@@ -1,4 +1,5 @@
-//! What a client does not show may be there all the same. Consolidations are in `requests`, and removals before a checkpoint in `moving`.
+//! What a client does not show may be there all the same. Consolidations are in `requests`, and removals
+//! before a checkpoint in `moving`.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
@@ -23,7 +24,8 @@ impl Chain {
         self.url = url;
     }
 
-    /// Writes the shares of the n-th validator, for nonce n, to the file `keys-n`, and returns the command that registers them.
+    /// Writes the shares of the n-th validator, for nonce n, to the file `keys-n`, and returns the command
+    /// that registers them.
     fn registering(&self, n: u64) -> String {
         let item =
             Committee { owner: OWNER, operators: &OPERATORS[..4] }.split(&secret(n), n, &mut rand::rng());

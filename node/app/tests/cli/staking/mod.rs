@@ -1,4 +1,5 @@
-//! The commands of stakers and operators' owners, against an execution client with the local registry, which charges fees.
+//! The commands of stakers and operators' owners, against an execution client with the local registry, which
+//! charges fees.
 
 #![allow(clippy::expect_used, reason = "a test fails by panicking")]
 
@@ -56,7 +57,7 @@ static OPERATORS: LazyLock<Vec<RegisteredOperator>> = LazyLock::new(|| {
     (1..=5).map(operator).collect()
 });
 
-/// A chain with five operators, and a folder in which commands run.
+/// A chain with five operators, and a directory for commands.
 struct Chain {
     anvil: Anvil,
     url: String,

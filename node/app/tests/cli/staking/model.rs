@@ -1,7 +1,8 @@
-//! Random calls by an owner, strangers and the oracle. Whenever `ready` says yes, the validators run, withdraw to the owner, and are not
-//! liquidated before the promised day.
+//! Random calls by an owner, strangers and the oracle. Whenever `ready` says yes, the validators run,
+//! withdraw to the owner, and are not liquidated before the promised day.
 //!
-//! `CAPSTAN_PROPERTY_POOLS` says how many histories are lived through, and `CAPSTAN_PROPERTY_SEED` which is the first.
+//! `CAPSTAN_PROPERTY_POOLS` says how many histories are lived through, and `CAPSTAN_PROPERTY_SEED` which is
+//! the first.
 
 #![allow(clippy::print_stdout, reason = "the history of a failure is its output")]
 

@@ -1,4 +1,5 @@
-//! Validators that are at work get neither a second signer nor none. The scenario `moves` of the local network does it with real operators.
+//! Validators that are at work get neither a second signer nor none. The scenario `moves` of the local
+//! network does it with real operators.
 
 mod duties;
 mod from_checkpoint;
@@ -25,8 +26,9 @@ struct World {
 
 impl World {
     fn start() -> Self {
-        // In slots so short, a busy machine misses the half second for a sync report, or asks for the previous epoch when it is too old.
-        // The command then rightly gives up, and its user would run it again.
+        // In slots so short, a busy machine misses the half second for a sync report, or asks for the
+        // previous epoch when it is too old. The command then rightly gives up, and its user would run it
+        // again.
         let chain = Chain { reruns: 4, ..Chain::start(&[]) };
         let beacon = background(BeaconChain::start(Config::new(31337, 1)));
         chain.place.write("network.toml", &network_file(31337, 1), 0o600);
@@ -250,7 +252,8 @@ fn a_move_to_other_operators_goes_on_where_it_stopped() {
     world.chain.refused(&world.with(&words.replace("new", "keys")), "next nonce is 2");
 }
 
-/// The old operators follow a minority branch. On the main chain, which justifies, the validator looks offline.
+/// The old operators follow a minority branch. On the main chain, which justifies, the validator looks
+/// offline.
 #[test]
 fn silence_that_began_before_the_removal_proves_nothing() {
     for world in [World::registered().with_a_fifth_absent(), World::registered()] {
@@ -301,7 +304,8 @@ fn a_move_warns_where_the_new_operators_will_wait_for_blocks() {
     }
 }
 
-/// The validator attested to the last, and the removal is in the first block that the old operators do not have.
+/// The validator attested to the last, and the removal is in the first block that the old operators do not
+/// have.
 #[test]
 fn a_split_that_begins_with_the_removal_holds_the_registration_up() {
     let world = World::registered().with_long_slots();

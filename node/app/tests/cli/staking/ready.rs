@@ -1,5 +1,5 @@
-//! `validator ready` says yes only when everything was checked, and names each fault. The nodes here are made up; the scenario `pool` of the
-//! local network asks real ones.
+//! `validator ready` says yes only when everything was checked, and names each fault. The nodes here are made
+//! up; the scenario `pool` of the local network asks real ones.
 
 use std::sync::{Arc, Mutex};
 
@@ -120,7 +120,8 @@ fn node(id: u64, block: u64) -> Value {
     })
 }
 
-/// Serves a healthy observer (0) and four operators. Returns their URL, the command that asks them all, and their answers.
+/// Serves a healthy observer (0) and four operators. Returns their URL, the command that asks them all, and
+/// their answers.
 async fn serve_nodes(chain: &Chain) -> (String, String, Arc<Mutex<Value>>) {
     let answers = Arc::new(Mutex::new((0..=4).map(|id| node(id, chain.block())).collect::<Value>()));
     let served = Arc::clone(&answers);

@@ -1,7 +1,7 @@
 //! Requests of the withdrawal address, and `validator status`.
 //!
-//! The system contracts here are stand-ins with the same storage. With `CAPSTAN_TEST_GETH=1` they are the real ones, from the genesis of
-//! the geth that `scripts/setup --geth` builds.
+//! The system contracts here are stand-ins with the same storage. With `CAPSTAN_TEST_GETH=1` they are the
+//! real ones, from the genesis of the geth that `scripts/setup --geth` builds.
 
 use test_support::beacon_chain::{BeaconChain, Config, ETHER, PATH_DEPOSITS, credentials};
 use test_support::beacon_node::{Answer, PATH_SYNCING, report};

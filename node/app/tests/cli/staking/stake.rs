@@ -17,7 +17,8 @@ pub(super) fn key(n: u64) -> PublicKeyBytes {
     secret(n).public_key().to_bytes()
 }
 
-/// One validator that is registered for a year as if it had 32 ether, and the command that asks about it with a beacon node.
+/// One validator that is registered for a year as if it had 32 ether, and the command that asks about it with
+/// a beacon node.
 fn registered() -> (Chain, BeaconChain, String) {
     let (chain, beacon) = (Chain::start(&[]), background(BeaconChain::start(Config::new(31337, 12))));
     chain.keyshares("keys", &[FOUR]);

@@ -54,7 +54,8 @@ fn serve_duties(beacon: &BeaconChain) {
     }
 }
 
-/// Operators 6, 7 and 8 have these keys. 9 has registered its key with a space before it, which no Go node reads. 10, a stranger, has no key at all.
+/// Operators 6, 7 and 8 have these keys. 9 has registered its key with a space before it, which no Go node
+/// reads. 10, a stranger, has no key at all.
 fn register(chain: &Chain, keys: &[OperatorPrivateKey; 3]) {
     let public = keys.iter().map(|key| key.public_key().clone()).chain([OPERATORS[0].key.clone()]);
     let operators: Vec<_> = (6..)

@@ -141,7 +141,7 @@ fn commands_find_token_and_certificate_also_after_a_renewal() {
     node.until("serving a renewed certificate for the API");
     let began = Instant::now();
     while configured("status").code != 0 {
-        assert!(began.elapsed() < PATIENCE);
+        assert!(began.elapsed() < MAX_WAIT);
     }
     let url = format!("https://{}:26000", place.address);
     let by_url = |more: &[&str]| {

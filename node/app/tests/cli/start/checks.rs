@@ -4,10 +4,10 @@ use std::path::Path;
 
 use super::*;
 
-/// Every file below a folder, with its content.
-fn files(folder: &Path) -> Vec<(std::path::PathBuf, Vec<u8>)> {
+/// Every file below `dir`, with its content.
+fn files(dir: &Path) -> Vec<(std::path::PathBuf, Vec<u8>)> {
     let mut paths: Vec<_> =
-        std::fs::read_dir(folder).into_iter().flatten().map(|entry| entry.unwrap().path()).collect();
+        std::fs::read_dir(dir).into_iter().flatten().map(|entry| entry.unwrap().path()).collect();
     paths.sort();
     let read = |path: std::path::PathBuf| match path.is_dir() {
         true => files(&path),

@@ -105,7 +105,7 @@ fn a_dead_relay_is_a_note_and_a_metric_also_after_a_reload() {
         let series = format!("capstan_beacon_node_relay{{node=\"{url}\",state=\"failing\"}} 1\n");
         let began = std::time::Instant::now();
         while !node.get("/metrics").contains(&series) {
-            assert!(began.elapsed() < PATIENCE, "{}", node.status());
+            assert!(began.elapsed() < MAX_WAIT, "{}", node.status());
             std::thread::sleep(std::time::Duration::from_millis(100));
         }
         let status = node.status();
@@ -143,7 +143,7 @@ async fn a_reload_adds_a_webhook_and_moves_it_without_repeating_an_event() {
         place.write("hooks.toml", &hook, 0o600);
         assert_eq!(place.json(&["reload", "--config", "capstan.toml"])["subscribers"], 1);
         let sent = place.json(&["events", "test", "--config", "capstan.toml"]);
-        assert_eq!(received.recv_timeout(PATIENCE).unwrap(), (path.to_owned(), sent["id"].clone()));
+        assert_eq!(received.recv_timeout(MAX_WAIT).unwrap(), (path.to_owned(), sent["id"].clone()));
     }
 }
 
@@ -184,9 +184,9 @@ fn the_doctor_takes_neither_idleness_for_closed_ports_nor_a_silent_api_for_a_sto
 fn a_running_node_is_backed_up_and_starts_from_its_backup() {
     let place = place(&node::start());
     // Too long for the path of a socket.
-    let folder = "d".repeat(120);
+    let dir = "d".repeat(120);
     let config = std::fs::read_to_string(place.path("capstan.toml")).unwrap();
-    place.write("capstan.toml", &config.replace("\"data\"", &format!("\"{folder}\"")), 0o600);
+    place.write("capstan.toml", &config.replace("\"data\"", &format!("\"{dir}\"")), 0o600);
     let mut node = Node::start(&place);
     node.until("listening for P2P connections");
     let event = node.get("/v1/events?wait=60&limit=1");
@@ -195,7 +195,7 @@ fn a_running_node_is_backed_up_and_starts_from_its_backup() {
     assert_eq!(command(&place, &["restore", "saved.tar"]).code, 3);
     drop(node);
 
-    std::fs::remove_dir_all(place.path(&folder)).unwrap();
+    std::fs::remove_dir_all(place.path(&dir)).unwrap();
     let restored = command(&place, &["restore", "saved.tar"]);
     assert_eq!(restored.code, 0, "{}", restored.stderr);
     let mut node = Node::start(&place);
@@ -245,10 +245,9 @@ fn a_restored_node_starts_while_its_beacon_node_syncs_and_a_lost_history_fails_t
 #[test]
 fn a_start_waits_for_a_command_that_reads_the_databases() {
     let place = place(nowhere());
-    let folder = place.path("data");
-    std::fs::create_dir(&folder).unwrap();
-    let (history, journal) =
-        (store::HistoryDb::open(&folder).unwrap(), store::JournalDb::open(&folder).unwrap());
+    let dir = place.path("data");
+    std::fs::create_dir(&dir).unwrap();
+    let (history, journal) = (store::HistoryDb::open(&dir).unwrap(), store::JournalDb::open(&dir).unwrap());
     let mut node = Node::start(&place);
     node.until("close the database file=history");
     drop(history);

@@ -1,4 +1,5 @@
-//! A running node whose only peer subscribes and forwards nothing. It is an observer, which needs no shares and hears as an operator's node does.
+//! A running node whose only peer subscribes and forwards nothing. It is an observer, which needs no shares
+//! and hears as an operator's node does.
 
 use std::sync::Arc;
 

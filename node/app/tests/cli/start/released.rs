@@ -1,7 +1,8 @@
 //! A data directory of each release, against its rows as the bare storage engines read them.
 //!
-//! Each archive in `tests/released/data` has files of an operator of the local network, as that release left them. The first two lack
-//! their journals, which take ten times the rest; `migrations/journal/fixtures` has a small one of each.
+//! Each archive in `tests/released/data` has files of an operator of the local network, as that release left
+//! them. The first two lack their journals, which take ten times the rest; `migrations/journal/fixtures` has
+//! a small one of each.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -89,7 +90,8 @@ pub fn journal_rows(data: &Path) -> Rows {
     rows
 }
 
-/// Whether a packed duty (`store/src/sled_file/packing.rs`) is this record: of the same length, with all its own bytes in their places.
+/// Whether a packed duty (`store/src/sled_file/packing.rs`) is this record: of the same length, with all its
+/// own bytes in their places.
 fn is_packed_form(packed: &[u8], mut record: &[u8]) -> bool {
     let Some(mut pieces) = packed.strip_prefix(&[0xff]) else { return false };
     let is_duty = serde_json::from_slice::<journal::DutyRecord>(record).is_ok();

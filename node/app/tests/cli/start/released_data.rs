@@ -1,7 +1,9 @@
-//! Whole data directories that earlier releases wrote, against their rows as the bare storage engines read them.
+//! Whole data directories that earlier releases wrote, against their rows as the bare storage engines read
+//! them.
 //!
-//! They are too large for the repository, which has small ones in `tests/released/data`. `CAPSTAN_RELEASED_DATA` names a directory with
-//! `COMMIT/data-folder.tar.xz` of each release. Without them these tests fail; `scripts/test` leaves them out then, and says so.
+//! They are too large for the repository, which has small ones in `tests/released/data`.
+//! `CAPSTAN_RELEASED_DATA` names a directory with `COMMIT/data-folder.tar.xz` of each release. Without them
+//! these tests fail; `scripts/test` leaves them out then, and says so.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -11,7 +13,7 @@ use serde_json::{Value, json};
 
 use super::released::*;
 use super::released_values::keeps_its_values;
-use super::{Node, PATIENCE};
+use super::{MAX_WAIT, Node};
 use crate::support::Place;
 
 fn archive(commit: &str) -> PathBuf {
@@ -48,7 +50,7 @@ fn opens_whole_though_killed(commit: &str) {
     for _ in 0..3 {
         let (before, mut node, began) = (files(), start(&place, &beacon), Instant::now());
         while files() == before {
-            if began.elapsed() > PATIENCE / 2 || node.process.0.try_wait().unwrap().is_some() {
+            if began.elapsed() > MAX_WAIT / 2 || node.process.0.try_wait().unwrap().is_some() {
                 let _ended = node.process.0.kill();
                 let log = std::io::read_to_string(&mut node.lines).unwrap();
                 panic!("no duty is moved: {log}");
@@ -79,7 +81,7 @@ fn opens_whole_though_killed(commit: &str) {
     let last = data.join(format!("journal/duties/{:020}", store::Archive::first_of(slots.max().unwrap())));
     let began = Instant::now();
     while !last.exists() {
-        assert!(began.elapsed() < PATIENCE, "the move does not end");
+        assert!(began.elapsed() < MAX_WAIT, "the move does not end");
         std::thread::sleep(Duration::from_millis(50));
     }
     node.stop();

@@ -1,5 +1,5 @@
-//! Releases store rewards and duty records in the JSON of their own answers. So their data say which values they gave, and every later
-//! program must give the same.
+//! Releases store rewards and duty records in the JSON of their own answers. So their data say which values
+//! they gave, and every later program must give the same.
 
 use std::fs;
 use std::path::Path;

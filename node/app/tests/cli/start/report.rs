@@ -76,17 +76,18 @@ fn unpacked(tar: &[u8]) -> BTreeMap<String, String> {
     fs::read_dir(place.path("capstan-report")).unwrap().flatten().map(file).collect()
 }
 
-/// Everything below a folder, with its time and content.
-fn snapshot(folder: &Path) -> BTreeMap<PathBuf, (SystemTime, Vec<u8>)> {
-    let modified = folder.metadata().unwrap().modified().unwrap();
-    let mut all = BTreeMap::from([(folder.to_owned(), (modified, fs::read(folder).unwrap_or_default()))]);
-    for entry in fs::read_dir(folder).into_iter().flatten() {
+/// Everything below `dir`, with its time and content.
+fn snapshot(dir: &Path) -> BTreeMap<PathBuf, (SystemTime, Vec<u8>)> {
+    let modified = dir.metadata().unwrap().modified().unwrap();
+    let mut all = BTreeMap::from([(dir.to_owned(), (modified, fs::read(dir).unwrap_or_default()))]);
+    for entry in fs::read_dir(dir).into_iter().flatten() {
         all.extend(snapshot(&entry.unwrap().path()));
     }
     all
 }
 
-/// A node that has signed two attestations, with a duty of slot 40 in its archive and one of slot 200 in its table.
+/// A node that has signed two attestations, with a duty of slot 40 in its archive and one of slot 200 in its
+/// table.
 fn worked(beacon: &str) -> (Place, types::PublicKeyBytes) {
     let place = place(beacon);
     let share = signed(&place.path("data"), 7, &[20, 21]);

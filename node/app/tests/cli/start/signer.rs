@@ -133,7 +133,8 @@ fn a_signer_takes_the_fast_arithmetic_only_on_request() {
     }
 }
 
-/// The example configuration, which the quick start copies, has `plain_blst = false`: that is nobody's choice.
+/// The example configuration, which the quick start copies, has `plain_blst = false`: that is nobody's
+/// choice.
 #[test]
 fn a_node_takes_the_fast_arithmetic_only_on_request() {
     let place = place(&node::start());

@@ -1,4 +1,5 @@
-//! What `run --check` and `doctor` tell an operator with a validator, whose client has pruned its registration.
+//! What `run --check` and `doctor` tell an operator with a validator, whose client has pruned its
+//! registration.
 
 use std::sync::atomic::{AtomicU16, Ordering};
 use std::thread;
@@ -42,7 +43,8 @@ impl Mover {
         self.world.age();
     }
 
-    /// Both commands must say the words, and accept or refuse alike. Returns the doctor's reports. A doctor takes some slots, so all run at once.
+    /// Both commands must say the words, and accept or refuse alike. Returns the doctor's reports. A doctor
+    /// takes some slots, so all run at once.
     fn told(&self, cases: &[(&str, String, [&str; 3])]) -> Vec<Value> {
         static PORTS: AtomicU16 = AtomicU16::new(23_100);
         let (Node { place, beacon, role, .. }, address) = (&self.node, self.node.place.address);

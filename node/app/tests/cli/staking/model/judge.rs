@@ -1,5 +1,5 @@
-//! What follows if the owner goes ahead. It is asked of the operators' registries, the beacon chain's rules and the contract; nothing here
-//! comes from `staking`.
+//! What follows if the owner goes ahead. It is asked of the operators' registries, the beacon chain's rules
+//! and the contract; nothing here comes from `staking`.
 
 use std::collections::BTreeSet;
 
@@ -43,7 +43,8 @@ pub struct Future {
     pub rises: bool,
 }
 
-/// What the oracle reports of a cluster, in ether. No validator counts for less than 32, whether the beacon chain has it or not.
+/// What the oracle reports of a cluster, in ether. No validator counts for less than 32, whether the beacon
+/// chain has it or not.
 pub fn reported(state: &State, keys: &BTreeSet<PublicKeyBytes>) -> u32 {
     let ether =
         |key| state.validators.iter().find(|one| one.key == key).map_or(0, |one| one.effective_balance);

@@ -1,4 +1,5 @@
-//! The operators. Each follows the contract with the node's own registry, which opens its shares. What their APIs say is made from that.
+//! The operators. Each follows the contract with the node's own registry, which opens its shares. What their
+//! APIs say is made from that.
 
 use std::collections::BTreeMap;
 use std::future::ready;
@@ -39,10 +40,10 @@ impl Nodes {
     pub async fn start(chain: &Chain, beacon: &BeaconChain, rules: &NetworkRules) -> Self {
         let mut registries = BTreeMap::new();
         for (key, RegisteredOperator { id, text, .. }) in OPERATORS.iter() {
-            let folder = chain.place.path(&format!("operator-{id}"));
-            std::fs::create_dir(&folder).unwrap();
+            let dir = chain.place.path(&format!("operator-{id}"));
+            std::fs::create_dir(&dir).unwrap();
             let config = RegistryConfig {
-                folder,
+                folder: dir,
                 rules: Arc::new(rules.clone()),
                 urls: vec![chain.url.replace("http", "ws").parse().unwrap()],
                 operator_key_text: text.clone(),

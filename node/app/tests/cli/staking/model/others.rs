@@ -1,4 +1,5 @@
-//! What strangers and the oracle do. Some strangers have the validators' keys, as a former operator or owner would.
+//! What strangers and the oracle do. Some strangers have the validators' keys, as a former operator or owner
+//! would.
 
 use alloy_primitives::{Address, U256};
 use contracts_abi::call::validator::Assignment;
@@ -18,7 +19,8 @@ impl World {
         numbers[rng.below(numbers.len())]
     }
 
-    /// Ahead of the owner's deposit it sets the credentials, if it is signed; after it, it is a gift that raises the fees.
+    /// Ahead of the owner's deposit it sets the credentials, if it is signed; after it, it is a gift that
+    /// raises the fees.
     pub fn stranger_deposits_stake(&self, lot: usize, rng: &mut Rng) {
         let secret = secret(self.one_of(lot, rng));
         let (kind, to) = [(1, STRANGER), (2, STRANGER), (1, OWNER)][rng.below(3)];

@@ -61,7 +61,8 @@ impl World {
         if has_beacon_node { staking.with_beacon_node(self.beacon.url()).await.unwrap() } else { staking }
     }
 
-    /// Makes new keys and registers them. A stranger may be quicker, here or with the deposit. Returns their lot.
+    /// Makes new keys and registers them. A stranger may be quicker, here or with the deposit. Returns their
+    /// lot.
     pub async fn plan(&mut self, rng: &mut Rng) -> usize {
         let (lot, first) = (self.lots.len(), self.lots.iter().map(|lot| lot.numbers.len() as u64).sum());
         let (kind, stake) = [(1, 32), (2, 32), (2, 45), (2, 333), (2, 2048)][rng.below(5)];
@@ -152,7 +153,8 @@ impl World {
         self.send(OWNER, &format!("fees go to {to}"), &call::validator::set_fee_recipient(to));
     }
 
-    /// Into a validator of the lot, from another one of the owner's or from one outside SSV, which may itself be waiting for more.
+    /// Into a validator of the lot, from another one of the owner's or from one outside SSV, which may itself
+    /// be waiting for more.
     pub fn consolidate(&self, lot: usize, rng: &mut Rng) {
         self.process_queues();
         let is_usable = |key: &PublicKeyBytes| {
@@ -223,7 +225,8 @@ impl World {
         );
     }
 
-    /// The report, and the days that it promises: those asked for, or the runway that it names if that is longer.
+    /// The report, and the days that it promises: those asked for, or the runway that it names if that is
+    /// longer.
     pub async fn ask(&self, question: &Question, rng: &mut Rng) -> (Report, u64) {
         let (lot, mut check) = (&self.lots[question.lot], Check::default());
         (check.days, check.withdrawal, check.fee_recipient) = (question.days, Some(OWNER), Some(OWNER));

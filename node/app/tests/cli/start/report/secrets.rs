@@ -102,7 +102,8 @@ fn login(headers: &HeaderMap) -> String {
     format!("{header} {}", String::from_utf8_lossy(&decoded))
 }
 
-/// Refuses everything but the question for its version, as a beacon node, an execution client and a webhook's receiver.
+/// Refuses everything but the question for its version, as a beacon node, an execution client and a webhook's
+/// receiver.
 fn echo() -> String {
     let answer = async |uri: Uri, headers: HeaderMap, body: String| {
         let said = format!("echo {uri} {} {}", login(&headers), hex::encode(uri.to_string()));
