@@ -35,6 +35,6 @@ pub(crate) async fn run(arguments: Vec<String>) -> Result<Report, Failure> {
     let staking = Staking::connect(url, &staking::network(network)?).await?;
     let shares = staking.split(&Split::new(account.address(), operators), keys).await?.keyshares;
     staking.register(&shares, Register::new(Funding::Days(365)), Signing::new(Wallet::Key(account))).await?;
-    // What only the operators' nodes know stays unknown here: name them in `Check::operator_apis` before you deposit.
+    // Before you deposit, set `Check::operator_apis`: without the operators' nodes, some checks stay unknown.
     Ok(staking.check(&Selected::all(&shares), &Check::default()).await?)
 }

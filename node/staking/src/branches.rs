@@ -1,7 +1,8 @@
-//! Whether the old operators of validators hear of their removal.
+//! Checks that old operators saw their validators' removal.
 //!
-//! In a chain split they may follow a branch that never has it. Their attestations are missing on ours, so the validators look as silent as
-//! if the operators had stopped. Silence is evidence only if it began with the removal, and on a chain that nearly everybody is on.
+//! In a chain split they may follow a branch without the removal. Their attestations are then missing on
+//! ours, as if they had stopped. So silence is evidence only if it began with the removal, and on a chain
+//! that nearly all validators follow.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,52 +11,56 @@ use types::{Epoch, PublicKeyBytes, Slot};
 
 use crate::Result;
 use crate::chain::Registry;
-use crate::chain::beacon::{Beacon, Sighting};
+use crate::chain::beacon::{Beacon, Liveness};
 use crate::chain::history::History;
 use crate::live::LEAST_SEEN;
 
-/// How many in a thousand other validators must attest. The rest may be on another branch.
-const LEAST_PRESENT: usize = 900;
-/// After so many epochs a removal is taken to be known everywhere, as operators take it (decision 0044).
+/// Minimum participation of other validators, per mille. The rest may be on a fork.
+const MIN_PARTICIPATION: usize = 900;
+/// Epochs after which a removal counts as known everywhere, as it does for operators (decision 0044).
 const SETTLED_EPOCHS: u64 = 256;
-/// Operators count the empty slots among about so many blocks (decision 0044).
+/// Operators count empty slots over about this many blocks (decision 0044).
 const COUNTED_BLOCKS: u64 = 128;
 
-/// What any doubt means.
-pub(crate) const RISK: &str = "the old operators may be signing on another branch of the chain, where the removal never arrives, and a second \
+/// Chain split warning.
+pub(crate) const SPLIT_RISK: &str = "the old operators may be signing on another branch of the chain, where the removal never arrives, and a second \
      signer would get the validators slashed";
 
 /// The recent removals of some validators.
 #[derive(Debug, Clone)]
 pub(crate) struct Removals {
-    /// The epoch of the last one.
+    /// Epoch of the last removal.
     pub epoch: Epoch,
-    /// Why their silence proves nothing, however long it lasts.
+    /// Why the validators' silence can never prove anything.
     pub silent_before: Option<String>,
-    /// Whether they attested until then could not be found out.
-    pub is_untold: bool,
+    /// It is unknown if they attested until their removal.
+    pub is_unknown: bool,
 }
 
 impl Registry {
-    /// Before a removal: why it may not reach the operators. `running` are those of `keys` whose cluster is not liquidated, by cluster.
+    /// Returns why a planned removal may not reach the operators. `running` holds the `keys` of unliquidated
+    /// clusters, by cluster.
     pub(crate) async fn doubt_before_removal(
         &self,
         beacon: &Beacon,
         keys: &[PublicKeyBytes],
         running: &[&[PublicKeyBytes]],
     ) -> Result<Option<String>> {
-        let Some(lately) = self.lately(beacon, keys).await? else { return Ok(None) };
-        Ok(running.iter().find_map(|keys| silent(keys, &lately)).or_else(|| absent(Some(lately.seen))))
+        let Some(lately) = self.checked_liveness(beacon, keys).await? else { return Ok(None) };
+        Ok(running
+            .iter()
+            .find_map(|keys| cluster_silence(keys, &lately))
+            .or_else(|| low_participation(Some(lately.seen))))
     }
 
-    /// Whether the chain has ceased to justify, in words.
-    pub(crate) async fn unjustified(&self, beacon: &Beacon) -> Result<Option<String>> {
+    /// Returns a warning if justification has stalled.
+    pub(crate) async fn justification_stall(&self, beacon: &Beacon) -> Result<Option<String>> {
         let (justified, now) = (beacon.justified().await?, beacon.epoch(&self.rules));
         Ok((justified.saturating_add(2) < now)
             .then(|| format!("the chain is not justifying (the last justified epoch is {justified})")))
     }
 
-    /// Tells the owner if new operators would take the chain for split, although nearly everybody may attest.
+    /// Warns if empty slots could make new operators suspect a chain split, even if participation is high.
     pub(crate) async fn warn_of_empty_slots(&self, beacon: &Beacon, head: u64) -> Result<()> {
         let Some(first) = head.checked_sub(COUNTED_BLOCKS) else { return Ok(()) };
         let seconds = self.block_time(head).await?.saturating_sub(self.block_time(first).await?);
@@ -70,7 +75,7 @@ impl Registry {
         Ok(())
     }
 
-    /// `None` if no operators had any of these validators lately. The history must be about them.
+    /// Finds recent removals of these validators, if any. `history` must cover them.
     pub(crate) async fn removals(
         &self,
         beacon: &Beacon,
@@ -83,7 +88,7 @@ impl Registry {
             Some((*key, claim.released.filter(|block| *block >= since)?, claim))
         };
         let claims: Vec<_> = keys.iter().filter_map(recent).collect();
-        // Running a move again must not end a doubt, only because a newer checkpoint has passed the removal.
+        // A rerun of a move must not skip this check just because a newer checkpoint is past the removal.
         let owners: BTreeMap<_, _> =
             claims.iter().filter_map(|(key, _, claim)| Some((*key, claim.released_before_by?))).collect();
         let (earlier, is_certain) = Box::pin(self.removals_before(&owners, since)).await?;
@@ -99,7 +104,7 @@ impl Registry {
                 .push(key);
         }
         let (spec, now) = (beacon.spec().await?, beacon.epoch(&self.rules));
-        let (mut last, mut silent_before, mut is_untold) = (None, None, false);
+        let (mut last, mut silent_before, mut is_unknown) = (None, None, false);
         // A transaction removes the validators of one cluster.
         for ((block, was_run), keys) in removed {
             let seconds = self.block_time(block).await?.saturating_sub(spec.genesis.genesis_time);
@@ -108,25 +113,25 @@ impl Registry {
             if !was_run || silent_before.is_some() {
                 continue;
             }
-            match beacon.sighting_in(&keys, epoch.saturating_sub(1), now).await {
+            match beacon.liveness_in(&keys, epoch.saturating_sub(1), now).await {
                 Ok(None) => {}
                 Ok(Some(mut before)) if before.seen >= LEAST_SEEN => {
-                    let then = beacon.sighting_in(&keys, epoch, now).await.ok().flatten();
+                    let then = beacon.liveness_in(&keys, epoch, now).await.ok().flatten();
                     before.live.extend(then.into_iter().flat_map(|then| then.live));
-                    silent_before = silent(&keys, &before);
+                    silent_before = cluster_silence(&keys, &before);
                 }
-                Ok(Some(_)) | Err(_) => is_untold = true,
+                Ok(Some(_)) | Err(_) => is_unknown = true,
             }
         }
-        if is_untold {
+        if is_unknown {
             self.out.warn("the beacon node cannot tell whether the validators attested until their removal. If they did not, make sure that \
                  their old operators follow this chain or are stopped");
         }
-        Ok(last.map(|epoch| Removals { epoch, silent_before, is_untold: is_untold || !is_certain }))
+        Ok(last.map(|epoch| Removals { epoch, silent_before, is_unknown: is_unknown || !is_certain }))
     }
 
-    /// Before a registration, in one look: why the operators who had these validators may not have stopped. Others are only sampled
-    /// if one of them `is_active`.
+    /// Checks once, before a registration, and returns why the old operators may still sign. Participation is
+    /// sampled only if one of `keys` `is_active`.
     pub(crate) async fn doubt_after_removal(
         &self,
         beacon: &Beacon,
@@ -141,35 +146,36 @@ impl Registry {
         if is_active {
             let (now, mut seen) = (beacon.epoch(&self.rules), None);
             for epoch in [1, 2].map(|back| now.saturating_sub(back)) {
-                if epoch > removals.epoch && absent(seen).is_some() {
-                    let sighting = beacon.sighting_in(keys, epoch, now).await.ok().flatten();
+                if epoch > removals.epoch && low_participation(seen).is_some() {
+                    let sighting = beacon.liveness_in(keys, epoch, now).await.ok().flatten();
                     seen = seen.max(sighting.map(|sighting| sighting.seen));
                 }
             }
-            if let Some(why) = absent(seen) {
+            if let Some(why) = low_participation(seen) {
                 return Ok(Some(why));
             }
         }
         let untold = || {
-            (is_active && removals.is_untold)
+            (is_active && removals.is_unknown)
                 .then(|| "it is not known whether the validators attested until their removal".to_owned())
         };
-        Ok(self.unjustified(beacon).await?.or_else(untold))
+        Ok(self.justification_stall(beacon).await?.or_else(untold))
     }
 }
 
-/// Whether too few validators attest, in words. `seen` is of a thousand. After a removal only later epochs count: in its own, a split may
-/// have begun too late to show.
-pub(crate) fn absent(seen: Option<usize>) -> Option<String> {
+/// Returns a warning if participation (`seen`, per mille) is too low. Only epochs after the removal's count:
+/// in that epoch, a split may have begun too late to show.
+pub(crate) fn low_participation(seen: Option<usize>) -> Option<String> {
     match seen {
         None => Some("no whole epoch was seen since the removal".to_owned()),
-        Some(LEAST_PRESENT..) => None,
+        Some(MIN_PARTICIPATION..) => None,
         Some(seen) => Some(format!("participation is low ({} % of other validators attest)", seen / 10)),
     }
 }
 
-/// Whether the operators of one cluster are missing, in words. Some validators miss an attestation by chance, but not a quarter of them.
-fn silent(cluster: &[PublicKeyBytes], sighting: &Sighting) -> Option<String> {
+/// Returns a warning if over a quarter of a cluster's active validators did not attest. Fewer may miss an
+/// attestation by chance.
+fn cluster_silence(cluster: &[PublicKeyBytes], sighting: &Liveness) -> Option<String> {
     let (active, live) = (BTreeSet::from_iter(&sighting.active), BTreeSet::from_iter(&sighting.live));
     let asked: Vec<_> = cluster.iter().filter(|key| active.contains(key)).collect();
     let silent: Vec<_> = asked.iter().filter(|key| !live.contains(**key)).collect();
@@ -188,8 +194,8 @@ mod tests {
     fn a_few_missed_attestations_are_no_silence() {
         let keys: Vec<_> = (0..10).map(|n| PublicKeyBytes([n; 48])).collect();
         let is_silent = |cluster: usize, live: usize| {
-            let sighting = Sighting { active: keys[..8].to_vec(), live: keys[..live].to_vec(), seen: 990 };
-            silent(&keys[..cluster], &sighting).is_some()
+            let sighting = Liveness { active: keys[..8].to_vec(), live: keys[..live].to_vec(), seen: 990 };
+            cluster_silence(&keys[..cluster], &sighting).is_some()
         };
         assert_eq!([is_silent(8, 8), is_silent(8, 6), is_silent(8, 5)], [false, false, true]);
         assert_eq!([is_silent(1, 1), is_silent(1, 0)], [false, true]);

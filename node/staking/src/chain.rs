@@ -1,13 +1,18 @@
-//! The registry as someone with an account sees it, as opposed to what a node follows. These are the parts that [`crate::Staking`] and the
-//! program's other commands are made of; they may change with any release.
+//! Access to the registry contract for an account that calls it, not a node that follows it.
+//! [`crate::Staking`] and the program's other commands are built from these parts, which may change with any
+//! release.
 //!
-//! * [`Registry`] is a contract on an execution client, opened only when both are the ones the network names;
-//! * [`history`] reads nonces, cluster tuples and operator keys from its events, or from a checkpoint and those since, and [`accounts`] whether an account signed a text;
-//! * [`Funds`], [`OperatorTerms`] and [`Quote`] come from its views, and [`nodes`] asks running nodes what the chain cannot know;
-//! * [`beacon`] tells the stake that a cluster will be charged for, and whether validators are at work;
-//! * [`Caller`] simulates a call and then sends it, shows it or writes it for a Safe; [`bulk`] does so in batches.
+//! * [`Registry`] is the contract on an execution client; both are checked against the network's settings;
+//! * [`history`] reads nonces, cluster tuples and operator keys from events, or a checkpoint and later
+//!   events; [`accounts`] checks an account's signature;
+//! * [`Funds`], [`OperatorTerms`] and [`Quote`] come from contract views; [`nodes`] queries running SSV nodes
+//!   for off-chain state;
+//! * [`beacon`] reads the stake that a cluster will be charged for, and whether validators attest;
+//! * [`Caller`] simulates a call and then sends it, shows it or writes it for a Safe; [`bulk`] does so in
+//!   batches.
 //!
-//! Everything is read at the latest block: the next transaction builds on that, not on what a node has followed.
+//! Everything is read at the latest block, without a follow distance: the next transaction builds on that
+//! block.
 
 pub mod accounts;
 mod amount;

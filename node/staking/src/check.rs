@@ -1,7 +1,8 @@
-//! Whether validators will be run, asked before their stake is deposited.
+//! Checks, before the deposit, that operators will run the validators.
 //!
-//! Four sources add findings to each validator: the contract ([`registration`], [`funding`]), running nodes ([`operators`]), the beacon chain
-//! ([`stakes`]) and the deposit data ([`deposits`]). A validator's answer is the worst of its findings ([`report`]).
+//! Four sources add findings to each validator: the contract ([`registration`], [`funding`]), running nodes
+//! ([`operators`]), the beacon chain ([`stakes`]) and the deposit data ([`deposits`]). A validator's answer
+//! is the worst of its findings ([`report`]).
 
 mod deposits;
 mod funding;
@@ -22,27 +23,27 @@ use crate::chain::Proof;
 use crate::chain::history::History;
 use crate::{Result, Selected, Staking};
 
-/// What to check validators against. What cannot be checked for want of a node stays unknown.
+/// Options of the readiness check. A check whose node is not given has an unknown result.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Check {
     /// The runway that each cluster must have; 30 days by default.
     pub days: u32,
-    /// The HTTP API of a node or observer that follows the operators, and so knows who is heard.
+    /// The HTTP API of a node or observer that follows the operators, and so sees who is online.
     pub observer_api: Option<Url>,
     /// The HTTP API of each operator's own node, which alone knows whether its shares decrypt.
     pub operator_apis: Vec<(OperatorId, Url)>,
-    /// What will be deposited.
+    /// The planned deposits.
     pub deposits: Option<DepositData>,
     /// Count the owner's nonces from the execution client's logs without checking them against the blocks.
     pub trust_logs: bool,
-    /// The account that validators must withdraw to on the beacon chain, where there are no `deposits` to say it.
+    /// The withdrawal address that validators must have on the beacon chain. Used only without `deposits`.
     pub withdrawal: Option<Address>,
     /// Whether the withdrawal credentials must be compounding (0x02) or must not (0x01).
     pub compounding: Option<bool>,
     /// The `deposits` are meant for validators that have their 32 ether already.
     pub is_top_up: bool,
-    /// The account that the rewards of blocks must go to.
+    /// The fee recipient that the owner must have set.
     pub fee_recipient: Option<Address>,
     /// Checks to leave out, by [`Finding::check`].
     pub waived: Vec<String>,
@@ -66,11 +67,12 @@ impl Default for Check {
 }
 
 impl Staking {
-    /// Checks that validators are registered so that nodes accept them, are funded, and have operators that can sign. Deposit only when
-    /// [`Report::ready`] is a yes.
+    /// Checks that validators are registered so that nodes accept them, are funded, and have operators that
+    /// can sign. Deposit only when [`Report::ready`] is a yes.
     ///
     /// # Errors
-    /// A validator has no owner, or the chain or the deposit data cannot be read. A fault of a validator is no error: it is in the report.
+    /// A validator has no owner, or the chain or the deposit data cannot be read. A fault of a validator is
+    /// no error: it is in the report.
     pub async fn check(&self, validators: &[Selected], check: &Check) -> Result<Report> {
         let (registry, mut by_owner) = (&self.registry, BTreeMap::<_, Vec<_>>::new());
         for one in validators {
@@ -86,7 +88,7 @@ impl Staking {
             clusters.extend(funding::clusters(registry, &history, &keys).await?);
         }
         operators::check(registry, check, &mut validators).await?;
-        let views = stakes::Views::ask(registry, check, &clusters, &validators).await;
+        let views = stakes::StakeViews::ask(registry, check, &clusters, &validators).await;
         for cluster in &clusters {
             funding::check(registry, cluster, &views, deposits.as_ref(), check.days, &mut validators).await?;
         }

@@ -1,7 +1,7 @@
-//! Deposit data as the common tools write them.
+//! Parses and verifies `deposit_data` files.
 //!
-//! A deposit is a key, withdrawal credentials, an amount and a signature. Roots and the fork version are checked where a file has them;
-//! every other field is a label, and is not looked at.
+//! A deposit is a key, withdrawal credentials, an amount and a signature. Roots and the fork version are
+//! checked if a file has them; all other fields are ignored.
 
 use std::path::{Path, PathBuf};
 
@@ -17,21 +17,21 @@ use crate::{Error, Result};
 
 /// The largest file that is read: some 80,000 deposits.
 const MAX_FILE_BYTES: u64 = 64 * 1024 * 1024;
-/// How the call data of a deposit begin.
+/// The deposit function's selector.
 const DEPOSIT_SELECTOR: &str = "0x22895118";
 
-/// One deposit of a file. Nothing of it can be relied on before [`Self::verify`].
+/// One deposit from a file. Untrusted until [`Self::verify`] succeeds.
 #[derive(Debug, Clone)]
 pub(crate) struct Entry {
     pub key: PublicKeyBytes,
-    /// Zero if the file has none that can be read; then the deposit does not verify.
+    /// Zero if the file's value is malformed; the deposit then fails verification.
     pub credentials: Root,
     pub gwei: u64,
-    /// A field that cannot be read is a fault of this deposit, and not of its file.
+    /// A malformed field fails only this deposit, not the whole file.
     proof: Result<Proof, DepositError>,
 }
 
-/// What a deposit is checked by.
+/// Signature, fork and roots.
 #[derive(Debug, Clone)]
 struct Proof {
     signature: SignatureBytes,
@@ -40,7 +40,7 @@ struct Proof {
     data_root: Option<Root>,
 }
 
-/// The fields of a file. Hex may have `0x` in front.
+/// A deposit's JSON fields. `0x` is optional.
 #[derive(Deserialize)]
 #[serde(expecting = "a deposit")]
 struct Written {
@@ -96,10 +96,10 @@ fn parse(text: &str) -> Result<Vec<Entry>, String> {
 
 impl Written {
     fn entry(&self) -> Result<Entry, &'static str> {
-        let key = field("pubkey", &self.pubkey).map_err(|_| "the pubkey is not 48 bytes in hex")?;
+        let key = parse_field("pubkey", &self.pubkey).map_err(|_| "the pubkey is not 48 bytes in hex")?;
         let gwei = self.amount.as_u64().or_else(|| self.amount.as_str()?.parse().ok());
         let gwei = gwei.ok_or("the amount is not a whole number of gwei")?;
-        let (credentials, proof) = match field("withdrawal_credentials", &self.withdrawal_credentials) {
+        let (credentials, proof) = match parse_field("withdrawal_credentials", &self.withdrawal_credentials) {
             Ok(credentials) => (credentials, self.proof()),
             Err(error) => (Root::ZERO, Err(error)),
         };
@@ -108,28 +108,31 @@ impl Written {
 
     fn proof(&self) -> Result<Proof, DepositError> {
         Ok(Proof {
-            signature: field("signature", &self.signature)?,
-            fork: optional("fork_version", self.fork_version.as_deref())?,
-            message_root: optional("deposit_message_root", self.deposit_message_root.as_deref())?,
-            data_root: optional("deposit_data_root", self.deposit_data_root.as_deref())?,
+            signature: parse_field("signature", &self.signature)?,
+            fork: parse_optional("fork_version", self.fork_version.as_deref())?,
+            message_root: parse_optional("deposit_message_root", self.deposit_message_root.as_deref())?,
+            data_root: parse_optional("deposit_data_root", self.deposit_data_root.as_deref())?,
         })
     }
 }
 
-fn field<T: std::str::FromStr>(name: &'static str, text: &str) -> Result<T, DepositError> {
+fn parse_field<T: std::str::FromStr>(name: &'static str, text: &str) -> Result<T, DepositError> {
     text.to_ascii_lowercase().parse().map_err(|_| DepositError::Field(name))
 }
 
-fn optional<T: std::str::FromStr>(name: &'static str, text: Option<&str>) -> Result<Option<T>, DepositError> {
-    text.filter(|text| !text.is_empty()).map(|text| field(name, text)).transpose()
+fn parse_optional<T: std::str::FromStr>(
+    name: &'static str,
+    text: Option<&str>,
+) -> Result<Option<T>, DepositError> {
+    text.filter(|text| !text.is_empty()).map(|text| parse_field(name, text)).transpose()
 }
 
 impl Entry {
-    /// Checks that the deposit contract takes it, and that the beacon chain with this genesis fork version takes its signature.
-    /// Whether its amount and its credentials are the intended ones is the caller's to judge.
+    /// Checks that the deposit contract would accept the deposit, and that it is signed for this genesis fork
+    /// version. The caller must check that the amount and credentials are the intended ones.
     ///
     /// # Errors
-    /// What is wrong, for people.
+    /// The reason, as text.
     pub(crate) fn verify(&self, fork: ForkVersion) -> Result<(), String> {
         let proof = self.proof.as_ref().map_err(ToString::to_string)?;
         if self.gwei < LEAST_DEPOSIT {
@@ -161,7 +164,7 @@ impl Entry {
     }
 }
 
-/// Whether the beacon chain with this genesis fork version would make a validator of this deposit.
+/// Whether the deposit's signature is valid for this genesis fork version.
 pub(crate) fn is_signed(
     key: &PublicKeyBytes,
     credentials: Root,
@@ -175,7 +178,7 @@ pub(crate) fn is_signed(
     bls::verify(&point, terms(credentials, gwei, fork).deposit_signing_root(*key), &signature)
 }
 
-/// Owner and nonce are no part of a deposit.
+/// Owner and nonce are unused placeholders.
 const fn terms(withdrawal_credentials: Root, amount: u64, fork: ForkVersion) -> Terms {
     Terms { fork, withdrawal_credentials, owner: Address::ZERO, nonce: 0, amount }
 }

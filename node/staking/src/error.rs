@@ -1,4 +1,4 @@
-//! Why a piece of work was not done.
+//! The crate's error type.
 
 use alloy_primitives::Address;
 use common::files::FileError;
@@ -9,7 +9,7 @@ use types::PublicKeyBytes;
 use crate::chain::beacon::BeaconFailure;
 use crate::chain::{ChainError, Money};
 
-/// Why a piece of work was not done. Nothing was sent, unless the error names a transaction or is [`Error::Stopped`].
+/// Why an operation failed. Nothing was sent, unless the error names a transaction or is [`Error::Stopped`].
 ///
 /// Messages are for people, and name the remedy as the program `capstan` offers it.
 #[derive(Debug, thiserror::Error)]
@@ -25,14 +25,14 @@ pub enum Error {
     /// An argument cannot be used.
     #[error("{0}")]
     Argument(String),
-    /// The [`crate::Reporter`] did not agree.
+    /// The [`crate::Reporter`] declined.
     #[error("nothing was sent")]
     Declined,
     #[error("the owner is {owner}, but {} {account}", if *.is_signer { "the signer key belongs to" } else { "--from is" })]
     WrongAccount { owner: Address, account: Address, is_signer: bool },
     #[error("insufficient funds: {account} holds {held} but needs {needed}")]
     InsufficientFunds { account: Address, held: Money, needed: Money },
-    /// The contract would revert; the message has its names for the reasons.
+    /// The contract would revert; the message has its error names.
     #[error("{0}")]
     WouldRevert(String),
     #[error("SSV token approval failed")]
@@ -40,7 +40,7 @@ pub enum Error {
     /// The batches before this one are done.
     #[error("stopped at batch {batch} of {batches}; run the same command again to resume")]
     Stopped { batch: usize, batches: usize, source: Box<Error> },
-    /// The key shares do not fit each other, or what is on chain.
+    /// The key shares conflict with each other or with the chain.
     #[error("{0}")]
     Keyshares(String),
     #[error("the key shares of validator {validator} are signed for nonce {signed}, but the owner's next nonce is {next}: {}", nonce_remedy(*.next, *.signed))]
@@ -71,7 +71,7 @@ pub enum Error {
          validator request exit`, or pass --allow-ignored"
     )]
     Ignored { validator: PublicKeyBytes, why: String },
-    /// Validators are at work, or may be; the message says what would happen to them.
+    /// Validators are or may be live; the message describes the risk.
     #[error("{0}")]
     Live(String),
 }
@@ -87,5 +87,5 @@ fn nonce_remedy(next: u64, signed: u64) -> String {
     }
 }
 
-/// The result of a piece of work.
+/// The result of an operation.
 pub type Result<T, E = Error> = std::result::Result<T, E>;

@@ -10,31 +10,31 @@ use contracts_abi::{Call, ClusterRef};
 use serde::Serialize;
 use types::{OperatorId, PublicKeyBytes};
 
-use crate::branches::RISK;
+use crate::branches::SPLIT_RISK;
 use crate::chain::bulk::{Batch, Bulk, Work};
 use crate::chain::history::History;
 use crate::chain::{Action, Caller, ChainError, Outcome, Proof, Registry};
 use crate::{Error, Move, Result, Selected, Signing, Staking};
 
-/// Validators in one transaction, as the public tools limit it.
+/// Maximum validators per transaction, as in the public tools.
 pub(crate) const MAX_VALIDATORS: usize = 500;
 /// Gas for one validator of 13 operators, with room to spare.
 pub(crate) const GAS_PER_VALIDATOR: u64 = 30_000;
 
-/// How validators leave.
+/// Exit/removal options.
 #[derive(Debug, Clone)]
 pub struct Leaving {
     /// By exit or by removal.
     pub work: Work,
-    /// The operators that they must have.
+    /// Their expected operators.
     pub operators: Option<Vec<OperatorId>>,
     /// Remove them even if the beacon node shows that they have not exited.
     pub allow_live: bool,
-    /// Ask for their exit without a look at whether nodes run these registrations.
+    /// Request the exit without checking that nodes accept these registrations.
     pub allow_ignored: bool,
 }
 
-/// An exit or a removal for which the logs are read.
+/// An unsent exit or removal, with its history.
 pub(crate) struct Departure<'a> {
     leaving: Leaving,
     named: Vec<Selected>,
@@ -42,7 +42,7 @@ pub(crate) struct Departure<'a> {
     history: History,
 }
 
-/// What became of an exit or a removal.
+/// The result of an exit or a removal.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct ValidatorsLeft {
     #[serde(skip)]
@@ -51,10 +51,10 @@ pub struct ValidatorsLeft {
     pub validators: Vec<PublicKeyBytes>,
     /// Validators that were skipped because they are not registered.
     pub not_registered: usize,
-    /// What became of the call, where there is exactly one.
+    /// The call's result, if there is exactly one call.
     #[serde(flatten)]
     pub outcome: Option<Outcome>,
-    /// What became of each call.
+    /// The result of each call.
     #[serde(flatten)]
     pub bulk: Bulk,
 }
@@ -73,12 +73,14 @@ impl Staking {
     /// Has the operators exit validators from the beacon chain. That cannot be undone.
     ///
     /// # Errors
-    /// The account has not registered one of them, or nodes ignore that registration; the contract would refuse; a transaction does not get into a block.
+    /// The account has not registered one of them, or nodes ignore that registration; the contract would
+    /// refuse; a transaction does not get into a block.
     pub async fn exit(&self, validators: &[Selected], signing: Signing) -> Result<ValidatorsLeft> {
         self.leave(Work::Exit, validators, None, signing).await
     }
 
-    /// Removes validators from their operators, who stop signing for them. May be called again after a failure.
+    /// Removes validators from their operators, who stop signing for them. May be called again after a
+    /// failure.
     ///
     /// # Errors
     /// As [`Self::exit`]; with a beacon node, [`Error::Live`] for one that has not exited.
@@ -86,7 +88,7 @@ impl Staking {
         self.leave(Work::Remove, validators, None, signing).await
     }
 
-    /// Either of them, for validators that must have these operators.
+    /// Exits or removes validators; `operators` is optional.
     #[doc(hidden)]
     pub async fn leave(
         &self,
@@ -99,7 +101,7 @@ impl Staking {
             .await
     }
 
-    /// The same with every choice.
+    /// Exits or removes them.
     #[doc(hidden)]
     pub async fn leave_as(
         &self,
@@ -122,14 +124,14 @@ impl Staking {
         let caller = Caller::open(registry, signing, named.iter().find_map(|one| one.owner)).await?;
         named.iter().filter_map(|one| one.owner).try_for_each(|owner| caller.must_be(owner))?;
         let history = if leaving.work == Work::Exit && !leaving.allow_ignored {
-            Box::pin(history_of_running(registry, &caller, named)).await?
+            Box::pin(history_for_exit(registry, &caller, named)).await?
         } else {
             registry.current_history(&caller, &[], Proof::None).await?
         };
         Ok(Departure { leaving, named: named.to_vec(), caller, history })
     }
 
-    /// Makes the calls, also as the first step of a move.
+    /// Sends the exits or removals; also begins a move.
     pub(crate) async fn depart(
         &self,
         departure: Departure<'_>,
@@ -137,7 +139,7 @@ impl Staking {
     ) -> Result<ValidatorsLeft> {
         let Departure { leaving, named, caller, history } = departure;
         let (registry, Leaving { work, operators, allow_live, .. }) = (&self.registry, leaving);
-        let registered = registered(work, registry, caller.account, &history, &named).await?;
+        let registered = filter_registered(work, registry, caller.account, &history, &named).await?;
         let clusters = by_cluster(&registered, operators.as_ref(), &history)?;
         if work == Work::Exit {
             for ids in clusters.keys().filter(|ids| !history.cluster(ids).cluster.active) {
@@ -153,7 +155,7 @@ impl Staking {
         } else if !registered.is_empty() {
             let keys: Vec<_> = registered.iter().map(|one| one.key).collect();
             if allow_live {
-                Box::pin(must_be_heard(registry, moving, &keys, &clusters, &history)).await?;
+                Box::pin(check_removal_is_seen(registry, moving, &keys, &clusters, &history)).await?;
             }
             if moving.is_none() {
                 registry.must_have_exited(&caller, &keys, allow_live).await?;
@@ -163,8 +165,9 @@ impl Staking {
             .unwrap_or(usize::MAX)
             .clamp(1, MAX_VALIDATORS);
         let batches = batches(&clusters, size);
-        let action =
-            |n: usize, of| Action::new(work.describe(&batches[n]), call(work, &batches[n].validators, of));
+        let action = |n: usize, of| {
+            Action::new(work.describe(&batches[n]), build_call(work, &batches[n].validators, of))
+        };
         let count = work.count_in_one_run(&caller, &batches);
         let bulk = Bulk::run(registry, caller, history, &batches, count, action).await?;
         Ok(ValidatorsLeft {
@@ -181,15 +184,16 @@ impl Staking {
     }
 }
 
-/// The caller's history, if nodes run all that it has registered of these validators. The contract takes an exit for any registration.
-async fn history_of_running(registry: &Registry, caller: &Caller<'_>, named: &[Selected]) -> Result<History> {
+/// Reads the caller's history; fails if nodes ignore one of these registrations. The contract accepts an exit
+/// for any registration.
+async fn history_for_exit(registry: &Registry, caller: &Caller<'_>, named: &[Selected]) -> Result<History> {
     let (owner, keys) = (caller.account, named.iter().map(|one| one.key).collect::<Vec<_>>());
-    let read = |proof| registry.current(caller, History::about(registry, owner, &keys, proof));
+    let read = |proof| registry.read_current(caller, History::about(registry, owner, &keys, proof));
     let mut history = Box::pin(read(Proof::None)).await?;
     let doubted: Vec<_> =
         keys.iter().copied().filter(|key| history.claim(key).holder != Some(owner)).collect();
     let known = registry.has_validators(owner, &doubted).await?;
-    // What is not registered at all has an error of its own, which needs no proof.
+    // An unregistered validator gets its own error, which needs no verified logs.
     if doubted.is_empty() || known.contains(&false) {
         return Ok(history);
     }
@@ -211,8 +215,9 @@ async fn history_of_running(registry: &Registry, caller: &Caller<'_>, named: &[S
     Ok(history)
 }
 
-/// A move ends here, while the validators still have operators, if those may miss the removal. `--allow-live` has overridden that already.
-async fn must_be_heard(
+/// Checks that the operators will see the removal. If they may not, aborts a move, but only warns of a
+/// removal with `--allow-live`.
+async fn check_removal_is_seen(
     registry: &Registry,
     moving: Option<Move>,
     keys: &[PublicKeyBytes],
@@ -226,23 +231,24 @@ async fn must_be_heard(
     let running: Vec<_> = running.map(|(_, keys)| keys.as_slice()).collect();
     let mut doubt = registry.doubt_before_removal(beacon, keys, &running).await;
     if matches!(doubt, Ok(None)) && moving.is_none_or(|how| !how.allow_unfinalized) {
-        doubt = registry.unjustified(beacon).await;
+        doubt = registry.justification_stall(beacon).await;
     }
     if moving.is_some() {
         return doubt?.map_or(Ok(()), |why| {
             Err(Error::Live(format!(
-                "{why}; {RISK}. Nothing was removed: wait, or make sure that they follow this chain or are stopped and pass --trust-removal"
+                "{why}; {SPLIT_RISK}. Nothing was removed: wait, or make sure that they follow this chain or are stopped and pass --trust-removal"
             )))
         });
     }
     if let Some(why) = doubt.unwrap_or_else(|error| Some(error.to_string())) {
-        registry.out.warn(format_args!("{why}; {RISK}"));
+        registry.out.warn(format_args!("{why}; {SPLIT_RISK}"));
     }
     Ok(())
 }
 
-/// Those that are registered now. A removal skips what an interrupted run has removed; an exit that nobody would sign is an error.
-async fn registered<'a>(
+/// Returns the validators that are still registered. A removal skips those an interrupted run removed; an
+/// exit fails on them.
+async fn filter_registered<'a>(
     work: Work,
     registry: &Registry,
     owner: Address,
@@ -254,7 +260,7 @@ async fn registered<'a>(
     let (removed, has_work) = (history.removed(), known.contains(&true));
     let (logged, mut registered) = (history.registrations(), Vec::new());
     for (one, is_registered) in named.iter().zip(known) {
-        // Whoever takes a skipped validator for removed may start its key elsewhere, and be slashed.
+        // A user who thinks a skipped validator is removed may start its key elsewhere: a slashing.
         if !is_registered && logged.contains_key(&one.key) {
             return Err(ChainError::Contradiction(one.key).into());
         }
@@ -273,7 +279,8 @@ async fn registered<'a>(
 
 type Clusters = BTreeMap<Vec<OperatorId>, Vec<PublicKeyBytes>>;
 
-/// Named operators count before the chain's, so that an old file cannot remove a validator that has moved to others since.
+/// Groups by cluster. Given operators override the chain's, so an old file cannot remove a validator that has
+/// since moved.
 fn by_cluster(
     validators: &[&Selected],
     given: Option<&Vec<OperatorId>>,
@@ -289,7 +296,8 @@ fn by_cluster(
     Ok(clusters)
 }
 
-/// The first batch of every cluster comes before any second one, so that as many as possible can be prepared ahead.
+/// Splits into batches, with every cluster's first batch before any second one, so that more can be prepared
+/// ahead.
 fn batches(clusters: &Clusters, size: usize) -> Vec<Batch> {
     let mut rounds = Vec::new();
     for (operators, keys) in clusters {
@@ -303,7 +311,7 @@ fn batches(clusters: &Clusters, size: usize) -> Vec<Batch> {
     rounds.into_iter().map(|(_, batch)| batch).collect()
 }
 
-fn call(work: Work, keys: &[PublicKeyBytes], of: ClusterRef) -> Call {
+fn build_call(work: Work, keys: &[PublicKeyBytes], of: ClusterRef) -> Call {
     let all = keys.iter().map(|key| key.0.to_vec()).collect();
     match (work == Work::Exit, keys) {
         (true, [one]) => validator::exit(one.0.to_vec(), of.operator_ids),

@@ -1,22 +1,24 @@
-//! Validators on the SSV registry, for staking pools and other programs: what `capstan validator ...` does, with the same checks.
+//! Manages validators on the SSV registry, for staking pools and other programs: `capstan validator ...` as a
+//! library.
 //!
-//! [`Staking`] splits keys among operators, registers the shares, checks that the validators will be run before their stake is deposited,
-//! and moves, exits or removes them. It prints nothing and asks nobody: warnings go to [`tracing`], or to a [`Reporter`] of yours. It needs a tokio
-//! runtime. `examples/register.rs` is a whole program.
+//! [`Staking`] splits keys among operators, registers the shares, checks that the validators will be run
+//! before their stake is deposited, and moves, exits or removes them. It never prints or prompts: warnings go
+//! to [`tracing`], or to your own [`Reporter`]. It needs a tokio runtime. `examples/register.rs` is a
+//! complete program.
 //!
 //! ```no_run
 //! use staking::{Check, Funding, Register, Selected, Signing, Split, Staking, ValidatorKey, Wallet};
 //!
-//! # async fn run(account: staking::Signer, key: staking::SecretKey) -> Result<(), Box<dyn std::error::Error>> {
+//! # async fn go(owner: staking::Signer, key: staking::SecretKey) -> Result<(), Box<dyn std::error::Error>> {
 //! let staking = Staking::connect("http://127.0.0.1:8545", &staking::network("hoodi")?).await?;
-//! let split = Split::new(account.address(), [1, 2, 3, 4].map(staking::OperatorId));
+//! let split = Split::new(owner.address(), [1, 2, 3, 4].map(staking::OperatorId));
 //! let shares = staking.split(&split, vec![ValidatorKey::Secret(key)]).await?.keyshares;
-//! staking.register(&shares, Register::new(Funding::Days(365)), Signing::new(Wallet::Key(account))).await?;
+//! staking.register(&shares, Register::new(Funding::Days(365)), Signing::new(Wallet::Key(owner))).await?;
 //! let report = staking.check(&Selected::all(&shares), &Check::default()).await?;
 //! # Ok(()) }
 //! ```
 //!
-//! What these pages show keeps working in later releases. Enums and option structs may grow.
+//! The documented API stays stable in later releases. Enums and option structs may grow.
 
 mod branches;
 #[doc(hidden)]
@@ -74,7 +76,8 @@ pub struct Staking {
 }
 
 impl Staking {
-    /// Connects by `http(s)` or `ws(s)`, and checks that the client is on the network's chain and has its registry.
+    /// Connects by `http(s)` or `ws(s)`, and checks that the client is on the network's chain and has its
+    /// registry.
     ///
     /// # Errors
     /// [`Error::Chain`]
@@ -82,22 +85,23 @@ impl Staking {
         Ok(Registry::open(execution_url, network).await?.into())
     }
 
-    /// The same, reporting to `reporter`.
+    /// Sends reports to `reporter`.
     #[must_use]
     pub fn with_reporter(self, reporter: Arc<dyn Reporter>) -> Self {
         self.registry.with_reporter(reporter).into()
     }
 
-    /// The same, taking nonces, clusters, registrations and operators from a checkpoint, and reading only the events since. That takes
-    /// seconds, and works with a client that has dropped old receipts. The contract confirms clusters and registrations. Nonces and operators'
-    /// keys rest on the sources, and a false key would give a share to a stranger.
+    /// Takes nonces, clusters, registrations and operators from a checkpoint, and reads only later events.
+    /// That takes seconds, and works with a client that has pruned old receipts. The contract confirms
+    /// clusters and registrations. Nonces and operator keys are trusted, and a false key would give a share
+    /// to an attacker.
     #[must_use]
     pub fn with_checkpoint(self, sources: Sources) -> Self {
         self.registry.with_checkpoint(sources).into()
     }
 
-    /// The same with a beacon node. Costs then follow the validators' effective balance, and validators that are at work are neither
-    /// registered nor removed.
+    /// Adds a beacon node. Costs then follow the validators' effective balance, and live validators are
+    /// neither registered nor removed.
     ///
     /// # Errors
     /// [`Error::Beacon`]
@@ -105,15 +109,16 @@ impl Staking {
         Ok(self.registry.with_beacon_node(url).await?.into())
     }
 
-    /// The same, reckoning costs with the stake in these `deposit_data` files.
+    /// Computes costs with the stake in these `deposit_data` files.
     ///
     /// # Errors
-    /// One cannot be read.
+    /// One is unreadable.
     pub fn with_deposit_data(self, files: &[PathBuf]) -> Result<Self> {
         Ok(self.registry.with_deposit_data(files)?.into())
     }
 
-    /// The same, reckoning costs with at least so many ether for each validator. Without any of these three, 32 are assumed.
+    /// Computes costs with at least `ether` per validator. Without this, a beacon node or deposit data, 32
+    /// are assumed.
     #[must_use]
     pub fn with_effective_balance(self, ether: u32) -> Self {
         self.registry.with_effective_balance(ether).into()

@@ -1,49 +1,53 @@
-//! Guards for validators that are at work: a second signer gets them slashed, and without any they are penalised.
+//! Guards for live validators: a second signer gets them slashed, and without a signer they are penalised.
 
 use common::words::{by_count, plural};
 use types::PublicKeyBytes;
 
-use crate::branches::RISK;
-use crate::chain::beacon::{Beacon, Sighting};
+use crate::branches::SPLIT_RISK;
+use crate::chain::beacon::{Beacon, Liveness};
 use crate::chain::history::History;
 use crate::chain::{Caller, Registry};
 use crate::{Error, Result};
 
-/// For whoever splits or registers keys of which nothing is known.
+/// The warning for splitting or registering unchecked keys.
 pub(crate) const STOP_OLD_CLIENT: &str = "operators start signing as soon as a validator is registered. If another validator client still has these keys, the \
      validators will be slashed: for running validators, use `capstan validator move`";
-/// How many in a thousand other validators a beacon node must see at work for its silence to be of use.
+/// Minimum share of other validators, per mille, that a beacon node must see live for silence to count.
 pub(crate) const LEAST_SEEN: usize = 667;
 
-/// Names validators that were seen at work, if there are any.
-pub(crate) fn attested(live: &[PublicKeyBytes]) -> Option<String> {
+/// Describes the validators that were seen live, if any.
+pub(crate) fn describe_live(live: &[PublicKeyBytes]) -> Option<String> {
     live.first()
         .map(|first| format!("{} attested recently (the first: {first})", plural(live.len(), "validator")))
 }
 
 impl Registry {
-    /// Those of these validators that were at work in this or the last epoch.
+    /// Returns the validators that were live in this or the last epoch.
     ///
     /// # Errors
     /// The beacon node sees too few others for silence to mean anything.
-    pub(crate) async fn lately_live(
+    pub(crate) async fn recently_live(
         &self,
         beacon: &Beacon,
         keys: &[PublicKeyBytes],
     ) -> Result<Vec<PublicKeyBytes>> {
-        Ok(self.lately(beacon, keys).await?.map(|sighting| sighting.live).unwrap_or_default())
+        Ok(self.checked_liveness(beacon, keys).await?.map(|sighting| sighting.live).unwrap_or_default())
     }
 
-    /// The same with all that was seen; `None` if none of them is active.
-    pub(crate) async fn lately(&self, beacon: &Beacon, keys: &[PublicKeyBytes]) -> Result<Option<Sighting>> {
+    /// Returns recent liveness; `None` if no validator is active.
+    pub(crate) async fn checked_liveness(
+        &self,
+        beacon: &Beacon,
+        keys: &[PublicKeyBytes],
+    ) -> Result<Option<Liveness>> {
         let slot = beacon.slot();
-        let Some([Sighting { active, mut live, mut seen }, current]) =
-            beacon.sightings(keys, slot, &self.rules).await?
+        let Some([Liveness { active, mut live, mut seen }, current]) =
+            beacon.recent_liveness(keys, slot, &self.rules).await?
         else {
             return Ok(None);
         };
         if seen < LEAST_SEEN
-            && let Some(older) = beacon.older_sighting(keys, self.rules.epoch_of(slot)).await
+            && let Some(older) = beacon.older_liveness(keys, self.rules.epoch_of(slot)).await
         {
             seen = seen.max(older.seen);
             live.extend(older.live);
@@ -57,10 +61,11 @@ impl Registry {
         live.extend(current.live);
         live.sort_unstable();
         live.dedup();
-        Ok(Some(Sighting { active, live, seen }))
+        Ok(Some(Liveness { active, live, seen }))
     }
 
-    /// Before a registration. It warns of what no beacon node can rule out, and without one it pauses at a terminal.
+    /// Fails if validators are live. Warns of unverifiable risks; without a beacon node, pauses at a
+    /// terminal.
     pub(crate) async fn must_be_silent(
         &self,
         caller: &Caller<'_>,
@@ -69,10 +74,10 @@ impl Registry {
         is_allowed: bool,
     ) -> Result<()> {
         if let Some(beacon) = self.beacon().filter(|_| !is_allowed) {
-            // A node that stands still knows no validator that was activated since, and sees none at work.
+            // A stalled beacon node misses newly activated validators, and sees none live.
             self.await_requests(beacon).await?;
-            let lately = self.lately(beacon, keys).await?;
-            if let Some(why) = lately.as_ref().and_then(|lately| attested(&lately.live)) {
+            let lately = self.checked_liveness(beacon, keys).await?;
+            if let Some(why) = lately.as_ref().and_then(|lately| describe_live(&lately.live)) {
                 return Err(Error::Live(format!(
                     "{why}, and a second signer would get them slashed: use `capstan validator move`, which waits until they \
                      stop attesting, or pass --allow-live"
@@ -82,7 +87,7 @@ impl Registry {
                 Box::pin(self.doubt_after_removal(beacon, history, keys, lately.is_some())).await?
             {
                 return Err(Error::Live(format!(
-                    "{why}; {RISK}: make sure that they follow this chain or are stopped, then pass --allow-live"
+                    "{why}; {SPLIT_RISK}: make sure that they follow this chain or are stopped, then pass --allow-live"
                 )));
             }
             if beacon.not_yet_active(keys, beacon.epoch(&self.rules)).await?.is_empty() {
@@ -90,7 +95,7 @@ impl Registry {
             }
         } else if keys.iter().any(|key| history.claim(key).released.is_some()) {
             self.out.warn(format_args!(
-                "some of these validators were with operators before. In a chain split {RISK}: `capstan validator move` checks that"
+                "some of these validators were with operators before. In a chain split {SPLIT_RISK}: `capstan validator move` checks that"
             ));
         }
         self.out.warn(STOP_OLD_CLIENT);
@@ -100,7 +105,7 @@ impl Registry {
         Ok(())
     }
 
-    /// Before a removal. Without a beacon node it warns, and pauses at a terminal.
+    /// Fails if still staked. With no beacon node, warns and may pause.
     pub(crate) async fn must_have_exited(
         &self,
         caller: &Caller<'_>,
@@ -115,7 +120,7 @@ impl Registry {
             }
             return Ok(());
         };
-        // A validator that the node does not know counts as one without stake.
+        // A validator unknown to the beacon node counts as unstaked.
         self.await_requests(beacon).await?;
         let staked = still_staked(beacon, keys).await?;
         staked.first().map_or(Ok(()), |first| {

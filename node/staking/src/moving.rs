@@ -1,8 +1,8 @@
 //! Moves running validators: into SSV, to other operators, to another owner, and out.
 //!
-//! The order is always the same: check that the new registration will work, let known proposals pass, remove the old registration, wait until
-//! the beacon chain shows that the old signer has stopped, register.
-//! Each step is read from the chains and nothing is stored, so a move that was interrupted is simply run again.
+//! The order is always the same: check that the new registration will work, let known proposals pass, remove
+//! the old registration, wait until the beacon chain shows that the old signer has stopped, register. Each
+//! step is read from the chains and nothing is stored, so a move that was interrupted is simply run again.
 
 mod cost;
 mod duties;
@@ -20,7 +20,7 @@ use serde::Serialize;
 use types::PublicKeyBytes;
 
 pub use self::cost::{MoveCost, Proposal, SyncMember};
-use self::hold::{Held, Hold};
+use self::hold::{HoldOutcome, ProposalHold};
 use self::rehearsal::removal_gas;
 use self::wait::{HANDOVER_EPOCHS, Wait};
 use crate::chain::beacon::Beacon;
@@ -33,27 +33,30 @@ use crate::{
     Wallet, register,
 };
 
-/// A registration fails for as little as a stranger's deposit between two batches, and the validators are offline meanwhile.
+/// Registration attempts. Even a stranger's deposit between two batches fails one, and the validators are
+/// offline meanwhile.
 const ATTEMPTS: u32 = 3;
 const EXECUTE: &str = "execute the calls, then run the same command again";
-/// How long validators are off duty after a removal, with the wait of their new operators.
+/// Epochs that validators are offline after a removal, including the new operators' wait.
 const EPOCHS_OFF_DUTY: u64 = 4;
 
 /// How to move.
 #[derive(Debug, Clone, Copy)]
 #[non_exhaustive]
 pub struct Move {
-    /// How to register, where the move ends in SSV.
+    /// Registration options, for a move into SSV.
     pub register: Register,
     /// How many epochs to wait for another owner's removal and for silence.
     pub max_epochs: u32,
-    /// For how many epochs to hold the move back while one of the validators has a known proposal. Then it goes ahead.
+    /// Maximum epochs to delay the move while one of the validators has a known upcoming block proposal.
     pub proposal_epochs: u32,
-    /// Move validators into SSV that are not active yet. No other validator client may have their keys: that cannot be seen.
+    /// Allow validators that are not active yet. No other validator client may have their keys: that cannot
+    /// be detected.
     pub allow_pending: bool,
-    /// End a move out of SSV even while the chain does not finalise.
+    /// Finish a move out of SSV even if the chain is not finalizing.
     pub allow_unfinalized: bool,
-    /// Go on although the old operators may follow another branch of the chain. If they do, and still run, the validators get slashed.
+    /// Go on although the old operators may follow another branch of the chain. If they do, and still run,
+    /// the validators get slashed.
     pub trust_removal: bool,
 }
 
@@ -71,7 +74,7 @@ impl Move {
     }
 }
 
-/// How far a move has come.
+/// The progress of a move.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Moved {
@@ -79,7 +82,7 @@ pub struct Moved {
     pub next: Option<String>,
     /// The removal, if this run made one.
     pub removed: Option<ValidatorsLeft>,
-    /// The registration, if this run came so far.
+    /// The registration, if this run reached it.
     pub registered: Option<ValidatorsRegistered>,
     /// The last estimate of this run; `None` if no validator was left to move.
     pub cost: Option<MoveCost>,
@@ -90,8 +93,8 @@ impl Moved {
         Self { next: Some(next.into()), ..self }
     }
 
-    /// After a removal that somebody else will send.
-    fn unsent(self) -> Self {
+    /// Asks the user to send the removal calls.
+    fn awaiting_removal(self) -> Self {
         let is_unknown = self.cost.as_ref().is_some_and(|cost| cost.proposals_known_until.is_none());
         match self.cost.as_ref().and_then(|cost| cost.proposals.last()).map(|last| last.slot) {
             Some(slot) => self.unfinished(format!(
@@ -127,30 +130,31 @@ struct Mover<'a> {
     registry: &'a Registry,
     beacon: &'a Beacon,
     signing: Signing,
-    /// Who signs in this run.
+    /// The signing account.
     account: Address,
-    /// Who will own the validators; for a move out, who does.
+    /// The new owner; for a move out of SSV, the current one.
     owner: Address,
     keys: Vec<PublicKeyBytes>,
     how: Move,
 }
 
 /// What is left of a move.
-struct Rest<'a> {
+struct RemainingMove<'a> {
     keys: &'a [PublicKeyBytes],
-    /// Those whose signer this run stops, or tells the user to stop.
+    /// Validators whose signer this run or the user will stop.
     stopping: Vec<PublicKeyBytes>,
-    /// How long they are off duty.
+    /// Epochs of downtime.
     epochs: u64,
     gas: U256,
 }
 
 impl Staking {
-    /// Moves validators to the owner and the operators of these shares, from wherever they run. Needs [`Self::with_beacon_node`].
+    /// Moves validators to the owner and the operators of these shares, from wherever they run. Needs
+    /// [`Self::with_beacon_node`].
     ///
-    /// A validator client outside SSV is the caller's to stop, after the note `step: waiting`; this waits for that.
-    /// For another owner, call it with the old owner's `signing`, which removes, and with the new owner's, which waits and registers.
-    /// Call it again until [`Moved::next`] is `None`.
+    /// The caller must stop a validator client outside SSV after the note `step: waiting`; the move waits for
+    /// that. To change the owner, call this with the old owner's `signing`, which removes, then with the new
+    /// owner's, which waits and registers. Repeat until [`Moved::next`] is `None`.
     ///
     /// # Errors
     /// As [`Self::register`] and [`Self::remove`]. Nothing is removed if the registration is seen to fail.
@@ -164,10 +168,11 @@ impl Staking {
             signing,
         )
         .await?;
-        Box::pin(mover.to(keyshares)).await
+        Box::pin(mover.move_to(keyshares)).await
     }
 
-    /// Removes validators, and waits until their operators have stopped. Only once [`Moved::next`] is `None` may the keys start elsewhere.
+    /// Removes validators, and waits until their operators have stopped. Only once [`Moved::next`] is `None`
+    /// may the keys start elsewhere.
     ///
     /// # Errors
     /// As [`Self::remove`]; another owner has registered one of them.
@@ -175,7 +180,7 @@ impl Staking {
         let owner = validators.iter().find_map(|one| one.owner);
         let mover =
             Mover::open(self, validators.iter().map(|one| one.key).collect(), owner, how, signing).await?;
-        Box::pin(mover.out(validators)).await
+        Box::pin(mover.move_out(validators)).await
     }
 }
 
@@ -191,15 +196,15 @@ impl<'a> Mover<'a> {
         let unnamed = || Error::Argument("a move needs a beacon node: give --beacon-url".to_owned());
         let beacon = registry.beacon().ok_or_else(unnamed)?;
         registry.out.note(format_args!("step: checking"));
-        // This waits for what an interrupted run has sent.
+        // Waits for an interrupted run's transactions.
         let account = Caller::open(registry, signing.clone(), owner).await?.account;
         Ok(Self { staking, registry, beacon, signing, account, owner: owner.unwrap_or(account), keys, how })
     }
 
-    async fn to(&self, keyshares: &Keyshares) -> Result<Moved> {
+    async fn move_to(&self, keyshares: &Keyshares) -> Result<Moved> {
         let (mut hold, mut moved) = (None, Moved::default());
         let (history, left, held, removal) = loop {
-            let (history, gas) = self.rehearse(&keyshares.shares).await?;
+            let (history, gas) = self.dry_run(&keyshares.shares).await?;
             let left = &self.keys[count_done(&keyshares.shares, &history)..];
             let held = holders(left, &history);
             let is_party = self.account == self.owner || held.contains_key(&self.account);
@@ -214,11 +219,11 @@ impl<'a> Mover<'a> {
             let named: Vec<_> =
                 own.iter().map(|key| Selected { key: *key, owner: Some(self.account), item: None }).collect();
             let removal = self.prepare_removal(&named).await?;
-            let rest = self.rest(left, &held, &history, gas);
-            match Box::pin(self.look_ahead(rest, &mut hold, &mut moved)).await? {
-                Held::No => break (history, left, held, removal),
-                Held::Waited => {}
-                Held::Stopped(why) => return Ok(moved.unfinished(why)),
+            let rest = self.remaining_move(left, &held, &history, gas);
+            match Box::pin(self.report_cost_and_wait(rest, &mut hold, &mut moved)).await? {
+                HoldOutcome::No => break (history, left, held, removal),
+                HoldOutcome::Waited => {}
+                HoldOutcome::Stopped(why) => return Ok(moved.unfinished(why)),
             }
         };
         if let Some(removal) = removal {
@@ -227,11 +232,11 @@ impl<'a> Mover<'a> {
             let note = "until the move is complete, the new owner must not register other validators: that would use up the nonces of these shares";
             self.registry.out.note(format_args!("{note}"));
             if !self.remove(removal, &mut moved).await? {
-                return Ok(moved.unsent());
+                return Ok(moved.awaiting_removal());
             }
         } else if !left.is_empty() {
             // Before the user is told to stop the old client.
-            self.registry.lately_live(self.beacon, left).await?;
+            self.registry.recently_live(self.beacon, left).await?;
         }
         if self.account != self.owner {
             return Ok(moved.unfinished(format!(
@@ -254,7 +259,7 @@ impl<'a> Mover<'a> {
         Ok(if is_done { moved } else { moved.unfinished(EXECUTE) })
     }
 
-    async fn out(&self, named: &[Selected]) -> Result<Moved> {
+    async fn move_out(&self, named: &[Selected]) -> Result<Moved> {
         let (history, mut moved) = (self.history().await?, Moved::default());
         let (own, removed) = (self.registered_by(self.owner, &self.keys).await?, history.removed());
         for validator in self.keys.iter().copied() {
@@ -274,24 +279,30 @@ impl<'a> Mover<'a> {
             let removal = self.prepare_removal(if own.is_empty() { &[] } else { named }).await?;
             let (stopping, gas) =
                 (if self.sends() { own.clone() } else { Vec::new() }, removal_gas(&own, &history));
-            let rest = Rest { keys: &self.keys, stopping, epochs: EPOCHS_OFF_DUTY, gas };
-            match Box::pin(self.look_ahead(rest, &mut hold, &mut moved)).await? {
-                Held::No => break removal,
-                Held::Waited => {}
-                Held::Stopped(why) => return Ok(moved.unfinished(why)),
+            let rest = RemainingMove { keys: &self.keys, stopping, epochs: EPOCHS_OFF_DUTY, gas };
+            match Box::pin(self.report_cost_and_wait(rest, &mut hold, &mut moved)).await? {
+                HoldOutcome::No => break removal,
+                HoldOutcome::Waited => {}
+                HoldOutcome::Stopped(why) => return Ok(moved.unfinished(why)),
             }
         };
         if let Some(removal) = removal
             && !self.remove(removal, &mut moved).await?
         {
-            return Ok(moved.unsent());
+            return Ok(moved.awaiting_removal());
         }
         let held = Holders::from([(self.owner, self.keys.clone())]);
         Ok(Moved { next: Wait::new(self, &self.keys, &held, true).run().await?, ..moved })
     }
 
-    /// Of a move to SSV, whose registration takes so much gas.
-    fn rest<'k>(&self, keys: &'k [PublicKeyBytes], held: &Holders, history: &History, gas: U256) -> Rest<'k> {
+    /// What is left of a move to SSV; `gas` is to register.
+    fn remaining_move<'k>(
+        &self,
+        keys: &'k [PublicKeyBytes],
+        held: &Holders,
+        history: &History,
+        gas: U256,
+    ) -> RemainingMove<'k> {
         let since =
             history.last_block.saturating_sub(HANDOVER_EPOCHS * self.registry.rules.slots_per_epoch());
         let is_outside = |key: &&PublicKeyBytes| {
@@ -304,18 +315,23 @@ impl<'a> Mover<'a> {
         let mut stopping = if self.account == self.owner { outside } else { BTreeSet::new() };
         match held.get(&self.account) {
             Some(own) if self.sends() => stopping.extend(own),
-            // This run ends with the calls of the removal.
+            // This run only prepares the removal calls.
             Some(_) => stopping.clear(),
             None => {}
         }
         let gas = held.values().map(|keys| removal_gas(keys, history)).fold(gas, U256::saturating_add);
-        Rest { keys, stopping: stopping.into_iter().collect(), epochs, gas }
+        RemainingMove { keys, stopping: stopping.into_iter().collect(), epochs, gas }
     }
 
-    /// Tells what the move costs, and lets known proposals pass.
-    async fn look_ahead(&self, rest: Rest<'_>, hold: &mut Option<Hold>, moved: &mut Moved) -> Result<Held> {
+    /// Reports the cost, and waits for known proposals to pass.
+    async fn report_cost_and_wait(
+        &self,
+        rest: RemainingMove<'_>,
+        hold: &mut Option<ProposalHold>,
+        moved: &mut Moved,
+    ) -> Result<HoldOutcome> {
         if rest.keys.is_empty() {
-            return Ok(Held::No);
+            return Ok(HoldOutcome::No);
         }
         let (cost, schedule) = self.cost(rest.keys, rest.epochs, rest.gas).await;
         for line in cost.lines() {
@@ -326,10 +342,10 @@ impl<'a> Mover<'a> {
         }
         moved.cost = Some(cost);
         if rest.stopping.is_empty() {
-            return Ok(Held::No);
+            return Ok(HoldOutcome::No);
         }
         let slots_per_epoch = self.registry.rules.slots_per_epoch();
-        let hold = hold.get_or_insert_with(|| Hold::new(schedule.from, slots_per_epoch, &self.how));
+        let hold = hold.get_or_insert_with(|| ProposalHold::new(schedule.from, slots_per_epoch, &self.how));
         hold.wait(self, &rest.stopping, schedule).await
     }
 
@@ -346,7 +362,7 @@ impl<'a> Mover<'a> {
         Ok(keys.iter().zip(known).filter(|(_, is_known)| *is_known).map(|(key, _)| *key).collect())
     }
 
-    /// Comes before the look at proposers, which reading the logs would outdate. `None` if nobody is named.
+    /// Reads the logs, which is slow, so call this before fetching proposers. `None` if `named` is empty.
     async fn prepare_removal(&self, named: &[Selected]) -> Result<Option<Departure<'a>>> {
         if named.is_empty() {
             return Ok(None);
@@ -355,10 +371,10 @@ impl<'a> Mover<'a> {
         Box::pin(self.staking.prepare_departure(leaving, named, self.signing.clone())).await.map(Some)
     }
 
-    /// Returns whether the removal is in a block.
+    /// Returns whether the removal was mined.
     async fn remove(&self, removal: Departure<'_>, moved: &mut Moved) -> Result<bool> {
-        // A beacon node that cannot show silence must be found out while the validators still run.
-        self.registry.lately_live(self.beacon, &self.keys).await?;
+        // Check that the beacon node can report liveness while the validators still run.
+        self.registry.recently_live(self.beacon, &self.keys).await?;
         self.registry.out.note(format_args!("step: removing"));
         moved.removed = Some(Box::pin(self.staking.depart(removal, Some(self.how))).await?);
         self.registry.out.note(format_args!(
@@ -399,7 +415,7 @@ impl<'a> Mover<'a> {
 
 type Holders = BTreeMap<Address, Vec<PublicKeyBytes>>;
 
-/// How many validators at the start are registered with their new shares.
+/// Counts the leading items already registered with their new shares.
 fn count_done(all: &[Item], history: &History) -> usize {
     let own = history.registrations();
     all.iter()
@@ -409,7 +425,8 @@ fn count_done(all: &[Item], history: &History) -> usize {
         .count()
 }
 
-/// Who must remove which of these first. A registration of the new owner is in the way even if nodes ignore it.
+/// Groups keys by the owners who must remove them first. Even an ignored registration of the new owner must
+/// go.
 fn holders(keys: &[PublicKeyBytes], history: &History) -> Holders {
     let (own, mut held) = (history.registrations(), Holders::new());
     for key in keys {

@@ -18,19 +18,19 @@ use crate::chain::history::History;
 use crate::chain::{Action, Added, Amount, Caller, ChainError, Funds, Money, Proof, Quote, Registry};
 use crate::{Error, Result, Signing, Staking};
 
-/// A balance covers a registration only if it also lasts while the transaction waits for its block.
+/// A cluster's balance must last this many blocks, while the registration waits to be mined.
 const RESERVE_BLOCKS: u64 = 32;
 
 /// What to pay into each cluster.
 #[derive(Debug, Clone, Copy, Default)]
 #[non_exhaustive]
 pub enum Funding {
-    /// Nothing: its balance must do.
+    /// Pay nothing; use its balance.
     #[default]
     Nothing,
-    /// So much, once.
+    /// A fixed sum.
     Amount(Amount),
-    /// What it lacks for a runway of so many days.
+    /// Top up to a runway of this many days.
     Days(u32),
 }
 
@@ -51,19 +51,21 @@ impl Funding {
 pub struct Register {
     /// What to pay into each cluster.
     pub funding: Funding,
-    /// Do not hold the owner's registrations against the blocks of the chain. One that the execution client leaves out then makes nodes ignore
-    /// the validators, which are paid for all the same.
+    /// Skip verifying the owner's registrations against the blocks. If the execution client omits one, nodes
+    /// ignore the new validators, which are still charged for.
     pub trust_logs: bool,
-    /// Also write Safe files that cannot check that the file before them was executed.
+    /// Also write Safe files that cannot check that the previous file was executed.
     pub trust_order: bool,
-    /// Register validators even if the beacon node sees them at work, or cannot show that their former operators have stopped. If anything else still signs for them, they get slashed.
+    /// Register validators even if the beacon node sees them live, or cannot show that their former operators
+    /// have stopped. If anything else still signs for them, they get slashed.
     pub allow_live: bool,
-    /// Register validators even if another owner has them. Nodes ignore such a registration, and it is paid for all the same.
+    /// Register validators even if another owner has them. Nodes ignore such a registration, and it is paid
+    /// for all the same.
     pub ignore_other_owner: bool,
 }
 
 impl Register {
-    /// With every check.
+    /// All checks on.
     pub const fn new(funding: Funding) -> Self {
         Self { funding, trust_logs: false, trust_order: false, allow_live: false, ignore_other_owner: false }
     }
@@ -73,7 +75,7 @@ impl Register {
     }
 }
 
-/// What became of a registration.
+/// The result of a registration.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct ValidatorsRegistered {
@@ -81,7 +83,7 @@ pub struct ValidatorsRegistered {
     pub owner: Address,
     /// Validators of the file that had been registered before.
     pub already_registered: usize,
-    /// What became of the others.
+    /// The others' transactions.
     #[serde(flatten)]
     pub bulk: Bulk,
 }
@@ -97,11 +99,11 @@ impl fmt::Display for ValidatorsRegistered {
 }
 
 impl Staking {
-    /// Registers validators. May be called again after a failure: what is registered already is passed over.
+    /// Registers validators. May be called again after a failure: already registered validators are skipped.
     ///
     /// # Errors
-    /// The shares do not pass their check, or are for another owner or nonce; another owner has a validator, or the beacon
-    /// node sees one at work; the contract would refuse; a transaction does not get into a block.
+    /// The shares are invalid, or are for another owner or nonce; another owner has a validator, or the
+    /// beacon node sees one live; the contract would revert; a transaction is not mined.
     pub async fn register(
         &self,
         keyshares: &Keyshares,
@@ -111,7 +113,7 @@ impl Staking {
         self.register_with(keyshares, how, signing, false).await
     }
 
-    /// The same; `is_silent` if the caller has seen that nothing else signs for them.
+    /// Registers validators; `is_silent` skips the check for another signer.
     pub(crate) async fn register_with(
         &self,
         keyshares: &Keyshares,
@@ -124,7 +126,8 @@ impl Staking {
         let caller = Caller::open(registry, signing, Some(owner)).await?;
         caller.must_be(owner)?;
         let keys: Vec<_> = all.iter().map(|item| item.data.public_key).collect();
-        let history = registry.current(&caller, History::about(registry, owner, &keys, how.proof())).await?;
+        let history =
+            registry.read_current(&caller, History::about(registry, owner, &keys, how.proof())).await?;
         if !how.ignore_other_owner {
             check_holders(&keys, &history)?;
         }
@@ -146,9 +149,10 @@ impl Staking {
                 Work::Register.describe(&batches[n]),
                 registry.asset().money(deposits[n])
             );
-            let action =
-                Action::new(what, call(registry.generation, parts[n], to, deposits[n])).paying(deposits[n]);
-            // Out of turn a batch would spoil all nonces. This view reverts while the cluster of the batch before it does not exist.
+            let action = Action::new(what, build_call(registry.generation, parts[n], to, deposits[n]))
+                .paying(deposits[n]);
+            // A batch run out of order would invalidate all nonces. This view reverts until the previous
+            // batch's cluster exists.
             let before = batches[..n].last().filter(|_| registry.generation == Generation::V2);
             Action {
                 guard: before.map(|before| {
@@ -166,12 +170,13 @@ impl Staking {
 pub(crate) struct Plan<'a> {
     parts: Vec<&'a [Item]>,
     pub batches: Vec<Batch>,
-    /// What each pays.
+    /// Paid per batch.
     pub deposits: Vec<U256>,
 }
 
 impl<'a> Plan<'a> {
-    /// For the `items` that follow those that are `done`. `freed` are places at operators that a removal will make first.
+    /// Plans batches for `items`, which follow `done`. `freed` is the capacity that a prior removal frees per
+    /// operator.
     pub async fn of(
         registry: &Registry,
         caller: &Caller<'_>,
@@ -183,20 +188,20 @@ impl<'a> Plan<'a> {
         check_operators(&operators_in(items), history)?;
         check_nonce(items, history)?;
         let parts = batches(items, registry.gas_for_validators().await?);
-        let batches: Vec<_> = parts.iter().map(|part| batch(part)).collect();
-        // Scripts that run once for each call pay in each round; they see the value before they sign.
-        let paid = if caller.shows() { &[] } else { done };
+        let batches: Vec<_> = parts.iter().map(|part| to_batch(part)).collect();
+        // Scripts that run once per call pay in every round; they see the value before signing.
+        let paid = if caller.only_shows() { &[] } else { done };
         let deposits = deposits(funding, registry, caller, history, paid, &batches, freed).await?;
         Ok(Self { parts, batches, deposits })
     }
 }
 
-/// Nodes run a key for the owner that registered it first, and ignore a second registration for good.
+/// Fails if another owner registered a key first: nodes permanently ignore a second registration.
 pub(crate) fn check_holders(keys: &[PublicKeyBytes], history: &History) -> Result<()> {
     for &validator in keys {
         let claim = history.claim(&validator);
         if let Some(holder) = claim.ignored_for {
-            return Err(Error::Keyshares(format!("validator {validator} {}", ignored_for(holder))));
+            return Err(Error::Keyshares(format!("validator {validator} {}", ignored_message(holder))));
         }
         if let Some(holder) = claim.holder.filter(|holder| *holder != history.owner) {
             return Err(Error::OtherOwner { validator, holder });
@@ -205,8 +210,8 @@ pub(crate) fn check_holders(keys: &[PublicKeyBytes], history: &History) -> Resul
     Ok(())
 }
 
-/// What to say of a registration that came second.
-pub(crate) fn ignored_for(holder: Address) -> String {
+/// The message for an ignored registration.
+pub(crate) fn ignored_message(holder: Address) -> String {
     format!(
         "was registered while it belonged to another owner, {holder}, so nodes ignore it: split its key again with --moving, \
          and use `capstan validator move`"
@@ -228,7 +233,8 @@ async fn count_done(
     }
 }
 
-/// How many of these batches to prepare. A Safe file notices that the one before it failed only if that one creates a cluster in v2.
+/// Returns how many batches to prepare. A Safe file can detect that the previous one failed only if that
+/// creates a v2 cluster.
 fn count_in_order(
     registry: &Registry,
     caller: &Caller<'_>,
@@ -236,13 +242,13 @@ fn count_in_order(
     batches: &[Batch],
     trust_order: bool,
 ) -> usize {
-    let has_guards = !caller.shows() && registry.generation == Generation::V2;
+    let has_guards = !caller.only_shows() && registry.generation == Generation::V2;
     let guards_next =
         |batch: &&Batch| has_guards && history.cluster(&batch.operators).cluster == Cluster::NEW;
     let guarded = batches.iter().take_while(guards_next).count() + 1;
     if guarded >= batches.len() {
         batches.len()
-    } else if caller.shows() || trust_order {
+    } else if caller.only_shows() || trust_order {
         registry.out.warn(format_args!(
             "nothing on chain enforces the order of these calls. If one call fails, reject all later calls: you would \
              pay for validators that nodes ignore",
@@ -257,7 +263,8 @@ fn count_in_order(
     }
 }
 
-/// What each batch pays: a cluster's first pays for all of its validators. Also refuses now what the registry would refuse halfway.
+/// Returns each batch's deposit: a cluster's first batch pays for all. Fails early if the contract would
+/// revert partway through.
 async fn deposits(
     funding: Funding,
     registry: &Registry,
@@ -310,12 +317,13 @@ async fn deposits(
     Ok(batches.iter().map(|batch| deposits.remove(&batch.operators).unwrap_or_default()).collect())
 }
 
-/// Returns [`Error::Keyshares`] with these words.
+/// Returns a formatted [`Error::Keyshares`].
 macro_rules! unfit {
     ($($words:tt)*) => { return Err(Error::Keyshares(format!($($words)*))) };
 }
 
-/// Every entry is good by itself, they have one owner, and nonces and keys follow each other without a gap or a repeat.
+/// Checks that all entries are valid, with one owner, consecutive nonces and no duplicate key. Returns the
+/// owner.
 pub(crate) fn check(items: &[Item]) -> Result<Address> {
     let Some(first) = items.first() else { unfit!("contains no validators") };
     let (owner, mut nonce, mut keys) = (first.data.owner_address, first.data.owner_nonce, BTreeSet::new());
@@ -336,7 +344,8 @@ pub(crate) fn check(items: &[Item]) -> Result<Address> {
     Ok(owner)
 }
 
-/// A validator counts as done only if it is registered with this file's shares, at the nonce that they are signed for.
+/// Fails if a validator is registered with other shares than this file's, or at a nonce that they are not
+/// signed for.
 pub(crate) fn check_registered(items: &[Item], history: &History) -> Result<()> {
     let registrations = history.registrations();
     for item in items {
@@ -363,13 +372,14 @@ pub(crate) fn check_registered(items: &[Item], history: &History) -> Result<()> 
     Ok(())
 }
 
-/// The operators of these validators, with the keys that the file has of them.
+/// These validators' operators, with their keys as given in the file.
 fn operators_in(items: &[Item]) -> BTreeSet<(OperatorId, &str)> {
     let all = items.iter().flat_map(|item| &item.data.operators);
     all.map(|operator| (operator.id, operator.operator_key.as_str())).collect()
 }
 
-/// A share that was encrypted to another key than the operator's own is lost, and the registration is paid for all the same.
+/// Checks the file's operator keys: a share encrypted to a wrong key is unusable, but its registration is
+/// still charged for.
 fn check_operators(operators: &BTreeSet<(OperatorId, &str)>, history: &History) -> Result<()> {
     let ids: Vec<_> = operators.iter().map(|(id, _)| *id).collect();
     for (registered, (_, text)) in history.operators(&ids)?.iter().zip(operators) {
@@ -390,12 +400,12 @@ fn check_nonce(items: &[Item], history: &History) -> Result<()> {
     if signed == next { Ok(()) } else { Err(Error::WrongNonce { validator, signed, next }) }
 }
 
-fn batch(items: &[Item]) -> Batch {
+fn to_batch(items: &[Item]) -> Batch {
     let operators = items.first().map(|item| item.payload.operator_ids.clone()).unwrap_or_default();
     Batch { operators, validators: items.iter().map(|item| item.data.public_key).collect() }
 }
 
-fn call(generation: Generation, batch: &[Item], to: ClusterRef, amount: U256) -> Call {
+fn build_call(generation: Generation, batch: &[Item], to: ClusterRef, amount: U256) -> Call {
     let assignment = |item: &Item| Assignment {
         public_key: item.payload.public_key.0.to_vec(),
         shares: item.payload.shares_data.to_vec(),

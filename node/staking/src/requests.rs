@@ -1,4 +1,5 @@
-//! What a withdrawal address can ask of the beacon chain without any operator: exits, partial withdrawals and consolidations.
+//! Requests that a withdrawal address can make without any operator: exits, partial withdrawals and
+//! consolidations.
 
 mod fit;
 mod runway;
@@ -20,28 +21,29 @@ use crate::chain::{Action, Asset, Caller, ChainError, Money, Outcome, Registry};
 use crate::{Error, Result, Signing, Staking};
 
 const WEI_PER_GWEI: u64 = 1_000_000_000;
-/// The least that is offered as a fee, in wei: far less than the gas, and enough for a queue that grows by hundreds meanwhile.
+/// Minimum fee offered, in wei: far less than the gas, and enough even if the queue grows by hundreds
+/// meanwhile.
 const LEAST_OFFER: u64 = WEI_PER_GWEI;
 /// Requests in one transaction of a Safe. Under Amsterdam each may take half a million gas.
 const PER_SAFE_FILE: usize = 25;
 
-/// What is asked for a validator.
+/// An execution layer request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(tag = "request", rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Request {
-    /// It exits, and its whole balance goes to the withdrawal address (EIP-7002).
+    /// A full exit: the whole balance goes to the withdrawal address (EIP-7002).
     Exit,
     /// A part of the balance of a validator with 0x02 credentials goes to the withdrawal address (EIP-7002).
     Withdrawal {
-        /// How much.
+        /// Amount.
         gwei: u64,
     },
     /// Its 0x01 credentials become 0x02, for good (EIP-7251).
     Compounding,
-    /// It exits, and its stake goes to another validator (EIP-7251).
+    /// The validator exits and its stake goes to another (EIP-7251).
     Consolidation {
-        /// That validator, which has 0x02 credentials.
+        /// The recipient; needs 0x02 credentials.
         target: PublicKeyBytes,
     },
 }
@@ -79,7 +81,7 @@ impl Request {
         Some((PublicKeyBytes(*validator), request))
     }
 
-    /// What cannot be undone, for so many validators.
+    /// The warning if the request is irreversible.
     fn warning(self, count: usize) -> Option<String> {
         let validators = plural(count, "validator");
         match self {
@@ -108,27 +110,28 @@ impl fmt::Display for Request {
     }
 }
 
-/// Within which limits requests are made.
+/// Limits and overrides for requests.
 #[derive(Debug, Clone, Copy)]
 #[non_exhaustive]
 pub struct RequestLimits {
     /// The most to pay the system contract for one request, in wei. It refunds nothing.
     pub max_fee: U256,
-    /// Ask for the validators that fit, and list the others in [`Requested::unfit`].
+    /// Skip ineligible validators, and list them in [`Requested::unfit`].
     pub skip_unfit: bool,
-    /// Withdraw although an earlier withdrawal of the validator still waits.
+    /// Withdraw even if an earlier withdrawal is still pending.
     pub allow_repeat: bool,
     /// Consolidate into a validator with another withdrawal address, which then owns the stake.
     pub allow_other_address: bool,
     /// Consolidate although the target's cluster is left with a runway of less than 30 days.
     pub allow_short_runway: bool,
-    /// Look for the cluster of a consolidation's target in the execution client's logs as they are. If the client is behind or leaves the
-    /// target's registration out, no runway is checked, and the oracles' report may liquidate that cluster.
+    /// Find the cluster of a consolidation's target from unverified logs. If the execution client is behind
+    /// or omits the target's registration, no runway is checked, and the oracles' report may liquidate that
+    /// cluster.
     pub trust_logs: bool,
 }
 
 impl Default for RequestLimits {
-    /// Every check, and up to 0.0001 ETH for a request.
+    /// All checks on, and up to 0.0001 ETH per request.
     fn default() -> Self {
         Self {
             max_fee: U256::from(100_000 * WEI_PER_GWEI),
@@ -141,7 +144,7 @@ impl Default for RequestLimits {
     }
 }
 
-/// What became of the request for one validator.
+/// The result of the request for one validator.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct RequestOutcome {
@@ -149,25 +152,25 @@ pub struct RequestOutcome {
     pub validator: PublicKeyBytes,
     /// What the call pays the system contract.
     pub fee: Money,
-    /// What became of the call.
+    /// The result of the call.
     #[serde(flatten)]
     pub outcome: Outcome,
 }
 
-/// What became of the requests.
+/// The results of the requests.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Requested {
-    /// What was asked.
+    /// The request.
     #[serde(flatten)]
     pub request: Request,
     /// The withdrawal address.
     pub from: Address,
     /// One for each validator that needed it, in order.
     pub transactions: Vec<RequestOutcome>,
-    /// Validators for which it is done or under way already.
+    /// Validators whose request is already done or pending.
     pub already_requested: Vec<PublicKeyBytes>,
-    /// Validators that were left out because the request does not fit, with the reason.
+    /// Ineligible validators that were skipped, each with the reason.
     pub unfit: BTreeMap<PublicKeyBytes, String>,
 }
 
@@ -191,11 +194,12 @@ impl fmt::Display for Requested {
 }
 
 impl Staking {
-    /// Makes the same request for each of these validators, as their withdrawal address. Needs a beacon node: the beacon chain ignores in
-    /// silence what does not fit, so all are checked before the first is made. May be called again after a failure.
+    /// Makes the same request for each validator, from their withdrawal address. Needs a beacon node: the
+    /// beacon chain silently ignores invalid requests, so all are checked before any is sent. May be called
+    /// again after a failure.
     ///
     /// # Errors
-    /// A request does not fit; the fee is above the limit; a transaction does not get into a block.
+    /// A request is invalid; the fee is above the limit; a transaction is not mined.
     pub async fn request(
         &self,
         request: Request,
@@ -212,7 +216,8 @@ impl Staking {
             return Err(Error::Argument("the withdrawal amount must be at least 1gwei".to_owned()));
         }
         let beacon = registry.required_beacon()?;
-        // Where no signer tells the account, it is the first validator's address. If that has none, its own check says so.
+        // The default sender is the first validator's withdrawal address. If it has none, a later check
+        // reports that.
         let of_first = beacon.credentials_of(*first).await?.map_or(Address::ZERO, Address::from_word);
         let mut caller = Caller::open(registry, signing, Some(of_first)).await?;
         if matches!(request, Request::Withdrawal { .. }) {
@@ -222,28 +227,30 @@ impl Staking {
         let mut seen = BTreeSet::new();
         let keys: Vec<_> = validators.iter().copied().filter(|key| seen.insert(*key)).collect();
         let from = caller.account;
-        let mut state = look(registry, from, request, &keys, limits).await?;
+        let mut state = read_beacon_state(registry, from, request, &keys, limits).await?;
         let mut payer = None;
         if let Request::Consolidation { target } = request
-            && !Sorted::of(&state, request, &keys)?.wanted.is_empty()
+            && !Triage::of(&state, request, &keys)?.wanted.is_empty()
         {
-            offer(registry, request, limits).await?;
-            payer = Some((target, Box::pin(runway::payer(registry, from, target, limits)).await?));
+            fee_to_offer(registry, request, limits).await?;
+            payer = Some((target, Box::pin(runway::payer_history(registry, from, target, limits)).await?));
             // That may have taken hours.
-            state = look(registry, from, request, &keys, limits).await?;
+            state = read_beacon_state(registry, from, request, &keys, limits).await?;
         }
-        let Sorted { wanted, already_requested, unfit } = Sorted::of(&state, request, &keys)?;
+        let Triage { wanted, already_requested, unfit } = Triage::of(&state, request, &keys)?;
 
         let mut transactions = Vec::with_capacity(wanted.len());
         if !wanted.is_empty() {
-            offer(registry, request, limits).await?;
+            fee_to_offer(registry, request, limits).await?;
             if let Some((target, history)) = &payer {
                 Box::pin(runway::check(registry, &state, &wanted, *target, history)).await?;
             }
             request.warning(wanted.len()).map_or(Ok(()), |warning| caller.confirm(&warning))?;
             caller.plan(if caller.sends() { wanted.len() } else { wanted.len().div_ceil(PER_SAFE_FILE) });
             for place in 0..wanted.len() {
-                transactions.push(match make(registry, &mut caller, request, &wanted, place, limits).await {
+                transactions.push(match make_request(registry, &mut caller, request, &wanted, place, limits)
+                    .await
+                {
                     Err(error) if place > 0 && caller.sends() => {
                         Err(Error::Stopped { batch: place + 1, batches: wanted.len(), source: error.into() })
                     }
@@ -256,15 +263,15 @@ impl Staking {
     }
 }
 
-/// Validators by what is to be done about them.
+/// Validators grouped by eligibility.
 #[derive(Default)]
-struct Sorted {
+struct Triage {
     wanted: Vec<PublicKeyBytes>,
     already_requested: Vec<PublicKeyBytes>,
     unfit: BTreeMap<PublicKeyBytes, String>,
 }
 
-impl Sorted {
+impl Triage {
     fn of(state: &BeaconState, request: Request, keys: &[PublicKeyBytes]) -> Result<Self> {
         let mut sorted = Self::default();
         for &validator in keys {
@@ -279,8 +286,8 @@ impl Sorted {
     }
 }
 
-/// Reads what requests are judged by.
-async fn look(
+/// Reads the state to check against.
+async fn read_beacon_state(
     registry: &Registry,
     account: Address,
     request: Request,
@@ -288,7 +295,8 @@ async fn look(
     limits: RequestLimits,
 ) -> Result<BeaconState> {
     let beacon = registry.required_beacon()?;
-    // An empty queue is no evidence on an old block. The beacon chain ignores a second exit or switch, but pays a second withdrawal.
+    // An empty queue at an old block proves nothing. The beacon chain ignores a second exit or switch, but
+    // pays a second withdrawal.
     let flag = match request {
         Request::Exit | Request::Compounding => None,
         Request::Withdrawal { .. } => (!limits.allow_repeat).then_some("--allow-repeat"),
@@ -297,11 +305,11 @@ async fn look(
     if let Some(flag) = flag {
         registry.must_keep_up(beacon, flag).await?;
     }
-    // In this order, a request that moves on meanwhile is seen twice, and not never.
+    // In this order, a request that advances meanwhile is seen twice, not missed.
     let queued = registry.queued_requests(&[account].into()).await?;
     registry.await_requests(beacon).await?;
     let stakes = match request {
-        // At worst these are ignored, and an exit may be the last way out.
+        // At worst these are ignored, and an exit may be the last resort.
         Request::Exit | Request::Compounding => {
             let (stakes, missing) = beacon.known_stakes(keys).await?;
             if let Some(why) = missing {
@@ -322,8 +330,8 @@ async fn look(
     })
 }
 
-/// Makes the request for the validator at this place.
-async fn make(
+/// Makes the request for `validators[place]`.
+async fn make_request(
     registry: &Registry,
     caller: &mut Caller<'_>,
     request: Request,
@@ -331,7 +339,7 @@ async fn make(
     place: usize,
     limits: RequestLimits,
 ) -> Result<RequestOutcome> {
-    let (validator, fee) = (validators[place], offer(registry, request, limits).await?);
+    let (validator, fee) = (validators[place], fee_to_offer(registry, request, limits).await?);
     let what =
         format!("{request} for {}", plural((validators.len() - place).min(PER_SAFE_FILE), "validator"));
     let action = Action {
@@ -349,7 +357,11 @@ async fn make(
 }
 
 /// What to pay for a request. The fee changes with each block, and a call that pays less reverts.
-async fn offer(registry: &Registry, request: Request, limits: RequestLimits) -> Result<Money, ChainError> {
+async fn fee_to_offer(
+    registry: &Registry,
+    request: Request,
+    limits: RequestLimits,
+) -> Result<Money, ChainError> {
     let (fee, money) = (registry.request_fee(request.queue()).await?, |wei| Asset::Eth.money(wei));
     if fee > limits.max_fee {
         return Err(ChainError::RequestFee { fee: money(fee), ceiling: money(limits.max_fee) });
@@ -386,7 +398,7 @@ impl Registry {
     }
 }
 
-/// An amount of the beacon chain, for people.
+/// Converts gwei to a displayable ETH amount.
 pub(crate) fn ether(gwei: u64) -> Money {
     Asset::Eth.money(U256::from(gwei).saturating_mul(U256::from(WEI_PER_GWEI)))
 }

@@ -1,4 +1,4 @@
-//! What becomes of contract calls.
+//! How contract calls are signed.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -16,9 +16,10 @@ pub enum Wallet {
     Key(Signer),
     /// The JSON-RPC address of a signer with `eth_signTransaction`; the call is sent.
     Remote(String),
-    /// Somebody else: the call is returned as [`crate::Outcome::Shown`].
+    /// No signer: the call is returned as [`crate::Outcome::Shown`].
     Calldata,
-    /// A Safe: the call is written to this new file for its Transaction Builder, or to numbered ones if there are several.
+    /// A Safe: the call is written to this new file for its Transaction Builder, or to numbered ones if there
+    /// are several.
     Safe(PathBuf),
 }
 
@@ -28,19 +29,22 @@ pub enum Wallet {
 pub struct Signing {
     /// Who signs.
     pub wallet: Wallet,
-    /// The calling account, where no key tells it and it is not the owner.
+    /// The calling account, if there is no key and it is not the owner.
     pub from: Option<Address>,
     /// How long to wait for a transaction to get into a block.
     pub wait: Duration,
     /// The highest gas price to pay, base fee and tip together, in wei.
     pub max_gas_price: u128,
-    /// The highest tip per gas, in wei. Far lower than the price: an exaggerated base fee is refunded, a tip is not.
+    /// The highest tip per gas, in wei. Far lower than the price: an exaggerated base fee is refunded, a tip
+    /// is not.
     pub max_tip: u128,
-    /// How many blocks must follow that of a transaction. A reorganisation is noticed only until then.
+    /// Blocks to wait for after a transaction is mined. A later reorg goes unnoticed.
     pub confirmations: u64,
-    /// Outbid the account's pending transaction instead of waiting for it. Only one of the two can get into a block.
+    /// Outbid the account's pending transaction instead of waiting for it. Only one of the two can get into a
+    /// block.
     pub replace_pending: bool,
-    /// Send only if this is the account's next nonce, so that an earlier transaction with it cannot be mined as well.
+    /// Send only if this is the account's next nonce, so that an earlier transaction with it cannot be mined
+    /// as well.
     pub if_nonce: Option<u64>,
 }
 

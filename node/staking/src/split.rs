@@ -28,42 +28,44 @@ pub enum ValidatorKey {
     Keystore(PathBuf, Arc<Password>),
 }
 
-/// For whom to split.
+/// Split options.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Split {
     /// The account that will register the validators.
     pub owner: Address,
-    /// Each of 4, 7, 10 or 13 operators. The validators are divided evenly among them, in order.
+    /// Committees of 4, 7, 10 or 13 operators. Validators are spread evenly over them, in order.
     pub committees: Vec<Vec<OperatorId>>,
-    /// The nonce of the first validator, when other shares of the owner are to be registered before these. Otherwise the owner's next one.
+    /// The nonce of the first validator, when other shares of the owner are to be registered before these.
+    /// Otherwise the owner's next one.
     pub first_nonce: Option<u16>,
     /// The shares are for [`Staking::move_to`], so the owner may have the validators registered already.
     pub is_moving: bool,
 }
 
 impl Split {
-    /// For one committee and the owner's next nonces.
+    /// Splits for one committee, at the next nonces.
     pub fn new(owner: Address, operators: impl Into<Vec<OperatorId>>) -> Self {
         Self { owner, committees: vec![operators.into()], first_nonce: None, is_moving: false }
     }
 
-    /// For each of so many validators, the place of its committee.
+    /// Returns the index of each validator's committee.
     #[doc(hidden)]
     pub fn places(&self, validators: usize) -> Vec<usize> {
         (0..validators).map(|n| n * self.committees.len() / validators).collect()
     }
 }
 
-/// Validators that were split.
+/// The result of a split.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Shares {
-    /// In the order of the keys, which is that in which they must be registered.
+    /// The shares, in key order. They must be registered in this order.
     pub keyshares: Keyshares,
-    /// So many other registrations of the owner must come first.
+    /// Number of the owner's registrations that must come first.
     pub registrations_before: u64,
-    /// Blocks that may hold a registration of the owner which the execution client left out. [`Staking::register`] checks them all.
+    /// Number of blocks not checked for registrations that the execution client omitted.
+    /// [`Staking::register`] checks them all.
     pub unchecked_blocks: u64,
 }
 
@@ -104,7 +106,7 @@ impl Staking {
             .buffered(cores);
         let (mut items, mut names) = (Vec::new(), BTreeMap::new());
         while let Some((n, name, item)) = made.try_next().await? {
-            // A key that stands twice would take a nonce and be refused by every node.
+            // A duplicate key would use up a nonce and be rejected by every node.
             if let Some(first) = names.insert(item.data.public_key, name.clone()) {
                 return Err(Error::DuplicateKey { first, second: name });
             }
@@ -125,7 +127,7 @@ impl Staking {
 }
 
 impl ValidatorKey {
-    /// For messages; `place` counts from 0.
+    /// A label; `place` counts from 0.
     fn name(&self, place: u64) -> String {
         match self {
             Self::Secret(_) => format!("key {place}"),

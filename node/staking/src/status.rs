@@ -1,4 +1,4 @@
-//! How validators stand on the beacon chain, and what has become of the requests for them.
+//! Validators' status on the beacon chain, and the progress of their requests.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -13,31 +13,31 @@ use crate::chain::{ChainError, Money, Registry};
 use crate::requests::{ether, exit_obstacle, withdrawal_address};
 use crate::{Request, Result, Selected, Staking};
 
-/// A validator as the beacon chain has it.
+/// A validator's beacon chain status.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct ValidatorStatus {
     /// Its key.
     pub validator: PublicKeyBytes,
-    /// `None` until its first deposit is through.
+    /// `None` until its first deposit is applied.
     pub index: Option<u64>,
-    /// In the words of the Beacon API, such as `active_ongoing`; `deposit_queued` or `unknown` while it has no index.
+    /// The Beacon API status, such as `active_ongoing`; `deposit_queued` or `unknown` while it has no index.
     pub status: String,
     /// The first byte of its withdrawal credentials: 0, 1, or 2 if it compounds.
     pub credentials: Option<u8>,
-    /// The address in them.
+    /// Their address.
     pub withdrawal_address: Option<Address>,
-    /// What it holds.
+    /// Its balance.
     pub balance: Money,
     /// What it stakes.
     pub effective_balance: Money,
     /// Deposits that wait in the beacon chain's queue.
     pub pending_deposits: Money,
-    /// Partial withdrawals that were taken and are not paid yet.
+    /// Partial withdrawals that are accepted but not yet paid.
     pub pending_withdrawals: Money,
     /// Stake that consolidations will bring.
     pub consolidating_in: Money,
-    /// The index of the validator that gets its stake.
+    /// The index of its consolidation target.
     pub consolidating_into: Option<u64>,
     /// The epoch with which its duties end, once the beacon chain has set one.
     pub exit_epoch: Option<u64>,
@@ -53,7 +53,7 @@ pub struct ValidatorStatus {
 pub struct ExitRequest {
     /// Its block.
     pub block: u64,
-    /// Who asked. Operators heed only the account for which they run the validator.
+    /// The sender. Operators obey only the owner for whom they run the validator.
     pub owner: Address,
     /// Why the validator has no exit epoch yet; `None` once it has.
     pub waits_because: Option<String>,
@@ -93,7 +93,8 @@ impl fmt::Display for ValidatorStatus {
 }
 
 impl Staking {
-    /// How these validators stand, in their order. Needs a beacon node. Where a validator has an owner, only that one's exit requests count.
+    /// Returns each validator's status, in order. Needs a beacon node. If an owner is given, only that
+    /// owner's exit requests count.
     ///
     /// # Errors
     /// The beacon node or the execution client does not answer.
@@ -150,13 +151,14 @@ impl Staking {
     }
 }
 
-/// The block and the sender of the latest exit request for each of these validators, by its owner if that is known.
+/// The block and the sender of the latest exit request for each of these validators, by its owner if that is
+/// known.
 async fn exit_requests(
     registry: &Registry,
     owners: &BTreeMap<PublicKeyBytes, Option<Address>>,
 ) -> Result<BTreeMap<PublicKeyBytes, (u64, Address)>, ChainError> {
     let (topics, mut found) = (vec![topic("ValidatorExited").into_iter().collect()], BTreeMap::new());
-    for log in registry.logs_kept(topics, "exit requests").await? {
+    for log in registry.unpruned_logs(topics, "exit requests").await? {
         if let Ok(Some(RegistryEvent::ValidatorExited { owner, public_key, .. })) =
             decode(&log.topics, &log.data)
             && let Ok(key) = PublicKeyBytes::try_from(public_key.as_slice())

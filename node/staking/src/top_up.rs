@@ -1,4 +1,4 @@
-//! Pays into a cluster, in a way that can run on a timer.
+//! Tops up a cluster; safe to run periodically.
 
 use std::fmt;
 
@@ -22,37 +22,38 @@ pub struct TopUp {
     pub funding: Funding,
     /// The cluster's owner, if it is not the paying account.
     pub owner: Option<Address>,
-    /// With [`Funding::Days`], pay only if the runway is shorter than this. Nine tenths of those days if `None`, so that no transaction pays
-    /// less than its gas.
+    /// With [`Funding::Days`], pay only if the runway is below this many days. Defaults to 90 % of the
+    /// target, so that no top-up is smaller than its gas.
     pub below_days: Option<u32>,
     /// With [`Funding::Days`], also pay into a liquidated cluster. That does not start its validators.
     pub allow_liquidated: bool,
 }
 
 impl TopUp {
-    /// Into the paying account's own cluster.
+    /// Pays into the caller's own cluster.
     pub const fn new(funding: Funding) -> Self {
         Self { funding, owner: None, below_days: None, allow_liquidated: false }
     }
 }
 
-/// What became of a top-up.
+/// The result of a top-up.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct ToppedUp {
-    /// What the call does, for people; `None` if there was nothing to pay.
+    /// A description of the call; `None` if there was nothing to pay.
     pub action: Option<String>,
     /// The paying account.
     pub from: Address,
-    /// What the call pays.
+    /// The amount paid.
     pub amount: Money,
-    /// The cluster's validators are stopped, and stay so.
+    /// The cluster is liquidated, and stays so.
     pub is_liquidated: bool,
     /// How many validators the cluster has.
     pub validators: u32,
-    /// Why the beacon node could not tell the effective balance. The runway was counted without it, and may be too long.
+    /// Why the beacon node could not tell the effective balance. The runway was counted without it, and may
+    /// be too long.
     pub stake_problem: Option<String>,
-    /// What became of the call.
+    /// The result of the call.
     #[serde(flatten)]
     pub outcome: Option<Outcome>,
 }
@@ -67,7 +68,8 @@ impl fmt::Display for ToppedUp {
 }
 
 impl Staking {
-    /// Pays into the cluster of these operators. A runway is counted by effective balance: watch [`ToppedUp::stake_problem`].
+    /// Pays into the cluster of these operators. A runway is counted by effective balance: watch
+    /// [`ToppedUp::stake_problem`].
     ///
     /// # Errors
     /// [`ChainError::Liquidated`]; the contract would refuse; the transaction does not get into a block.
@@ -112,7 +114,7 @@ impl Staking {
                 ));
             }
             funds = match registry.outlook(&history, &ids).await {
-                // The beacon node can only raise the payment, and no payment at all ends in a liquidation.
+                // Pay anyway: the beacon node could only raise the amount; not paying risks liquidation.
                 Err(Error::Beacon(why)) => {
                     stake_problem = Some(why.to_string());
                     let ether = ether_known(registry, &history.validators_of(&ids)).await;
@@ -120,9 +122,9 @@ impl Staking {
                 }
                 other => other?,
             };
-            let mark =
+            let threshold =
                 how.below_days.map_or(registry.blocks_in(days) / 10 * 9, |days| registry.blocks_in(days));
-            is_due = !funds.deposit_for(mark).is_zero();
+            is_due = !funds.deposit_for(threshold).is_zero();
         }
         let amount = if is_due { how.funding } else { Funding::Nothing }.deposit(registry, &funds)?;
         if amount.units.is_zero() {
@@ -152,12 +154,12 @@ impl Staking {
     }
 }
 
-/// The effective balance by what a failing beacon node still tells, and by the other sources.
+/// Total effective balance from a failing beacon node's partial data and the other sources.
 async fn ether_known(registry: &Registry, keys: &[PublicKeyBytes]) -> u64 {
     let seen = match registry.beacon() {
         Some(beacon) => beacon.known_stakes(keys).await.ok(),
         None => None,
     };
     let stakes = seen.map_or_else(|| keys.iter().copied().map(Stake::none).collect(), |(stakes, _)| stakes);
-    registry.weigh_seen(&stakes).ether
+    registry.weigh_stakes(&stakes).ether
 }

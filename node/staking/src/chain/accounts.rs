@@ -1,4 +1,4 @@
-//! Whether an account signed a text: a plain one by its key, a contract by `isValidSignature` (EIP-1271).
+//! Verifies an account's signature: by its key or, for a contract, by `isValidSignature` (EIP-1271).
 
 use alloy_primitives::{Address, B256};
 use contracts_abi::account::{is_signed_by, is_valid_signature_call, read_is_valid_signature};
@@ -6,10 +6,11 @@ use contracts_abi::account::{is_signed_by, is_valid_signature_call, read_is_vali
 use super::error::ChainError;
 use super::rpc::Rpc;
 
-/// What a contract may use to judge a signature. A Safe takes some thousands for each owner, and some hundred thousand for one with a passkey.
+/// Gas limit for a contract's signature check. A Safe needs thousands per owner, and hundreds of thousands
+/// for an owner with a passkey.
 const GAS: u64 = 5_000_000;
 
-/// Execution clients, of which the first that answers is asked.
+/// Checks signatures via the first client that responds.
 #[derive(Clone)]
 pub struct Accounts {
     urls: Vec<String>,
@@ -17,7 +18,7 @@ pub struct Accounts {
 }
 
 impl Accounts {
-    /// Nothing is asked yet. With a chain id, clients of other chains are not believed.
+    /// Does not connect yet. With a chain id, clients on other chains are rejected.
     #[must_use]
     pub const fn new(urls: Vec<String>, chain_id: Option<u64>) -> Self {
         Self { urls, chain_id }
@@ -26,11 +27,11 @@ impl Accounts {
     /// Whether `account` signed `hash`.
     ///
     /// # Errors
-    /// No client answers, the last one's reason.
+    /// The last error, if all clients fail.
     pub async fn signed(&self, account: Address, hash: B256, signature: &[u8]) -> Result<bool, ChainError> {
         let mut last = None;
         for url in &self.urls {
-            match self.ask(url, account, hash, signature).await {
+            match self.ask_client(url, account, hash, signature).await {
                 Ok(signed) => return Ok(signed),
                 Err(error) => last = Some(error),
             }
@@ -38,7 +39,7 @@ impl Accounts {
         Err(last.unwrap_or(ChainError::Url { url: "(no execution client URL)".to_owned() }))
     }
 
-    /// Whether a client answers now.
+    /// Whether any client is up now.
     pub async fn is_reachable(&self) -> bool {
         for url in &self.urls {
             if let Ok(rpc) = self.open(url).await
@@ -65,7 +66,7 @@ impl Accounts {
         Ok(rpc)
     }
 
-    async fn ask(
+    async fn ask_client(
         &self,
         url: &str,
         account: Address,

@@ -1,4 +1,4 @@
-//! Amounts of ether and SSV as people type and read them.
+//! Parses and formats amounts of ether and SSV.
 
 use std::fmt;
 use std::str::FromStr;
@@ -27,10 +27,10 @@ pub struct Amount {
 }
 
 impl Amount {
-    /// The amount in the asset that a call takes.
+    /// Converts the amount to `asset`.
     ///
     /// # Errors
-    /// It was typed in the other asset.
+    /// Its unit belongs to the other asset.
     pub fn of(self, asset: Asset) -> crate::Result<Money> {
         match self.asset {
             Some(typed) if typed != asset => Err(crate::Error::Argument(format!(
@@ -42,7 +42,7 @@ impl Amount {
         }
     }
 
-    /// A warning if it is a number without a unit that is too small to be meant as base units.
+    /// Returns a warning if the amount has no unit and is too small to be meant as base units.
     #[doc(hidden)]
     pub fn doubt(self) -> Option<String> {
         let units = self.units;
@@ -93,12 +93,12 @@ impl FromStr for Amount {
 pub struct Money {
     /// In base units.
     pub units: U256,
-    /// Of what.
+    /// Asset.
     pub asset: Asset,
 }
 
 impl Asset {
-    /// So many base units of it.
+    /// An amount of this asset.
     #[must_use]
     pub const fn money(self, units: U256) -> Money {
         Money { units, asset: self }

@@ -1,8 +1,9 @@
-//! A checkpoint in place of the events up to its block.
+//! Uses a registry checkpoint instead of older events.
 //!
-//! It is fetched when it is first needed, and its block must be in the client's chain. The contract confirms the owner's clusters, and by their
-//! counts that none of their registrations is left out. It knows neither nonces nor operators' keys: those rest on the sources. A tuple that
-//! differs costs only its own cluster, as it would without a checkpoint: contracts have changed tuples without an event.
+//! The checkpoint is fetched on first use, and its block must be canonical. The contract confirms the owner's
+//! clusters and, by their counts, that no registration is missing. Nonces and operator keys are trusted: the
+//! contract has neither. A mismatched cluster tuple affects only that cluster, as without a checkpoint:
+//! contracts have changed tuples without an event.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -24,32 +25,30 @@ use super::eth::event;
 use super::history::History;
 use super::registry::Registry;
 
-/// Where a registry gets its checkpoint, and the one that it got.
-pub(super) struct Basis {
+/// The checkpoint's sources and, once fetched, its file.
+pub(super) struct CheckpointSource {
     sources: Sources,
-    fetched: OnceCell<Fetched>,
+    fetched: OnceCell<FetchedCheckpoint>,
 }
 
-/// Its block and its file. That has no name, so an interrupted command leaves nothing behind.
-type Fetched = (BlockRef, Arc<Mutex<File>>);
+/// A checkpoint's block and file. The file is unlinked, so an interrupt leaves no litter.
+type FetchedCheckpoint = (BlockRef, Arc<Mutex<File>>);
 
-/// What a checkpoint says of one owner and of some keys. Without a checkpoint it is empty.
+/// A checkpoint's data on one owner and some validator keys. Empty without a checkpoint.
 #[derive(Default)]
-pub(super) struct Before {
+pub(super) struct CheckpointState {
     /// The checkpoint's block.
     pub block: Option<BlockRef>,
     pub operators: Vec<Operator>,
     /// The next nonce of every owner.
     pub nonces: BTreeMap<Address, u64>,
-    /// The owner's.
     pub fee_recipient: Option<Address>,
-    /// The owner's.
     pub clusters: Vec<ClusterRow>,
-    /// The owner's, and all of those keys. Those of one key are in the order of the chain.
+    /// Registrations by the owner or of the requested keys, in chain order per key.
     pub registrations: Vec<Registration>,
 }
 
-impl Before {
+impl CheckpointState {
     fn read(mut file: &File, owner: Address, keys: &[PublicKeyBytes]) -> Result<Self, CheckpointError> {
         let mut before = Self::default();
         file.rewind()?;
@@ -77,16 +76,16 @@ impl Before {
 }
 
 impl Registry {
-    /// The same, beginning from a checkpoint of these sources instead of the contract's first block.
+    /// Starts reading from a checkpoint of these sources instead of the contract's first block.
     #[must_use]
     pub fn with_checkpoint(self, sources: Sources) -> Self {
-        Self { basis: Some(Basis { sources, fetched: OnceCell::new() }), ..self }
+        Self { basis: Some(CheckpointSource { sources, fetched: OnceCell::new() }), ..self }
     }
 
-    async fn fetched(&self) -> Result<Option<&Fetched>, ChainError> {
-        let Some(Basis { sources, fetched }) = &self.basis else { return Ok(None) };
+    async fn fetch_checkpoint(&self) -> Result<Option<&FetchedCheckpoint>, ChainError> {
+        let Some(CheckpointSource { sources, fetched }) = &self.basis else { return Ok(None) };
         let fetch = async || {
-            let file = tempfile::NamedTempFile::new().map_err(unreadable)?.into_temp_path();
+            let file = tempfile::NamedTempFile::new().map_err(checkpoint_io_error)?.into_temp_path();
             let found = Box::pin(sources.fetch(&self.rules, None, &file)).await?;
             found.warnings.iter().for_each(|warning| self.out.warn(warning));
             let block = BlockRef { number: found.head.block, hash: found.head.block_hash };
@@ -98,14 +97,14 @@ impl Registry {
             if oldest > block.number.saturating_add(1) {
                 return Err(ChainError::OldCheckpoint { block: block.number });
             }
-            Ok((block, Arc::new(Mutex::new(File::open(file).map_err(unreadable)?))))
+            Ok((block, Arc::new(Mutex::new(File::open(file).map_err(checkpoint_io_error)?))))
         };
         fetched.get_or_try_init(fetch).await.map(Some)
     }
 
-    /// The block of the checkpoint, if there is one. It is in the client's chain now.
+    /// Returns the checkpoint's block, if any; fails if it is not canonical.
     pub(super) async fn checkpoint_block(&self) -> Result<Option<BlockRef>, ChainError> {
-        let Some((block, _)) = Box::pin(self.fetched()).await? else { return Ok(None) };
+        let Some((block, _)) = Box::pin(self.fetch_checkpoint()).await? else { return Ok(None) };
         if Box::pin(self.rpc.is_in_chain(*block)).await? {
             Ok(Some(*block))
         } else {
@@ -113,24 +112,34 @@ impl Registry {
         }
     }
 
-    /// What the checkpoint says of this owner and these keys.
-    pub(super) async fn before(&self, owner: Address, keys: &[PublicKeyBytes]) -> Result<Before, ChainError> {
-        let Some((block, file)) = Box::pin(self.fetched()).await? else { return Ok(Before::default()) };
+    /// Reads checkpoint rows for this owner and these keys.
+    pub(super) async fn read_checkpoint(
+        &self,
+        owner: Address,
+        keys: &[PublicKeyBytes],
+    ) -> Result<CheckpointState, ChainError> {
+        let Some((block, file)) = Box::pin(self.fetch_checkpoint()).await? else {
+            return Ok(CheckpointState::default());
+        };
         let (file, mut keys) = (Arc::clone(file), keys.to_vec());
         keys.sort_unstable();
-        let read = tokio::task::spawn_blocking(move || Before::read(&file.lock(), owner, &keys));
-        Ok(Before { block: Some(*block), ..read.await.map_err(unreadable)?.map_err(unreadable)? })
+        let read = tokio::task::spawn_blocking(move || CheckpointState::read(&file.lock(), owner, &keys));
+        Ok(CheckpointState {
+            block: Some(*block),
+            ..read.await.map_err(checkpoint_io_error)?.map_err(checkpoint_io_error)?
+        })
     }
 
-    /// The removals of these keys by these owners from block `first` to the checkpoint's, as far as the client still has their logs: each one's
-    /// block, and whether its cluster was active. Also tells whether it is certain that the others are older.
+    /// Finds these owners' removals of these keys in the unpruned logs from block `first` to the checkpoint.
+    /// Returns each removal's block and whether its cluster was active, and whether all other removals are
+    /// certainly older.
     pub(crate) async fn removals_before(
         &self,
         owners: &BTreeMap<PublicKeyBytes, Address>,
         first: u64,
     ) -> Result<(BTreeMap<PublicKeyBytes, (u64, bool)>, bool), ChainError> {
         let mut found = BTreeMap::new();
-        let Some((last, _)) = Box::pin(self.fetched()).await?.filter(|_| !owners.is_empty()) else {
+        let Some((last, _)) = Box::pin(self.fetch_checkpoint()).await?.filter(|_| !owners.is_empty()) else {
             return Ok((found, true));
         };
         let first = first.max(self.rules.deploy_block);
@@ -148,7 +157,7 @@ impl Registry {
         let take = |_, logs: Vec<ContractLog>| found.extend(logs.into_iter().filter_map(removal));
         self.rpc.each_log(&query, oldest..=last.number, take).await?;
         let mut is_certain = found.len() == owners.len();
-        // A removal that is not listed is older, or the client has left it out.
+        // A missing removal is either older, or the client omitted its log.
         if !is_certain
             && oldest <= first
             && let Ok(logs) = self.verified_since(&query.topics, first).await
@@ -159,8 +168,12 @@ impl Registry {
         Ok((found, is_certain))
     }
 
-    /// Holds a history that begins from a checkpoint against the contract as it is now.
-    pub(super) async fn confirm(&self, history: &History, keys: &[PublicKeyBytes]) -> Result<(), ChainError> {
+    /// Verifies a checkpoint-based history against the contract's current state.
+    pub(super) async fn verify_checkpoint(
+        &self,
+        history: &History,
+        keys: &[PublicKeyBytes],
+    ) -> Result<(), ChainError> {
         let (owner, before) = (history.owner, &history.before);
         let refuse = |what: String| Err(ChainError::FalseCheckpoint { what });
         let registrations = history.registrations();
@@ -199,7 +212,8 @@ impl Registry {
         if !counts.is_empty() {
             return refuse("a validator belongs to no cluster".to_owned());
         }
-        // Ignored registrations that were removed leave no row, so the nonce may be ahead of the rows, but never behind them.
+        // An ignored, then removed registration leaves no row, so the nonce may be ahead of the rows, but
+        // never behind them.
         let own = before.registrations.iter().filter(|row| row.owner == owner);
         if let Some(last) = own.max_by_key(|row| (row.block, row.position))
             && nonce::registrations_before(nonce::later(last.nonce.into(), 1), before.next_nonce(owner))
@@ -215,6 +229,6 @@ impl Registry {
     }
 }
 
-fn unreadable(error: impl std::error::Error + Send + Sync + 'static) -> ChainError {
+fn checkpoint_io_error(error: impl std::error::Error + Send + Sync + 'static) -> ChainError {
     api_client::checkpoints::FetchError::Store(std::io::Error::other(error)).into()
 }

@@ -1,4 +1,4 @@
-//! What the beacon chain knows of validators: their stake, what waits in its queues, and whether they are at work.
+//! Reads validators from the beacon chain: their stake, pending queue entries and liveness.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
@@ -17,13 +17,14 @@ use types::{Epoch, ForkVersion, NetworkRules, PublicKeyBytes, Slot, ValidatorInd
 use crate::deposit_data;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-/// A reading of the queues is reused for so many times as long as it took: it is a large answer on the main network.
-const REUSE: u32 = 10;
+/// The pending queues are cached for this multiple of their fetch time: the response is large on mainnet.
+const CACHE_TIME_FACTOR: u32 = 10;
 /// How long the beacon node may take to reach the execution client's head.
 const CATCH_UP_SLOTS: u64 = 4;
-/// Indices in each of the two samples of other validators, by which a beacon node shows that it sees attestations at all.
-const WITNESSES: u64 = 256;
-/// Slots after which an epoch has a block, as a rule.
+/// Size of each of two samples of other validators, used to check that a beacon node sees attestations at
+/// all.
+const SAMPLE_SIZE: u64 = 256;
+/// Slots until an epoch normally has a block.
 const EARLY_SLOTS: u64 = 3;
 
 /// Why the beacon chain's state is not known.
@@ -41,13 +42,13 @@ impl From<BeaconError> for BeaconFailure {
 #[derive(Debug, Clone)]
 pub struct Beacon {
     nodes: BeaconNodes,
-    queues: Arc<Mutex<Option<Reading>>>,
+    queues: Arc<Mutex<Option<CachedQueues>>>,
 }
 
-/// The latest reading of the queues, and until when it is reused.
-type Reading = (Instant, Weak<Queues>);
+/// The cached pending queues, with their expiry time.
+type CachedQueues = (Instant, Weak<Queues>);
 
-/// Not every beacon node has each of them.
+/// A beacon node may lack any of these.
 #[derive(Debug)]
 struct Queues {
     deposits: Result<Vec<PendingDeposit>, BeaconFailure>,
@@ -55,26 +56,27 @@ struct Queues {
     withdrawals: Result<Vec<PendingWithdrawal>, BeaconFailure>,
 }
 
-/// What a beacon node saw of some validators in one epoch.
+/// Which of some validators attested in one epoch.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Sighting {
-    /// Those that had duties.
+pub(crate) struct Liveness {
+    /// Active validators.
     pub active: Vec<PublicKeyBytes>,
-    /// Those that were at work.
+    /// Validators seen live.
     pub live: Vec<PublicKeyBytes>,
-    /// How many in a thousand others it saw at work. One that has just started sees few, and so does one that tells only of its own subnets.
+    /// Other validators seen live, per mille. Low if the beacon node has just started, or reports only its
+    /// own subnets.
     pub seen: usize,
 }
 
-/// Validators to ask about.
+/// Validators to query.
 struct Sample {
     own: BTreeMap<ValidatorIndex, PublicKeyBytes>,
-    /// Those, and the witnesses.
+    /// `own` plus a sample.
     asked: Vec<ValidatorIndex>,
 }
 
 impl Sample {
-    fn judge(&self, answers: Vec<(ValidatorIndex, bool)>) -> Result<Sighting, BeaconFailure> {
+    fn tally(&self, answers: Vec<(ValidatorIndex, bool)>) -> Result<Liveness, BeaconFailure> {
         let (answers, mut live, mut witnesses) = (BTreeMap::from_iter(answers), Vec::new(), 0);
         for index in &self.asked {
             let left_out = || BeaconFailure(format!("no liveness result for validator {index}"));
@@ -86,18 +88,18 @@ impl Sample {
         }
         let others = self.asked.len().saturating_sub(self.own.len());
         let active = self.own.values().copied().collect();
-        Ok(Sighting { active, live, seen: (witnesses * 1_000_usize).checked_div(others).unwrap_or(1_000) })
+        Ok(Liveness { active, live, seen: (witnesses * 1_000_usize).checked_div(others).unwrap_or(1_000) })
     }
 }
 
 impl Beacon {
-    /// Over nodes that are looked after already.
+    /// Wraps already running beacon nodes.
     #[must_use]
     pub fn new(nodes: BeaconNodes) -> Self {
         Self { nodes, queues: Arc::default() }
     }
 
-    /// Connects to one node.
+    /// Opens a beacon node.
     ///
     /// # Errors
     /// It does not answer, is syncing, or is on another chain.
@@ -113,7 +115,7 @@ impl Beacon {
     /// The chain's configuration.
     ///
     /// # Errors
-    /// No node is in step with this chain: what it says may be outdated.
+    /// No beacon node is in sync with this chain.
     pub async fn spec(&self) -> Result<Arc<BeaconSpec>, BeaconFailure> {
         let spec = timeout(CONNECT_TIMEOUT, self.nodes.chain()).await.ok().transpose();
         let spec = spec.map_err(|error| BeaconFailure(error.to_string()))?;
@@ -124,7 +126,7 @@ impl Beacon {
         }
     }
 
-    /// The nodes themselves.
+    /// The beacon nodes.
     pub(crate) const fn nodes(&self) -> &BeaconNodes {
         &self.nodes
     }
@@ -141,7 +143,7 @@ impl Beacon {
         network.epoch_of(self.slot())
     }
 
-    /// The stake of each of these keys, in their order.
+    /// Returns each key's stake, in the same order.
     ///
     /// # Errors
     /// [`BeaconFailure`]
@@ -150,27 +152,27 @@ impl Beacon {
         unread.map_or(Ok(stakes), Err)
     }
 
-    /// The same as far as it can be read, and why a queue that matters to these validators could not be.
+    /// Returns the stakes as far as known, and the error if a relevant pending queue was unreadable.
     ///
     /// # Errors
-    /// Not even the validators can be looked up.
+    /// The validator lookup itself failed.
     pub async fn known_stakes(
         &self,
         keys: &[PublicKeyBytes],
     ) -> Result<(Vec<Stake>, Option<BeaconFailure>), BeaconFailure> {
         let fork = self.spec().await?.genesis.genesis_fork_version;
-        // The queues first: what leaves them meanwhile is then seen twice, and not never.
+        // Queues first: an entry processed meanwhile is then counted twice, not missed.
         let queues = self.queues().await;
         let mut stakes: BTreeMap<_, _> = keys.iter().map(|key| (*key, Stake::none(*key))).collect();
         for balance in self.nodes.balances(keys).await? {
             stakes
                 .entry(balance.validator.public_key)
-                .and_modify(|stake| stake.validator = Some(staked(&balance)));
+                .and_modify(|stake| stake.validator = Some(to_staked_validator(&balance)));
         }
         let shared = Arc::clone(&queues);
         let verify = move || {
             for deposit in shared.deposits.iter().flatten() {
-                stakes.entry(deposit.pubkey).and_modify(|stake| enqueue(stake, deposit, fork));
+                stakes.entry(deposit.pubkey).and_modify(|stake| add_pending_deposit(stake, deposit, fork));
             }
             stakes
         };
@@ -186,7 +188,7 @@ impl Beacon {
             };
             by_index.entry(*validator_index).and_modify(add);
         }
-        // Last to first, since a target may give on what it has got.
+        // In reverse, since a target may be a later source.
         let mut reached = BTreeMap::<u64, Vec<u64>>::new();
         for &PendingConsolidation { source_index, target_index } in
             queues.consolidations.iter().flatten().rev()
@@ -204,14 +206,14 @@ impl Beacon {
                 by_index.entry(*target).and_modify(add);
             }
         }
-        // The other two queues add to no validator that does not compound.
+        // The other two queues matter only for compounding validators.
         let others =
             queues.consolidations.as_ref().err().or(queues.withdrawals.as_ref().err()).filter(|_| compounds);
         let unread = queues.deposits.as_ref().err().or(others).cloned();
         Ok((keys.iter().filter_map(|key| stakes.get(key).cloned()).collect(), unread))
     }
 
-    /// The stake of each of these keys, in their order, without what waits in the queues.
+    /// Returns the stake of each key, in the same order, ignoring the pending queues.
     ///
     /// # Errors
     /// [`BeaconFailure`]
@@ -220,13 +222,13 @@ impl Beacon {
         let balances = self.nodes.balances(keys).await?;
         let held: BTreeMap<_, _> = balances.iter().map(|one| (one.validator.public_key, one)).collect();
         let stake = |key: &PublicKeyBytes| Stake {
-            validator: held.get(key).copied().map(staked),
+            validator: held.get(key).copied().map(to_staked_validator),
             ..Stake::none(*key)
         };
         Ok(keys.iter().map(stake).collect())
     }
 
-    /// The withdrawal credentials of a validator, without a reading of the queues.
+    /// Returns a validator's withdrawal credentials, without reading the queues.
     pub(crate) async fn credentials_of(
         &self,
         key: PublicKeyBytes,
@@ -234,19 +236,20 @@ impl Beacon {
         Ok(self.nodes.balances(&[key]).await?.first().map(|balance| balance.withdrawal_credentials))
     }
 
-    /// The slot of its head, by its last report.
+    /// The last reported head slot.
     pub(crate) fn head_slot(&self) -> Slot {
         self.nodes.status().nodes.first().and_then(|node| node.head_slot).unwrap_or_default()
     }
 
-    /// The time of its head, in Unix seconds.
+    /// The head's time, in Unix seconds.
     pub(crate) async fn head_time(&self) -> Result<u64, BeaconFailure> {
         let spec = self.spec().await?;
         let head = self.head_slot();
         Ok(spec.genesis.genesis_time.saturating_add(head.get().saturating_mul(spec.seconds_per_slot)))
     }
 
-    /// Waits until the head has taken the requests of the execution block of this time. The queues are read anew afterwards.
+    /// Waits until the beacon head has processed the execution block with this timestamp, then clears the
+    /// queue cache.
     pub(crate) async fn catch_up(
         &self,
         unix_seconds: u64,
@@ -254,7 +257,7 @@ impl Beacon {
     ) -> Result<(), BeaconFailure> {
         let spec = self.spec().await?;
         let slot = unix_seconds.saturating_sub(spec.genesis.genesis_time) / spec.seconds_per_slot.max(1);
-        // From Gloas on, the next block takes a payload's requests.
+        // From Gloas, the next block applies a payload's requests.
         let is_later = spec.fork_at(self.epoch(network)) >= types::BeaconFork::Gloas;
         let needed = Slot(slot.min(self.slot().get()).saturating_add(is_later.into()));
         let until =
@@ -284,9 +287,9 @@ impl Beacon {
             consolidations: self.nodes.pending_consolidations().await.map_err(Into::into),
             withdrawals: self.nodes.pending_withdrawals().await.map_err(Into::into),
         });
-        let (until, kept) = (Instant::now() + began.elapsed() * REUSE, Arc::clone(&queues));
+        let (until, kept) = (Instant::now() + began.elapsed() * CACHE_TIME_FACTOR, Arc::clone(&queues));
         *latest = Some((until, Arc::downgrade(&queues)));
-        // The memory is freed with the end of the reuse, and not only by the next question.
+        // Free the memory when the cache expires, not only at the next request.
         tokio::spawn(async move {
             sleep_until(until).await;
             drop(kept);
@@ -294,49 +297,52 @@ impl Beacon {
         queues
     }
 
-    /// Which of these validators were at work in the previous and in this epoch; `None` if none of them is active.
-    pub(crate) async fn sightings(
+    /// Returns these validators' liveness in the previous and the current epoch; `None` if none of them is
+    /// active.
+    pub(crate) async fn recent_liveness(
         &self,
         keys: &[PublicKeyBytes],
         slot: Slot,
         network: &NetworkRules,
-    ) -> Result<Option<[Sighting; 2]>, BeaconFailure> {
+    ) -> Result<Option<[Liveness; 2]>, BeaconFailure> {
         let epoch = network.epoch_of(slot);
         let previous = Epoch(epoch.get().saturating_sub(1));
         let Some(sample) = self.sample(keys, previous, epoch).await? else { return Ok(None) };
-        let previous = sample.judge(self.nodes.liveness(previous, &sample.asked).await?)?;
+        let previous = sample.tally(self.nodes.liveness(previous, &sample.asked).await?)?;
         let current = match self.nodes.liveness(epoch, &sample.asked).await {
-            // Prysm refuses an epoch until it has a block of it.
-            Err(_) if slot < network.first_slot(epoch).saturating_add(EARLY_SLOTS) => Sighting::default(),
-            answers => sample.judge(answers?)?,
+            // Prysm rejects an epoch before its first block.
+            Err(_) if slot < network.first_slot(epoch).saturating_add(EARLY_SLOTS) => Liveness::default(),
+            answers => sample.tally(answers?)?,
         };
         Ok(Some([previous, current]))
     }
 
-    /// The same for the epoch before the previous one, by the attestations in blocks. `None` where the node cannot tell.
-    pub(crate) async fn older_sighting(&self, keys: &[PublicKeyBytes], now: Epoch) -> Option<Sighting> {
+    /// Returns liveness two epochs before `now`, from the attestations in blocks. `None` if the beacon node
+    /// cannot tell.
+    pub(crate) async fn older_liveness(&self, keys: &[PublicKeyBytes], now: Epoch) -> Option<Liveness> {
         let epoch = Epoch(now.get().checked_sub(2)?);
         let sample = self.sample(keys, epoch, now).await.ok()??;
-        sample.judge(self.nodes.attested(epoch, &sample.asked).await.ok()?).ok()
+        sample.tally(self.nodes.attested(epoch, &sample.asked).await.ok()?).ok()
     }
 
-    /// The same for any one epoch: by liveness while the node has that, then by the blocks. `None` if none of them was active.
-    pub(crate) async fn sighting_in(
+    /// Returns liveness in `epoch`: from the liveness API if recent, else from blocks. `None` if no validator
+    /// was active.
+    pub(crate) async fn liveness_in(
         &self,
         keys: &[PublicKeyBytes],
         epoch: Epoch,
         now: Epoch,
-    ) -> Result<Option<Sighting>, BeaconFailure> {
+    ) -> Result<Option<Liveness>, BeaconFailure> {
         let Some(sample) = self.sample(keys, epoch, epoch).await? else { return Ok(None) };
         let answers = if epoch.next() >= now {
             self.nodes.liveness(epoch, &sample.asked).await?
         } else {
             self.nodes.attested(epoch, &sample.asked).await?
         };
-        sample.judge(answers).map(Some)
+        sample.tally(answers).map(Some)
     }
 
-    /// Those of these keys that are not active yet, or only since this epoch.
+    /// Returns the keys that were not activated before epoch `now`.
     pub(crate) async fn not_yet_active(
         &self,
         keys: &[PublicKeyBytes],
@@ -348,17 +354,18 @@ impl Beacon {
         Ok(keys.iter().filter(|key| !begun.contains(key)).copied().collect())
     }
 
-    /// The latest epoch that is justified.
+    /// The latest justified epoch.
     pub(crate) async fn justified(&self) -> Result<Epoch, BeaconFailure> {
         Ok(self.nodes.finality().await?.current_justified.epoch)
     }
 
-    /// The latest epoch that is final.
+    /// The latest finalized epoch.
     pub(crate) async fn finalized(&self) -> Result<Epoch, BeaconFailure> {
         Ok(self.nodes.finality().await?.finalized.epoch)
     }
 
-    /// Those of these validators that are active at some time of these epochs, if any is, and others to compare with.
+    /// Selects the validators that are active within these epochs (`None` if none is), plus others to compare
+    /// with.
     async fn sample(
         &self,
         keys: &[PublicKeyBytes],
@@ -370,7 +377,8 @@ impl Beacon {
         own.retain(|one| one.activation_epoch <= last && first < one.exit_epoch);
         let own: BTreeMap<_, _> = own.iter().map(|one| (one.index, one.public_key)).collect();
         let Some(highest) = own.keys().last() else { return Ok(None) };
-        let spread: BTreeSet<_> = (0..WITNESSES).flat_map(|n| [n, highest.get() / WITNESSES * n]).collect();
+        let spread: BTreeSet<_> =
+            (0..SAMPLE_SIZE).flat_map(|n| [n, highest.get() / SAMPLE_SIZE * n]).collect();
         let others = self.nodes.balances(&Vec::from_iter(spread)).await?.into_iter().map(|one| one.validator);
         let others = others.filter(|one| one.attests_in(first) && !own.contains_key(&one.index));
         let asked = own.keys().copied().chain(others.map(|one| one.index)).collect();
@@ -378,7 +386,7 @@ impl Beacon {
     }
 
     /// Waits until a slot's attestations and aggregates have spread, and returns that slot.
-    pub(crate) async fn late_in_a_slot(&self, spec: &BeaconSpec) -> Slot {
+    pub(crate) async fn wait_until_late_in_slot(&self, spec: &BeaconSpec) -> Slot {
         let length = spec.seconds_per_slot.saturating_mul(1_000).max(1);
         let now = common::time::unix_millis().saturating_sub(spec.genesis.genesis_time.saturating_mul(1_000));
         let late = length * 5 / 6;
@@ -388,7 +396,9 @@ impl Beacon {
     }
 }
 
-fn staked(Balance { validator, withdrawal_credentials, effective, actual }: &Balance) -> StakedValidator {
+fn to_staked_validator(
+    Balance { validator, withdrawal_credentials, effective, actual }: &Balance,
+) -> StakedValidator {
     StakedValidator {
         index: validator.index.get(),
         status: validator.status.name().to_owned(),
@@ -400,8 +410,9 @@ fn staked(Balance { validator, withdrawal_credentials, effective, actual }: &Bal
     }
 }
 
-/// Anybody can queue a deposit for any key. The chain checks the signature of one that would create the validator, and of no later one.
-fn enqueue(stake: &mut Stake, deposit: &PendingDeposit, fork: ForkVersion) {
+/// Adds a queued deposit to `stake`. Anyone can deposit for any key; the chain verifies only the deposit that
+/// creates the validator.
+fn add_pending_deposit(stake: &mut Stake, deposit: &PendingDeposit, fork: ForkVersion) {
     let &PendingDeposit { pubkey, withdrawal_credentials, amount, signature } = deposit;
     let is_signed =
         |signature| deposit_data::is_signed(&pubkey, withdrawal_credentials, amount, &signature, fork);

@@ -10,7 +10,7 @@ use types::{OperatorId, PublicKeyBytes};
 
 use super::caller::{Action, Caller};
 use super::error::ChainError;
-use super::gas::most_gas;
+use super::gas::max_transaction_gas;
 use super::history::History;
 use super::outcome::Outcome;
 use super::registry::Registry;
@@ -31,26 +31,26 @@ pub struct Batch {
 /// One transaction, sent or to be sent.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct BatchOutcome {
-    /// What is in it.
+    /// Its contents.
     #[serde(flatten)]
     pub batch: Batch,
-    /// What became of it.
+    /// The call's result.
     #[serde(flatten)]
     pub outcome: Outcome,
 }
 
-/// What became of all batches.
+/// The results of all batches.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Bulk {
     /// One per transaction, in order.
     pub transactions: Vec<BatchOutcome>,
-    /// The transactions that the work takes in all.
+    /// The total number of transactions needed.
     pub batches: usize,
-    /// Validators whose calls cannot be prepared before the others are in a block.
+    /// Number of validators whose calls must wait until these are mined.
     pub remaining: usize,
 }
 
-/// What the calls do.
+/// The kind of call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Work {
     /// Registrations.
@@ -70,15 +70,15 @@ impl Work {
         }
     }
 
-    /// How many of these batches one run can take. Calls that are not sent stop before the second one to any cluster, whose tuple nobody
-    /// knows yet (decision 0070).
+    /// Returns how many batches one run can handle. If calls are not sent, it stops before a cluster's second
+    /// batch, whose tuple is not known yet (decision 0070).
     #[must_use]
     pub fn count_in_one_run(self, caller: &Caller<'_>, batches: &[Batch]) -> usize {
         let (takes_all, mut seen) = (caller.sends() || self == Self::Exit, BTreeSet::new());
         batches.iter().take_while(|batch| takes_all || seen.insert(&batch.operators)).count()
     }
 
-    /// What a batch of it does, for people.
+    /// Describes a batch for the user.
     #[must_use]
     pub fn describe(self, Batch { operators, validators }: &Batch) -> String {
         format!(
@@ -91,17 +91,18 @@ impl Work {
 }
 
 impl Registry {
-    /// The gas that the validators of one transaction may use on this chain.
+    /// Returns the gas available for the validators of one transaction.
     ///
     /// # Errors
     /// [`ChainError`]
     pub async fn gas_for_validators(&self) -> Result<u64, ChainError> {
-        Ok(most_gas(&self.rpc).await?.saturating_sub(BASE_GAS))
+        Ok(max_transaction_gas(&self.rpc).await?.saturating_sub(BASE_GAS))
     }
 }
 
 impl Bulk {
-    /// Makes the first `count` calls in order; `action` builds that of the n-th batch from its cluster's latest tuple.
+    /// Makes the first `count` calls in order; `action` builds that of the n-th batch from its cluster's
+    /// latest tuple.
     ///
     /// # Errors
     /// As [`Caller::make`]. The batches before the failed one stay done.
@@ -143,7 +144,7 @@ impl Bulk {
         })
     }
 
-    /// A line for each transaction, and what is left to do.
+    /// Writes a line per transaction, and what remains.
     pub(crate) fn write_summary(&self, work: Work, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (number, BatchOutcome { batch, outcome }) in (1..).zip(&self.transactions) {
             if self.batches > 1 {

@@ -17,23 +17,23 @@ use super::sender::{Mined, Sender};
 use super::token::lacks_approval;
 use crate::{Error, Result, Signing, Wallet};
 
-/// Enough to read a warning of two lines.
+/// Time to read a two-line warning.
 const PAUSE_SECONDS: u64 = 15;
 
-/// A call that is to be made.
+/// A planned contract call.
 #[derive(Debug, Clone)]
 pub struct Action {
-    /// What it does, for people.
+    /// Description for the user.
     pub what: String,
     /// Calldata and value.
     pub call: Call,
     /// The contract, if it is not the registry.
     pub to: Option<Address>,
-    /// What it pays into a cluster, in the registry's asset.
+    /// Amount paid into a cluster, in the registry's asset.
     pub deposit: U256,
-    /// A view of the registry that reverts until the call's turn has come. A Safe batch begins with it.
+    /// A view call that reverts until the previous batch is mined. It runs first in a Safe batch.
     pub guard: Option<Vec<u8>>,
-    /// A Safe makes it in one transaction with the call before it.
+    /// Put this call in the same Safe transaction as the previous.
     pub joins_previous: bool,
 }
 
@@ -43,26 +43,26 @@ impl Action {
         Self { what: what.into(), call, to: None, deposit: U256::ZERO, guard: None, joins_previous: false }
     }
 
-    /// The same, paying this into a cluster.
+    /// Sets the amount paid into a cluster.
     #[must_use]
     pub fn paying(self, deposit: U256) -> Self {
         Self { deposit, ..self }
     }
 }
 
-/// What is done with a call.
+/// How calls are handled.
 enum Mode<'a> {
     Send(Box<Sender<'a>>),
     Show,
     /// Files are written last, so that a refused call leaves none.
     Safe {
         files: Vec<PathBuf>,
-        /// The name and the calls of each.
+        /// Each file's name and calls.
         batches: Vec<(String, Vec<(Address, Call)>)>,
     },
 }
 
-/// An account that makes calls in the way that its [`Signing`] asks for.
+/// An account that makes contract calls as its [`Signing`] specifies.
 pub struct Caller<'a> {
     registry: &'a Registry,
     /// The account.
@@ -70,13 +70,13 @@ pub struct Caller<'a> {
     mode: Mode<'a>,
     /// Deposits of calls that were prepared but not sent: the account must cover them all.
     unsent_deposits: U256,
-    /// Makes the error that says why a fixed amount may have been moved just now, if it may.
+    /// Set if a previous run may just have made the same payment; builds the error.
     doubt: Option<fn(Address) -> ChainError>,
 }
 
 impl<'a> Caller<'a> {
-    /// Opens the signer, if there is one, and waits for its pending transactions: read the chain after this. `default_account` is the account to
-    /// assume where neither a key nor `--from` names one.
+    /// Opens the signer, if any, and waits for its pending transactions, so read chain state only afterwards.
+    /// `default_account` is used if neither a key nor `--from` names an account.
     ///
     /// # Errors
     /// The signer cannot be used, or no account is named.
@@ -119,7 +119,7 @@ impl<'a> Caller<'a> {
     }
 
     /// Whether calls are only shown.
-    pub(crate) const fn shows(&self) -> bool {
+    pub(crate) const fn only_shows(&self) -> bool {
         matches!(self.mode, Mode::Show)
     }
 
@@ -134,15 +134,17 @@ impl<'a> Caller<'a> {
         if let Mode::Send(sender) = &self.mode { sender.next_nonce() } else { None }
     }
 
-    /// For calls that move a fixed amount, which the contract would move a second time.
+    /// Guards a fixed-amount call against being paid twice.
     ///
     /// # Errors
-    /// The command waited for a transaction, or came too late to replace it. It may have been the same call of an interrupted run.
+    /// The command waited for a pending transaction, or was too late to replace it. That may have been an
+    /// interrupted run's identical call.
     pub fn must_not_repeat(&self) -> Result<(), ChainError> {
         self.doubt.map_or(Ok(()), |error| Err(error(self.account)))
     }
 
-    /// Checks the sum of several deposits before the first is sent. Calls that are only prepared are added up as they come.
+    /// Checks the account can pay all deposits before any is sent. Unsent calls are instead checked one by
+    /// one.
     ///
     /// # Errors
     /// The account holds less.
@@ -150,12 +152,12 @@ impl<'a> Caller<'a> {
         if self.sends() { self.must_hold(deposits).await } else { Ok(()) }
     }
 
-    /// The same in every way of signing.
+    /// Checks the balance in any mode.
     pub(crate) async fn must_hold(&self, deposits: &[U256]) -> Result<()> {
-        self.cover(deposits.iter().copied().fold(U256::ZERO, U256::saturating_add)).await.map(drop)
+        self.check_deposit(deposits.iter().copied().fold(U256::ZERO, U256::saturating_add)).await.map(drop)
     }
 
-    /// For calls that act on the caller's own validators or cluster.
+    /// Checks that the calling account is `owner`.
     ///
     /// # Errors
     /// The caller is another account.
@@ -164,10 +166,10 @@ impl<'a> Caller<'a> {
         if account == owner { Ok(()) } else { Err(Error::WrongAccount { owner, account, is_signer }) }
     }
 
-    /// Warns of what cannot be undone, and asks a person at a terminal before it is sent.
+    /// Warns of an irreversible call, and prompts at a terminal before sending.
     ///
     /// # Errors
-    /// The answer is no.
+    /// The user declines.
     pub fn confirm(&self, warning: &str) -> Result<()> {
         self.registry.out.warn(warning);
         if self.sends() && !self.registry.out.agrees("Send the transaction?") {
@@ -176,7 +178,8 @@ impl<'a> Caller<'a> {
         Ok(())
     }
 
-    /// Gives whoever watches a terminal the time to heed a warning. A question would hang the scripts that are started from one.
+    /// Pauses so that a user at a terminal can react to a warning. A prompt would hang scripts started from a
+    /// terminal.
     pub(crate) async fn pause(&self) {
         if self.sends() && self.registry.out.draws_progress() {
             self.registry.out.note(format_args!(
@@ -187,20 +190,20 @@ impl<'a> Caller<'a> {
         }
     }
 
-    /// Stops on a reason for which the registry will refuse. Calldata is shown all the same, with a warning: its user may remove the
-    /// obstacle first.
+    /// Fails with a reason why the contract would revert. If calls are only shown, warns instead: the user
+    /// may fix the cause before sending.
     ///
     /// # Errors
     /// The reason, unless calls are only shown.
     pub fn refuse(&self, reason: Error) -> Result<()> {
-        if !self.shows() {
+        if !self.only_shows() {
             return Err(reason);
         }
         self.registry.out.warn(format_args!("in the current chain state, {reason}"));
         Ok(())
     }
 
-    /// Announces several calls: they get numbered files, and progress is shown in place of each transaction.
+    /// Prepares for several calls: numbers the Safe files, or shows a progress bar instead of log lines.
     pub fn plan(&mut self, calls: usize) {
         match &mut self.mode {
             Mode::Send(sender) if calls > 1 => sender.is_quiet = self.registry.out.draws_progress(),
@@ -211,14 +214,15 @@ impl<'a> Caller<'a> {
         }
     }
 
-    /// Makes one call, after the token approval that it needs. Returns the registry's events too, if it was sent.
+    /// Makes one call, after the token approval that it needs. Returns the registry's events too, if it was
+    /// sent.
     ///
     /// # Errors
     /// The account cannot pay, the contract refuses, or the transaction does not get into a block.
     pub async fn make(&mut self, action: Action) -> Result<(Outcome, Vec<RegistryEvent>)> {
         let Action { what, call, to, deposit, guard, joins_previous } = action;
         let (to, chain_id) = (to.unwrap_or(self.registry.address), self.registry.chain_id);
-        let approval = self.cover(deposit).await?;
+        let approval = self.check_deposit(deposit).await?;
         let refused_now = match self.registry.rpc.simulate(self.account, to, &call).await {
             Ok(()) => None,
             Err(ChainError::Reverted(reason)) if approval.is_some() && lacks_approval(&reason) => None,
@@ -268,8 +272,9 @@ impl<'a> Caller<'a> {
         Ok((outcome, Vec::new()))
     }
 
-    /// Checks that the account holds a deposit. Returns the token and the approval, if the registry may not draw it yet.
-    async fn cover(&self, deposit: U256) -> Result<Option<(Address, Call)>> {
+    /// Checks that the account can pay a deposit. Returns the token and an approval call if the allowance is
+    /// too low.
+    async fn check_deposit(&self, deposit: U256) -> Result<Option<(Address, Call)>> {
         if deposit.is_zero() {
             return Ok(None);
         }
@@ -289,10 +294,10 @@ impl<'a> Caller<'a> {
         Ok(approval)
     }
 
-    /// Writes the files for a Safe, if any were asked for.
+    /// Writes the Safe batch files, if requested.
     ///
     /// # Errors
-    /// The file system refuses.
+    /// A file cannot be written.
     pub fn finish(self) -> Result<()> {
         let Mode::Safe { files, batches } = &self.mode else { return Ok(()) };
         for (file, (name, calls)) in files.iter().zip(batches) {

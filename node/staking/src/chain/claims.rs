@@ -1,7 +1,8 @@
-//! Who holds a validator's key in the eyes of nodes.
+//! Finds which owner SSV nodes run a validator key for.
 //!
-//! The contract takes a key once from each owner, and charges each. Nodes run the first valid registration until its owner removes it, and
-//! never return to one that they have ignored. A key is no topic of any event, so the registrations of all owners are read.
+//! The contract accepts a key once per owner, and charges each. Nodes run the first valid registration until
+//! it is removed, and never fall back to one that they ignored. Events are not indexed by key, so all owners'
+//! registrations are read.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,34 +14,36 @@ use execution::{CompleteLogs, ContractLog};
 use keyshares::{acceptance, nonce};
 use types::{OperatorId, PublicKeyBytes};
 
-use super::basis::Before;
+use super::basis::CheckpointState;
 use super::error::ChainError;
 use super::eth::event;
-use super::history::{Standing, accepted_in, apply, kinds_of_operators, kinds_of_owners};
+use super::history::{Standing, apply_operator_event, checkpoint_operators, operator_topics, owner_topics};
 use super::registry::{Found, Proof, Registry};
 
-/// A verified reading, with the owner and the keys that it was about.
-pub(super) type Reading = (Address, BTreeSet<PublicKeyBytes>, CompleteLogs);
+/// Cached verified logs, with the owner and keys that they cover.
+pub(super) type CachedLogs = (Address, BTreeSet<PublicKeyBytes>, CompleteLogs);
 
-/// What became of one key.
+/// A key's ownership.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Claim {
-    /// The owner whose registration nodes run.
+    /// Owner of the key's valid registration.
     pub holder: Option<Address>,
-    /// Its operators there.
+    /// Holder's operators.
     pub operators: Vec<OperatorId>,
-    /// Who held the key when the owner that was asked about registered it, so that nodes ignore that registration.
+    /// The owner who held the key when the queried owner registered it; nodes ignore the later registration.
     pub ignored_for: Option<Address>,
-    /// The block in which a holder last removed it.
+    /// Block of the key's last removal by a holder.
     pub released: Option<u64>,
-    /// Whether its cluster was active until then.
+    /// Its cluster was active at the removal.
     pub was_run: bool,
-    /// Who removed it, if only a checkpoint tells of that. [`Self::released`] is then the checkpoint's block, and [`Self::was_run`] is not known.
+    /// The removing owner, if only a checkpoint shows the removal. [`Self::released`] is then its block, and
+    /// [`Self::was_run`] is unknown.
     pub released_before_by: Option<Address>,
 }
 
 impl Registry {
-    /// The logs of an owner, of all operators, and of these keys under any owner, from one reading: two could be of two branches.
+    /// Reads the logs of an owner, all operators, and these keys under any owner, in one pass: two could
+    /// straddle a reorg.
     pub(super) async fn logs_about(
         &self,
         owner: Address,
@@ -48,13 +51,13 @@ impl Registry {
         proof: Proof,
     ) -> Result<Found, ChainError> {
         let (keys, of_operators, added) =
-            (BTreeSet::from_iter(keys.iter().copied()), kinds_of_operators(), topic("ValidatorAdded"));
+            (BTreeSet::from_iter(keys.iter().copied()), operator_topics(), topic("ValidatorAdded"));
         let keep = |log: ContractLog| {
             let kind = log.topics.first().copied();
             let is_wanted = log.topics.get(1) == Some(&owner.into_word())
                 || kind.is_some_and(|kind| of_operators.contains(&kind))
                 || event(&log).as_ref().and_then(key_of).is_some_and(|key| keys.contains(&key));
-            // Of any other registration only the nonce that it uses up counts.
+            // Other registrations matter only for the nonce that they use up.
             if is_wanted {
                 Some(log)
             } else {
@@ -74,7 +77,7 @@ impl Registry {
             _ => CompleteLogs::default(),
         };
         let found = self
-            .logs_where(&vec![[kinds_of_owners(), of_operators.clone()].concat()], keep, earlier, proof)
+            .logs_where(&vec![[owner_topics(), of_operators.clone()].concat()], keep, earlier, proof)
             .await?;
         *latest = Some((
             owner,
@@ -94,9 +97,9 @@ fn key_of(event: &RegistryEvent) -> Option<PublicKeyBytes> {
     public_key.as_slice().try_into().ok()
 }
 
-/// What a checkpoint tells of these keys.
-fn in_checkpoint(
-    before: &Before,
+/// Reads claims from a checkpoint.
+fn claims_in_checkpoint(
+    before: &CheckpointState,
     asked_about: Address,
     keys: &[PublicKeyBytes],
 ) -> BTreeMap<PublicKeyBytes, Claim> {
@@ -109,7 +112,7 @@ fn in_checkpoint(
                 (claim.holder, claim.operators) =
                     (Some(row.owner), row.operators.iter().copied().map(OperatorId).collect());
             }
-            // It does not tell when, or whether the cluster was active: what makes a move wait longest is assumed.
+            // The removal's block and cluster state are unknown, so assume the case with the longest wait.
             Row::Removed => {
                 claim.released = before.block.map(|block| block.number);
                 claim.released_before_by = Some(row.owner);
@@ -128,16 +131,17 @@ fn in_checkpoint(
     claims
 }
 
-/// Replays what [`Registry::logs_about`] found, by the nodes' rules. Anybody can register any key, but without its signature that holds nothing.
-pub(super) fn of(
-    before: &Before,
+/// Replays the logs of [`Registry::logs_about`] by the nodes' rules. Anyone can register a key, but that
+/// counts only with the key's signature.
+pub(super) fn replay(
+    before: &CheckpointState,
     logs: &[ContractLog],
     asked_about: Address,
     keys: &[PublicKeyBytes],
 ) -> BTreeMap<PublicKeyBytes, Claim> {
-    let mut claims = in_checkpoint(before, asked_about, keys);
+    let mut claims = claims_in_checkpoint(before, asked_about, keys);
     let (events, added): (Vec<_>, _) = (logs.iter().map(event).collect(), topic("ValidatorAdded"));
-    let (mut operators, mut nonces) = (accepted_in(before), before.nonces.clone());
+    let (mut operators, mut nonces) = (checkpoint_operators(before), before.nonces.clone());
     for (log, event) in logs.iter().zip(&events) {
         let mut used = 0;
         if log.topics.first() == added.as_ref() {
@@ -146,7 +150,7 @@ pub(super) fn of(
             used = std::mem::replace(next, nonce::later(*next, 1));
         }
         let Some(event) = event else { continue };
-        apply(&mut operators, event);
+        apply_operator_event(&mut operators, event);
         let Some(claim) = key_of(event).and_then(|key| claims.get_mut(&key)) else { continue };
         if let RegistryEvent::ValidatorAdded { owner, operator_ids, public_key, shares, .. } = event {
             let is_operator = |id| matches!(operators.get(&id), Some(Standing::Accepted(_)));

@@ -1,13 +1,13 @@
-//! A committee as people name it.
+//! Validates a list of operators.
 
 use types::{COMMITTEE_SIZES, OperatorId};
 
 use crate::{Error, Result};
 
-/// Operator ids in any order, made ascending.
+/// Validates and sorts the operator ids.
 ///
 /// # Errors
-/// An id is repeated or zero, or their number makes no committee.
+/// An id is repeated or zero, or the count is not 4, 7, 10 or 13.
 pub fn committee(ids: &[OperatorId]) -> Result<Vec<OperatorId>> {
     let mut sorted = ids.to_vec();
     sorted.sort_unstable();

@@ -1,4 +1,4 @@
-//! What can go wrong between a command and the registry. Each message says whose fault it is and what to do.
+//! Errors of commands that use the registry contract. Each message gives the cause and the remedy.
 
 use alloy_primitives::{Address, B256};
 use contracts_abi::Revert;
@@ -11,53 +11,53 @@ use super::amount::Money;
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ChainError {
-    /// Not an address of an execution client.
+    /// The execution client URL is invalid.
     #[error(
         "{url} is not a valid execution client URL: it must start with http://, https://, ws:// or wss://"
     )]
     Url {
-        /// What was given, without its path.
+        /// The given URL, without its path.
         url: String,
     },
-    /// No answer, or none that makes sense.
+    /// No usable response was received.
     #[error(
         "{method} request to the execution client at {url} failed: {cause}. {} (--execution-url; execution.urls in the configuration)",
         advice(.cause)
     )]
     Unreachable {
-        /// Where, without the path (which may hold a key).
+        /// The URL, without its path (may hold a key).
         url: String,
-        /// What was asked.
+        /// The RPC method.
         method: &'static str,
-        /// What happened. It is not the error's source, which would be printed again after the advice.
+        /// The failure. Not the error's source, which would be printed again after the advice.
         cause: CallError,
     },
-    /// Something else is at the address, or it lets nobody in.
+    /// The URL is no execution client, or denies access.
     #[error(
         "{url} cannot be used as an execution client: {why} (--execution-url; execution.urls in the configuration)"
     )]
     NotServed {
-        /// Where, without the path (which may hold a key).
+        /// The URL, without its path (may hold a key).
         url: String,
-        /// What it answered, what that means, and what to do.
+        /// The response, its meaning, and the remedy.
         why: String,
     },
-    /// The client answered with an error.
+    /// The client returned an RPC error.
     #[error("the execution client refused {method}: {message} (code {code})")]
     Refused {
-        /// What was asked.
+        /// The RPC method.
         method: &'static str,
         /// JSON-RPC code.
         code: i32,
-        /// Its words.
+        /// Its text.
         message: String,
     },
-    /// The client answered with something else than its interface promises.
+    /// The execution client's response does not match the JSON-RPC API.
     #[error("unexpected response from the execution client to {method}: {what}")]
     Answer {
-        /// What was asked.
+        /// The RPC method.
         method: &'static str,
-        /// What was wrong with the answer.
+        /// The defect in the response.
         what: &'static str,
     },
     /// The client is on another chain than the network.
@@ -72,7 +72,7 @@ pub enum ChainError {
         /// The client's chain.
         found: u64,
     },
-    /// The client has not reached the registry yet.
+    /// The execution client is still syncing.
     #[error(
         "the execution client is {0}: wait, or use another client (--execution-url; execution.urls in the configuration)"
     )]
@@ -83,9 +83,9 @@ pub enum ChainError {
          use another client, or pass {flag}"
     )]
     Behind {
-        /// Between their heads.
+        /// The head's lag.
         minutes: u64,
-        /// The option that goes on all the same.
+        /// The option that skips this check.
         flag: &'static str,
     },
     /// Nothing is deployed where the registry should be.
@@ -98,7 +98,7 @@ pub enum ChainError {
         /// The chain.
         chain_id: u64,
     },
-    /// Something else is deployed there.
+    /// Not a supported contract.
     #[error(
         "the contract at {address} is not a supported SSV registry (reported version {version:?}): check `contract` in the network file"
     )]
@@ -111,15 +111,15 @@ pub enum ChainError {
     /// The contract would refuse, or has refused, the call.
     #[error("the registry contract rejects the call: {0}")]
     Reverted(Revert),
-    /// The client refused the transaction when it was handed over.
+    /// The execution client rejected the submitted transaction.
     #[error("the execution client did not accept transaction {hash}")]
     NotTaken {
         /// The transaction.
         hash: B256,
-        /// Its answer.
+        /// The error.
         source: Box<ChainError>,
     },
-    /// The same, and its nonce is not known to be free.
+    /// Rejected, but the nonce may have been used.
     #[error(
         "transaction {hash} was rejected, but an earlier attempt may have been accepted: check the account's transaction with \
          nonce {nonce}, or run the command again with --if-nonce {nonce}"
@@ -132,7 +132,7 @@ pub enum ChainError {
         /// The client's answer.
         source: Box<ChainError>,
     },
-    /// The registry refused the call in its block: something has changed since it was tried.
+    /// The call reverted when mined: chain state has changed since it was simulated.
     #[error("transaction {hash} was mined but reverted: {reason}")]
     Failed {
         /// The transaction.
@@ -140,7 +140,7 @@ pub enum ChainError {
         /// Why.
         reason: Revert,
     },
-    /// A transaction was sent but did not appear.
+    /// A sent transaction was not mined in time.
     #[error(
         "transaction {hash} was not mined within {seconds} s. It may still be mined: check before you run the command again. \
          --wait-seconds waits longer, and --replace-pending outbids it"
@@ -148,9 +148,9 @@ pub enum ChainError {
     NotMined {
         /// The transaction.
         hash: B256,
-        /// How long was waited.
+        /// The time waited.
         seconds: u64,
-        /// What was wrong with the last answer, if anything.
+        /// The error of the last request, if it failed.
         #[source]
         last: Option<Box<ChainError>>,
     },
@@ -165,7 +165,7 @@ pub enum ChainError {
         /// Its nonce.
         nonce: u64,
     },
-    /// The account is not where the caller expects it.
+    /// The account has an unexpected next nonce.
     #[error(
         "the next nonce of {account} is {next}, not {expected}, so nothing was sent: check the account's transaction with \
          nonce {expected}, which may have made the same call"
@@ -173,9 +173,9 @@ pub enum ChainError {
     OtherNonce {
         /// The signing account.
         account: Address,
-        /// What was demanded.
+        /// The given nonce.
         expected: u64,
-        /// What it is.
+        /// Next nonce.
         next: u64,
     },
     /// Another contract call of the account was mined with the nonce.
@@ -237,20 +237,20 @@ pub enum ChainError {
     SeveralPending {
         /// The signing account.
         account: Address,
-        /// How many wait.
+        /// Their number.
         count: u64,
     },
-    /// The ceilings do not allow the price of a replacement.
+    /// The gas price limits are too low for a replacement.
     #[error(
         "cannot outbid the pending transaction from {account} (nonce {nonce}): raise --max-gas-price and --max-tip"
     )]
     NotOutbid {
         /// The signing account.
         account: Address,
-        /// The pending transaction's.
+        /// The pending nonce.
         nonce: u64,
     },
-    /// A top-up found its cluster stopped.
+    /// The cluster is liquidated.
     #[error(
         "the cluster is liquidated, so nothing was paid: a deposit does not restart its validators; use `capstan cluster \
          reactivate`, or pass --allow-liquidated to pay anyway"
@@ -259,12 +259,12 @@ pub enum ChainError {
     /// A call would leave a cluster too little for its effective balance.
     #[error("the runway would be too short: {0}. Pass --allow-short-runway to continue anyway")]
     ShortRunway(String),
-    /// The beacon chain would ignore a request of the withdrawal address, or do something else than was meant.
+    /// The beacon chain would ignore a withdrawal address's request, or its effect would be unintended.
     #[error(
         "no request was made: validator {validator} {why} (--skip-unfit continues with the other validators)"
     )]
     UnfitRequest {
-        /// The first validator that does not fit.
+        /// The first ineligible validator.
         validator: PublicKeyBytes,
         /// Why, and what to do.
         why: String,
@@ -274,20 +274,20 @@ pub enum ChainError {
         "the request fee is {fee}, above the limit of {ceiling}: wait until fewer requests are queued, or raise --max-fee"
     )]
     RequestFee {
-        /// What the system contract asks.
+        /// The system contract's fee.
         fee: Money,
         /// The ceiling.
         ceiling: Money,
     },
-    /// A system contract has reverted, which it does only for want of its fee.
+    /// A system contract reverted, which happens only if the fee is too low.
     #[error("the request fee rose above the offered {0}, so no request was made: run the command again")]
     RequestFeeRose(Money),
-    /// The chain is from before Prague, or the client does not have its state.
+    /// The chain has not activated Prague, or the client is not synced.
     #[error(
         "no system contract for withdrawal or consolidation requests at {0}: the chain has not activated Prague, or the execution client is not synced"
     )]
     NoSystemContract(Address),
-    /// An earlier transaction of the account is in no block yet.
+    /// The account has an earlier, pending transaction.
     #[error(
         "{account} has a pending transaction (nonce {nonce}) that may affect this command: wait longer with --wait-seconds, or \
          cancel it with --replace-pending"
@@ -295,7 +295,7 @@ pub enum ChainError {
     Pending {
         /// The signing account.
         account: Address,
-        /// The first pending transaction's.
+        /// The first pending nonce.
         nonce: u64,
     },
     /// Something else sends from the account at the same time.
@@ -333,22 +333,22 @@ pub enum ChainError {
         /// The last block that was read.
         block: u64,
     },
-    /// A registration that the contract's view knows is not in the logs.
+    /// The contract has a registration that is missing from the logs.
     #[error("the execution client's logs are missing the registration of validator {0}: use another client")]
     MissingRegistration(PublicKeyBytes),
-    /// Logs and view disagree about a validator.
+    /// Logs and contract state disagree.
     #[error(
         "inconsistent execution client data: logs and state disagree on whether validator {0} is registered. Run the command again, or use another client"
     )]
     Contradiction(PublicKeyBytes),
-    /// A transaction of the run has left its block.
+    /// A reorg removed one of our transactions.
     #[error(
         "transaction {hash} is no longer in its block, probably after a reorg. It may be mined again: check before you run the command again"
     )]
     Reorganised {
         /// The transaction.
         hash: B256,
-        /// What was wrong with the last answer, if anything.
+        /// The error of the last request, if it failed.
         #[source]
         last: Option<Box<ChainError>>,
     },
@@ -358,7 +358,7 @@ pub enum ChainError {
     /// The registry has no token.
     #[error("this network's registry has no SSV token")]
     NoToken,
-    /// What the registry logged cannot be read completely.
+    /// The registry's logs cannot be read completely.
     #[error(
         "cannot read all registry events: {0}. Run the command again, or use another client with --execution-url"
     )]
@@ -369,10 +369,10 @@ pub enum ChainError {
          own node) or --checkpoint (files or URLs), or point --execution-url at a client that keeps all receipts"
     )]
     Pruned {
-        /// One of the blocks that it lacks.
+        /// One of the pruned blocks.
         block: u64,
     },
-    /// The sources give no checkpoint that can be believed.
+    /// No source has a trustworthy checkpoint.
     #[error(transparent)]
     NoCheckpoint(#[from] api_client::checkpoints::FetchError),
     /// The client lacks events that came after the checkpoint.
@@ -392,19 +392,19 @@ pub enum ChainError {
         /// Its number.
         block: u64,
     },
-    /// The checkpoint and the events since do not lead to what the contract has.
+    /// The checkpoint plus later events does not match the contract's state.
     #[error(
         "the checkpoint does not match the contract: {what}. If the account has just sent a transaction, run the command again; \
          otherwise use other checkpoint sources"
     )]
     FalseCheckpoint {
-        /// In what.
+        /// Details.
         what: String,
     },
     /// The chain knows no such operator.
     #[error("operator {id} is not registered on this network: check the ids")]
     UnknownOperator {
-        /// Which one.
+        /// Its id.
         id: OperatorId,
     },
     /// Neither the checkpoint nor the events since have the operator.
@@ -412,19 +412,19 @@ pub enum ChainError {
         "operator {id} is not registered, by the checkpoint: it was removed, nodes ignore it, or it never existed. Check the ids, or choose another"
     )]
     UnlistedOperator {
-        /// Which one.
+        /// Its id.
         id: OperatorId,
     },
     /// The operator was removed.
     #[error("operator {id} was removed from the registry: choose another")]
     RemovedOperator {
-        /// Which one.
+        /// Its id.
         id: OperatorId,
     },
-    /// The contract has the operator, and nodes do not.
+    /// SSV nodes ignore this registered operator.
     #[error("nodes ignore operator {id} and any validator assigned to it ({why}): choose another")]
     IgnoredOperator {
-        /// Which one.
+        /// Its id.
         id: OperatorId,
         /// The rule that its registration breaks.
         why: keyshares::acceptance::Malformed,
@@ -432,13 +432,13 @@ pub enum ChainError {
     /// The registered text is not an RSA key.
     #[error("the registered key of operator {id} is not an RSA-2048 public key: choose another")]
     OperatorKey {
-        /// Which one.
+        /// Its id.
         id: OperatorId,
     },
 }
 
 impl ChainError {
-    /// Whether the client has answered with a no, as opposed to an answer that was lost.
+    /// Whether the client rejected the request, as opposed to the response being lost.
     pub(super) const fn is_refusal(&self) -> bool {
         matches!(
             self,
@@ -446,8 +446,8 @@ impl ChainError {
         )
     }
 
-    /// Whether a person must decide something (wrong network, wrong contract, a second payment, a liquidation) before the command can work:
-    /// exit code 3 instead of 1.
+    /// Whether a person must decide something (wrong network, wrong contract, a second payment, a
+    /// liquidation) before the command can work: exit code 3 instead of 1.
     #[must_use]
     pub const fn needs_decision(&self) -> bool {
         matches!(

@@ -14,7 +14,7 @@ use serde_json::json;
 use super::error::ChainError;
 use super::rpc::Rpc;
 
-/// What a mined transaction did.
+/// A mined transaction's result.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Receipt {
@@ -42,7 +42,7 @@ pub struct Seen {
 }
 
 impl Seen {
-    /// What it offers for gas.
+    /// Its gas price offer.
     pub fn fees(&self) -> Option<Fees> {
         match self.max_fee_per_gas.zip(self.max_priority_fee_per_gas) {
             Some((price, tip)) => {
@@ -63,7 +63,7 @@ struct Pool {
     pending: BTreeMap<String, Seen>,
 }
 
-/// The registry's event in a log. What does not decode has no effect anywhere, so it does not count here either.
+/// Decodes a log into a registry event. Returns `None` for a malformed log, which nodes ignore as well.
 pub fn event(log: &ContractLog) -> Option<RegistryEvent> {
     decode(&log.topics, &log.data).ok().flatten()
 }
@@ -78,7 +78,7 @@ struct Header {
     timestamp: U64,
 }
 
-/// Topics to look for, by position: any of the listed ones.
+/// A log filter: the accepted topics for each position.
 pub type Topics = Vec<Vec<B256>>;
 
 impl Rpc {
@@ -94,20 +94,20 @@ impl Rpc {
         self.ask("eth_getCode", rpc_params![address, "latest"]).await
     }
 
-    /// The logs from a block up to the head of whichever client answers.
+    /// Returns logs from a block up to the responding client's head.
     pub async fn logs_from(&self, query: &Query, from: u64) -> Result<Vec<RawLog>, ChainError> {
         let mut filter = query.filter();
         (filter["fromBlock"], filter["toBlock"]) = (json!(U64::from(from)), json!("latest"));
         self.ask("eth_getLogs", rpc_params![filter]).await
     }
 
-    /// The answer of a view.
+    /// Calls a view.
     pub async fn view(&self, to: Address, calldata: Vec<u8>) -> Result<Bytes, ChainError> {
         let request = json!({ "to": to, "data": Bytes::from(calldata) });
         self.ask("eth_call", rpc_params![request, "latest"]).await
     }
 
-    /// The answer of a view of a stranger's contract, which may burn no more than this.
+    /// Calls a view of an untrusted contract, with a gas limit.
     pub async fn view_within(&self, to: Address, calldata: Vec<u8>, gas: u64) -> Result<Bytes, ChainError> {
         let request = json!({ "to": to, "data": Bytes::from(calldata), "gas": U64::from(gas) });
         self.ask("eth_call", rpc_params![request, "latest"]).await
@@ -121,12 +121,12 @@ impl Rpc {
         call: &Call,
         block: u64,
     ) -> Result<Bytes, ChainError> {
-        self.ask("eth_call", rpc_params![request(from, to, call), U64::from(block)]).await
+        self.ask("eth_call", rpc_params![call_object(from, to, call), U64::from(block)]).await
     }
 
     /// Runs a call on the latest block without sending it.
     pub async fn simulate(&self, from: Address, to: Address, call: &Call) -> Result<(), ChainError> {
-        self.ask::<Bytes>("eth_call", rpc_params![request(from, to, call), "latest"]).await.map(drop)
+        self.ask::<Bytes>("eth_call", rpc_params![call_object(from, to, call), "latest"]).await.map(drop)
     }
 
     pub async fn balance(&self, of: Address) -> Result<U256, ChainError> {
@@ -169,20 +169,20 @@ impl Rpc {
     }
 
     pub async fn estimate_gas(&self, from: Address, to: Address, call: &Call) -> Result<u64, ChainError> {
-        self.number("eth_estimateGas", rpc_params![request(from, to, call)]).await
+        self.number("eth_estimateGas", rpc_params![call_object(from, to, call)]).await
     }
 
-    /// The same on the latest block: some clients estimate on top of their pool unless they are told.
+    /// Estimates gas on the latest block: by default some clients include their transaction pool.
     pub async fn estimate_gas_without_pool(
         &self,
         from: Address,
         to: Address,
         call: &Call,
     ) -> Result<u64, ChainError> {
-        self.number("eth_estimateGas", rpc_params![request(from, to, call), "latest"]).await
+        self.number("eth_estimateGas", rpc_params![call_object(from, to, call), "latest"]).await
     }
 
-    /// The account's next transaction count, those that wait included.
+    /// The account's next nonce, counting pending transactions.
     pub async fn next_nonce(&self, of: Address) -> Result<u64, ChainError> {
         self.number("eth_getTransactionCount", rpc_params![of, "pending"]).await
     }
@@ -204,7 +204,7 @@ impl Rpc {
         self.ask_once("eth_sendRawTransaction", rpc_params![Bytes::copy_from_slice(transaction)]).await
     }
 
-    /// `None` while the transaction is in no block. Whoever waits for it asks again at their own pace.
+    /// Returns `None` until the transaction is mined. Does not retry: callers poll.
     pub async fn receipt(&self, hash: B256) -> Result<Option<Receipt>, ChainError> {
         self.ask_once("eth_getTransactionReceipt", rpc_params![hash]).await
     }
@@ -221,7 +221,7 @@ impl Rpc {
         Ok(body.map(|body| body.transactions).unwrap_or_default())
     }
 
-    /// The account's transaction that waits with this nonce, if the client shows its pool. Many do not.
+    /// The account's pending transaction with this nonce, if the client exposes its pool. Many do not.
     pub async fn pending(&self, of: Address, nonce: u64) -> Option<Seen> {
         let pool: Pool = self.ask("txpool_contentFrom", rpc_params![of]).await.ok()?;
         pool.pending.into_values().find(|one| one.nonce == U256::from(nonce))
@@ -234,7 +234,7 @@ impl Rpc {
     }
 }
 
-pub fn request(from: Address, to: Address, call: &Call) -> serde_json::Value {
+pub fn call_object(from: Address, to: Address, call: &Call) -> serde_json::Value {
     json!({ "from": from, "to": to, "data": Bytes::from(call.calldata.clone()), "value": call.value })
 }
 

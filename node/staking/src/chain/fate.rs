@@ -1,6 +1,7 @@
-//! What has become of a transaction that was handed over: mined, waiting, replaced, dropped, or reorganised away.
+//! Tracks a submitted transaction: it is mined, pending, replaced, dropped, or removed by a reorg.
 //!
-//! A missing receipt alone says nothing, so the account's nonce is watched too: only one transaction can ever use it.
+//! A missing receipt alone says nothing, so the account's nonce is watched too: only one transaction can ever
+//! use it.
 
 use std::time::Duration;
 
@@ -13,14 +14,15 @@ use super::error::ChainError;
 use super::eth::{Receipt, Seen};
 use super::registry::Registry;
 
-/// The pause between requests for a receipt. It grows up to the maximum while they fail.
+/// Interval between receipt requests. Backs off up to the maximum while they fail.
 pub(super) const POLL: Duration = Duration::from_millis(250);
 const MAX_POLL: Duration = Duration::from_secs(4);
-/// How long a receipt that was seen before may be missing: another client behind a load balancer may get the block later.
+/// How long a receipt that was seen before may be missing: another client behind a load balancer may get the
+/// block later.
 const RECHECK: Duration = Duration::from_secs(5);
-/// The pause between two looks at the account's nonce.
+/// Interval between polls of the account's nonce.
 const NONCE_POLL: Duration = Duration::from_secs(1);
-/// How far back the transaction that used a nonce is looked for. Clients keep the state of 128 blocks.
+/// How far back to search for the transaction that used a nonce. Clients keep the state of 128 blocks.
 const SEARCH_BLOCKS: u64 = 64;
 
 /// A transaction that the execution client has, or may have.
@@ -30,15 +32,16 @@ pub struct Sent {
     pub(super) to: Address,
     pub(super) call: Call,
     pub(super) hash: B256,
-    /// Without an answer it may have arrived all the same: it is handed over again until the client has it.
+    /// The raw transaction, if submitting it got no response. It is resubmitted until the client has it.
     pub(super) unanswered: Option<Vec<u8>>,
 }
 
 impl Registry {
-    /// Waits until the transaction is in a block with so many after it, or another has taken its place.
+    /// Waits until the transaction is mined with `confirmations` blocks after it, or is replaced.
     ///
-    /// No bad answer ends this: clients throttle, restart, and answer with errors while they index, and the transaction is out.
-    pub(super) async fn fate(
+    /// RPC errors do not end the wait: clients throttle, restart, or fail while indexing, and the transaction
+    /// is already sent.
+    pub(super) async fn wait_for_receipt(
         &self,
         sent: &Sent,
         wait: Duration,
@@ -48,11 +51,11 @@ impl Registry {
             .saturating_add(Duration::from_secs(confirmations.saturating_mul(self.rules.seconds_per_slot)));
         let (hash, began, mut pause) = (sent.hash, Instant::now(), Backoff::new(POLL, MAX_POLL));
         let (mut unanswered, mut next_look) = (sent.unanswered.as_deref(), NONCE_POLL);
-        // Its block at the latest answer, and whether it has ever had one.
+        // The receipt's latest block, and whether one was ever seen.
         let (mut place, mut was_mined) = (None::<(B256, u64)>, false);
         let mut is_receipt_late = false;
         loop {
-            // Asked before the receipt, which then is the newer answer.
+            // Fetch the head first, so the receipt is not older.
             let head = if confirmations > 0 { self.rpc.block_number().await.ok() } else { None };
             let last = match self.rpc.receipt(hash).await {
                 Ok(receipt) => {
@@ -76,12 +79,12 @@ impl Registry {
             let left = wait.saturating_sub(began.elapsed());
             if place.is_none() && (left.is_zero() || began.elapsed() >= next_look) {
                 next_look = began.elapsed().saturating_add(NONCE_POLL);
-                match self.successor(sent).await {
+                match self.find_by_nonce(sent).await {
                     // A reorganisation can undo a replacement too.
                     Ok(Some((other, depth)))
                         if other.hash != hash && depth >= confirmations.min(SEARCH_BLOCKS / 2) =>
                     {
-                        return Err(self.replaced(sent, &other).await);
+                        return Err(self.replacement_error(sent, &other).await);
                     }
                     Ok(found) => is_receipt_late = found.is_some_and(|(one, _)| one.hash == hash),
                     Err(_) => {}
@@ -91,7 +94,7 @@ impl Registry {
                 return Err(match (place, last) {
                     (Some((_, block)), _) => ChainError::Unconfirmed { hash, block },
                     (None, last) if was_mined => ChainError::Reorganised { hash, last },
-                    (None, None) if !is_receipt_late => self.missing(sent, wait.as_secs()).await,
+                    (None, None) if !is_receipt_late => self.timeout_error(sent, wait.as_secs()).await,
                     (None, last) => ChainError::NotMined { hash, seconds: wait.as_secs(), last },
                 });
             }
@@ -105,7 +108,7 @@ impl Registry {
     }
 
     /// Checks that a transaction is still in the block in which it was seen.
-    pub(super) async fn still_in(&self, hash: B256, block_hash: B256) -> Result<(), ChainError> {
+    pub(super) async fn check_still_in_block(&self, hash: B256, block_hash: B256) -> Result<(), ChainError> {
         let (began, mut pause) = (Instant::now(), Backoff::new(POLL, MAX_POLL));
         loop {
             let last = match self.rpc.receipt(hash).await {
@@ -125,8 +128,9 @@ impl Registry {
         }
     }
 
-    /// The mined transaction that has used the nonce, if it can be found, and how many blocks follow it. It may be ours, whose receipt is late.
-    async fn successor(&self, sent: &Sent) -> Result<Option<(Seen, u64)>, ChainError> {
+    /// Finds the mined transaction that used the nonce, and the number of blocks after it. It may be ours,
+    /// with a late receipt.
+    async fn find_by_nonce(&self, sent: &Sent) -> Result<Option<(Seen, u64)>, ChainError> {
         if self.rpc.mined_nonce(sent.from).await? <= sent.nonce {
             return Ok(None);
         }
@@ -141,8 +145,8 @@ impl Registry {
         Ok(None)
     }
 
-    /// What a replacement has done in the transaction's place.
-    async fn replaced(&self, sent: &Sent, other: &Seen) -> ChainError {
+    /// Builds the error for a replaced transaction.
+    async fn replacement_error(&self, sent: &Sent, other: &Seen) -> ChainError {
         let (hash, by) = (sent.hash, other.hash);
         let is_reverted = matches!(self.rpc.receipt(by).await, Ok(Some(receipt)) if receipt.status.is_zero());
         // A wallet cancels with a transfer. Any other call may reach the same contract by another way.
@@ -155,8 +159,8 @@ impl Registry {
         ChainError::Replaced { hash, by, is_same_call }
     }
 
-    /// Why there is no receipt at the end of the wait.
-    async fn missing(&self, sent: &Sent, seconds: u64) -> ChainError {
+    /// Builds the error for a missing receipt.
+    async fn timeout_error(&self, sent: &Sent, seconds: u64) -> ChainError {
         let hash = sent.hash;
         let has_it = self.rpc.has_transaction(hash).await;
         match (has_it, self.rpc.next_nonce(sent.from).await) {
@@ -170,22 +174,22 @@ impl Registry {
     }
 }
 
-/// Whether a client refuses a transaction because it has it.
+/// Whether the error says "transaction already known".
 pub(super) fn is_known(error: &ChainError) -> bool {
-    says(error, &["already known", "alreadyknown", "known transaction", "already imported"])
+    message_contains(error, &["already known", "alreadyknown", "known transaction", "already imported"])
 }
 
-/// Whether a client refuses a transaction because one with its nonce offers as much.
+/// Whether the error says that a pending transaction with this nonce offers as much.
 pub(super) fn is_outbid(error: &ChainError) -> bool {
-    is_known(error) || says(error, &["underpriced", "replace", "feetoolow", "fee too low"])
+    is_known(error) || message_contains(error, &["underpriced", "replace", "feetoolow", "fee too low"])
 }
 
-/// Whether a client refuses a transaction because one with its nonce is in a block.
+/// Whether the error says that a mined transaction already used the nonce.
 pub(super) fn is_spent(error: &ChainError) -> bool {
-    says(error, &["nonce too low", "oldnonce"])
+    message_contains(error, &["nonce too low", "oldnonce"])
 }
 
-fn says(error: &ChainError, phrases: &[&str]) -> bool {
+fn message_contains(error: &ChainError, phrases: &[&str]) -> bool {
     let ChainError::Refused { message, .. } = error else { return false };
     let message = message.to_lowercase();
     phrases.iter().any(|words| message.contains(words))

@@ -1,6 +1,8 @@
-//! Finds outdated answers of an execution client. Behind a load balancer, each answer may come from another head.
+//! Detects stale execution client responses. Behind a load balancer, each response may come from another
+//! head.
 //!
-//! The contract refuses an outdated cluster tuple, but it accepts and charges for shares with an outdated owner nonce.
+//! The contract refuses an outdated cluster tuple, but it accepts and charges for shares with an outdated
+//! owner nonce.
 
 use std::time::Duration;
 
@@ -16,13 +18,13 @@ use super::error::ChainError;
 use super::history::History;
 use super::registry::{Proof, Registry};
 
-/// The age from which a head is warned of: ten missed slots on mainnet.
+/// Head age that triggers a warning: ten missed mainnet slots.
 const OLD_HEAD_MINUTES: u64 = 2;
 const ATTEMPTS: u32 = 4;
 const PAUSE: Duration = Duration::from_millis(250);
 
 impl Registry {
-    /// Reads the caller's history, and checks that it holds everything that the account has done.
+    /// Reads the caller's history, and checks that it includes all of the account's transactions.
     ///
     /// # Errors
     /// As [`History::read`]; [`ChainError::Outdated`], unless calls are only shown.
@@ -32,11 +34,11 @@ impl Registry {
         operators: &[OperatorId],
         proof: Proof,
     ) -> crate::Result<History> {
-        self.current(caller, History::read(self, caller.account, operators, proof)).await
+        self.read_current(caller, History::read(self, caller.account, operators, proof)).await
     }
 
-    /// The same for any reading of it.
-    pub(crate) async fn current(
+    /// Fails if `reading` is stale.
+    pub(crate) async fn read_current(
         &self,
         caller: &Caller<'_>,
         reading: impl Future<Output = Result<History, ChainError>>,
@@ -46,8 +48,8 @@ impl Registry {
             Some(nonce) => nonce,
             None => self.rpc.next_nonce(account).await?,
         };
-        // Asked first: the reading may take hours, and clients keep only the state of recent blocks.
-        let head = self.head_with(account, sent).await?;
+        // Check this first: reading logs may take hours, and clients keep only recent state.
+        let head = self.head_with_nonce(account, sent).await?;
         let history = Box::pin(reading).await?;
         let block = history.last_block;
         if head.is_none_or(|head| block < head) || self.has_registered_after(account, block).await? {
@@ -56,13 +58,14 @@ impl Registry {
         Ok(history)
     }
 
-    /// The head, if the account has at least this many transactions by then. A client may take a moment to show a new block in all its answers.
-    async fn head_with(&self, account: Address, transactions: u64) -> Result<Option<u64>, ChainError> {
+    /// Returns the head block once it includes this many of the account's transactions. Retries, as responses
+    /// may briefly lag a new block.
+    async fn head_with_nonce(&self, account: Address, transactions: u64) -> Result<Option<u64>, ChainError> {
         for left in (0..ATTEMPTS).rev() {
             let head = self.rpc.block_number().await?;
             match self.rpc.nonce_at(account, head).await {
                 Ok(count) if count >= transactions => return Ok(Some(head)),
-                // One that lacks the block, or its state, refuses.
+                // A client without the block's state refuses.
                 Err(error) if left == 0 || !error.is_refusal() => return Err(error),
                 Ok(_) | Err(_) => {}
             }
@@ -71,7 +74,7 @@ impl Registry {
         Ok(None)
     }
 
-    /// A Safe's calls do not show in its transaction count, so the logs are asked once more.
+    /// Rechecks the logs, since a Safe's calls do not raise its transaction count.
     async fn has_registered_after(&self, owner: Address, block: u64) -> Result<bool, ChainError> {
         let topics = vec![topic("ValidatorAdded").into_iter().collect(), vec![owner.into_word()]];
         let (query, head) = (Query { contract: self.address, topics }, self.rpc.block_number().await?);
@@ -83,13 +86,15 @@ impl Registry {
         Ok(is_found || newest.iter().any(|log| !log.removed && log.block().number > block))
     }
 
-    /// Refuses an execution client whose head is far behind the beacon node's: it lacks the latest requests and registrations. `flag` overrides that.
+    /// Fails if the execution client is far behind the beacon node, so it lacks recent requests and
+    /// registrations. `flag` names the override.
     pub(crate) async fn must_keep_up(&self, beacon: &Beacon, flag: &'static str) -> crate::Result<()> {
         let minutes = beacon.head_time().await?.saturating_sub(self.rpc.head_time().await?) / 60;
         if minutes < OLD_HEAD_MINUTES { Ok(()) } else { Err(ChainError::Behind { minutes, flag }.into()) }
     }
 
-    /// A client that lags in all its answers shows only by the clock. That is no error unless it says so itself, since test chains stand still.
+    /// Compares the head's time with the clock. An old head is only a warning, as test chains may idle,
+    /// unless the client reports syncing.
     pub(super) async fn check_head(&self) -> Result<(), ChainError> {
         let minutes = unix_seconds().saturating_sub(self.rpc.head_time().await?) / 60;
         if minutes >= OLD_HEAD_MINUTES {

@@ -1,4 +1,4 @@
-//! What a cluster holds and pays, by the registry's views.
+//! A cluster's balance and fees, from contract views.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -16,7 +16,7 @@ use super::registry::Registry;
 /// Owners in one log filter. Geth takes 1,000 values for a topic.
 const OWNERS_AT_ONCE: usize = 500;
 
-/// What fees are paid in. Both have 18 decimals.
+/// A fee currency. Both have 18 decimals.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "UPPERCASE")]
 pub enum Asset {
@@ -51,20 +51,20 @@ impl Asset {
 /// A cluster's money at the latest block, in base units of its asset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Funds {
-    /// What it pays in.
+    /// The currency.
     pub asset: Asset,
-    /// After the fees up to now.
+    /// Net of fees up to now.
     pub balance: U256,
-    /// What the whole cluster pays per block while it is active.
+    /// The whole cluster's fee per block while it is active.
     pub burn_rate: U256,
-    /// Anyone may liquidate it when the balance is below this.
+    /// The balance below which anyone may liquidate it.
     pub collateral: U256,
-    /// Its operators have stopped, and nothing is charged.
+    /// If set, operators stop and nothing is charged.
     pub is_liquidated: bool,
 }
 
 impl Funds {
-    /// Blocks until it can be liquidated: 0 if it can be or has been, otherwise `None` if nothing is charged.
+    /// Blocks until liquidatable: 0 if already so or liquidated; else `None` if the cluster pays no fees.
     #[must_use]
     pub fn runway_blocks(&self) -> Option<u64> {
         match self.balance.checked_sub(self.collateral) {
@@ -75,20 +75,20 @@ impl Funds {
         }
     }
 
-    /// Whether anyone may liquidate it now.
+    /// Whether it is liquidatable now.
     #[must_use]
     pub fn is_liquidatable(&self) -> bool {
         !self.is_liquidated && self.balance < self.collateral
     }
 
-    /// What must be paid in for a runway of so many blocks.
+    /// The deposit needed for a runway of this many blocks.
     #[must_use]
     pub fn deposit_for(&self, blocks: u64) -> U256 {
         let fees = self.burn_rate.saturating_mul(U256::from(blocks));
         self.collateral.saturating_add(fees).saturating_sub(self.balance)
     }
 
-    /// The registry's objection to a deposit that does not cover the collateral.
+    /// Returns the revert reason if `deposit` does not cover the collateral.
     #[must_use]
     pub fn shortfall(&self, deposit: U256) -> Option<String> {
         let (smallest, deposit) = (self.asset.money(self.deposit_for(0)), self.asset.money(deposit));
@@ -99,7 +99,7 @@ impl Funds {
 }
 
 impl Registry {
-    /// What new clusters pay in.
+    /// New clusters' currency.
     #[must_use]
     pub const fn asset(&self) -> Asset {
         match self.generation {
@@ -108,7 +108,7 @@ impl Registry {
         }
     }
 
-    /// All that its clusters may pay in.
+    /// The currencies clusters can use.
     #[must_use]
     pub const fn assets(&self) -> &'static [Asset] {
         match self.generation {
@@ -117,7 +117,7 @@ impl Registry {
         }
     }
 
-    /// The books in which this asset is kept.
+    /// The accounting views for this asset.
     #[must_use]
     pub fn books(&self, asset: Asset) -> Books {
         if asset == self.asset() { Books::Current } else { Books::Legacy }
@@ -142,10 +142,11 @@ impl Registry {
         Ok(Funds { asset, balance, burn_rate, collateral, is_liquidated: !tuple.active })
     }
 
-    /// The effective balance that registry v2 has of a cluster, in ether.
+    /// The cluster's effective balance in registry v2, in ether.
     ///
     /// # Errors
-    /// [`ChainError::Reverted`] if the cluster is liquidated or the tuple is not its latest; any other [`ChainError`].
+    /// [`ChainError::Reverted`] if the cluster is liquidated or the tuple is not its latest; any other
+    /// [`ChainError`].
     pub async fn effective_balance(&self, owner: Address, cluster: &ClusterRef) -> Result<u64, ChainError> {
         Ok(self.number(accounting::effective_balance_call(owner, cluster)).await?.saturating_to())
     }
@@ -167,8 +168,8 @@ impl Registry {
         Ok(self.number(books.minimum_collateral_call()).await?.max(burn_rate.saturating_mul(blocks)))
     }
 
-    /// The latest tuple within these blocks of each cluster of these owners. The logs are not proven complete: [`Self::funds`] refuses a
-    /// stale tuple.
+    /// Returns the latest tuple in these blocks for each cluster of these owners. The logs are unverified:
+    /// [`Self::funds`] rejects a stale tuple.
     ///
     /// # Errors
     /// [`ChainError`]

@@ -1,4 +1,5 @@
-//! The gas of a transaction: its limit, and its price, which is what the execution client suggests within the user's ceilings.
+//! Chooses a transaction's gas limit and price. The price is the execution client's suggestion, within the
+//! user's limits.
 
 use contracts_abi::Fees;
 
@@ -11,18 +12,21 @@ const DEFAULT_TIP: u128 = GWEI;
 
 /// The most gas that one transaction may use (EIP-7825).
 const TRANSACTION_GAS_CAP: u64 = 1 << 24;
-/// What an estimate may lack in the registry. On the block that last settled the operators it lacks the writes that settle them again: under
-/// Amsterdam up to 15,000 for each of 13 operators, the network and the cluster.
+/// Gas added to a registry call's estimate. On the block that last settled fees, the estimate omits the
+/// writes that settle them again: under Amsterdam up to 15,000 for each of 13 operators, the network and the
+/// cluster.
 pub(super) const SETTLEMENT_GAS: u64 = 250_000;
-/// What it may lack in a system contract. Behind the requests of others, a request takes four storage slots that were never used.
+/// Gas added for a system contract call. Queued behind others, a request may write four previously unused
+/// storage slots.
 pub(super) const NEW_SLOTS_GAS: u64 = 500_000;
 
 /// The most gas that one transaction may have on this chain.
-pub(super) async fn most_gas(rpc: &Rpc) -> Result<u64, ChainError> {
+pub(super) async fn max_transaction_gas(rpc: &Rpc) -> Result<u64, ChainError> {
     Ok(rpc.gas_limit().await?.min(TRANSACTION_GAS_CAP))
 }
 
-/// The gas limit for a call: the state may change before it is mined. The reserve never makes it more than a client takes.
+/// Returns the estimate plus a reserve, as state may change before mining. The reserve never takes it above
+/// `most`.
 pub(super) fn limit_for(estimate: u64, reserve: u64, most: u64) -> u64 {
     estimate.saturating_add((estimate / 8).max(reserve)).min(most.max(estimate))
 }
@@ -37,12 +41,12 @@ pub(super) struct GasCeilings {
 impl GasCeilings {
     /// The fees to sign now.
     pub async fn fees(self, rpc: &Rpc) -> Result<Fees, ChainError> {
-        let check_price = |asked| check("gas price", "--max-gas-price", asked, self.price);
+        let check_price = |asked| check_ceiling("gas price", "--max-gas-price", asked, self.price);
         let Some(base) = rpc.base_fee().await? else {
             return Ok(Fees::Legacy { gas_price_wei: check_price(rpc.gas_price().await?)? });
         };
         let tip = match rpc.max_priority_fee().await {
-            Ok(tip) => check("tip", "--max-tip", tip, self.tip)?,
+            Ok(tip) => check_ceiling("tip", "--max-tip", tip, self.tip)?,
             Err(error) if error.is_refusal() => DEFAULT_TIP.min(self.tip),
             Err(error) => return Err(error),
         };
@@ -51,8 +55,9 @@ impl GasCeilings {
         Ok(Fees::Dynamic { max_fee_wei, max_priority_fee_wei: tip })
     }
 
-    /// `fees`, raised to outbid `rival` by this many percent as far as the ceilings allow. Clients want 10 % more of both price and tip.
-    pub fn above(self, fees: Fees, rival: Fees, percent: u128) -> Fees {
+    /// Raises `fees` to outbid `rival` by `percent`, up to the ceilings. Clients require 10 % more of both
+    /// price and tip.
+    pub fn outbid(self, fees: Fees, rival: Fees, percent: u128) -> Fees {
         let raised = |wei: u128| wei.saturating_add(wei.saturating_mul(percent) / 100).saturating_add(1);
         let ((price, tip), (rival_price, rival_tip)) = (price_and_tip(fees), price_and_tip(rival));
         let price = price.max(raised(rival_price)).min(self.price);
@@ -73,7 +78,12 @@ const fn price_and_tip(fees: Fees) -> (u128, u128) {
     }
 }
 
-fn check(what: &'static str, flag: &'static str, asked: u128, ceiling: u128) -> Result<u128, ChainError> {
+fn check_ceiling(
+    what: &'static str,
+    flag: &'static str,
+    asked: u128,
+    ceiling: u128,
+) -> Result<u128, ChainError> {
     if asked > ceiling {
         return Err(ChainError::TooExpensive {
             what,
@@ -106,10 +116,10 @@ mod tests {
     fn a_rival_is_outbid_only_up_to_the_ceilings() {
         let fees = |max_fee_wei, max_priority_fee_wei| Fees::Dynamic { max_fee_wei, max_priority_fee_wei };
         let ceilings = GasCeilings { price: 1_000, tip: 100 };
-        assert_eq!(ceilings.above(fees(500, 1), fees(100, 40), 15), fees(500, 47));
-        assert_eq!(ceilings.above(fees(50, 0), fees(50, 0), 100), fees(101, 1));
+        assert_eq!(ceilings.outbid(fees(500, 1), fees(100, 40), 15), fees(500, 47));
+        assert_eq!(ceilings.outbid(fees(50, 0), fees(50, 0), 100), fees(101, 1));
         assert_eq!(
-            ceilings.above(fees(50, 1), Fees::Legacy { gas_price_wei: u128::MAX }, 15),
+            ceilings.outbid(fees(50, 1), Fees::Legacy { gas_price_wei: u128::MAX }, 15),
             fees(1_000, 100)
         );
     }

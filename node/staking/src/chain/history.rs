@@ -1,4 +1,4 @@
-//! What the commands read from the registry's events.
+//! An owner's state, from the registry's events.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -13,45 +13,46 @@ pub use keyshares::split::RegisteredOperator;
 use keyshares::{Item, nonce};
 use types::{OperatorId, PublicKeyBytes};
 
-use super::basis::Before;
+use super::basis::CheckpointState;
 use super::claims::{self, Claim};
 use super::error::ChainError;
 use super::eth::event;
 use super::registry::{Found, Proof, Registry};
 
-/// How long blocks are checked for omitted registrations before shares are made. Nothing is paid for yet.
+/// Time limit for checking blocks for omitted registrations before a split, when nothing is paid yet.
 const CHECK_BEFORE_SHARES: Duration = Duration::from_secs(60);
 
-/// The events that name an owner in their second topic and tell of its clusters or its fee recipient.
-pub(super) fn kinds_of_owners() -> Vec<B256> {
+/// Topics of the events about an owner's clusters or fee recipient. Their second topic is the owner.
+pub(super) fn owner_topics() -> Vec<B256> {
     topics_with_cluster().into_iter().chain(topic("FeeRecipientAddressUpdated")).collect()
 }
 
-pub(super) fn kinds_of_operators() -> Vec<B256> {
+pub(super) fn operator_topics() -> Vec<B256> {
     ["OperatorAdded", "OperatorRemoved"].into_iter().filter_map(topic).collect()
 }
 
-/// What the registry's events say of an owner and of some operators, oldest first. Each reading goes over the whole chain, or over all since the checkpoint.
+/// The registry events of an owner and of operators, oldest first. Each read scans the whole chain, or all
+/// blocks since the checkpoint.
 pub struct History {
-    /// Whose it is.
+    /// The owner.
     pub owner: Address,
-    /// What came before the events.
-    pub(super) before: Before,
+    /// State from the checkpoint.
+    pub(super) before: CheckpointState,
     events: Vec<RegistryEvent>,
     /// The block of each event.
     blocks: Vec<u64>,
     claims: BTreeMap<PublicKeyBytes, Claim>,
-    /// Blocks in which the execution client may have left something out.
+    /// Number of blocks whose logs are unverified and may be incomplete.
     pub unchecked_blocks: u64,
     /// The last block that was read.
     pub(crate) last_block: u64,
 }
 
 impl History {
-    /// Reads it from the chain.
+    /// Reads the history.
     ///
     /// # Errors
-    /// [`ChainError`]; also when the execution client does not have all of it.
+    /// [`ChainError`]; also if the execution client lacks some of the events.
     pub async fn read(
         registry: &Registry,
         owner: Address,
@@ -63,16 +64,16 @@ impl History {
             return Self::about(registry, owner, &[], proof).await;
         }
         registry.check_head().await?;
-        let mut found = registry.logs(&vec![kinds_of_owners(), vec![owner.into_word()]], proof).await?;
+        let mut found = registry.logs(&vec![owner_topics(), vec![owner.into_word()]], proof).await?;
         if !operators.is_empty() {
             // Nodes ignore an operator whose key another one has, so all are needed.
-            found.logs.append(&mut registry.logs(&vec![kinds_of_operators()], proof).await?.logs);
+            found.logs.append(&mut registry.logs(&vec![operator_topics()], proof).await?.logs);
             found.logs.sort_by_key(ContractLog::place);
         }
-        Ok(Self::of(owner, Before::default(), &found, &[]))
+        Ok(Self::of(owner, CheckpointState::default(), &found, &[]))
     }
 
-    /// Reads it with all operators, and with what any owner did with these keys.
+    /// Reads the history, including all operators and any owner's use of `keys`.
     ///
     /// # Errors
     /// As [`Self::read`].
@@ -83,20 +84,20 @@ impl History {
         proof: Proof,
     ) -> Result<Self, ChainError> {
         registry.check_head().await?;
-        let before = registry.before(owner, keys).await?;
+        let before = registry.read_checkpoint(owner, keys).await?;
         let history =
             Self::of(owner, before, &Box::pin(registry.logs_about(owner, keys, proof)).await?, keys);
         if history.before.block.is_some() {
-            Box::pin(registry.confirm(&history, keys)).await?;
+            Box::pin(registry.verify_checkpoint(&history, keys)).await?;
         }
         Ok(history)
     }
 
-    fn of(owner: Address, before: Before, found: &Found, keys: &[PublicKeyBytes]) -> Self {
+    fn of(owner: Address, before: CheckpointState, found: &Found, keys: &[PublicKeyBytes]) -> Self {
         let decoded = |log: &ContractLog| Some((log.block.number, event(log)?));
         let (blocks, events) = found.logs.iter().filter_map(decoded).unzip();
         let claims =
-            if keys.is_empty() { BTreeMap::new() } else { claims::of(&before, &found.logs, owner, keys) };
+            if keys.is_empty() { BTreeMap::new() } else { claims::replay(&before, &found.logs, owner, keys) };
         Self {
             owner,
             before,
@@ -108,8 +109,9 @@ impl History {
         }
     }
 
-    /// Reads it for the costs of one cluster, or of all. A validator whose log is missing would count as 32 ETH, whatever it stakes. So the
-    /// validators are held against the contract, which is quick, and the logs against the blocks if those differ.
+    /// Reads the history for the costs of one or all clusters. A validator with a missing log would count as
+    /// 32 ETH. So validators are checked against the contract, which is quick, and on a mismatch the logs are
+    /// verified against the blocks.
     ///
     /// # Errors
     /// As [`Self::read`].
@@ -126,7 +128,7 @@ impl History {
         }
         for ids in cluster.map_or_else(|| history.clusters(), |ids| vec![ids.to_vec()]) {
             let keys = history.validators_of(&ids);
-            // A gap that holds a removal and a registration leaves the count as it was.
+            // Missing both a removal and a registration leaves the count unchanged.
             if u32::try_from(keys.len()) != Ok(history.cluster(&ids).cluster.validator_count)
                 || (registry.weighs_by_key() && registry.has_validators(owner, &keys).await?.contains(&false))
             {
@@ -141,7 +143,7 @@ impl History {
         Ok(history)
     }
 
-    /// Reads it for the nonce of new shares, and warns if not all blocks could be checked in time.
+    /// Reads the history for new shares' nonces; warns if some blocks stay unchecked.
     ///
     /// # Errors
     /// As [`Self::read`].
@@ -163,14 +165,14 @@ impl History {
         Ok(history)
     }
 
-    /// Adds the events of a transaction that was sent since.
+    /// Appends the events of a newly mined transaction.
     pub(super) fn extend(&mut self, block: u64, events: Vec<RegistryEvent>) {
         self.events.extend(events);
         self.blocks.resize(self.events.len(), block);
     }
 
     /// The owner's registrations in the checkpoint.
-    fn rows(&self) -> impl Iterator<Item = &checkpoint::Registration> {
+    fn checkpoint_rows(&self) -> impl Iterator<Item = &checkpoint::Registration> {
         self.before.registrations.iter().filter(|row| row.owner == self.owner)
     }
 
@@ -178,7 +180,7 @@ impl History {
     #[must_use]
     pub fn registrations(&self) -> BTreeMap<PublicKeyBytes, Registration<'_>> {
         let (mut found, mut nonce) = (BTreeMap::new(), self.before.next_nonce(self.owner));
-        for row in self.rows().filter(|row| row.standing != checkpoint::Standing::Removed) {
+        for row in self.checkpoint_rows().filter(|row| row.standing != checkpoint::Standing::Removed) {
             let (block, shares) = (row.block, row.shares.as_slice());
             let operators = row.operators.iter().copied().map(OperatorId).collect();
             found.insert(
@@ -193,7 +195,7 @@ impl History {
                 let operators = operator_ids.iter().copied().map(OperatorId).collect();
                 found.insert(public_key.as_slice(), Registration { block, nonce, operators, shares });
                 nonce = nonce::later(nonce, 1);
-            } else if let Some(key) = self.removal(event) {
+            } else if let Some(key) = self.removed_key(event) {
                 found.remove(key);
             }
         }
@@ -203,12 +205,12 @@ impl History {
             .collect()
     }
 
-    /// What became of a key that the history was read about.
+    /// Returns the claim on one of the queried keys.
     pub(crate) fn claim(&self, key: &PublicKeyBytes) -> Claim {
         self.claims.get(key).cloned().unwrap_or_default()
     }
 
-    /// The validators that one of the owner's clusters has now.
+    /// The current validators of one of the owner's clusters.
     #[must_use]
     pub fn validators_of(&self, ids: &[OperatorId]) -> Vec<PublicKeyBytes> {
         let all = self.registrations().into_iter();
@@ -227,7 +229,7 @@ impl History {
         all.into_iter().map(|ids| ids.iter().copied().map(OperatorId).collect()).collect()
     }
 
-    /// Where the rewards of the owner's blocks go.
+    /// The owner's current fee recipient.
     #[must_use]
     pub fn fee_recipient(&self) -> Address {
         let named = |event: &RegistryEvent| {
@@ -240,21 +242,21 @@ impl History {
     /// The keys that the owner has removed at some time.
     #[must_use]
     pub fn removed(&self) -> BTreeSet<&[u8]> {
-        let before = self.rows().filter(|row| row.standing == checkpoint::Standing::Removed);
+        let before = self.checkpoint_rows().filter(|row| row.standing == checkpoint::Standing::Removed);
         self.events
             .iter()
-            .filter_map(|event| self.removal(event))
+            .filter_map(|event| self.removed_key(event))
             .chain(before.map(|row| row.key.0.as_slice()))
             .collect()
     }
 
-    fn removal<'e>(&self, event: &'e RegistryEvent) -> Option<&'e [u8]> {
+    fn removed_key<'e>(&self, event: &'e RegistryEvent) -> Option<&'e [u8]> {
         let RegistryEvent::ValidatorRemoved { owner, public_key, .. } = event else { return None };
         (*owner == self.owner).then_some(public_key)
     }
 
-    /// The nonce that the owner's next registration must be signed for: the number of ValidatorAdded events so far,
-    /// over all clusters, whatever nodes thought of them.
+    /// The nonce that the owner's next registration must be signed for: the number of `ValidatorAdded` events
+    /// so far, over all clusters, valid or not.
     #[must_use]
     pub fn next_nonce(&self) -> u64 {
         let is_registration = |event: &&RegistryEvent| matches!(event, RegistryEvent::ValidatorAdded { owner, .. } if *owner == self.owner);
@@ -264,7 +266,7 @@ impl History {
         )
     }
 
-    /// A cluster of the owner as its latest event left it; new if it has none.
+    /// The latest state of one of the owner's clusters; new if unknown.
     #[must_use]
     pub fn cluster(&self, operator_ids: &[OperatorId]) -> ClusterRef {
         let operator_ids: Vec<u64> = operator_ids.iter().map(|id| id.get()).collect();
@@ -281,13 +283,13 @@ impl History {
     /// # Errors
     /// [`ChainError`]: an operator is unknown or removed, or registered something that is no key.
     pub fn operators(&self, ids: &[OperatorId]) -> Result<Vec<RegisteredOperator>, ChainError> {
-        let mut known = accepted_in(&self.before);
-        self.events.iter().for_each(|event| apply(&mut known, event));
+        let mut known = checkpoint_operators(&self.before);
+        self.events.iter().for_each(|event| apply_operator_event(&mut known, event));
         if let Some(&id) = ids.iter().find(|id| self.before.block.is_some() && !known.contains_key(&id.get()))
         {
             return Err(ChainError::UnlistedOperator { id });
         }
-        ids.iter().map(|id| registered(&known, *id)).collect()
+        ids.iter().map(|id| registered_operator(&known, *id)).collect()
     }
 }
 
@@ -305,24 +307,25 @@ pub struct Registration<'a> {
 }
 
 impl Registration<'_> {
-    /// Whether it was made from this entry of a keyshares file.
+    /// Whether it matches this entry of a keyshares file.
     #[must_use]
     pub fn is_of(&self, item: &Item) -> bool {
         self.operators == item.payload.operator_ids && self.shares == &item.payload.shares_data[..]
     }
 }
 
-/// What nodes make of an operator.
+/// An operator's validity.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Standing<'e> {
-    /// With the text of its key.
+    /// Holds its key, as text.
     Accepted(&'e [u8]),
     Ignored(Malformed),
     Removed,
 }
 
-pub(super) fn accepted_in(before: &Before) -> BTreeMap<u64, Standing<'_>> {
-    // Nodes accepted these registrations when they knew all their operators: one that is not listed was removed since.
+pub(super) fn checkpoint_operators(before: &CheckpointState) -> BTreeMap<u64, Standing<'_>> {
+    // An accepted registration's operators all existed then, so an operator that is not listed was removed
+    // since.
     let accepted = before.registrations.iter().filter(|row| row.standing != checkpoint::Standing::Ignored);
     let mut known: BTreeMap<_, _> =
         accepted.flat_map(|row| &row.operators).map(|id| (*id, Standing::Removed)).collect();
@@ -330,7 +333,7 @@ pub(super) fn accepted_in(before: &Before) -> BTreeMap<u64, Standing<'_>> {
     known
 }
 
-pub(super) fn apply<'e>(known: &mut BTreeMap<u64, Standing<'e>>, event: &'e RegistryEvent) {
+pub(super) fn apply_operator_event<'e>(known: &mut BTreeMap<u64, Standing<'e>>, event: &'e RegistryEvent) {
     if let RegistryEvent::OperatorAdded { operator_id, public_key, .. } = event {
         let is_id_taken = matches!(known.get(operator_id), Some(Standing::Accepted(_)));
         let accepted = Standing::Accepted(public_key);
@@ -343,7 +346,10 @@ pub(super) fn apply<'e>(known: &mut BTreeMap<u64, Standing<'e>>, event: &'e Regi
     }
 }
 
-fn registered(known: &BTreeMap<u64, Standing<'_>>, id: OperatorId) -> Result<RegisteredOperator, ChainError> {
+fn registered_operator(
+    known: &BTreeMap<u64, Standing<'_>>,
+    id: OperatorId,
+) -> Result<RegisteredOperator, ChainError> {
     let text = match *known.get(&id.get()).ok_or(ChainError::UnknownOperator { id })? {
         Standing::Accepted(text) => text,
         Standing::Ignored(why) => return Err(ChainError::IgnoredOperator { id, why }),

@@ -11,7 +11,7 @@ impl Registry {
     /// # Errors
     /// [`ChainError`]
     pub async fn operator_with_key(&self, text: &str) -> Result<Option<OperatorTerms>, ChainError> {
-        let before = self.before(types::Address::ZERO, &[]).await?.operators;
+        let before = self.read_checkpoint(types::Address::ZERO, &[]).await?.operators;
         if let Some(operator) = before.iter().find(|operator| operator.public_text == text.as_bytes()) {
             return self.operator_terms(OperatorId(operator.id)).await.map(Some);
         }

@@ -1,4 +1,4 @@
-//! What only a running node knows: who is heard on the network, and whether a share is usable.
+//! Queries running SSV nodes: which operators are online, and whether a share is usable.
 
 use std::collections::BTreeMap;
 
@@ -14,10 +14,10 @@ use super::registry::Registry;
 const MAX_ANSWER_BYTES: usize = 4 * 1024 * 1024;
 /// Keys or ids in one request: the URL stays below the 8 KiB that proxies take.
 const NAMES_AT_ONCE: usize = 64;
-/// A node gives up on a question after some seconds, and goes on reading a long deposit queue.
+/// A node's request times out after some seconds while it keeps reading a long deposit queue.
 const STAKES_ATTEMPTS: u32 = 10;
 
-/// The answer to a question that may be impossible to decide. The worst is the greatest.
+/// The result of a check, ordered from best (`Yes`) to worst (`No`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Answer {
@@ -41,19 +41,19 @@ impl Answer {
     }
 }
 
-/// A running node of the registry's network. Its failures are words for a report.
+/// API client of an SSV node on this network. Errors are text for a report.
 pub struct Node(Client);
 
-/// What a node has heard of an operator.
+/// An operator's network activity.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Activity {
-    /// Whether it was heard within the last epoch.
+    /// Whether it was online in the last epoch.
     pub heard: Answer,
     /// The reason for that answer.
     pub heard_because: String,
     /// The slot of its latest message.
     pub last_heard_slot: Option<u64>,
-    /// The share of its recent duties that it took part in.
+    /// Percentage of recent duties that it took part in.
     pub participation_percent: Option<u64>,
 }
 
@@ -77,7 +77,7 @@ impl Activity {
             Some(slot) if page.slot.saturating_sub(slot) <= page.slots_per_epoch => {
                 (Answer::Yes, format!("heard in slot {slot}"))
             }
-            // A validator's two votes may be almost two epochs apart.
+            // Two attestations may be almost two epochs apart.
             Some(slot) if took_part >= duties => {
                 (Answer::Unknown, format!("last heard in slot {slot}, with no known missed duty"))
             }
@@ -102,7 +102,7 @@ impl Activity {
 }
 
 impl Node {
-    /// Asks for its status, and checks that it is on the registry's network.
+    /// Fetches the node's status, and checks that it is on this network.
     pub(crate) async fn open(url: &Url, registry: &Registry) -> Result<(Self, Status), String> {
         let node = Self(Client::new(url.clone(), MAX_ANSWER_BYTES).map_err(|error| error.to_string())?);
         let status: Status = node.ask("status").await?;
@@ -112,7 +112,7 @@ impl Node {
         Ok((node, status))
     }
 
-    /// Those of these validators that it knows.
+    /// Looks up validators, skipping unknown.
     pub(crate) async fn validators(
         &self,
         keys: &[PublicKeyBytes],
@@ -127,7 +127,7 @@ impl Node {
         Ok(found)
     }
 
-    /// What its beacon node holds for these keys now, in their order.
+    /// Returns each key's stake, as the node's beacon node sees it.
     pub(crate) async fn stakes(&self, keys: &[PublicKeyBytes]) -> Result<Vec<Stake>, String> {
         let mut found = Vec::with_capacity(keys.len());
         for keys in keys.chunks(NAMES_AT_ONCE) {
@@ -152,7 +152,8 @@ impl Node {
     }
 }
 
-/// What the node at `url` has heard of each of these operators, in their order. A node that cannot be asked leaves all unknown, with the reason.
+/// Returns each operator's activity, in order, as seen by the node at `url`. If the request fails, all are
+/// unknown, with the reason.
 pub async fn activity(url: Option<&Url>, registry: &Registry, ids: &[OperatorId]) -> Vec<Activity> {
     try_activity(url, registry, ids).await.unwrap_or_else(|why| vec![Activity::unknown(&why); ids.len()])
 }

@@ -1,4 +1,4 @@
-//! The terms on which operators take validators, by the registry's views.
+//! Reads operators' fees, whitelists and limits from contract views.
 
 use std::collections::BTreeSet;
 
@@ -23,19 +23,19 @@ pub struct OperatorTerms {
     pub id: OperatorId,
     /// The account that registered it.
     pub owner: Address,
-    /// What a new cluster pays it per block and validator.
+    /// Its fee for new clusters, per block and validator.
     pub fee: U256,
-    /// What the fee is paid in.
+    /// The fee's currency.
     pub asset: Asset,
     /// It takes validators of whitelisted accounts only.
     pub is_private: bool,
-    /// The contract that admits accounts besides its list.
+    /// A contract that can whitelist further accounts.
     pub whitelisting_contract: Option<Address>,
     /// Its validators in active clusters that pay in `asset`. These count towards the registry's limit.
     pub validators: u32,
     /// With v2, its validators in clusters that still pay in SSV.
     pub legacy_validators: u32,
-    /// It has left for good.
+    /// Permanently removed.
     pub is_removed: bool,
 }
 
@@ -106,8 +106,8 @@ impl Registry {
         Ok(self.number(accounting::validator_limit_call()).await?.saturating_to())
     }
 
-    /// Whether an operator takes validators of this account. Each is asked alone: one whitelisting contract that reverts would spoil the
-    /// answer for all.
+    /// Whether an operator accepts this account's validators. Queried per operator, as one reverting
+    /// whitelisting contract would fail a combined call.
     pub(super) async fn admits(
         &self,
         operator: &OperatorTerms,
@@ -125,7 +125,7 @@ impl Registry {
         }
     }
 
-    /// Those of these operators that take validators of this account.
+    /// Filters operators to those that accept this account.
     ///
     /// # Errors
     /// [`ChainError`]
@@ -148,7 +148,7 @@ impl Registry {
             (topic("OperatorMultipleWhitelistUpdated"), topic("OperatorMultipleWhitelistRemoved"));
         let mut listed = BTreeSet::new();
         for log in
-            self.logs_kept(vec![added.into_iter().chain(removed).collect()], "whitelist changes").await?
+            self.unpruned_logs(vec![added.into_iter().chain(removed).collect()], "whitelist changes").await?
         {
             match whitelist::read_change(&log.data).ok().filter(|(ids, _)| ids.contains(&id.get())) {
                 Some((_, accounts)) if log.topics.first() == added.as_ref() => listed.extend(accounts),
@@ -159,7 +159,7 @@ impl Registry {
         Ok(listed.into_iter().collect())
     }
 
-    /// What an operator can withdraw of one of [`Self::assets`].
+    /// An operator's earnings in one of [`Self::assets`].
     ///
     /// # Errors
     /// [`ChainError`]

@@ -1,4 +1,4 @@
-//! What became of a call: sent, shown to whoever signs it elsewhere, or written for a Safe.
+//! A call's result: sent, shown for signing elsewhere, or written to a Safe batch file.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -7,11 +7,11 @@ use alloy_primitives::{Address, B256, hex};
 use contracts_abi::Call;
 use serde::Serialize;
 
-/// What became of a call.
+/// The result of a call.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(untagged)]
 pub enum Outcome {
-    /// It is in a block.
+    /// It was mined.
     Sent {
         /// The transaction.
         transaction_hash: B256,
@@ -39,7 +39,7 @@ impl fmt::Display for Outcome {
     }
 }
 
-/// Everything a wallet or a multi-signature contract needs.
+/// An unsent call, for a wallet or a multisig to sign.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct ShownCall {
     /// The chain.

@@ -1,4 +1,4 @@
-//! What a cluster will cost, and what stands in the way of more validators.
+//! Estimates a cluster's cost, and checks that validators can be added.
 
 use std::collections::BTreeMap;
 
@@ -15,26 +15,26 @@ use super::funds::{Asset, Funds};
 use super::registry::Registry;
 use super::weight::burn_rate;
 
-/// Why v2 takes no payment for a cluster from before the upgrade.
+/// The error for paying into a cluster from before registry v2.
 pub const NOT_MIGRATED: &str =
     "IncorrectClusterVersion: the cluster still pays in SSV; run `capstan cluster migrate` first";
 
-/// A call that leaves a runway of fewer days is warned of.
+/// A call that leaves a shorter runway causes a warning.
 pub const SHORT_RUNWAY_DAYS: u32 = 30;
 
 const SECONDS_PER_DAY: u64 = 86_400;
 
-/// A cluster as it would be: active, paying in the registry's asset, with some more validators.
+/// A cluster's projected state: active, paying in the registry's asset, with added validators.
 #[derive(Debug, Clone, Copy)]
 pub struct Quote {
-    /// Its funds then, before anything is paid in.
+    /// Projected funds, before any deposit.
     pub funds: Funds,
-    /// Why it takes no validators as it is, with the contract's name for that.
+    /// Why validators cannot be added now, with the contract's error name.
     pub obstacle: Option<&'static str>,
 }
 
 impl Registry {
-    /// The blocks of so many days. Missed slots are not counted off, so costs are upper bounds.
+    /// Converts days to blocks. Assumes no missed slots, so costs are upper bounds.
     #[must_use]
     pub fn blocks_in(&self, days: u32) -> u64 {
         u64::from(days).saturating_mul(SECONDS_PER_DAY) / self.rules.seconds_per_slot.max(1)
@@ -48,7 +48,7 @@ impl Registry {
             .map(|blocks| blocks.saturating_mul(self.rules.seconds_per_slot) / SECONDS_PER_DAY)
     }
 
-    /// What a fee per block comes to in a year.
+    /// Converts a per-block fee to per year.
     #[must_use]
     pub fn per_year(&self, fee: Money) -> Money {
         fee.asset.money(fee.units.saturating_mul(U256::from(self.blocks_in(365))))
@@ -62,7 +62,7 @@ impl Registry {
         Ok(self.asset().money(self.number(accounting::network_fee_call()).await?))
     }
 
-    /// What 32 ether pay in a block: the network's fee and the operators'.
+    /// Network plus operator fees, per block and 32 ether.
     pub(super) async fn fee_of(&self, cluster: &ClusterRef) -> Result<U256, ChainError> {
         let mut fee = self.network_fee().await?.units;
         for id in &cluster.operator_ids {
@@ -79,7 +79,7 @@ impl Registry {
         self.quote_at(owner, cluster, 0, (added, MIN_ETHER * u64::from(added))).await
     }
 
-    /// The same where the cluster's validators have at least `ether`, and the added ones `added_ether` together.
+    /// Quotes a cluster whose validators have at least `ether`, and the added ones `added_ether`, in total.
     pub(super) async fn quote_at(
         &self,
         owner: Address,
@@ -98,7 +98,7 @@ impl Registry {
                 (now.balance, now.burn_rate, now.is_liquidated.then_some(liquidated))
             }
             Some(legacy) => {
-                // The registry tells no effective balance of a liquidated cluster.
+                // The contract has no effective balance for a liquidated cluster.
                 let ether = if legacy.is_liquidated {
                     u64::from(count) * MIN_ETHER
                 } else {
@@ -107,7 +107,7 @@ impl Registry {
                 (U256::ZERO, burn_rate(fee, ether), Some(NOT_MIGRATED))
             }
         };
-        // Fees in SSV are by validator, whatever its balance.
+        // SSV fees are per validator, whatever its balance.
         let is_weighed = asset == Asset::Eth;
         let rate = if is_weighed && ether > MIN_ETHER * u64::from(count) {
             rate.max(burn_rate(fee, ether))
@@ -120,7 +120,8 @@ impl Registry {
         Ok(Quote { funds: Funds { asset, balance, burn_rate, collateral, is_liquidated: false }, obstacle })
     }
 
-    /// Why operators would not take so many more validators of this owner each, with the contract's name for the reason.
+    /// Returns why any operator would reject its `added` validators of this owner, with the contract's error
+    /// names.
     ///
     /// # Errors
     /// [`ChainError`]

@@ -1,4 +1,4 @@
-//! The registry contract of a network, on an execution client that has it.
+//! A connection to a network's registry contract, via an execution client.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,14 +13,14 @@ use futures::{StreamExt, TryStreamExt, stream};
 use tokio::sync::{Mutex, OnceCell};
 use types::{NetworkRules, PublicKeyBytes};
 
-use super::basis::Basis;
-use super::claims::Reading;
+use super::basis::CheckpointSource;
+use super::claims::CachedLogs;
 use super::error::ChainError;
 use super::eth::Topics;
 use super::rpc::{REQUEST_TIMEOUT, Rpc};
 use super::weight::Sources;
 
-/// Views that are under way at the same time.
+/// Maximum number of concurrent view calls.
 pub(super) const VIEWS_AT_ONCE: usize = 8;
 /// Progress is shown for work that takes longer.
 const PROGRESS_AFTER: Duration = Duration::from_secs(3);
@@ -28,16 +28,17 @@ const PROGRESS_AFTER: Duration = Duration::from_secs(3);
 /// How far logs are verified against their blocks: an execution client may leave some out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Proof {
-    /// Not at all. Only where the contract refuses what does not fit, nothing rests on what is missing, or the user says so (decision 0160).
+    /// No verification. Only where the contract rejects stale input, missing logs are harmless, or the user
+    /// opts out (decision 0160).
     None,
-    /// As far as it goes in this time.
+    /// Verify for at most this long.
     Within(Duration),
-    /// All of them, however long it takes: a step that cannot be undone rests on them.
+    /// Verify all logs, however long it takes: an irreversible step depends on them.
     Whole,
 }
 
 impl Proof {
-    /// The whole proof, unless the user trusts the client's logs.
+    /// Full verification, unless the user trusts the logs.
     pub(crate) const fn unless_trusted(trust_logs: bool) -> Self {
         if trust_logs { Self::None } else { Self::Whole }
     }
@@ -63,23 +64,23 @@ pub struct Found {
     pub verified: Option<BlockRef>,
 }
 
-/// A registry that was found where the network says it is.
+/// A checked connection to a network's registry contract.
 pub struct Registry {
     pub(super) rpc: Rpc,
     /// The contract.
     pub address: Address,
     /// The chain it is on.
     pub chain_id: u64,
-    /// Which calls it takes.
+    /// Contract version.
     pub generation: Generation,
     /// Its network.
     pub rules: Arc<NetworkRules>,
     pub(crate) out: Output,
     pub(super) sources: Sources,
-    /// The next reading of the same goes on from it: a move reads again while its validators are offline.
-    pub(super) latest: Mutex<Option<Reading>>,
-    pub(super) basis: Option<Basis>,
-    /// From this block on the client has the contract's logs.
+    /// Cached logs that an identical read extends: a move rereads them while its validators are offline.
+    pub(super) latest: Mutex<Option<CachedLogs>>,
+    pub(super) basis: Option<CheckpointSource>,
+    /// First block whose logs the client has not pruned.
     pub(super) oldest: OnceCell<u64>,
 }
 
@@ -128,12 +129,12 @@ impl Registry {
         if let Some(error) =
             rpc.code(address).await.map_or_else(Some, |code| code.is_empty().then_some(no_contract))
         {
-            // One that syncs has no state, or an old one.
+            // A syncing client lacks current state.
             let lag =
                 if matches!(error, ChainError::Unreachable { .. }) { None } else { rpc.lag(network).await };
             return Err(lag.map_or(error, ChainError::Syncing));
         }
-        let generation = generation(&rpc, address).await?;
+        let generation = detect_generation(&rpc, address).await?;
         Ok(Self {
             rpc,
             address,
@@ -148,7 +149,7 @@ impl Registry {
         })
     }
 
-    /// The same, reporting to `out`.
+    /// Sends reports to `out`.
     #[must_use]
     pub fn with_reporter(self, out: Arc<dyn Reporter>) -> Self {
         Self { out: Output(Some(out)), ..self }
@@ -214,8 +215,13 @@ impl Registry {
         self.oldest.get_or_try_init(|| self.rpc.oldest_block(self.rules.deploy_block)).await.copied()
     }
 
-    /// The logs with these topics that the client still has, unverified: for `what` no checkpoint holds. Warns if old ones are gone.
-    pub(crate) async fn logs_kept(&self, topics: Topics, what: &str) -> Result<Vec<ContractLog>, ChainError> {
+    /// Returns the unpruned logs with these topics, unverified, for events (`what`) that checkpoints omit.
+    /// Warns if some are pruned.
+    pub(crate) async fn unpruned_logs(
+        &self,
+        topics: Topics,
+        what: &str,
+    ) -> Result<Vec<ContractLog>, ChainError> {
         let (first, latest) = (self.oldest_block().await?, self.rpc.block_number().await?);
         if first > self.rules.deploy_block {
             self.out.warn(format_args!(
@@ -233,7 +239,7 @@ impl Registry {
         Ok(logs)
     }
 
-    /// The logs with these topics from this block to the latest, verified, whatever the checkpoint.
+    /// Returns verified logs with these topics from block `first` on, ignoring any checkpoint.
     pub(super) async fn verified_since(
         &self,
         topics: &Topics,
@@ -252,7 +258,7 @@ impl Registry {
         self.logs_where(topics, Some, CompleteLogs::default(), proof).await
     }
 
-    /// The same, keeping of each what `keep` returns. Logs are verified from the end of `earlier` on.
+    /// Reads logs, filtered and mapped by `keep`. Verification resumes at the end of `earlier`.
     pub(super) async fn logs_where(
         &self,
         topics: &Topics,
@@ -263,11 +269,11 @@ impl Registry {
         let (out, mut first) = (&*self.out, self.rules.deploy_block);
         let checkpoint = self.checkpoint_block().await?;
         if let Some(block) = checkpoint {
-            // The few blocks since are always verified.
+            // Always verify the few later blocks.
             (first, proof) = (block.number.saturating_add(1), Proof::Whole);
             earlier.end = earlier.end.or(checkpoint);
         } else if proof != Proof::Whole && self.oldest_block().await? > first {
-            // Its index may answer as if there had been no events.
+            // A pruned client may just return no events.
             return Err(ChainError::Pruned { block: first });
         }
         let latest = self.rpc.block_number().await?;
@@ -305,7 +311,7 @@ impl Registry {
                 }
                 (error, _) => error.into(),
             })?;
-            // After a reorganisation the reading begins anew, at the contract's first block.
+            // After a reorg, the reader restarts from the contract's first block.
             found.logs.retain(|log| log.block.number >= first);
             self.checkpoint_block().await?;
             if !found.holes.is_empty() {
@@ -327,7 +333,7 @@ impl Registry {
     }
 }
 
-/// Shows progress, once the work takes long.
+/// Shows progress only if the work is slow.
 fn delayed_progress(out: &dyn Reporter, what: &'static str, total: u64) -> impl FnMut(u64) {
     let (began, mut shown) = (Instant::now(), None);
     move |done| {
@@ -337,7 +343,7 @@ fn delayed_progress(out: &dyn Reporter, what: &'static str, total: u64) -> impl 
     }
 }
 
-async fn generation(rpc: &Rpc, address: Address) -> Result<Generation, ChainError> {
+async fn detect_generation(rpc: &Rpc, address: Address) -> Result<Generation, ChainError> {
     let version = match rpc.view(address, view::version_call()).await {
         Ok(answer) => view::read_version(&answer).unwrap_or_default(),
         Err(ChainError::Reverted(_)) => String::new(),

@@ -1,4 +1,4 @@
-//! The connection to an execution client or a remote signer, with errors that speak to whoever gave its address.
+//! A JSON-RPC connection to an execution client or a remote signer, with errors written for the user.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -13,15 +13,15 @@ use types::NetworkRules;
 
 use super::error::ChainError;
 
-/// A request that takes longer is given up.
+/// Time limit for a single request.
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
-/// Pauses after a failure that may pass, and how many are made.
+/// Backoff and retry limit for transient failures.
 const PAUSES: Backoff = Backoff::new(Duration::from_millis(250), Duration::MAX);
 const REPEATS: u32 = 4;
-/// Blocks whose logs are held at once, and between two reports of progress.
+/// Blocks per log request, and between two progress reports.
 const WINDOW: u64 = 40_000;
 
-/// A connection.
+/// RPC client.
 pub struct Rpc {
     client: Client,
     pub(super) url: SafeUrl,
@@ -33,7 +33,7 @@ impl Rpc {
         Self::connect_with(url, REQUEST_TIMEOUT).await
     }
 
-    /// The same, with this time for each request.
+    /// Connects with this per-request timeout.
     pub(super) async fn connect_with(url: &str, timeout: Duration) -> Result<Self, ChainError> {
         let url: SafeUrl = common::urls::with_scheme(url)
             .parse()
@@ -44,16 +44,16 @@ impl Rpc {
         }
         let limits = Arc::new(Limits::for_few_logs());
         let client = Client::connect(url.expose(), name.as_str().into(), limits, Counter::default(), timeout);
-        Ok(Self { client: client.await.map_err(|error| explained(&name, "connect", error))?, url })
+        Ok(Self { client: client.await.map_err(|error| to_chain_error(&name, "connect", error))?, url })
     }
 
-    /// Asks a question that changes nothing, and again after a failure that may pass.
+    /// Makes a read-only request, and retries after transient failures.
     pub async fn ask<T: DeserializeOwned>(
         &self,
         method: &'static str,
         params: ArrayParams,
     ) -> Result<T, ChainError> {
-        self.patiently(method, || self.client.call(method, params.clone())).await
+        self.with_retries(method, || self.client.call(method, params.clone())).await
     }
 
     /// Makes a request, and repeats it only if it was throttled.
@@ -62,11 +62,14 @@ impl Rpc {
         method: &'static str,
         params: ArrayParams,
     ) -> Result<T, ChainError> {
-        self.client.call(method, params).await.map_err(|error| explained(&self.client.name, method, error))
+        self.client
+            .call(method, params)
+            .await
+            .map_err(|error| to_chain_error(&self.client.name, method, error))
     }
 
-    /// A client that has never answered is not waited for: its address may be wrong.
-    async fn patiently<T, F: Future<Output = Result<T, CallError>>>(
+    /// Retries `ask`, unless the client never responded: its URL may be wrong.
+    async fn with_retries<T, F: Future<Output = Result<T, CallError>>>(
         &self,
         method: &'static str,
         ask: impl Fn() -> F,
@@ -79,13 +82,13 @@ impl Rpc {
             };
             let may_pass = error.is_passing() || matches!(error, CallError::Lost(_));
             if !may_pass || !self.client.has_answered() || pauses.failures() >= REPEATS {
-                return Err(explained(&self.client.name, method, error));
+                return Err(to_chain_error(&self.client.name, method, error));
             }
             tokio::time::sleep(pauses.failed()).await;
         }
     }
 
-    /// What the client says of itself, if it is known to lack the chain's head.
+    /// Returns the client's sync status if it is known to be behind the head.
     pub(super) async fn lag(&self, rules: &NetworkRules) -> Option<Syncing> {
         let (syncing, head) = (self.client.syncing().await.ok()?, self.client.head().await.ok()?);
         syncing.lags(&head, rules).then_some(syncing)
@@ -96,21 +99,22 @@ impl Rpc {
         self.is_in_chain(block).await.unwrap_or(false)
     }
 
-    /// The same, where a client that does not answer is an error.
+    /// Whether a block is canonical; fails on an RPC error.
     pub(super) async fn is_in_chain(&self, block: BlockRef) -> Result<bool, ChainError> {
         let blocks = [block];
-        Ok(self.patiently("eth_getBlockByNumber", || self.client.newest_of(&blocks)).await?.is_some())
+        Ok(self.with_retries("eth_getBlockByNumber", || self.client.newest_of(&blocks)).await?.is_some())
     }
 
-    /// The first block from this one on after which the client has all receipts.
+    /// Returns the first block, at or after `from`, with unpruned receipts.
     pub(super) async fn oldest_block(&self, from: u64) -> Result<u64, ChainError> {
         let client = &self.client;
         let oldest =
             || async move { execution::reading::oldest_block(client, from, &client.head().await?).await };
-        self.patiently("eth_getBlockReceipts", oldest).await
+        self.with_retries("eth_getBlockReceipts", oldest).await
     }
 
-    /// Reads the logs of any range of blocks from the client's index. `take` gets the number of blocks done and the next logs, in order.
+    /// Reads the logs of any range of blocks from the client's index. `take` gets the number of blocks done
+    /// and the next logs, in order.
     pub(super) async fn each_log(
         &self,
         query: &Query,
@@ -122,7 +126,7 @@ impl Rpc {
         while let Some(from) = next.filter(|from| *from <= last) {
             let to = from.saturating_add(WINDOW - 1).min(last);
             // One request at a time: hosted clients limit how many may be under way.
-            let mut logs = self.patiently("eth_getLogs", || self.client.logs_of(query, from..=to)).await?;
+            let mut logs = self.with_retries("eth_getLogs", || self.client.logs_of(query, from..=to)).await?;
             logs.retain(|log| !log.removed);
             logs.sort_by_key(|log| (log.block().number, log.place()));
             take(to - first, logs.into_iter().map(ContractLog::from).collect());
@@ -133,7 +137,7 @@ impl Rpc {
 }
 
 #[expect(clippy::wildcard_enum_match_arm, reason = "all others mean that no usable answer came")]
-fn explained(url: &str, method: &'static str, error: CallError) -> ChainError {
+fn to_chain_error(url: &str, method: &'static str, error: CallError) -> ChainError {
     let url = url.to_owned();
     match error {
         CallError::NotServed(why) => ChainError::NotServed { url, why },
@@ -193,7 +197,7 @@ mod tests {
             let ask = || {
                 std::future::ready(if asked.fetch_add(1, SeqCst) == 0 { Err(error.clone()) } else { Ok(()) })
             };
-            rpc.patiently("eth_call", ask).await.is_ok()
+            rpc.with_retries("eth_call", ask).await.is_ok()
         };
         let lost = || CallError::Lost("reset".to_owned());
         assert!(!outlasts(lost()).await, "the address may be wrong");
@@ -210,7 +214,7 @@ mod tests {
             (CallError::Status(503), "Try again later"),
             (CallError::Throttled, "Try again later"),
         ] {
-            let message = explained("http://a:1", "eth_chainId", error).to_string();
+            let message = to_chain_error("http://a:1", "eth_chainId", error).to_string();
             assert!(message.contains(expected) && !message.contains("running"), "{message}");
         }
     }

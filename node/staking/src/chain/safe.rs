@@ -6,7 +6,7 @@ use alloy_primitives::{Address, B256, hex, keccak256};
 use contracts_abi::Call;
 use serde_json::{Value, json};
 
-/// The file that has `safe` make these calls, in order.
+/// Builds the batch file for these calls of `safe`.
 pub fn batch(chain_id: u64, safe: Address, name: &str, calls: &[(Address, Call)], unix_millis: u64) -> Value {
     let transaction = |(to, call): &(Address, Call)| json!({ "to": to.to_string(), "value": call.value.to_string(), "data": hex::encode_prefixed(&call.calldata) });
     let mut file = json!({
@@ -20,13 +20,14 @@ pub fn batch(chain_id: u64, safe: Address, name: &str, calls: &[(Address, Call)]
     file
 }
 
-/// The builder warns of a file whose checksum does not fit. The name is left out, so that a batch can be renamed.
+/// Computes the checksum that the Transaction Builder checks. It omits the name, so that a batch can be
+/// renamed.
 fn checksum(mut file: Value) -> B256 {
     file["meta"]["name"] = Value::Null;
     keccak256(canonical(&file))
 }
 
-/// An object is the list of its sorted keys, then each value followed by a comma.
+/// Checksum encoding: an object's sorted keys, then each value and a comma.
 fn canonical(value: &Value) -> String {
     match value {
         Value::Array(items) => format!("[{}]", items.iter().map(canonical).collect::<Vec<_>>().join(",")),

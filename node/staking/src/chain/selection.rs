@@ -1,17 +1,17 @@
-//! Registered validators as their owner names them: by key shares, or by public keys.
+//! Selects registered validators, by keyshares file or by public key.
 
 use alloy_primitives::Address;
 use keyshares::{Item, Keyshares};
 use types::PublicKeyBytes;
 
-/// One named validator.
+/// A chosen validator.
 #[derive(Debug, Clone)]
 pub struct Selected {
     /// Its key.
     pub key: PublicKeyBytes,
-    /// Its owner, where no signer tells it.
+    /// Its owner, if known up front.
     pub owner: Option<Address>,
-    /// Its entry, which lets more be checked.
+    /// Its keyshares entry, for more checks.
     pub item: Option<Item>,
 }
 

@@ -11,13 +11,13 @@ use super::eth::{Seen, event};
 pub use super::fate::Sent;
 use super::fate::{POLL, is_known, is_outbid, is_spent};
 use super::funds::Asset;
-use super::gas::{GasCeilings, NEW_SLOTS_GAS, SETTLEMENT_GAS, limit_for, most_gas};
+use super::gas::{GasCeilings, NEW_SLOTS_GAS, SETTLEMENT_GAS, limit_for, max_transaction_gas};
 use super::registry::Registry;
 use super::system::Queue;
 use super::wallet::Wallet;
 use crate::Signing;
 
-/// By how many percent a pending transaction is outbid at first, and after each refusal.
+/// Percent by which to outbid a pending transaction: at first, and after each rejection.
 const FIRST_RAISE: u128 = 15;
 const NEXT_RAISE: u128 = 100;
 
@@ -33,10 +33,10 @@ pub struct Sender<'a> {
     previous: Option<(B256, B256)>,
     wait: Duration,
     confirmations: u64,
-    stuck: Option<Stuck>,
+    stuck: Option<PendingTransaction>,
 }
 
-/// A call that is in a block and was accepted.
+/// A mined, successful call.
 #[derive(Debug, Clone)]
 pub struct Mined {
     /// The transaction.
@@ -48,7 +48,7 @@ pub struct Mined {
     pub events: Vec<RegistryEvent>,
 }
 
-/// A signed transaction that nobody else has seen.
+/// A signed transaction that is not sent yet.
 pub struct Prepared {
     transaction: Transaction,
     signed: SignedTransaction,
@@ -56,9 +56,9 @@ pub struct Prepared {
     replaces: bool,
 }
 
-/// A pending transaction whose place the next one takes.
-struct Stuck {
-    /// What it offers, if the client tells.
+/// A pending transaction that is to be replaced.
+struct PendingTransaction {
+    /// Its gas fees, if they are known.
     fees: Option<Fees>,
 }
 
@@ -99,7 +99,8 @@ impl<'a> Sender<'a> {
         self.next_nonce
     }
 
-    /// Waits until the account has no pending transaction, such as one of an interrupted run. Returns whether there was one.
+    /// Waits until the account has no pending transaction, such as one of an interrupted run. Returns whether
+    /// there was one.
     pub async fn wait_for_pending(&mut self) -> Result<bool, ChainError> {
         let (rpc, account, began) = (&self.registry.rpc, self.address(), Instant::now());
         let (first, mut next, mut is_announced) = (rpc.mined_nonce(account).await?, 0, false);
@@ -121,7 +122,7 @@ impl<'a> Sender<'a> {
         }
     }
 
-    /// Has the next transaction take the place of the account's pending one. Returns whether there is one.
+    /// Makes the next transaction replace the account's pending one. Returns whether there is one.
     pub async fn replace_pending(&mut self) -> Result<bool, ChainError> {
         let (rpc, account) = (&self.registry.rpc, self.address());
         let next = rpc.next_nonce(account).await?;
@@ -133,17 +134,18 @@ impl<'a> Sender<'a> {
             count => return Err(ChainError::SeveralPending { account, count }),
         }
         let seen = rpc.pending(account, nonce).await;
-        let what =
-            seen.as_ref().map_or_else(|| "the execution client gives no details".to_owned(), described);
+        let what = seen
+            .as_ref()
+            .map_or_else(|| "the execution client gives no details".to_owned(), describe_pending);
         self.registry.out.warn(format_args!(
             "if this command sends a transaction, it cancels the pending transaction from {account} (nonce {nonce}): {what}"
         ));
-        self.stuck = Some(Stuck { fees: seen.as_ref().and_then(Seen::fees) });
+        self.stuck = Some(PendingTransaction { fees: seen.as_ref().and_then(Seen::fees) });
         Ok(true)
     }
 
-    /// The nonce of the next transaction. A gap means that the account did something which this run has not read, perhaps a registration
-    /// that used up the owner's next nonce.
+    /// Reserves the next nonce. Fails on a gap: the account sent a transaction unknown to this run, perhaps a
+    /// registration that used up the owner's next nonce.
     async fn take_nonce(&mut self) -> Result<u64, ChainError> {
         let reported = self.registry.rpc.next_nonce(self.address()).await?;
         let nonce = self.next_nonce.unwrap_or(reported);
@@ -154,7 +156,7 @@ impl<'a> Sender<'a> {
         Ok(nonce)
     }
 
-    /// Sends a call and waits for it. A call that the contract would refuse is not sent: the estimate tells.
+    /// Sends a call and waits until it is mined. A call that would revert fails at gas estimation.
     ///
     /// # Errors
     /// [`ChainError`]
@@ -170,13 +172,13 @@ impl<'a> Sender<'a> {
         Ok(mined)
     }
 
-    /// Each batch builds on all before it. If the last one is still in its block, the earlier ones are still in theirs.
+    /// Checks that no reorg removed the previous call. If it is still in its block, so are all earlier ones.
     async fn confirm_previous(&self) -> Result<(), ChainError> {
         let Some((hash, block_hash)) = self.previous else { return Ok(()) };
-        self.registry.still_in(hash, block_hash).await
+        self.registry.check_still_in_block(hash, block_hash).await
     }
 
-    /// Asks what the call needs and signs it. Nothing is sent yet.
+    /// Estimates gas and signs the call, without sending it.
     pub async fn prepare(&mut self, to: Address, call: Call) -> Result<Prepared, ChainError> {
         let (rpc, from) = (&self.registry.rpc, self.address());
         let estimate = match self.stuck {
@@ -188,15 +190,16 @@ impl<'a> Sender<'a> {
         let nonce = self.take_nonce().await?;
         let (mut fees, stuck) = (self.ceilings.fees(rpc).await?, self.stuck.take());
         if let Some(stuck) = &stuck {
-            fees = self.ceilings.above(fees, stuck.fees.unwrap_or(fees), FIRST_RAISE);
+            fees = self.ceilings.outbid(fees, stuck.fees.unwrap_or(fees), FIRST_RAISE);
         }
-        let gas_limit = limit_for(estimate, reserve, most_gas(rpc).await?);
+        let gas_limit = limit_for(estimate, reserve, max_transaction_gas(rpc).await?);
         let transaction =
             Transaction { chain_id: self.registry.chain_id, nonce, to: Some(to), call, gas_limit, fees };
         Ok(Prepared { signed: self.wallet.sign(&transaction).await?, transaction, replaces: stuck.is_some() })
     }
 
-    /// Gives the transaction to the execution client: from here on it may be mined, whatever happens to us or to the answer.
+    /// Submits the transaction to the execution client. From then on it may be mined, even if we crash or get
+    /// no response.
     pub async fn hand_over(&self, prepared: Prepared) -> Result<Sent, ChainError> {
         let (Prepared { mut transaction, mut signed, replaces }, from) = (prepared, self.address());
         let (rpc, nonce) = (&self.registry.rpc, transaction.nonce);
@@ -207,7 +210,7 @@ impl<'a> Sender<'a> {
                     return Err(ChainError::MaybeRepeated(from));
                 }
                 Err(error) if replaces && is_outbid(&error) => {
-                    let raised = self.ceilings.above(transaction.fees, transaction.fees, NEXT_RAISE);
+                    let raised = self.ceilings.outbid(transaction.fees, transaction.fees, NEXT_RAISE);
                     if std::mem::replace(&mut transaction.fees, raised) == raised {
                         return Err(ChainError::NotOutbid { account: from, nonce });
                     }
@@ -215,11 +218,13 @@ impl<'a> Sender<'a> {
                 }
                 Err(error) if is_known(&error) => break true,
                 Err(source) if source.is_refusal() => {
-                    // In whatever words: a provider that repeats a request passes on the refusal of the second, such as "nonce too low".
+                    // Check on any error text: a provider that retries returns the retry's error, such as
+                    // "nonce too low".
                     if rpc.has_transaction(signed.hash).await.unwrap_or(false) {
                         break true;
                     }
-                    // The client may be indexing, or another one may have answered: only a free nonce shows that nothing was taken.
+                    // The client may be indexing, or another client responded: only an unused nonce proves it
+                    // was not accepted.
                     let is_free = !is_spent(&source)
                         && (replaces || rpc.next_nonce(from).await.is_ok_and(|next| next <= nonce));
                     let (hash, source) = (signed.hash, Box::new(source));
@@ -246,19 +251,19 @@ impl<'a> Sender<'a> {
         })
     }
 
-    /// Waits until the transaction is in a block and tells what it did there.
+    /// Waits until the transaction is mined, and returns its events.
     pub async fn outcome(&self, sent: &Sent) -> Result<Mined, ChainError> {
-        let receipt = self.registry.fate(sent, self.wait, self.confirmations).await?;
+        let receipt = self.registry.wait_for_receipt(sent, self.wait, self.confirmations).await?;
         let (hash, block) = (sent.hash, receipt.block_number.to());
         if receipt.status.is_zero() {
-            return Err(ChainError::Failed { hash, reason: self.reason(sent, block).await });
+            return Err(ChainError::Failed { hash, reason: self.revert_reason(sent, block).await });
         }
         let events = receipt.logs.into_iter().filter_map(|log| event(&log.into())).collect();
         Ok(Mined { hash, block, block_hash: receipt.block_hash, events })
     }
 
-    /// Why a mined transaction was reverted: a receipt does not say, so the call is run again on its block.
-    async fn reason(&self, sent: &Sent, block: u64) -> Revert {
+    /// Finds the revert reason, which a receipt lacks, by replaying the call on the transaction's block.
+    async fn revert_reason(&self, sent: &Sent, block: u64) -> Revert {
         match self.registry.rpc.try_call(self.address(), sent.to, &sent.call, block).await {
             Err(ChainError::Reverted(reason)) => reason,
             _ => Revert::Silent,
@@ -266,8 +271,8 @@ impl<'a> Sender<'a> {
     }
 }
 
-/// A pending transaction, for whoever is about to cancel it.
-fn described(Seen { hash, to, value, .. }: &Seen) -> String {
+/// Describes a pending transaction that may be cancelled.
+fn describe_pending(Seen { hash, to, value, .. }: &Seen) -> String {
     let to = to.map_or_else(|| "a new contract".to_owned(), |to| to.to_string());
     format!("{hash}, with {} to {to}", Asset::Eth.money(*value))
 }

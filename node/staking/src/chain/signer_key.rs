@@ -1,4 +1,4 @@
-//! The account that signs: a file with 32 bytes in hex that nobody but its owner may read.
+//! Reads the signing account's key: 32 bytes in hex, in a file only its owner may read.
 
 use std::path::Path;
 

@@ -1,6 +1,6 @@
-//! The system contracts that take the requests of withdrawal addresses: EIP-7002 and EIP-7251.
+//! The system contracts for withdrawal (EIP-7002) and consolidation (EIP-7251) requests.
 //!
-//! They check nothing but the fee, keep whatever they are paid, and hand a few requests to the beacon chain in each block.
+//! They check only the fee, refund nothing, and pass a few requests to the beacon chain in each block.
 
 use std::collections::BTreeSet;
 
@@ -11,14 +11,14 @@ use super::beacon::Beacon;
 use super::error::ChainError;
 use super::registry::{Registry, VIEWS_AT_ONCE};
 
-/// Storage slots of both contracts: the places of the first request and after the last, and where the requests begin.
+/// Storage slots in both contracts: the queue's head index, its tail index, and the start of its entries.
 const HEAD_SLOT: u64 = 2;
 const TAIL_SLOT: u64 = 3;
 const QUEUE_SLOT: u64 = 4;
-/// Each request makes the fee a seventeenth higher, so that nobody could pay for a queue of this length.
+/// Each request raises the fee by a seventeenth, so nobody could afford a queue of this length.
 const MAX_QUEUE: u64 = 8_192;
 
-/// One of the two contracts.
+/// A system contract.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Queue {
     /// Exits and partial withdrawals.
@@ -37,7 +37,7 @@ impl Queue {
         }
     }
 
-    /// The storage slots of a request: its sender, then its calldata.
+    /// Storage slots per request: its sender, then its calldata.
     const fn slots(self) -> u64 {
         match self {
             Self::Withdrawals => 3,
@@ -49,20 +49,21 @@ impl Queue {
 impl Registry {
     /// What a request costs in the next block, in wei.
     pub(crate) async fn request_fee(&self, queue: Queue) -> Result<U256, ChainError> {
-        // An address without code answers with nothing, and would keep the payment.
+        // An address without code returns nothing, and would keep the payment.
         let answer = self.rpc.view(queue.address(), Vec::new()).await?;
         let word = B256::try_from(&answer[..]).map_err(|_| ChainError::NoSystemContract(queue.address()))?;
         Ok(word.into())
     }
 
-    /// The requests of these senders that have not reached the beacon chain: sender, and calldata padded to whole words.
+    /// The requests of these senders that have not reached the beacon chain: sender, and calldata padded to
+    /// whole words.
     pub(crate) async fn queued(
         &self,
         queue: Queue,
         senders: &BTreeSet<Address>,
     ) -> Result<Vec<(Address, Vec<u8>)>, ChainError> {
-        let head: u64 = self.slot(queue, HEAD_SLOT).await?.saturating_to();
-        let tail: u64 = self.slot(queue, TAIL_SLOT).await?.saturating_to();
+        let head: u64 = self.read_slot(queue, HEAD_SLOT).await?.saturating_to();
+        let tail: u64 = self.read_slot(queue, TAIL_SLOT).await?.saturating_to();
         if tail.saturating_sub(head) > MAX_QUEUE {
             return Err(ChainError::Answer {
                 method: "eth_getStorageAt",
@@ -77,7 +78,7 @@ impl Registry {
     /// Waits until the beacon node, if there is one, has reached the execution client's head.
     ///
     /// # Errors
-    /// It stays behind, so what it does not show may be there all the same.
+    /// The beacon node stays behind, so its data may be incomplete.
     pub async fn await_beacon(&self) -> crate::Result<()> {
         match self.beacon() {
             Some(beacon) => self.await_requests(beacon).await,
@@ -85,7 +86,8 @@ impl Registry {
         }
     }
 
-    /// Waits until the beacon node has every deposit, and every request that has left the system contracts by now.
+    /// Waits until the beacon node has every deposit, and every request that has left the system contracts by
+    /// now.
     pub(crate) async fn await_requests(&self, beacon: &Beacon) -> crate::Result<()> {
         Ok(beacon.catch_up(self.rpc.head_time().await?, &self.rules).await?)
     }
@@ -97,18 +99,18 @@ impl Registry {
         senders: &BTreeSet<Address>,
     ) -> Result<Option<(Address, Vec<u8>)>, ChainError> {
         let first = place.saturating_mul(queue.slots()).saturating_add(QUEUE_SLOT);
-        let sender = Address::from_word(self.slot(queue, first).await?.into());
+        let sender = Address::from_word(self.read_slot(queue, first).await?.into());
         if !senders.contains(&sender) {
             return Ok(None);
         }
         let mut calldata = Vec::new();
         for word in 1..queue.slots() {
-            calldata.extend(self.slot(queue, first.saturating_add(word)).await?.to_be_bytes::<32>());
+            calldata.extend(self.read_slot(queue, first.saturating_add(word)).await?.to_be_bytes::<32>());
         }
         Ok(Some((sender, calldata)))
     }
 
-    async fn slot(&self, queue: Queue, slot: u64) -> Result<U256, ChainError> {
+    async fn read_slot(&self, queue: Queue, slot: u64) -> Result<U256, ChainError> {
         self.rpc.storage(queue.address(), U256::from(slot)).await
     }
 }

@@ -12,7 +12,7 @@ pub(super) struct Tokens {
     /// The token contract.
     pub address: Address,
     pub balance: U256,
-    /// What the registry may draw.
+    /// The registry's allowance.
     pub allowance: U256,
 }
 
@@ -36,7 +36,8 @@ impl Registry {
     }
 }
 
-/// Whether a call failed only for want of an approval. The registry draws tokens last, so all its other checks have passed.
+/// Whether a call reverted only for lack of an approval. The registry transfers tokens last, so all other
+/// checks passed.
 pub(super) fn lacks_approval(reason: &Revert) -> bool {
     matches!(reason, Revert::Message(text) if text.contains("allowance"))
         || matches!(reason, Revert::Registry { name: "TokenTransferFailed", .. })

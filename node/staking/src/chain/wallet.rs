@@ -1,4 +1,4 @@
-//! What signs transactions: a key in this process, or a remote signer.
+//! Signs transactions with a local key or a remote signer.
 
 use std::time::Duration;
 
@@ -12,8 +12,8 @@ use super::error::ChainError;
 use super::eth;
 use super::rpc::Rpc;
 
-/// The time for a remote signer's answer: a person may have to approve it.
-const APPROVAL: Duration = Duration::from_secs(300);
+/// Timeout for a remote signer: a person may have to approve the request.
+const SIGNER_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// An account and the means to sign for it.
 pub(super) enum Wallet {
@@ -32,8 +32,8 @@ enum Signed {
 impl Wallet {
     /// A remote signer. `account` chooses among its keys.
     pub async fn remote(url: &str, account: Option<Address>) -> crate::Result<Self> {
-        let rpc = Box::new(Rpc::connect_with(url, APPROVAL).await.map_err(of_the_signer)?);
-        let held: Vec<Address> = rpc.ask("eth_accounts", rpc_params![]).await.map_err(of_the_signer)?;
+        let rpc = Box::new(Rpc::connect_with(url, SIGNER_TIMEOUT).await.map_err(to_signer_error)?);
+        let held: Vec<Address> = rpc.ask("eth_accounts", rpc_params![]).await.map_err(to_signer_error)?;
         let account = match (account, held.as_slice()) {
             (Some(account), _) if held.contains(&account) => account,
             (Some(account), _) => {
@@ -64,7 +64,7 @@ impl Wallet {
             }
             Self::Remote { rpc, account } => (rpc, *account),
         };
-        let mut request = eth::request(account, transaction.to.unwrap_or_default(), &transaction.call);
+        let mut request = eth::call_object(account, transaction.to.unwrap_or_default(), &transaction.call);
         request["chainId"] = json!(U64::from(transaction.chain_id));
         request["nonce"] = json!(U64::from(transaction.nonce));
         request["gas"] = json!(U64::from(transaction.gas_limit));
@@ -76,7 +76,7 @@ impl Wallet {
             }
         }
         let (Signed::Bare(raw) | Signed::Wrapped { raw }) =
-            rpc.ask_once("eth_signTransaction", rpc_params![request]).await.map_err(of_the_signer)?;
+            rpc.ask_once("eth_signTransaction", rpc_params![request]).await.map_err(to_signer_error)?;
         transaction.signed_by(account, &raw).ok_or_else(|| {
             ChainError::Signer(
                 "the signed transaction differs from the requested one and was not sent: check the signer's chain id"
@@ -86,9 +86,9 @@ impl Wallet {
     }
 }
 
-/// The errors of a connection speak of an execution client; here the signer is meant.
+/// Rewords a connection error to name the signer, not an execution client.
 #[expect(clippy::wildcard_enum_match_arm, reason = "a connection raises only these")]
-fn of_the_signer(error: ChainError) -> ChainError {
+fn to_signer_error(error: ChainError) -> ChainError {
     ChainError::Signer(match error {
         ChainError::Url { .. } => {
             "--signer-url must start with http://, https://, ws:// or wss://".to_owned()

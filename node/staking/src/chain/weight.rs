@@ -1,7 +1,8 @@
 //! The effective balance that a cluster will be charged for.
 //!
-//! The contract learns it from the oracles, after the beacon chain. A report that the cluster cannot pay for liquidates it, and whoever
-//! brings the report takes its whole balance. So costs are reckoned by the largest figure that any source gives.
+//! Oracles report it to the contract with a delay. A report that the cluster cannot afford liquidates it, and
+//! the submitter takes its whole balance. So costs are computed from the largest figure that any source
+//! gives.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -21,16 +22,16 @@ use super::quote::Quote;
 use super::registry::Registry;
 use crate::{Result, deposit_data};
 
-/// The contract weighs 32 ether as so many units, and rounds a cluster's up.
+/// The contract's units per 32 ether. It rounds a cluster's total up.
 const UNITS_PER_FEE: u64 = 10_000;
 
-/// Where effective balances come from, beside the contract.
+/// Sources of effective balances, other than the contract.
 #[derive(Default)]
 pub(crate) struct Sources {
     beacon: Option<Beacon>,
-    /// They are taken as still to be made.
+    /// Deposits counted as not yet made.
     deposits: BTreeMap<PublicKeyBytes, Vec<QueuedDeposit>>,
-    /// Ether of each validator, as the user states it.
+    /// User-stated balance per validator, in ether.
     each: Option<u64>,
 }
 
@@ -39,15 +40,15 @@ pub(crate) struct Sources {
 pub struct Weight {
     /// In ether.
     pub ether: u64,
-    /// Validators that count as 32 ether because no source tells of them.
+    /// Number of validators of unknown balance, counted as 32 ether each.
     pub assumed: usize,
-    /// The ether of the largest one.
+    /// Largest balance, in ether.
     pub largest: u64,
 }
 
 impl Weight {
-    /// The ether if the validators that nothing is known of are as large as this.
-    fn presuming(self, each: u64) -> u64 {
+    /// Total ether if each validator of unknown balance has `each` ether.
+    fn ether_assuming(self, each: u64) -> u64 {
         self.ether + each.saturating_sub(MIN_ETHER) * u64::try_from(self.assumed).unwrap_or(0)
     }
 }
@@ -55,20 +56,20 @@ impl Weight {
 /// Validators that are to join a cluster.
 #[derive(Debug, Clone, Copy)]
 pub enum Added<'a> {
-    /// These.
+    /// Keys.
     Keys(&'a [PublicKeyBytes]),
-    /// So many, whose keys are not known.
+    /// Only their number is known.
     Count(u32),
 }
 
-/// What so many ether pay in a block, at this fee for 32.
+/// Cost per block of `ether`, given the fee per 32 ether.
 pub(super) fn burn_rate(fee: U256, ether: u64) -> U256 {
     let units = ether.saturating_mul(UNITS_PER_FEE).div_ceil(MIN_ETHER);
     fee.saturating_mul(U256::from(units)).div_ceil(U256::from(UNITS_PER_FEE))
 }
 
 impl Registry {
-    /// The same, asking this beacon node.
+    /// Connects to this beacon node.
     ///
     /// # Errors
     /// It cannot be used.
@@ -77,10 +78,10 @@ impl Registry {
         Ok(self)
     }
 
-    /// The same, counting the stake in these `deposit_data` files.
+    /// Also counts the stake in these `deposit_data` files.
     ///
     /// # Errors
-    /// One cannot be read.
+    /// One is unreadable.
     pub fn with_deposit_data(mut self, files: &[PathBuf]) -> Result<Self> {
         for entry in deposit_data::read(files)? {
             self.sources
@@ -92,7 +93,7 @@ impl Registry {
         Ok(self)
     }
 
-    /// The same, counting at least so many ether for each validator.
+    /// Counts at least this many ether for each validator.
     #[must_use]
     pub fn with_effective_balance(mut self, ether: u32) -> Self {
         self.sources.each = Some(MIN_ETHER.max(ether.into()));
@@ -110,12 +111,12 @@ impl Registry {
         self.sources.beacon.as_ref()
     }
 
-    /// Whether any source tells one validator from another.
+    /// Whether any source has per-validator balances.
     pub(super) fn weighs_by_key(&self) -> bool {
         self.beacon().is_some() || !self.sources.deposits.is_empty()
     }
 
-    /// Weighs validators by all sources.
+    /// Sums effective balances.
     ///
     /// # Errors
     /// The beacon node fails.
@@ -130,8 +131,8 @@ impl Registry {
         })
     }
 
-    /// Weighs what somebody else has seen of the beacon chain, with the other sources.
-    pub(crate) fn weigh_seen(&self, stakes: &[Stake]) -> Weight {
+    /// Sums the effective balances of already fetched stakes and the other sources.
+    pub(crate) fn weigh_stakes(&self, stakes: &[Stake]) -> Weight {
         self.weight(stakes, self.sources.each)
     }
 
@@ -148,7 +149,7 @@ impl Registry {
         }
         for (stake, mut seen) in stakes.iter().zip(ether_of_each(&stakes)) {
             if self.beacon().is_none() && self.sources.deposits.contains_key(&stake.public_key) {
-                // The credentials in a top-up are not those that count.
+                // A top-up's credentials do not count.
                 seen = seen.max(MAX_ETHER.min(stake.deposited() / GWEI_PER_ETHER));
             }
             let known = stake.credentials().map(|_| seen).max(each);
@@ -159,8 +160,8 @@ impl Registry {
         weight
     }
 
-    /// The ether of a cluster's registered validators, beside new ones of up to `beside` ether. Says what it assumes.
-    async fn ether_of(
+    /// Total ether of a cluster's registered validators. `beside` is the largest new one's. Logs assumptions.
+    async fn registered_ether(
         &self,
         history: &History,
         ids: &[OperatorId],
@@ -170,23 +171,23 @@ impl Registry {
         let (keys, cluster) = (history.validators_of(ids), history.cluster(ids));
         let weight = self.weight(&self.stakes(&keys).await?, each);
         if self.beacon().is_some() {
-            // They wait for their deposits, and would use up what is paid for the others.
+            // Their deposits are still to come, and would shorten the cluster's runway.
             let presumed = weight.largest.max(beside);
             if weight.assumed > 0 {
                 let assumed = format!(
                     "{presumed} ETH for {} without a deposit",
                     plural(weight.assumed, "registered validator")
                 );
-                self.tell(ids, &assumed, &self.remedy(&[], true));
+                self.note_assumption(ids, &assumed, &self.remedy(&[], true));
             }
-            return Ok(weight.presuming(presumed));
+            return Ok(weight.ether_assuming(presumed));
         }
         if weight.assumed > 0 {
             let assumed = format!(
                 "the effective balance recorded in the contract for {}",
                 plural(weight.assumed, "registered validator")
             );
-            self.tell(ids, &assumed, &self.remedy(&["give --beacon-url"], beside == 0));
+            self.note_assumption(ids, &assumed, &self.remedy(&["give --beacon-url"], beside == 0));
         }
         let deposits = keys.iter().filter_map(|key| self.sources.deposits.get(key)).flatten();
         let added = deposits.map(|deposit| deposit.amount / GWEI_PER_ETHER).fold(0, u64::saturating_add);
@@ -194,13 +195,13 @@ impl Registry {
         if added == 0 || self.asset() != Asset::Eth || !cluster.cluster.active {
             return Ok(weight.ether);
         }
-        // Once the oracles have reported more than the least, deposits may be top-ups of that.
+        // If the oracles reported more than the minimum, deposits may be top-ups of that.
         let reported = self.effective_balance(history.owner, &cluster).await?;
         let topped_up = reported.saturating_add(added).min(MAX_ETHER * count);
         Ok(if reported > MIN_ETHER * count { weight.ether.max(topped_up) } else { weight.ether })
     }
 
-    /// A cluster's funds at the larger of the contract's effective balance and this one.
+    /// Recomputes `funds` for `ether` of effective balance, if that costs more.
     ///
     /// # Errors
     /// [`ChainError`]
@@ -218,7 +219,7 @@ impl Registry {
         Ok(Funds { burn_rate, collateral: self.collateral(Books::Current, burn_rate, count).await?, ..funds })
     }
 
-    /// An existing cluster's funds once the oracles have reported. Says what it assumes.
+    /// An existing cluster's funds once the oracles have reported. Logs its assumptions.
     ///
     /// # Errors
     /// The contract or the beacon node cannot be asked.
@@ -228,7 +229,7 @@ impl Registry {
         if now.asset != Asset::Eth {
             return Ok(now);
         }
-        let ether = self.ether_of(history, ids, self.sources.each, 0).await?;
+        let ether = self.registered_ether(history, ids, self.sources.each, 0).await?;
         let later = self.at_stake(&cluster, now, ether).await?;
         if later.burn_rate > now.burn_rate {
             self.out.warn(format_args!(
@@ -239,7 +240,8 @@ impl Registry {
         Ok(later)
     }
 
-    /// Quotes a new or existing cluster with more validators, once the oracles have reported. Says what it assumes.
+    /// Quotes a new or existing cluster with more validators, once the oracles have reported. Logs its
+    /// assumptions.
     ///
     /// # Errors
     /// As [`Self::outlook`].
@@ -265,19 +267,20 @@ impl Registry {
             }
         };
         if new.assumed > 0 {
-            self.tell(
+            self.note_assumption(
                 ids,
                 &format!("32 ETH of effective balance for {}", plural(new.assumed, "new validator")),
                 &self.remedy(&[], true),
             );
         }
-        // A stated balance is about the new validators, if there are any.
+        // A stated balance applies to the new validators, if any.
         let (each, beside) = if count == 0 { (each, 0) } else { (None, new.largest) };
-        let old = self.ether_of(history, ids, each, beside).await?;
+        let old = self.registered_ether(history, ids, each, beside).await?;
         Ok(self.quote_at(history.owner, &history.cluster(ids), old, (count, new.ether)).await?)
     }
 
-    /// How to tell the stake of validators, beside these `ways`. It advises no option that was given, or that does not count for them.
+    /// Lists `ways` and the other options for supplying validators' stake, except those already given or not
+    /// applicable.
     fn remedy(&self, ways: &[&str], may_state: bool) -> String {
         let deposits = if self.sources.deposits.is_empty() {
             "give --deposit-data"
@@ -288,7 +291,7 @@ impl Registry {
         ways.iter().copied().chain([deposits]).chain(stated).collect::<Vec<_>>().join(", or ")
     }
 
-    fn tell(&self, ids: &[OperatorId], assumed: &str, remedy: &str) {
+    fn note_assumption(&self, ids: &[OperatorId], assumed: &str, remedy: &str) {
         if self.asset() == Asset::Eth {
             self.out.note(format_args!(
                 "cluster {}: assuming {assumed}. If the real balance is higher, the oracle report can liquidate the cluster, \

@@ -1,4 +1,5 @@
-//! Deposit data against the validators and the beacon chain: one valid deposit for each, none for any other key, and no stake that ends elsewhere.
+//! Checks deposit data against the validators and the beacon chain: one valid deposit each, none for other
+//! keys, and the right withdrawal address.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -10,7 +11,7 @@ use types::{ForkVersion, PublicKeyBytes, Root};
 
 use super::Check;
 use super::report::{Candidate, Verdict};
-use super::stakes::Views;
+use super::stakes::StakeViews;
 use crate::chain::Registry;
 use crate::chain::nodes::Answer;
 use crate::deposit_data::{self, Entry};
@@ -48,7 +49,8 @@ impl DepositData {
     }
 }
 
-/// The fork version that deposits must be signed for. That of a public chain wins over the given one, with a warning if they differ.
+/// The fork version that deposits must be signed for. That of a public chain wins over the given one, with a
+/// warning if they differ.
 fn fork_version(network: &str, given: Option<ForkVersion>, warn: impl FnOnce(String)) -> Result<ForkVersion> {
     let Some(public) = chain_of(network) else {
         return given.ok_or_else(|| {
@@ -64,7 +66,7 @@ fn fork_version(network: &str, given: Option<ForkVersion>, warn: impl FnOnce(Str
 }
 
 impl Deposits {
-    /// Queues the deposits behind what these validators have.
+    /// Appends the planned deposits to these stakes.
     pub fn add_to(&self, stakes: &mut [Stake]) {
         for stake in stakes {
             let queued = |entry: &Entry| QueuedDeposit {
@@ -77,8 +79,8 @@ impl Deposits {
         }
     }
 
-    /// Adds findings to each validator, and a validator for each deposit that has none: nobody is known to run it.
-    pub fn check(mut self, args: &Check, views: &Views, validators: &mut Vec<Candidate>) {
+    /// Adds findings to each validator, and a failing entry for each deposit whose key is not among them.
+    pub fn check(mut self, args: &Check, views: &StakeViews, validators: &mut Vec<Candidate>) {
         for one in validators.iter_mut() {
             let (entries, doubt) =
                 (self.by_key.remove(&one.public_key).unwrap_or_default(), views.doubt(&one.operators));
@@ -115,7 +117,7 @@ impl Deposits {
         one: &Candidate,
         entries: &[Entry],
         args: &Check,
-        views: &Views,
+        views: &StakeViews,
     ) -> Result<Verdict, String> {
         let [entry] = entries else {
             return Err(format!(
@@ -124,21 +126,22 @@ impl Deposits {
             ));
         };
         entry.verify(self.fork)?;
-        credentials(entry.credentials, self.withdrawal, args)?;
+        check_credentials(entry.credentials, self.withdrawal, args)?;
         let mut seen: Vec<_> = views.of(&one.public_key).cloned().collect();
         if one.index.is_some() && seen.iter().all(|stake| stake.validator.is_none()) {
             return Err(ON_CHAIN.to_owned());
         }
         seen.extend(seen.is_empty().then(|| Stake::none(one.public_key)));
-        let verdicts: Result<Vec<_>, _> = seen.iter().map(|stake| self.after(stake, entry, args)).collect();
+        let verdicts: Result<Vec<_>, _> =
+            seen.iter().map(|stake| self.judge_on_top_of(stake, entry, args)).collect();
         Ok(verdicts?.into_iter().max().unwrap_or((Answer::Unknown, String::new())))
     }
 
-    /// What becomes of a valid deposit behind what the key has already.
-    fn after(&self, stake: &Stake, entry: &Entry, args: &Check) -> Result<Verdict, String> {
+    /// Judges a valid deposit on top of the key's existing stake.
+    fn judge_on_top_of(&self, stake: &Stake, entry: &Entry, args: &Check) -> Result<Verdict, String> {
         let place = if stake.validator.is_some() { "on the beacon chain" } else { "in the deposit queue" };
         let counting = stake.credentials().unwrap_or(entry.credentials);
-        let to = credentials(counting, self.withdrawal, args)
+        let to = check_credentials(counting, self.withdrawal, args)
             .map_err(|why| format!("an earlier deposit {place} takes precedence, and it {why}"))?;
         let (before, amount) = (stake.deposited(), ether(entry.gwei));
         let (total, most) = (before.saturating_add(entry.gwei), max_ether(&counting));
@@ -182,12 +185,12 @@ impl Deposits {
     }
 }
 
-/// Holds the withdrawal address on the beacon chain against this one.
-pub fn check_withdrawal(withdrawal: Address, args: &Check, views: &Views, validators: &mut [Candidate]) {
+/// Checks the validators' withdrawal address on the beacon chain.
+pub fn check_withdrawal(withdrawal: Address, args: &Check, views: &StakeViews, validators: &mut [Candidate]) {
     for one in validators {
         let judge = |stake: &Stake| match stake
             .credentials()
-            .map(|found| credentials(found, withdrawal, args))
+            .map(|found| check_credentials(found, withdrawal, args))
         {
             None => (Answer::Unknown, "the beacon chain has no deposit for this validator yet".to_owned()),
             Some(Err(why)) => (Answer::No, why),
@@ -202,8 +205,8 @@ pub fn check_withdrawal(withdrawal: Address, args: &Check, views: &Views, valida
     }
 }
 
-/// Says where these credentials withdraw to, or what is wrong with that.
-fn credentials(found: Root, wanted: Address, args: &Check) -> Result<String, String> {
+/// Returns the credentials' address as text, or why they are wrong.
+fn check_credentials(found: Root, wanted: Address, args: &Check) -> Result<String, String> {
     let (kind, address) = (found.0[0], Address::from_word(found));
     if !(1..=COMPOUNDING).contains(&kind) {
         Err(format!("has 0x{kind:02x} credentials, which have no withdrawal address"))

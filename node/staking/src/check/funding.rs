@@ -10,16 +10,16 @@ use types::{OperatorId, PublicKeyBytes};
 
 use super::deposits::Deposits;
 use super::report::{Candidate, Verdict};
-use super::stakes::Views;
+use super::stakes::StakeViews;
 use crate::chain::history::History;
 use crate::chain::nodes::Answer;
 use crate::chain::{Asset, ChainError, Funds, Registry, Weight};
 
-/// A cluster of validators under examination.
+/// A cluster whose funding is checked.
 pub struct Cluster {
     owner: Address,
     pub operators: Vec<OperatorId>,
-    /// All of its validators: any of them can make it run dry.
+    /// All its validators, since each one adds to the fees.
     pub keys: Vec<PublicKeyBytes>,
     tuple: ClusterRef,
     funds: Funds,
@@ -52,14 +52,14 @@ pub async fn clusters(
 pub async fn check(
     registry: &Registry,
     cluster: &Cluster,
-    views: &Views,
+    views: &StakeViews,
     deposits: Option<&Deposits>,
     days: u32,
     validators: &mut [Candidate],
 ) -> Result<(), ChainError> {
     let weigh = |mut stakes: Vec<Stake>| {
         deposits.into_iter().for_each(|deposits| deposits.add_to(&mut stakes));
-        registry.weigh_seen(&stakes)
+        registry.weigh_stakes(&stakes)
     };
     let unseen = || weigh(cluster.keys.iter().copied().map(Stake::none).collect());
     let weight =
@@ -68,11 +68,11 @@ pub async fn check(
     let named = |(answer, words): Verdict| {
         (answer, format!("cluster {} of {} {words}", listed(&cluster.operators), cluster.owner))
     };
-    let mut funded = named(funded(registry, &funds, days));
+    let mut funded = named(judge_runway(registry, &funds, days));
     if funds.burn_rate > cluster.funds.burn_rate {
         funded.1 = format!("once the oracles report {} ETH, {}", weight.ether, funded.1);
     }
-    let stake = named(stake(weight, views.doubt(&cluster.operators)));
+    let stake = named(judge_stake(weight, views.doubt(&cluster.operators)));
     for one in validators
         .iter_mut()
         .filter(|one| one.owner == Some(cluster.owner) && one.operators == cluster.operators)
@@ -85,7 +85,7 @@ pub async fn check(
     Ok(())
 }
 
-fn funded(registry: &Registry, funds: &Funds, days: u32) -> Verdict {
+fn judge_runway(registry: &Registry, funds: &Funds, days: u32) -> Verdict {
     let missing = funds.asset.money(funds.deposit_for(registry.blocks_in(days)));
     match registry.runway_days(funds) {
         _ if funds.is_liquidated => (Answer::No, "is liquidated: reactivate it".to_owned()),
@@ -104,7 +104,7 @@ fn funded(registry: &Registry, funds: &Funds, days: u32) -> Verdict {
     }
 }
 
-fn stake(Weight { ether, assumed, largest }: Weight, doubt: Option<String>) -> Verdict {
+fn judge_stake(Weight { ether, assumed, largest }: Weight, doubt: Option<String>) -> Verdict {
     let validators = plural(assumed, "validator");
     match doubt {
         _ if assumed == 0 => (Answer::Yes, format!("has {ether} ETH of effective balance")),

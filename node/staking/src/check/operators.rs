@@ -1,4 +1,4 @@
-//! What running nodes say: is each operator heard, at the registry's head, and able to use its shares?
+//! Checks with running nodes that each operator is online, synced, and able to use its shares.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ const LAG_BLOCKS: u64 = 8;
 const NOT_CONFIRMED: &str = "--api-url must point to a node that follows the validator and has fetched its beacon chain status. Just after a registration, \
                              try again in an epoch";
 
-type Known = BTreeMap<PublicKeyBytes, Validator>;
+type KnownValidators = BTreeMap<PublicKeyBytes, Validator>;
 
 /// Adds the findings about each registered validator's operators.
 pub async fn check(registry: &Registry, args: &Check, validators: &mut [Candidate]) -> crate::Result<()> {
@@ -31,15 +31,16 @@ pub async fn check(registry: &Registry, args: &Check, validators: &mut [Candidat
     let readable = registry.block_number().await?.saturating_sub(registry.rules.follow_distance);
     let own_nodes = join_all(keys.iter().map(|(id, keys)| ask_operator(registry, args, *id, keys))).await;
     let activities = try_activity(args.observer_api.as_ref(), registry, &ids).await;
-    let has_listener_failed = args.observer_api.is_some() && activities.is_err();
+    let has_observer_failed = args.observer_api.is_some() && activities.is_err();
     let activities = activities.unwrap_or_else(|error| vec![Activity::unknown(&error); ids.len()]);
     for ((id, own), activity) in ids.into_iter().zip(own_nodes).zip(activities) {
         let named = |(answer, words): Verdict| (answer, format!("operator {id}: {words}"));
-        let heard = named(heard(activity, own.as_ref().ok().map(|(status, _)| status), has_listener_failed));
+        let heard =
+            named(judge_heard(activity, own.as_ref().ok().map(|(status, _)| status), has_observer_failed));
         for one in validators.iter_mut().filter(|one| one.operators.contains(&id)) {
             let (at_head, share) = match &own {
                 Ok((status, known)) => {
-                    (at_head(status, known.get(&one.public_key), readable), share(one, known))
+                    (judge_synced(status, known.get(&one.public_key), readable), judge_share(one, known))
                 }
                 Err(error) => ((Answer::Unknown, error.clone()), (Answer::Unknown, error.clone())),
             };
@@ -48,9 +49,9 @@ pub async fn check(registry: &Registry, args: &Check, validators: &mut [Candidat
             one.record("operator_share", named(share));
         }
     }
-    let listener = ask_listener(registry, args, validators).await;
+    let observer = ask_observer(registry, args, validators).await;
     for one in validators {
-        one.deposit_doubt = match &listener {
+        one.deposit_doubt = match &observer {
             Ok(known) => (!is_absent(one, known)).then(|| NOT_CONFIRMED.to_owned()),
             Err(error) => Some(format!("the node at --api-url failed ({error})")),
         };
@@ -63,12 +64,12 @@ async fn ask_operator(
     args: &Check,
     id: OperatorId,
     keys: &[PublicKeyBytes],
-) -> Result<(Status, Known), String> {
+) -> Result<(Status, KnownValidators), String> {
     let (node, status) = open(registry, args, id).await?;
     Ok((status, node.validators(keys).await?))
 }
 
-/// An operator's own node.
+/// Connects to its node.
 pub(super) async fn open(
     registry: &Registry,
     args: &Check,
@@ -84,13 +85,13 @@ pub(super) async fn open(
     Ok((node, status))
 }
 
-/// An observer cannot vouch for shares, but it knows of an earlier deposit.
-async fn ask_listener(
+/// Queries the observer, which has no shares but sees earlier deposits.
+async fn ask_observer(
     registry: &Registry,
     args: &Check,
     validators: &mut [Candidate],
-) -> Result<Known, String> {
-    let Some(url) = &args.observer_api else { return Ok(Known::new()) };
+) -> Result<KnownValidators, String> {
+    let Some(url) = &args.observer_api else { return Ok(KnownValidators::new()) };
     let (node, _) = Node::open(url, registry).await?;
     let keys: Vec<_> = validators.iter().map(|one| one.public_key).collect();
     let known = node.validators(&keys).await?;
@@ -100,16 +101,16 @@ async fn ask_listener(
     Ok(known)
 }
 
-/// Whether the beacon chain is known not to have the validator. The user chose the listener, so it decides if it follows the validator.
-/// Otherwise it takes a quorum of the operators.
-fn is_absent(one: &Candidate, listener: &Known) -> bool {
+/// Whether the validator is known not to be on the beacon chain. The user's observer decides if it follows
+/// the validator; otherwise a quorum of the operators does.
+fn is_absent(one: &Candidate, observer: &KnownValidators) -> bool {
     let has_quorum = one.absent_at.saturating_mul(3) > one.operators.len().saturating_mul(2);
-    listener.get(&one.public_key).map_or(has_quorum, |known| known.on_beacon_chain == Some(false))
+    observer.get(&one.public_key).map_or(has_quorum, |known| known.on_beacon_chain == Some(false))
 }
 
-/// An operator without duties sends no messages, so its own node's connections stand in for them. They never outweigh what the
-/// listener has found, or might have found had it answered.
-fn heard(activity: Activity, own: Option<&Status>, has_listener_failed: bool) -> Verdict {
+/// Judges whether an operator is online. One without duties sends no messages, so its node's peer count is
+/// used, but never against the observer's result or if the observer failed.
+fn judge_heard(activity: Activity, own: Option<&Status>, has_observer_failed: bool) -> Verdict {
     let is_idle = |status: &&Status| status.validators.by_state.get("ready").is_none_or(|count| *count == 0);
     match own
         .filter(is_idle)
@@ -117,24 +118,25 @@ fn heard(activity: Activity, own: Option<&Status>, has_listener_failed: bool) ->
         .map(|status| status.peers.connected)
     {
         Some(0) => (Answer::No, "its node has no peers".to_owned()),
-        Some(peers) if !has_listener_failed => {
+        Some(peers) if !has_observer_failed => {
             (Answer::Yes, format!("no duties yet; its node is reachable and has {}", plural(peers, "peer")))
         }
         _ => (activity.heard, activity.heard_because),
     }
 }
 
-/// Whether a sentence of an older node, which has no codes, is about committees without a quorum.
-fn is_of_a_quorum(sentence: &str) -> bool {
+/// Whether a message of an older node, which has no codes, is about committees without a quorum.
+fn is_quorum_message(sentence: &str) -> bool {
     (sentence.starts_with("committee 0x") && sentence.contains(" has no quorum: "))
         || sentence.ends_with(" more committees have no quorum")
 }
 
-/// What keeps a node from this validator's duties: its own obstacles, and the validator's committee. Its other committees are others' business.
+/// Returns why a node cannot do this validator's duties: faults of the node, or of this committee. Its other
+/// committees are ignored.
 fn obstacles(status: &Status, validator: Option<&Validator>) -> Vec<String> {
     let is_of_the_node = |(place, sentence): &(usize, &String)| match status.not_ready_codes.get(*place) {
         Some(code) => code != Code::NoCommitteeWorks.name(),
-        None => !is_of_a_quorum(sentence),
+        None => !is_quorum_message(sentence),
     };
     let of_the_node = status.not_ready_because.iter().enumerate().filter(is_of_the_node);
     let mut why: Vec<_> = of_the_node.map(|(_, sentence)| sentence.clone()).collect();
@@ -148,12 +150,12 @@ fn obstacles(status: &Status, validator: Option<&Validator>) -> Vec<String> {
     } else {
         let all = status.not_ready_because.iter().chain(&status.notes);
         let own = format!("committee {committee_id} ");
-        why.extend(all.filter(|sentence| is_of_a_quorum(sentence) && sentence.starts_with(&own)).cloned());
+        why.extend(all.filter(|sentence| is_quorum_message(sentence) && sentence.starts_with(&own)).cloned());
     }
     why
 }
 
-fn at_head(status: &Status, validator: Option<&Validator>, readable: u64) -> Verdict {
+fn judge_synced(status: &Status, validator: Option<&Validator>, readable: u64) -> Verdict {
     let why = obstacles(status, validator);
     let state = validator.and_then(|validator| validator.committee_state.as_deref());
     let is_unjudged = state.is_some_and(|state| State::parse(state).is_none_or(|it| it == State::Unknown));
@@ -171,7 +173,7 @@ fn at_head(status: &Status, validator: Option<&Validator>, readable: u64) -> Ver
     }
 }
 
-fn share(one: &mut Candidate, known: &Known) -> Verdict {
+fn judge_share(one: &mut Candidate, known: &KnownValidators) -> Verdict {
     let Some(Validator { index, on_beacon_chain, owner, state, because, .. }) = known.get(&one.public_key)
     else {
         return (Answer::No, "its node has no share of this validator".to_owned());
@@ -199,7 +201,7 @@ mod tests {
         let (committee_id, committee_state) = (committee_id.to_owned(), state.map(str::to_owned));
         let mut status = status.clone();
         status.registry.block = Some(5);
-        at_head(&status, Some(&Validator { committee_id, committee_state, ..Validator::default() }), 5).0
+        judge_synced(&status, Some(&Validator { committee_id, committee_state, ..Validator::default() }), 5).0
     }
 
     fn unready(because: &[&str], codes: &[Code]) -> Status {

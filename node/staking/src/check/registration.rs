@@ -1,4 +1,4 @@
-//! What the chain says: is each validator registered so that nodes accept it, and where do its rewards go?
+//! Checks on chain that nodes will accept each validator's registration, and checks its fee recipient.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ use crate::chain::history::{History, RegisteredOperator, Registration};
 use crate::chain::nodes::Answer;
 use crate::chain::selection::Selected;
 use crate::chain::{ChainError, Registry};
-use crate::register::ignored_for;
+use crate::register::ignored_message;
 
 /// Examines validators of one owner.
 pub async fn check(
@@ -27,20 +27,20 @@ pub async fn check(
     let (owner, registrations, head) =
         (history.owner, history.registrations(), registry.block_number().await?);
     let (recipient, mut committees, mut candidates) =
-        (fee_recipient(history, args), BTreeMap::new(), Vec::new());
+        (judge_fee_recipient(history, args), BTreeMap::new(), Vec::new());
     for Selected { key, item, .. } in named {
         let (mut one, claim) = (Candidate::new(*key, Some(owner)), history.claim(key));
         if let Some(registration) = registrations.get(key) {
             let ids = &registration.operators;
             let operators = committees.entry(ids).or_insert_with(|| history.operators(ids));
             (one.operators, one.block) = (ids.clone(), Some(registration.block));
-            let ignored = claim.ignored_for.map(|holder| (Answer::No, ignored_for(holder)));
+            let ignored = claim.ignored_for.map(|holder| (Answer::No, ignored_message(holder)));
             one.record(
                 "registered",
                 ignored
-                    .unwrap_or_else(|| confirmed(registration.block, head, registry.rules.follow_distance)),
+                    .unwrap_or_else(|| judge_depth(registration.block, head, registry.rules.follow_distance)),
             );
-            let shares = match shares(*key, owner, registration, operators, item.as_ref()) {
+            let shares = match verify_shares(*key, owner, registration, operators, item.as_ref()) {
                 Ok(()) => (
                     Answer::Yes,
                     "the shares are signed for the correct nonce, and combine to the validator's key"
@@ -59,7 +59,7 @@ pub async fn check(
     Ok(candidates)
 }
 
-fn fee_recipient(history: &History, args: &Check) -> Verdict {
+fn judge_fee_recipient(history: &History, args: &Check) -> Verdict {
     let recipient = history.fee_recipient();
     match args.fee_recipient.filter(|wanted| *wanted != recipient) {
         Some(wanted) => (
@@ -77,7 +77,7 @@ fn fee_recipient(history: &History, args: &Check) -> Verdict {
     }
 }
 
-fn confirmed(block: u64, head: u64, follow_distance: u64) -> Verdict {
+fn judge_depth(block: u64, head: u64, follow_distance: u64) -> Verdict {
     match block.saturating_add(follow_distance).saturating_sub(head) {
         0 => (Answer::Yes, format!("in block {block}")),
         left => (
@@ -88,7 +88,7 @@ fn confirmed(block: u64, head: u64, follow_distance: u64) -> Verdict {
 }
 
 /// Judges the shares that are on chain, with the nonce that nodes count for them.
-fn shares(
+fn verify_shares(
     key: PublicKeyBytes,
     owner: Address,
     registration: &Registration<'_>,

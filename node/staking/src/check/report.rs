@@ -1,4 +1,4 @@
-//! Findings about validators, and their sum.
+//! The findings and the final report.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -11,9 +11,9 @@ use types::{OperatorId, PublicKeyBytes};
 
 use crate::chain::nodes::Answer;
 
-/// Validators that the text names under one fault. JSON has all.
+/// Validators listed per fault in the text. JSON has all.
 const NAMED: usize = 3;
-/// Characters kept of a reason, which may quote a stranger's node.
+/// Length limit of a reason, which may quote an untrusted node.
 const MAX_REASON: usize = 400;
 
 /// An answer with its reason.
@@ -55,13 +55,13 @@ pub struct Candidate {
     pub public_key: PublicKeyBytes,
     /// None if only the deposit data name it.
     pub owner: Option<Address>,
-    /// As registered; none if it is not.
+    /// Its operators, if registered.
     pub operators: Vec<OperatorId>,
     /// The block of its registration.
     pub block: Option<u64>,
     /// Its index on the beacon chain, if a node knows one.
     pub index: Option<u64>,
-    /// Its operators whose beacon nodes do not know it.
+    /// How many operators report no such validator.
     #[serde(skip)]
     pub(super) absent_at: usize,
     /// Why an earlier deposit is not ruled out; `None` if it is.
@@ -110,12 +110,12 @@ struct Shared {
     examples: Vec<PublicKeyBytes>,
 }
 
-/// What a check found.
+/// The check's result.
 #[derive(Debug, Serialize)]
 pub struct Report {
     /// The worst answer of all validators.
     pub ready: Answer,
-    /// The worst last, where the eye ends.
+    /// Sorted with the worst last.
     checks: Vec<Shared>,
     /// Each with its faults.
     pub validators: Vec<Candidate>,

@@ -1,7 +1,7 @@
-//! What the beacon chain holds for the validators, as the sources at hand see it.
+//! Fetches the validators' beacon chain stakes from the available sources.
 //!
-//! The user's own beacon node or listener decides alone. Otherwise it takes a quorum of a cluster's operators, and the worst answer counts:
-//! one that lies can withhold a yes, and never cause one.
+//! The user's own beacon node or observer decides alone. Otherwise a quorum of a cluster's operators must
+//! respond, and the worst answer counts: a liar can block a yes, but never cause one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,17 +18,18 @@ use crate::chain::nodes::Node;
 
 type View = BTreeMap<PublicKeyBytes, Stake>;
 
-/// The answers.
+/// Stake data.
 #[derive(Default)]
-pub struct Views {
+pub struct StakeViews {
     /// By operator; `None` is the user's own source.
     answers: BTreeMap<Option<OperatorId>, View>,
-    /// Why the user's own source gave none.
+    /// Why the user's own source failed.
     failure: Option<String>,
 }
 
-impl Views {
-    /// Asks about all validators of these clusters, and the user's own source also about those that are not registered.
+impl StakeViews {
+    /// Fetches the stakes of these clusters' validators and, from the user's own source, of unregistered ones
+    /// too.
     pub async fn ask(
         registry: &Registry,
         args: &Check,
@@ -73,17 +74,17 @@ impl Views {
         }
     }
 
-    /// Every answer about a key.
+    /// Each source's stake data.
     pub fn of(&self, key: &PublicKeyBytes) -> impl Iterator<Item = &Stake> {
         self.answers.values().filter_map(move |view| view.get(key))
     }
 
-    /// Every answer about all of these keys.
+    /// Each source's stakes for all `keys`.
     pub fn of_all(&self, keys: &[PublicKeyBytes]) -> impl Iterator<Item = Vec<Stake>> {
         self.answers.values().filter_map(move |view| keys.iter().map(|key| view.get(key).cloned()).collect())
     }
 
-    /// Why the answers about the validators of these operators are not enough, if they are not.
+    /// Returns why too few sources responded for these operators' validators, if so.
     pub fn doubt(&self, operators: &[OperatorId]) -> Option<String> {
         let answered = operators.iter().filter(|id| self.answers.contains_key(&Some(**id))).count();
         let is_enough = self.answers.contains_key(&None) || answered * 3 > operators.len() * 2;

@@ -135,8 +135,8 @@ fn the_point_at_infinity_signs_nothing() {
 
 #[test]
 fn a_file_that_is_none_is_refused_with_cause_and_remedy() {
-    let folder = tempfile::tempdir().unwrap();
-    let files = [folder.path().join("first.json"), folder.path().join("second.json")];
+    let dir = tempfile::tempdir().unwrap();
+    let files = [dir.path().join("first.json"), dir.path().join("second.json")];
     let good = launchpad(credentials(), ETHER, HOODI);
     let list = |changes| json!([good, changed(&good, &changes)]).to_string();
     std::fs::write(&files[0], list(json!({}))).unwrap();

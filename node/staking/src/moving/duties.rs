@@ -1,4 +1,4 @@
-//! The duties that moving validators are known to have: blocks, and seats in a sync committee.
+//! Fetches moving validators' known duties: block proposals and sync committee seats.
 
 use std::collections::BTreeSet;
 
@@ -9,21 +9,21 @@ use super::Mover;
 
 const OPTIMISTIC: &str = "the beacon node's head is optimistic";
 
-/// The blocks that some validators are to propose, from one slot on.
+/// Some validators' upcoming block proposals.
 #[derive(Debug, Clone, Default)]
 pub struct Schedule {
-    /// That slot.
+    /// From when.
     pub from: Slot,
     /// In the order of their slots.
     pub proposals: Vec<beacon::ProposerDuty>,
     /// The last slot whose proposer is known, if any is.
     pub known_until: Option<Slot>,
-    /// Why that is not the end of the next epoch.
+    /// Why later proposers are unknown.
     pub unknown: Option<String>,
 }
 
 impl Mover<'_> {
-    /// The chain fixes the proposers of this epoch and the next, and no later ones.
+    /// Fetches proposals in this epoch and the next; later ones are not fixed.
     pub(super) async fn schedule(&self, keys: &[PublicKeyBytes], from: Slot) -> Schedule {
         let (rules, keys) = (&self.registry.rules, BTreeSet::from_iter(keys));
         let mut schedule = Schedule { from, ..Schedule::default() };
@@ -42,14 +42,14 @@ impl Mover<'_> {
         schedule
     }
 
-    /// One for each slot of the epoch that is not before `from`.
+    /// Returns the epoch's proposers from slot `from` on.
     async fn proposers(&self, epoch: Epoch, from: Slot) -> Result<Vec<beacon::ProposerDuty>, String> {
         let answer = self.beacon.nodes().proposer_duties(epoch).await.map_err(|error| error.to_string())?;
         if answer.execution_optimistic {
             return Err(OPTIMISTIC.to_owned());
         }
         let rules = &self.registry.rules;
-        // A node that lacks the blocks which fix the proposers names others, without an error.
+        // A lagging beacon node returns wrong proposers, without an error.
         let fixed_by = rules.first_slot(epoch.saturating_sub(1)).saturating_sub(1);
         let head = self.beacon.head_slot();
         if head < fixed_by {
@@ -65,7 +65,7 @@ impl Mover<'_> {
         (rules.first_slot(epoch).max(from).get().max(1)..=rules.last_slot(epoch).get()).map(of).collect()
     }
 
-    /// Those of these validators that are in the sync committee of an epoch.
+    /// Returns these validators' sync committee duties in an epoch.
     pub(super) async fn seats(
         &self,
         epoch: Epoch,

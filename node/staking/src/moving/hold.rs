@@ -1,4 +1,4 @@
-//! The wait before the old signer is stopped, for a time at which no block is known to be lost.
+//! Delays stopping the old signer until no known block proposal would be missed.
 
 use common::words::plural;
 use types::{PublicKeyBytes, Slot};
@@ -7,7 +7,7 @@ use super::duties::Schedule;
 use super::{Move, Mover};
 use crate::Result;
 
-/// For so many slots a beacon node that does not name the proposers is asked again.
+/// Slots for which a failed request for proposer duties is retried.
 const RETRY_SLOTS: u64 = 2;
 const NOT_YET: &str = "if an old validator client still runs, do not stop it yet";
 
@@ -16,12 +16,12 @@ const NOT_YET: &str = "if an old validator client still runs, do not stop it yet
 enum Verdict {
     Go,
     Wait,
-    /// End this run, with the validators still at work.
+    /// End this run; the validators keep running.
     Stop,
 }
 
-/// How a wait has ended.
-pub enum Held {
+/// The result of a wait.
+pub enum HoldOutcome {
     /// The move goes on at once.
     No,
     /// Time has passed, so what was checked before must be checked again.
@@ -30,19 +30,20 @@ pub enum Held {
     Stopped(String),
 }
 
-/// The limits of all such waits of one run.
-pub struct Hold {
-    /// From this slot on the move goes ahead anyway: among many validators one nearly always has a block ahead.
+/// Deadlines for waiting on proposals.
+pub struct ProposalHold {
+    /// Slot from which the move proceeds anyway: among many validators, one nearly always has a proposal
+    /// ahead.
     go_at: Slot,
-    /// When this run's time is over.
+    /// Slot at which this run ends.
     stop_at: Slot,
     unknown_since: Option<Slot>,
-    /// The proposals of the last look.
+    /// Proposals from the last poll.
     known: Vec<beacon::ProposerDuty>,
 }
 
-impl Hold {
-    /// For waits that begin in this slot.
+impl ProposalHold {
+    /// Counts the deadlines from `now`.
     pub fn new(now: Slot, slots_per_epoch: u64, how: &Move) -> Self {
         let after = |epochs: u32| now.saturating_add(slots_per_epoch.saturating_mul(epochs.into()));
         Self {
@@ -53,8 +54,9 @@ impl Hold {
         }
     }
 
-    /// A proposal that was named stays due while the beacon node fails. Only a whole answer for its epoch, as after a reorg, takes it back.
-    fn recall(&mut self, schedule: &mut Schedule) {
+    /// Keeps known proposals in `schedule` while the beacon node fails. Only a full response for their epoch,
+    /// as after a reorg, drops them.
+    fn restore_known(&mut self, schedule: &mut Schedule) {
         let is_untold = |slot: Slot| slot >= schedule.from && Some(slot) > schedule.known_until;
         self.known.retain(|duty| is_untold(duty.slot));
         schedule.proposals.append(&mut self.known);
@@ -78,18 +80,19 @@ impl Hold {
         }
     }
 
-    /// Waits while one of the validators that are about to be stopped has a block ahead. `schedule` is the first look, and may be of others too.
+    /// Waits while a validator in `stopping` has an upcoming proposal. `schedule` is the first poll, and may
+    /// include other validators.
     pub async fn wait(
         &mut self,
         mover: &Mover<'_>,
         stopping: &[PublicKeyBytes],
         mut schedule: Schedule,
-    ) -> Result<Held> {
+    ) -> Result<HoldOutcome> {
         let Mover { registry, beacon, .. } = mover;
         schedule.proposals.retain(|duty| stopping.contains(&duty.public_key));
         let mut told = None;
         loop {
-            self.recall(&mut schedule);
+            self.restore_known(&mut schedule);
             let verdict = self.verdict(&schedule);
             let Some(why) = obstacle(&schedule) else { break };
             if verdict == Verdict::Go {
@@ -101,12 +104,12 @@ impl Hold {
                 }
                 break;
             }
-            // A signer that has stopped already misses the block anyway, and more with every slot of waiting.
-            if registry.lately_live(beacon, stopping).await?.is_empty() {
+            // If the signer has already stopped, the block is missed anyway, and waiting only adds losses.
+            if registry.recently_live(beacon, stopping).await?.is_empty() {
                 break;
             }
             if verdict == Verdict::Stop {
-                return Ok(Held::Stopped(format!(
+                return Ok(HoldOutcome::Stopped(format!(
                     "{why}; {NOT_YET}. Run the same command again, or pass --proposal-epochs 0 to accept the loss of a block"
                 )));
             }
@@ -117,13 +120,13 @@ impl Hold {
                 told = Some(why);
             }
             let spec = beacon.spec().await?;
-            schedule = mover.schedule(stopping, beacon.late_in_a_slot(&spec).await).await;
+            schedule = mover.schedule(stopping, beacon.wait_until_late_in_slot(&spec).await).await;
         }
-        Ok(if told.is_some() { Held::Waited } else { Held::No })
+        Ok(if told.is_some() { HoldOutcome::Waited } else { HoldOutcome::No })
     }
 }
 
-/// What speaks against a stop, in words.
+/// Why the move should wait, if at all.
 fn obstacle(schedule: &Schedule) -> Option<String> {
     let first = schedule.proposals.first();
     first
@@ -140,8 +143,8 @@ mod tests {
     use crate::Funding;
 
     /// Begins in slot 80, with epochs of 8 slots.
-    fn hold(proposal_epochs: u32, max_epochs: u32) -> Hold {
-        Hold::new(Slot(80), 8, &Move { proposal_epochs, max_epochs, ..Move::new(Funding::Days(1)) })
+    fn hold(proposal_epochs: u32, max_epochs: u32) -> ProposalHold {
+        ProposalHold::new(Slot(80), 8, &Move { proposal_epochs, max_epochs, ..Move::new(Funding::Days(1)) })
     }
 
     /// In this slot, so many epochs are known.
@@ -162,7 +165,8 @@ mod tests {
 
     #[test]
     fn validators_that_always_have_a_block_ahead_move_in_the_end() {
-        let verdicts = |mut hold: Hold| [80, 95, 96, 111, 112].map(|now| hold.verdict(&proposing(now)));
+        let verdicts =
+            |mut hold: ProposalHold| [80, 95, 96, 111, 112].map(|now| hold.verdict(&proposing(now)));
         assert_eq!(verdicts(hold(4, 10)), [Wait, Wait, Wait, Wait, Go]);
         assert_eq!(verdicts(hold(4, 2)), [Wait, Wait, Stop, Stop, Go]);
         assert_eq!(verdicts(hold(2, 2)), [Wait, Wait, Go, Go, Go]);
@@ -174,10 +178,10 @@ mod tests {
     fn a_proposal_is_kept_until_it_has_passed_or_its_epoch_is_told_without_it() {
         let counts = |looks: [(u64, u64); 3]| {
             let mut hold = hold(4, 10);
-            hold.recall(&mut proposing(87));
+            hold.restore_known(&mut proposing(87));
             looks.map(|(now, epochs)| {
                 let mut schedule = known(now, epochs);
-                hold.recall(&mut schedule);
+                hold.restore_known(&mut schedule);
                 schedule.proposals.len()
             })
         };

@@ -1,4 +1,4 @@
-//! The checks of a move's registration, made while the validators still run.
+//! A dry run of a move's registration, made while the validators still run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -16,19 +16,20 @@ use crate::leave::{GAS_PER_VALIDATOR, MAX_VALIDATORS};
 use crate::register::{self, Plan};
 use crate::{Error, Result, Signing, Wallet};
 
-/// Gas of a registration at Amsterdam's prices, with room to spare: for each transaction, and for each byte of shares.
+/// Gas of a registration at Amsterdam's prices, with room to spare: for each transaction, and for each byte
+/// of shares.
 const GAS_PER_BATCH: u64 = 1_000_000;
 const GAS_PER_BYTE: usize = 130;
 
 impl Mover<'_> {
     /// Returns the new owner's history, and the most gas that the registration takes.
-    pub(super) async fn rehearse(&self, all: &[Item]) -> Result<(History, U256)> {
+    pub(super) async fn dry_run(&self, all: &[Item]) -> Result<(History, U256)> {
         let registry = self.registry;
-        // It never writes its file, and unlike a caller that shows calldata it stops at every objection.
+        // A Safe caller that never writes its file. Unlike calldata mode, it fails on every obstacle.
         let caller =
             Caller::open(registry, Signing::new(Wallet::Safe(PathBuf::new())), Some(self.owner)).await?;
         let reading = History::about(registry, self.owner, &self.keys, self.how.register.proof());
-        let history = registry.current(&caller, reading).await?;
+        let history = registry.read_current(&caller, reading).await?;
         let (done, items) = all.split_at(count_done(all, &history));
         register::check_holders(&self.keys[..done.len()], &history)?;
         register::check_registered(done, &history)?;
@@ -72,7 +73,7 @@ impl Mover<'_> {
         Ok(())
     }
 
-    /// A client that has the key of a pending validator is silent until the activation.
+    /// Rejects pending validators: another client with their key cannot be detected.
     async fn must_be_observable(&self, history: &History, done: usize) -> Result<()> {
         let since =
             history.last_block.saturating_sub(HANDOVER_EPOCHS * self.registry.rules.slots_per_epoch());
@@ -101,7 +102,8 @@ pub(super) fn removal_gas(keys: &[PublicKeyBytes], history: &History) -> U256 {
     U256::from(batches) * U256::from(GAS_PER_BATCH) + U256::from(keys.len()) * U256::from(GAS_PER_VALIDATOR)
 }
 
-/// Calls that are not sent take a round of signatures for each batch of a cluster, and the validators would be offline for all of them.
+/// Fails if a cluster needs several batches: unsent calls need a signing round for each, with the validators
+/// offline throughout.
 fn must_take_one_round(plan: &Plan<'_>) -> Result<()> {
     let clusters: BTreeSet<_> = plan.batches.iter().map(|batch| &batch.operators).collect();
     if clusters.len() < plan.batches.len() {

@@ -1,29 +1,30 @@
-//! How sure it is that a signer has stopped.
+//! Evidence that a signer has stopped.
 //!
-//! A client that still runs goes unseen in an epoch about as often as other validators do. An epoch in which the beacon node saw nine in ten of
-//! them counts in full. Where it sees fewer, it takes more epochs to be as sure.
+//! A running validator client goes unseen in an epoch about as often as other validators do. An epoch in
+//! which the beacon node saw 90 % of them counts in full. If it sees fewer, more epochs are needed for the
+//! same confidence.
 
 use std::collections::BTreeMap;
 
 use types::Epoch;
 
-use crate::chain::beacon::Sighting;
+use crate::chain::beacon::Liveness;
 
-/// In a thousand: no epoch makes a running client less likely than this.
+/// Minimum chance, per mille, of missing a running client in an epoch.
 const LEAST_UNSEEN: usize = 100;
 
-/// What was seen of some validators.
+/// Validators' liveness by epoch.
 #[derive(Debug, Default)]
 pub struct Silence {
-    /// The latest epoch in which one was at work.
+    /// The last epoch in which any was live.
     pub last_live: Option<Epoch>,
-    /// The later epochs that are over, with how many in a thousand other validators were seen.
+    /// Later, completed epochs, with the share of other validators seen, per mille.
     silent: BTreeMap<Epoch, usize>,
 }
 
 impl Silence {
-    /// Takes in a sighting. That of an epoch which is not over can only show life.
-    pub fn note(&mut self, epoch: Epoch, sighting: &Sighting, is_over: bool) {
+    /// Records an epoch's liveness. An unfinished epoch never counts as silent.
+    pub fn note(&mut self, epoch: Epoch, sighting: &Liveness, is_over: bool) {
         if !sighting.live.is_empty() {
             self.last_live = self.last_live.max(Some(epoch));
         } else if is_over {
@@ -33,21 +34,21 @@ impl Silence {
         self.silent.retain(|epoch, _| Some(*epoch) > self.last_live);
     }
 
-    /// Takes in what blocks hold of an epoch. That outweighs a sighting of it: Lodestar counts an attestation for the epoch of the block that
-    /// includes it, so the last ones of an epoch seem to be of the next.
-    pub fn note_blocks(&mut self, epoch: Epoch, sighting: &Sighting) {
+    /// Records an epoch's liveness from blocks, overriding the liveness API: Lodestar counts an attestation
+    /// for the epoch of the block that includes it, so an epoch's last ones seem to be in the next.
+    pub fn note_blocks(&mut self, epoch: Epoch, sighting: &Liveness) {
         if sighting.live.is_empty() && self.last_live == Some(epoch) {
             self.last_live = epoch.get().checked_sub(1).map(Epoch);
         }
         self.note(epoch, sighting, true);
     }
 
-    /// The most other validators, in a thousand, that were seen in a silent epoch after this one.
+    /// The highest participation, per mille, in a silent epoch after `after`.
     pub fn most_seen(&self, after: Epoch) -> Option<usize> {
         self.silent.range(after.next()..).map(|(_, seen)| *seen).max()
     }
 
-    /// As how many full epochs the silence counts, up to 2.
+    /// The number of full silent epochs, at most 2.
     pub fn epochs(&self) -> usize {
         let unseen = self.silent.values().map(|seen| 1_000_usize.saturating_sub(*seen).max(LEAST_UNSEEN));
         let in_a_million = unseen.fold(1_000_000, |chance, unseen| chance * unseen / 1_000);
@@ -67,10 +68,10 @@ mod tests {
         for &(epoch, seen, is_live) in sightings {
             silence.note(
                 Epoch(epoch),
-                &Sighting {
+                &Liveness {
                     live: Vec::from_iter(is_live.then_some(PublicKeyBytes([1; 48]))),
                     seen,
-                    ..Sighting::default()
+                    ..Liveness::default()
                 },
                 true,
             );
@@ -87,8 +88,8 @@ mod tests {
 
     #[test]
     fn blocks_outweigh_a_sighting_of_their_own_epoch_alone() {
-        let (silent, mut silence) = (Sighting { seen: 990, ..Sighting::default() }, Silence::default());
-        silence.note(Epoch(6), &Sighting { live: vec![PublicKeyBytes([1; 48])], ..silent.clone() }, true);
+        let (silent, mut silence) = (Liveness { seen: 990, ..Liveness::default() }, Silence::default());
+        silence.note(Epoch(6), &Liveness { live: vec![PublicKeyBytes([1; 48])], ..silent.clone() }, true);
         silence.note(Epoch(7), &silent, true);
         silence.note_blocks(Epoch(5), &silent);
         assert_eq!(silence.epochs(), 1);

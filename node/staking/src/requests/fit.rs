@@ -1,5 +1,6 @@
-//! Whether the beacon chain would act on a request: the conditions of `process_withdrawal_request` and `process_consolidation_request` in the
-//! consensus specification, and a few more against requests that it takes although they cannot be meant.
+//! Checks that the beacon chain would act on a request: the conditions of `process_withdrawal_request` and
+//! `process_consolidation_request` in the consensus specification, plus a few against valid but surely
+//! unintended requests.
 //!
 //! A reason completes the sentence "validator KEY ...".
 
@@ -14,7 +15,7 @@ const MIN_ACTIVATION_BALANCE: u64 = MIN_ETHER * GWEI_PER_ETHER;
 /// The first byte of withdrawal credentials that name an address and do not compound.
 const PLAIN: u8 = 1;
 
-/// What is to be done about a request that fits.
+/// Whether a valid request still has to be made.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Fit {
     Wanted,
@@ -22,12 +23,12 @@ pub(super) enum Fit {
     Already,
 }
 
-/// What requests are judged by.
+/// State for checking requests.
 pub(super) struct BeaconState {
     /// The sender.
     pub account: Address,
     pub epoch: u64,
-    /// The epochs that a validator must have been active before it leaves or withdraws.
+    /// Minimum epochs that a validator must be active before it exits or withdraws.
     pub least_age: u64,
     pub stakes: Stakes,
     /// The sender's requests that still wait in the system contracts.
@@ -57,14 +58,14 @@ impl BeaconState {
         }
         match request {
             Request::Exit => exit_obstacle(stake, self.epoch, self.least_age).map_or(Ok(()), Err),
-            Request::Withdrawal { gwei } => self.withdrawal(key, gwei),
-            Request::Compounding => at_work(stake, validator, self.epoch),
+            Request::Withdrawal { gwei } => self.check_withdrawal(key, gwei),
+            Request::Compounding => check_active(stake, validator, self.epoch),
             Request::Consolidation { target } if target == key => {
                 Err("is also the target: remove it from the sources".to_owned())
             }
             Request::Consolidation { target } => match exit_obstacle(stake, self.epoch, self.least_age) {
                 Some(why) => Err(why),
-                None => self.target(target).map_err(|why| format!("has a target that {why}")),
+                None => self.check_target(target).map_err(|why| format!("has a target that {why}")),
             },
         }
         .map(|()| Fit::Wanted)
@@ -72,7 +73,7 @@ impl BeaconState {
 
     pub fn validator(&self, key: PublicKeyBytes) -> Result<(&Stake, &StakedValidator), String> {
         let found = self.stakes.get(&key).and_then(|stake| Some((stake, stake.validator.as_ref()?)));
-        found.ok_or_else(unknown)
+        found.ok_or_else(not_on_chain)
     }
 
     fn queued_for(&self, key: PublicKeyBytes) -> impl Iterator<Item = Request> {
@@ -94,7 +95,7 @@ impl BeaconState {
             Request::Withdrawal { gwei } => {
                 !self.limits.allow_repeat && (is_queued || stake.pending_withdrawals == gwei)
             }
-            Request::Compounding => is_queued || kind(validator) == COMPOUNDING,
+            Request::Compounding => is_queued || credentials_prefix(validator) == COMPOUNDING,
             Request::Consolidation { target } => {
                 is_queued
                     || self
@@ -104,11 +105,11 @@ impl BeaconState {
         }
     }
 
-    fn withdrawal(&self, key: PublicKeyBytes, gwei: u64) -> Result<(), String> {
+    fn check_withdrawal(&self, key: PublicKeyBytes, gwei: u64) -> Result<(), String> {
         let (stake, validator) = self.validator(key)?;
-        at_work(stake, validator, self.epoch)?;
-        old_enough(validator, self.epoch, self.least_age)?;
-        if kind(validator) != COMPOUNDING {
+        check_active(stake, validator, self.epoch)?;
+        check_age(validator, self.epoch, self.least_age)?;
+        if credentials_prefix(validator) != COMPOUNDING {
             return Err(
                 "has 0x01 credentials: any balance above 32 ETH is withdrawn automatically".to_owned()
             );
@@ -137,9 +138,9 @@ impl BeaconState {
         Ok(())
     }
 
-    fn target(&self, key: PublicKeyBytes) -> Result<(), String> {
+    fn check_target(&self, key: PublicKeyBytes) -> Result<(), String> {
         let (stake, validator) = self.validator(key)?;
-        at_work(stake, validator, self.epoch)?;
+        check_active(stake, validator, self.epoch)?;
         if let Some(request) =
             self.queued_for(key).find(|request| !matches!(request, Request::Withdrawal { .. }))
         {
@@ -147,7 +148,7 @@ impl BeaconState {
                 "has a pending request ({request}): wait until the beacon chain has processed it"
             ));
         }
-        if kind(validator) != COMPOUNDING {
+        if credentials_prefix(validator) != COMPOUNDING {
             return Err(
                 "has no 0x02 credentials: switch with `capstan validator request compounding`".to_owned()
             );
@@ -164,8 +165,8 @@ impl BeaconState {
 
 /// The account that may make requests for a validator.
 pub(crate) fn withdrawal_address(stake: &Stake) -> Result<Address, String> {
-    let validator = stake.validator.as_ref().ok_or_else(unknown)?;
-    match kind(validator) {
+    let validator = stake.validator.as_ref().ok_or_else(not_on_chain)?;
+    match credentials_prefix(validator) {
         PLAIN | COMPOUNDING => Ok(Address::from_word(validator.withdrawal_credentials)),
         _ => {
             Err("has no withdrawal address: change its BLS (0x00) credentials to an execution address first"
@@ -174,10 +175,10 @@ pub(crate) fn withdrawal_address(stake: &Stake) -> Result<Address, String> {
     }
 }
 
-/// Why the beacon chain takes no exit of a validator now, whoever asks for it.
+/// Why the beacon chain would reject any exit of this validator now, if so.
 pub(crate) fn exit_obstacle(stake: &Stake, epoch: u64, least_age: u64) -> Option<String> {
-    let Some(validator) = &stake.validator else { return Some(unknown()) };
-    at_work(stake, validator, epoch).and_then(|()| old_enough(validator, epoch, least_age)).err().or_else(
+    let Some(validator) = &stake.validator else { return Some(not_on_chain()) };
+    check_active(stake, validator, epoch).and_then(|()| check_age(validator, epoch, least_age)).err().or_else(
         || {
             (stake.pending_withdrawals > 0).then(|| {
                 format!(
@@ -189,16 +190,16 @@ pub(crate) fn exit_obstacle(stake: &Stake, epoch: u64, least_age: u64) -> Option
     )
 }
 
-fn unknown() -> String {
+fn not_on_chain() -> String {
     "is not on the beacon chain: check the key, or wait until its deposit is processed".to_owned()
 }
 
-fn kind(validator: &StakedValidator) -> u8 {
+fn credentials_prefix(validator: &StakedValidator) -> u8 {
     validator.withdrawal_credentials[0]
 }
 
-/// It is active, and has not begun to leave.
-fn at_work(stake: &Stake, validator: &StakedValidator, epoch: u64) -> Result<(), String> {
+/// Fails unless active and not exiting.
+fn check_active(stake: &Stake, validator: &StakedValidator, epoch: u64) -> Result<(), String> {
     if let Some(target) = stake.consolidating_into {
         return Err(format!("is being consolidated into the validator with index {target}"));
     }
@@ -211,7 +212,7 @@ fn at_work(stake: &Stake, validator: &StakedValidator, epoch: u64) -> Result<(),
     Ok(())
 }
 
-fn old_enough(validator: &StakedValidator, epoch: u64, least_age: u64) -> Result<(), String> {
+fn check_age(validator: &StakedValidator, epoch: u64, least_age: u64) -> Result<(), String> {
     let from = validator.activation_epoch.saturating_add(least_age);
     if epoch < from {
         return Err(format!("has been active for less than {least_age} epochs: wait for epoch {from}"));

@@ -1,4 +1,4 @@
-//! What a consolidation does to its target, and to the cluster that pays for it.
+//! Checks a consolidation's effect on its target and the target's cluster.
 
 use std::collections::BTreeMap;
 
@@ -15,9 +15,9 @@ use crate::chain::{ChainError, Proof, Registry, SHORT_RUNWAY_DAYS};
 
 const MAX_EFFECTIVE_BALANCE: u64 = MAX_ETHER * GWEI_PER_ETHER;
 
-/// The history of the owner for whom nodes run the target, or of `account` if there is none. Nothing on chain refuses a consolidation that
-/// rests on a missing log, so the logs are verified.
-pub(super) async fn payer(
+/// Returns the history of the target's owner, or of `account` if it has none. The logs are verified, since
+/// nothing on chain stops a consolidation based on a missing log.
+pub(super) async fn payer_history(
     registry: &Registry,
     account: Address,
     target: PublicKeyBytes,
@@ -26,7 +26,8 @@ pub(super) async fn payer(
     let (keys, proof) = ([target], Proof::unless_trusted(limits.trust_logs));
     let read = |owner, proof| Box::pin(History::about(registry, owner, &keys, proof));
     let holder = |history: &History| history.claim(&target).holder.unwrap_or(history.owner);
-    // Seldom is the withdrawal address the owner too. The client's index names the owner quickly, so that one pass over the blocks will do.
+    // The withdrawal address is rarely the owner. Find the owner quickly in the client's index, so that the
+    // blocks are verified only once.
     let mut history = read(account, Proof::None).await?;
     if !limits.trust_logs && history.unchecked_blocks > 0 {
         registry.out.note(format_args!(
@@ -43,7 +44,7 @@ pub(super) async fn payer(
     Ok(history)
 }
 
-/// The stakes of these validators. One that the beacon node has just shown is not gone because a second answer lacks it.
+/// Fetches these validators' stakes. If the response lacks one that `state` has, the earlier data is used.
 async fn stakes_of(registry: &Registry, state: &BeaconState, keys: &[PublicKeyBytes]) -> Result<Vec<Stake>> {
     let mut stakes = registry.required_beacon()?.stakes(keys).await?;
     for stake in stakes.iter_mut().filter(|stake| stake.validator.is_none()) {
@@ -54,7 +55,7 @@ async fn stakes_of(registry: &Registry, state: &BeaconState, keys: &[PublicKeyBy
     Ok(stakes)
 }
 
-/// Tells what comes of it, and refuses to leave the target's cluster short. `history` is that of its [`payer`].
+/// Reports the effect; fails if the target cluster's runway gets too short. `history`: see [`payer_history`].
 pub(super) async fn check(
     registry: &Registry,
     state: &BeaconState,
@@ -65,7 +66,7 @@ pub(super) async fn check(
     let out = &registry.out;
     let (stake, validator) =
         state.validator(target).map_err(|why| ChainError::UnfitRequest { validator: target, why })?;
-    // The beacon chain does not know yet of those that wait in the system contract, whatever their target.
+    // Add consolidations still in the system contract, to any target: the beacon chain lacks them.
     let mut targets: BTreeMap<_, _> = wanted.iter().map(|source| (*source, target)).collect();
     for (source, request) in &state.queued {
         if let Request::Consolidation { target } = request {
@@ -73,7 +74,7 @@ pub(super) async fn check(
         }
     }
     let sources = stakes_of(registry, state, &targets.keys().copied().collect::<Vec<_>>()).await?;
-    // A source passes on what is still on its way into it.
+    // A source also passes on its own incoming stake.
     let arriving = |key: PublicKeyBytes| {
         let its_sources = sources.iter().filter(|source| targets.get(&source.public_key) == Some(&key));
         its_sources.map(Stake::expected_ether).sum::<u64>() * GWEI_PER_ETHER

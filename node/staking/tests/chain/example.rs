@@ -1,5 +1,5 @@
-//! The example against anvil with the local registry. `CAPSTAN_EXAMPLE` names a program to run in its place, such as a copy that was built outside this
-//! repository.
+//! The example against anvil with the local registry. `CAPSTAN_EXAMPLE` names a program to run in its place,
+//! such as a copy that was built outside this repository.
 
 #[expect(dead_code, reason = "its `main` is not called")]
 #[path = "../../examples/register.rs"]
@@ -15,9 +15,9 @@ use crate::world::{World, secret};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_example_splits_registers_and_checks_validators() {
-    let (world, folder) = (World::with_operators(4).await, tempfile::tempdir().unwrap());
+    let (world, dir) = (World::with_operators(4).await, tempfile::tempdir().unwrap());
     let write = |name: &str, text: &str| {
-        let path = folder.path().join(name);
+        let path = dir.path().join(name);
         common::files::write_new_secret(&path, text.as_bytes()).unwrap();
         path.display().to_string()
     };

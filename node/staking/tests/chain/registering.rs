@@ -38,8 +38,8 @@ async fn nonces_go_on_after_removals_and_finished_work_is_passed_over() {
     assert_eq!(History::read(&registry, account(2), &[], Proof::Whole).await.unwrap().next_nonce(), 0);
 }
 
-/// Two clusters in turn, with a deposit: each transaction has the tuple that the one before left, and the deposit goes
-/// into each cluster once.
+/// Two clusters in turn, with a deposit: each transaction has the tuple that the one before left, and the
+/// deposit goes into each cluster once.
 #[tokio::test(flavor = "multi_thread")]
 async fn clusters_may_alternate_in_one_file() {
     let world = World::with_operators(5).await;

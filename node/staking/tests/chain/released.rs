@@ -1,5 +1,5 @@
-//! The crate's public items as they were released: this file compiles only while programs written for them do.
-//! Lines are added, and never changed or removed.
+//! The crate's public items as they were released: this file compiles only while programs written for them
+//! do. Lines are added, and never changed or removed.
 
 #![allow(dead_code, reason = "these functions are only compiled")]
 #![allow(
@@ -38,7 +38,8 @@ macro_rules! fields {
     };
 }
 
-/// An enum has these variants, with exactly these fields. Without `_` it has no others, as programs may match it.
+/// An enum has these variants, with exactly these fields. Without `_` it has no others, as programs may match
+/// it.
 macro_rules! variants {
     ($name:ident { $($variant:ident { $($field:tt: $type:ty),* }),* $(,)? } $($others:pat)?) => {
         $(const _: fn() -> $name = || $name::$variant { $($field: any::<$type>()),* };)*

@@ -26,7 +26,8 @@ async fn a_transaction_that_is_not_mined_is_named() {
     assert_eq!(receipt.unwrap().status, U64::from(1), "the message names the right transaction");
 }
 
-/// Geth answers so while it indexes, providers when they are asked too often. The transaction is out all the same.
+/// Geth answers so while it indexes, providers when they are asked too often. The transaction is out all the
+/// same.
 #[tokio::test(flavor = "multi_thread")]
 async fn bad_answers_do_not_end_the_wait_for_a_block() {
     let mut world = World::start(&[]);
@@ -87,10 +88,11 @@ async fn a_refused_transaction_whose_nonce_may_be_used_needs_a_decision() {
     }
 }
 
-/// Two accounts register the same key in one block: both estimates succeed, one transaction is reverted in the block.
+/// Two accounts register the same key in one block: both estimates succeed, one transaction is reverted in
+/// the block.
 ///
-/// The steps are taken in a fixed order, since the client estimates on top of what waits in its pool: an estimate made after
-/// the other transaction was handed over fails, and there would never be two.
+/// The steps are taken in a fixed order, since the client estimates on top of what waits in its pool: an
+/// estimate made after the other transaction was handed over fails, and there would never be two.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_revert_in_the_block_is_told_in_words() {
     let world = World::start(&["--no-mining"]);
@@ -113,7 +115,8 @@ async fn a_revert_in_the_block_is_told_in_words() {
     assert!(words.contains("OperatorAlreadyExists()"), "{words}");
 }
 
-/// The cause of the order above, and what an operator sees who registers what another one is about to register.
+/// The cause of the order above, and what an operator sees who registers what another one is about to
+/// register.
 #[tokio::test(flavor = "multi_thread")]
 async fn what_waits_in_the_pool_is_refused_before_it_is_sent() {
     let world = World::start(&["--no-mining"]);
