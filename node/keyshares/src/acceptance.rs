@@ -1,7 +1,8 @@
-//! Which of the contract's events nodes accept. The contract takes, and charges for, much that they ignore.
+//! The rules for which contract events nodes accept. The contract accepts, and charges for, much that they
+//! ignore.
 //!
-//! The node judges events by these rules, and the staking commands use the same ones before anything is paid. The order of the checks is
-//! the published one.
+//! The node validates events by these rules, and the staking commands do so before anything is paid. The
+//! checks run in the published order.
 
 use std::collections::BTreeSet;
 
@@ -9,11 +10,11 @@ use types::{COMMITTEE_SIZES, PublicKeyBytes, SignatureBytes};
 
 use crate::blob::ShareBlob;
 
-/// Why an event was skipped. The numbers stand in the database.
+/// Why an event was skipped. The database stores these codes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, thiserror::Error)]
 #[repr(u8)]
 pub enum Malformed {
-    /// Topics or data do not fit the event. Without any effect.
+    /// Topics or data do not match the event. It has no effect.
     #[error("malformed event topics or data")]
     Undecodable = 1,
     /// An operator with this id exists.
@@ -34,22 +35,22 @@ pub enum Malformed {
     /// Not 4, 7, 10 or 13 operators.
     #[error("the registration must have 4, 7, 10 or 13 operators")]
     CommitteeSize = 7,
-    /// An operator twice.
+    /// A duplicate id.
     #[error("the registration has a duplicate operator")]
     CommitteeDuplicate = 8,
     /// An operator that does not exist.
     #[error("the registration has an unknown operator")]
     CommitteeUnknown = 9,
-    /// The shares have another length than the committee needs.
+    /// The shares have the wrong length for the committee size.
     #[error("the shares have the wrong length for this committee")]
     SharesLength = 10,
-    /// Signature or validator key are none, or the signature is over another owner or nonce.
+    /// The signature or validator key is invalid, or another owner or nonce was signed.
     #[error("the owner-nonce signature does not verify")]
     Signature = 11,
     /// The validator belongs to another owner.
     #[error("the validator is registered by another owner")]
     OtherOwner = 12,
-    /// Our own share does not decrypt to what was registered. Malformed for this operator alone.
+    /// Our own share does not decrypt to the registered share key. Affects only this operator.
     #[error("this operator's share is unusable")]
     OwnShare = 13,
     /// No validator has this key.
@@ -65,10 +66,10 @@ impl Malformed {
     }
 }
 
-/// Judges a new operator, among those that were accepted and not removed.
+/// Validates a new operator against the accepted, unremoved operators.
 ///
 /// # Errors
-/// One of them has its id or its key.
+/// Its id or key is already taken.
 pub const fn operator(is_id_taken: bool, is_key_taken: bool) -> Result<(), Malformed> {
     match (is_id_taken, is_key_taken) {
         (true, _) => Err(Malformed::OperatorExists),
@@ -77,8 +78,8 @@ pub const fn operator(is_id_taken: bool, is_key_taken: bool) -> Result<(), Malfo
     }
 }
 
-/// Judges a registration by itself, and returns the validator's key and its shares. `is_signed` tells whether a signature ties the key to the
-/// owner and its next nonce.
+/// Validates a registration in isolation, and returns the validator's key and shares. `is_signed` checks the
+/// key's signature over the owner and its next nonce.
 ///
 /// # Errors
 /// The first rule that it breaks.

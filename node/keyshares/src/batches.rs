@@ -1,4 +1,4 @@
-//! How many validators go into one transaction, and keyshares files of that many.
+//! Splits validators into batches, one per transaction and keyshares file.
 
 use std::path::{Path, PathBuf};
 
@@ -6,8 +6,9 @@ use serde::Serialize;
 
 use super::{Item, Keyshares, ShareBlob};
 
-/// Validators in one transaction, by committee size: the public tools' limits, which keep it below the size that clients accept.
-const fn limit(operators: usize) -> usize {
+/// Maximum validators per transaction, by committee size: the public tools' limits, which keep its size
+/// acceptable to clients.
+const fn max_validators(operators: usize) -> usize {
     match operators {
         0..=4 => 80,
         5..=7 => 40,
@@ -16,41 +17,42 @@ const fn limit(operators: usize) -> usize {
     }
 }
 
-/// The same where their gas is limited. At the prices of Amsterdam one takes at most 40 gas for each byte of its shares (calldata, memory,
-/// log), and 135,000 besides, most of it for its new storage slot.
-fn limit_within(operators: usize, gas: u64) -> usize {
+/// Maximum validators that also fit into `gas`. At Amsterdam's prices each takes at most 40 gas per byte of
+/// its shares (calldata, memory, log), plus 135,000, mostly for its new storage slot.
+fn max_validators_within(operators: usize, gas: u64) -> usize {
     let each = ShareBlob::len_for(operators).saturating_mul(40).saturating_add(135_000);
-    (usize::try_from(gas).unwrap_or(usize::MAX) / each).clamp(1, limit(operators))
+    (usize::try_from(gas).unwrap_or(usize::MAX) / each).clamp(1, max_validators(operators))
 }
 
-/// Consecutive validators of one committee, as many as fit into one transaction and into `gas`. The order stays: it is that of the nonces.
+/// Splits `items` into runs of one committee that each fit into one transaction and into `gas`. Keeps the
+/// nonce order.
 pub fn batches(items: &[Item], gas: u64) -> Vec<&[Item]> {
     let same_committee = |a: &Item, b: &Item| a.payload.operator_ids == b.payload.operator_ids;
     items
         .chunk_by(same_committee)
-        .flat_map(|run| run.chunks(limit_within(run[0].payload.operator_ids.len(), gas)))
+        .flat_map(|run| run.chunks(max_validators_within(run[0].payload.operator_ids.len(), gas)))
         .collect()
 }
 
 /// A part of a keyshares file that fits into one transaction, in a file of its own.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct BatchFile {
-    /// Where it is.
+    /// Its path.
     pub file: PathBuf,
-    /// How many are in it.
+    /// Validator count.
     pub validators: usize,
     /// The nonce of its first validator; the others follow.
     pub first_nonce: u64,
 }
 
-/// The transactions that so many validators of one committee take.
+/// Returns the number of transactions for one committee's batches.
 #[must_use]
 pub const fn count(validators: usize, operators: usize) -> usize {
-    validators.div_ceil(limit(operators))
+    validators.div_ceil(max_validators(operators))
 }
 
-/// The names of the files for so many batches, in order; none for a single one. `keyshares.json` has `keyshares-1.json` and so on beside
-/// it, with as many digits as sort them.
+/// Returns the file names for `count` batches, in order; none for a single batch. `keyshares.json` gives
+/// `keyshares-1.json` and so on, zero-padded so that they sort.
 pub fn numbered(whole: &Path, count: usize) -> Vec<PathBuf> {
     if count < 2 {
         return Vec::new();
@@ -61,11 +63,11 @@ pub fn numbered(whole: &Path, count: usize) -> Vec<PathBuf> {
     (1..=count).map(|number| whole.with_file_name(format!("{stem}-{number:0width$}{extension}"))).collect()
 }
 
-/// Writes validators to a new file, and each batch to the file of that place in `parts`. The whole comes last: when it is
-/// there, all are.
+/// Writes each batch to its file in `parts`, then all validators to `whole`. That file comes last, so if it
+/// exists, all do.
 ///
 /// # Errors
-/// A name is taken, or the file system refuses.
+/// A file already exists, or cannot be written.
 pub fn write(
     items: Vec<Item>,
     version: &str,
@@ -90,7 +92,10 @@ mod tests {
     /// With geth 1.17.11 under Amsterdam, 80 validators of four operators took 12.62 million gas.
     #[test]
     fn batches_fit_at_the_prices_of_amsterdam_and_stay_whole_on_public_networks() {
-        assert!(limit_within(4, 12_620_000) < 80);
-        assert_eq!([4, 7, 10, 13].map(|operators| limit_within(operators, 15_000_000)), [80, 40, 30, 20]);
+        assert!(max_validators_within(4, 12_620_000) < 80);
+        assert_eq!(
+            [4, 7, 10, 13].map(|operators| max_validators_within(operators, 15_000_000)),
+            [80, 40, 30, 20]
+        );
     }
 }

@@ -7,10 +7,11 @@ pub const SHARES_PREFIX_LEN: usize = 96;
 const KEY_LEN: usize = 48;
 const CIPHERTEXT_LEN: usize = 256;
 
-/// The parts, for a committee of known size; the i-th key and ciphertext belong to the i-th operator id of the event.
+/// A registration's parsed `shares` bytes; the i-th key and ciphertext belong to the i-th operator id of the
+/// event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ShareBlob<'a> {
-    /// By the validator key, over owner and nonce.
+    /// Validator's signature of owner and nonce.
     pub signature: SignatureBytes,
     keys: &'a [u8],
     ciphertexts: &'a [u8],
@@ -23,7 +24,7 @@ impl<'a> ShareBlob<'a> {
         SHARES_PREFIX_LEN.saturating_add(operators.saturating_mul(KEY_LEN + CIPHERTEXT_LEN))
     }
 
-    /// Puts the parts together, the last two in the order of the operator ids.
+    /// Joins the parts; `keys` and `encrypted` are in operator id order.
     pub fn join(
         signature: &SignatureBytes,
         keys: &[PublicKeyBytes],

@@ -12,10 +12,10 @@ use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize, Serializer};
 use types::{OperatorId, PublicKeyBytes};
 
-/// The version that is written unless another is asked for.
+/// The format version that is written by default.
 pub const VERSION: &str = "v1.2.0";
-/// The versions that are read; their layout is the same.
-const READ: [&str; 2] = ["v1.1.", "v1.2."];
+/// Supported version prefixes; their layout is the same.
+const SUPPORTED_VERSIONS: [&str; 2] = ["v1.1.", "v1.2."];
 /// The largest file that is read: some 30,000 validators of 13 operators.
 const MAX_FILE_BYTES: u64 = 512 * 1024 * 1024;
 
@@ -29,7 +29,7 @@ pub struct Keyshares {
     pub shares: Vec<Item>,
 }
 
-/// What every version has in common, and what tells the layouts apart.
+/// Fields common to all versions, and those that identify a layout.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Head {
@@ -40,7 +40,7 @@ struct Head {
     payload: Option<IgnoredAny>,
 }
 
-/// The usual layout. The first tools of version 1.1 wrote one [`Item`] in its place.
+/// The usual layout. Early v1.1 tools wrote a single [`Item`] instead of a list.
 #[derive(Deserialize)]
 struct Listed {
     shares: Vec<Item>,
@@ -49,13 +49,13 @@ struct Listed {
 /// One validator.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Item {
-    /// What people and tools read.
+    /// Descriptive metadata.
     pub data: Data,
-    /// What goes into the registration call.
+    /// The registration call's arguments.
     pub payload: Payload,
 }
 
-/// Who may register the validator, once.
+/// Metadata of one validator's entry.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Data {
@@ -95,7 +95,7 @@ pub struct Payload {
 /// Why a file cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub enum FileError {
-    /// The operating system said no.
+    /// The file could not be read.
     #[error("keyshares file {}: {source}", path.display())]
     Io {
         /// Which file.
@@ -103,38 +103,38 @@ pub enum FileError {
         /// Why.
         source: io::Error,
     },
-    /// Far larger than any such file.
+    /// Over the file size limit.
     #[error("keyshares file {} is too large", path.display())]
     TooLarge {
         /// Which file.
         path: PathBuf,
     },
-    /// Not the format.
+    /// Invalid format.
     #[error("{} is not a valid v1.1 or v1.2 keyshares file: {why}", path.display())]
     Json {
         /// Which file.
         path: PathBuf,
-        /// Where it differs, and what to do.
+        /// The parse error, and what to do.
         why: String,
     },
-    /// The format of another time.
+    /// An unsupported version.
     #[error("{} has unsupported version {version}: expected v1.1 or v1.2; split the keys again", path.display())]
     Version {
         /// Which file.
         path: PathBuf,
-        /// What it says.
+        /// Its version.
         version: String,
     },
 }
 
 impl Keyshares {
-    /// A new file, created at this many milliseconds after 1970.
+    /// Creates a file's content, timestamped `unix_millis`.
     #[must_use]
     pub fn new(shares: Vec<Item>, unix_millis: u64) -> Self {
         Self { version: VERSION.to_owned(), created_at: time::iso8601(unix_millis), shares }
     }
 
-    /// The same under another version number.
+    /// Sets the format version to write.
     #[must_use]
     pub fn with_version(self, version: &str) -> Self {
         Self { version: version.to_owned(), ..self }
@@ -151,9 +151,9 @@ impl Keyshares {
         }
         let text = text::read(path, MAX_FILE_BYTES).map_err(io)?;
         let json = |error| FileError::Json { path: path.to_owned(), why: explain(&text, &error) };
-        // Other versions have another layout, which would be told as a missing field.
+        // Version first: another layout would be reported as a missing field.
         let Head { version, created_at, shares, payload } = serde_json::from_str(&text).map_err(json)?;
-        if !READ.iter().any(|known| version.starts_with(known)) {
+        if !SUPPORTED_VERSIONS.iter().any(|known| version.starts_with(known)) {
             return Err(FileError::Version { path: path.to_owned(), version });
         }
         let shares = match (shares, payload) {
@@ -163,10 +163,10 @@ impl Keyshares {
         Ok(Self { version, created_at, shares })
     }
 
-    /// Writes a new file. One that is there already is kept: its shares may be registered.
+    /// Writes a new file. Never overwrites one: its shares may already be registered.
     ///
     /// # Errors
-    /// The name is taken, or the file system refuses.
+    /// The file already exists, or cannot be written.
     pub fn write(&self, path: &Path) -> Result<(), files::FileError> {
         let mut text = serde_json::to_vec_pretty(self).map_err(|error| files::FileError::Io {
             what: format!("cannot write {}", path.display()),
@@ -177,7 +177,7 @@ impl Keyshares {
     }
 }
 
-/// Why a text is no keyshares file, and what to do.
+/// Explains a parse error, and what to do about it.
 fn explain(text: &str, error: &serde_json::Error) -> String {
     let is_list = serde_json::from_str::<Vec<Payload>>(text).is_ok_and(|all| !all.is_empty());
     if is_list || serde_json::from_str::<Payload>(text).is_ok() {

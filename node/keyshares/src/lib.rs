@@ -1,14 +1,14 @@
-//! Key shares on their way from the staker to the registry: `keyshares.json`, format v1.2.0, as the existing tools read
-//! and write it.
+//! Key shares on their way from the staker to the registry: `keyshares.json`, format v1.2.0, as the existing
+//! tools read and write it.
 //!
 //! * [`file`] is the format;
-//! * [`verify`] checks one validator's entry without asking anyone;
+//! * [`verify`] checks one validator's entry offline;
 //! * [`acceptance`] has the rules by which nodes judge a registration;
-//! * [`split`] makes one from a validator's secret key;
+//! * [`split`] makes an entry from a validator's secret key;
 //! * [`batches`] are the parts of a file that fit into one transaction each.
 //!
-//! The shares inside are encrypted to the operators, so the file is no secret; but an entry is good for one nonce of
-//! one owner only.
+//! The shares inside are encrypted to the operators, so the file is no secret; but an entry is good for one
+//! nonce of one owner only.
 
 pub mod acceptance;
 pub mod batches;

@@ -1,6 +1,7 @@
-//! The owner nonce: the number of an owner's registrations so far, which the shares of the next one are signed for.
+//! The owner nonce: the number of an owner's registrations so far, which the shares of the next one are
+//! signed for.
 
-/// Nodes count in 16 bits and start again at 0 after 65,535.
+/// Nodes keep the nonce in 16 bits: it wraps after 65,535.
 const NONCES: u64 = 1 << 16;
 
 /// The nonce `count` registrations after this one.
@@ -9,8 +10,8 @@ pub const fn later(nonce: u64, count: u64) -> u64 {
     nonce.wrapping_add(count) % NONCES
 }
 
-/// How many registrations of the owner must still come before one with this nonce, if the next one has nonce `next`. `None` when it has
-/// been used: what lies more than half of all nonces ahead is behind.
+/// Returns how many registrations must come before one with `nonce`, if the owner's next nonce is `next`.
+/// `None` if it is used: a nonce over half the range ahead counts as behind.
 #[must_use]
 pub const fn registrations_before(next: u64, nonce: u64) -> Option<u64> {
     let ahead = nonce.wrapping_sub(next) % NONCES;

@@ -16,18 +16,18 @@ use super::verify::VerifyError;
 /// Why a key cannot be split.
 #[derive(Debug, thiserror::Error)]
 pub enum SplitError {
-    /// The ids or the threshold do not work.
+    /// Invalid operator ids or threshold.
     #[error(transparent)]
     Shamir(#[from] ShamirError),
     /// A share could not be encrypted.
     #[error("cannot encrypt the share for operator {operator}: {source}")]
     Encrypt {
-        /// To whom.
+        /// Its id.
         operator: OperatorId,
         /// Why.
         source: RsaError,
     },
-    /// What came out does not pass our own check: it is not used.
+    /// The generated shares failed verification, and are dropped.
     #[error("the generated key shares failed verification ({0}): do not trust this machine with keys")]
     Verify(#[from] VerifyError),
 }
@@ -44,14 +44,14 @@ pub struct RegisteredOperator {
 }
 
 impl RegisteredOperator {
-    /// Whether this text is its key, in whatever wrapping.
+    /// Whether `text` encodes this key, in any wrapping.
     #[must_use]
     pub fn has_key(&self, text: &str) -> bool {
         text == self.text || OperatorPublicKey::from_base64(text).is_ok_and(|key| key == self.key)
     }
 }
 
-/// Who will register, and who will hold the shares.
+/// The owner and operators that a key is split for.
 #[derive(Debug, Clone, Copy)]
 pub struct Committee<'a> {
     /// The account that registers the validator.
@@ -61,8 +61,8 @@ pub struct Committee<'a> {
 }
 
 impl Committee<'_> {
-    /// Splits a key so that a quorum of the operators can sign, for the owner's registration number `nonce`. The result
-    /// is checked before it is returned.
+    /// Splits a key so that a quorum of the operators can sign, for the owner's registration number `nonce`.
+    /// The result is checked before it is returned.
     ///
     /// # Errors
     /// [`SplitError`]
@@ -89,7 +89,7 @@ impl Committee<'_> {
         Ok(item)
     }
 
-    /// The entry that holds these shares. It is not checked.
+    /// Builds a keyshares entry, without verifying it.
     #[must_use]
     pub fn item(&self, public_key: PublicKeyBytes, nonce: u64, shares_data: Bytes) -> Item {
         let entry = |operator: &RegisteredOperator| OperatorEntry {

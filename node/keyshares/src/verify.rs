@@ -1,5 +1,5 @@
-//! What can be checked of one validator's entry without the chain and without any secret: that registering it, by the
-//! stated owner as the stated nonce, gives operators that can sign.
+//! Verifies one validator's entry offline and without secrets: registered by the stated owner at the stated
+//! nonce, it must give the operators usable shares.
 
 use crypto::bls::PublicKey;
 use crypto::owner_nonce;
@@ -18,7 +18,7 @@ pub enum VerifyError {
     /// `data` and `payload` name different validators.
     #[error("`data` and `payload` have different validator keys")]
     OtherValidator,
-    /// Not a key.
+    /// Bad key.
     #[error("the validator's public key is not a BLS public key")]
     NotAKey,
     /// `data` and `payload` name different operators.
@@ -27,10 +27,10 @@ pub enum VerifyError {
     /// Not ascending, or repeated.
     #[error("operator ids must be unique and in ascending order")]
     NotAscending,
-    /// Not a committee.
+    /// Invalid size.
     #[error("a committee must have 4, 7, 10 or 13 operators, not {0}")]
     Size(usize),
-    /// An operator key that is none.
+    /// An invalid operator key.
     #[error("the key of operator {0} is not an RSA-2048 public key")]
     OperatorKey(OperatorId),
     /// Two operators with one key.
@@ -39,9 +39,9 @@ pub enum VerifyError {
     /// Wrong length of the shares.
     #[error("sharesData has {found} bytes instead of {expected}")]
     Length {
-        /// For this many operators.
+        /// The required length.
         expected: usize,
-        /// What is there.
+        /// Actual length.
         found: usize,
     },
     /// The signature is not the validator's for this owner and nonce.
@@ -52,7 +52,7 @@ pub enum VerifyError {
         /// The nonce.
         nonce: u64,
     },
-    /// A share public key that is none.
+    /// An invalid share public key.
     #[error("invalid share public key for operator {0}: not a BLS public key")]
     ShareKey(OperatorId),
     /// The share public keys do not interpolate to the validator's key, or not all of them.
