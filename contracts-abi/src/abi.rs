@@ -1,4 +1,4 @@
-//! The contract's signatures, from human-readable ABI files: what both generations say, and what only one says.
+//! The contract's signatures, from human-readable ABI files: one shared, and one for each contract version.
 
 use std::sync::LazyLock;
 
@@ -21,7 +21,7 @@ pub(crate) fn all() -> [&'static Abi; 3] {
 pub(crate) struct AbiFile(LazyLock<Abi>);
 
 impl AbiFile {
-    /// Selector and arguments of the function with this name.
+    /// Encodes a call of the function with this name.
     #[expect(clippy::expect_used, reason = "depends on no argument's value, and a test makes every call")]
     pub(crate) fn calldata(&self, name: &'static str, arguments: &[&dyn Argument]) -> Vec<u8> {
         let tokens: Vec<_> = arguments.iter().map(|argument| argument.token()).collect();

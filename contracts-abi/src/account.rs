@@ -8,11 +8,11 @@ use ethers_core::utils::hash_message;
 use crate::convert::from_ethers_address;
 use crate::transaction::{SignError, Signer};
 
-/// `isValidSignature(bytes32,bytes)`, and what a contract answers to it when the signature is good.
+/// The selector of `isValidSignature(bytes32,bytes)`, also its result for a valid signature.
 const MAGIC: [u8; 4] = [0x16, 0x26, 0xba, 0x7e];
 
-/// Whether a plain account signed this hash. The last of the 65 bytes has many conventions (0, 27, the chain's id in it) and is not needed: it
-/// only chooses between two keys, and either is held against the account.
+/// Whether a plain account signed this hash. The last of the 65 bytes has many conventions (0, 27, with the
+/// chain id) and is ignored: it only selects one of two keys, and both are compared with the account.
 #[must_use]
 pub fn is_signed_by(account: Address, hash: B256, signature: &[u8]) -> bool {
     let Some((numbers, [_])) = signature.split_at_checked(64) else { return false };
@@ -32,7 +32,7 @@ pub fn is_valid_signature_call(hash: B256, signature: &[u8]) -> Vec<u8> {
     [MAGIC.as_slice(), &arguments].concat()
 }
 
-/// Whether the contract takes the signature.
+/// Whether the contract found it valid.
 #[must_use]
 pub fn read_is_valid_signature(answer: &[u8]) -> bool {
     answer.len() == 32 && answer.starts_with(&MAGIC)

@@ -1,7 +1,7 @@
 //! The calls of operators and stakers, as calldata.
 //!
-//! Operator ids stand in ascending order, as the contract demands; they and the cluster's tuple together name a
-//! cluster ([`ClusterRef`]). Amounts are in the unit of the [`Generation`].
+//! Operator ids must be in ascending order; with the cluster's tuple they identify a cluster
+//! ([`ClusterRef`]). Amounts are in the unit of the [`Generation`].
 
 pub mod cluster;
 pub mod operator;
@@ -11,17 +11,18 @@ use alloy_primitives::U256;
 
 use crate::cluster::Cluster;
 
-/// Which contract a call is for. Only the calls with a deposit differ.
+/// The contract's version. Only the calls with a deposit differ.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Generation {
-    /// v1.2.0: the deposit is an argument, in base units of the SSV token (which the caller has approved before).
+    /// v1.2.0: the deposit is an argument, in base units of the SSV token (which the caller has approved
+    /// before).
     V1,
     /// v2.0.0: the deposit is the value of the transaction, in wei.
     V2,
 }
 
 impl Generation {
-    /// Reads the answer of the contract's `getVersion`, such as `v1.2.0` or `v2.0.0-dev`. `None` for any other.
+    /// Parses the contract's `getVersion` result, such as `v1.2.0` or `v2.0.0-dev`. `None` for any other.
     #[must_use]
     pub fn from_version(version: &str) -> Option<Self> {
         match version.trim_start_matches('v').split('.').next() {
@@ -37,7 +38,7 @@ impl Generation {
 pub struct Call {
     /// Selector and arguments.
     pub calldata: Vec<u8>,
-    /// What the transaction must carry, in wei.
+    /// The transaction's value, in wei.
     pub value: U256,
 }
 

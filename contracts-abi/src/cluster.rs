@@ -7,8 +7,8 @@ use crate::abi::Argument;
 
 /// The cluster tuple `(uint32, uint64, uint64, bool, uint256)` of every call and event.
 ///
-/// A caller passes the values of the latest event of the cluster (same owner, same operator ids in the same order);
-/// for a cluster that never existed, [`Cluster::NEW`].
+/// A caller passes the values of the latest event of the cluster (same owner, same operator ids in the same
+/// order); for a cluster that never existed, [`Cluster::NEW`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Cluster {
     /// Validators in the cluster.
@@ -28,8 +28,8 @@ impl Cluster {
     pub const NEW: Self =
         Self { validator_count: 0, network_fee_index: 0, index: 0, active: true, balance: U256::ZERO };
 
-    /// What the contract stores: Keccak-256 of count, network fee index, index, balance and then active, packed
-    /// (the balance comes before `active` here, unlike in the tuple).
+    /// The hash that the contract stores: Keccak-256 of count, network fee index, index, balance and active,
+    /// packed (the balance precedes `active` here, unlike in the tuple).
     #[must_use]
     pub fn data_hash(&self) -> B256 {
         let mut packed = Vec::with_capacity(53);
@@ -42,8 +42,8 @@ impl Cluster {
     }
 }
 
-/// The contract's id of a cluster: Keccak-256 of the owner and each operator id as a 32-byte word, in the given order.
-/// Another order is another cluster, one that does not exist.
+/// The contract's id of a cluster: Keccak-256 of the owner and each operator id as a 32-byte word, in the
+/// given order. Another order is another cluster, one that does not exist.
 #[must_use]
 pub fn cluster_id(owner: Address, operator_ids: &[u64]) -> B256 {
     let mut packed = Vec::with_capacity(20 + operator_ids.len() * 32);
@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn data_hashes_follow_the_reference() {
+    fn data_hashes_have_their_check_values() {
         let one = Cluster { validator_count: 1, ..Cluster::NEW };
         let settled =
             Cluster { network_fee_index: 5, index: 7, balance: U256::from(10u64).pow(U256::from(18)), ..one };

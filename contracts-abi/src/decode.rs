@@ -1,4 +1,4 @@
-//! From a log to a typed event.
+//! Decodes logs into events.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -13,13 +13,13 @@ use crate::event::RegistryEvent;
 use crate::operator_key;
 use crate::read::{self, Fault};
 
-/// A log with the topic of a known event whose other topics or data do not fit it.
+/// A log with the topic of a known event, but with malformed other topics or data.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("undecodable {event}: {fault}")]
 pub struct DecodeError {
     /// The event's name.
     pub event: &'static str,
-    /// What does not fit.
+    /// The defect.
     pub fault: Fault,
 }
 
@@ -28,20 +28,21 @@ static EVENTS: LazyLock<BTreeMap<B256, &'static Event>> = LazyLock::new(|| {
     all.map(|event| (B256::from(event.signature().0), event)).collect()
 });
 
-/// Every event of both generations: first topic and name.
+/// First topic and name of every event of v1 and v2.
 pub fn known_topics() -> impl Iterator<Item = (B256, &'static str)> {
     EVENTS.iter().map(|(topic, event)| (*topic, event.name.as_str()))
 }
 
-/// The first topic of the event with this name. `None` if there is none, or (one case: `OperatorMaximumFeeUpdated`)
-/// if the generations disagree.
+/// The first topic of the event with this name. `None` if there is none, or (one case:
+/// `OperatorMaximumFeeUpdated`) if the generations disagree.
 #[must_use]
 pub fn topic(name: &str) -> Option<B256> {
     let mut found = known_topics().filter(|(_, known)| *known == name).map(|(topic, _)| topic);
     found.next().filter(|_| found.next().is_none())
 }
 
-/// The first topics of the events that carry a cluster tuple; all of them have the owner as their second topic.
+/// The first topics of the events that carry a cluster tuple; all of them have the owner as their second
+/// topic.
 #[must_use]
 pub fn topics_with_cluster() -> Vec<B256> {
     const NAMES: [&str; 8] = [
@@ -60,15 +61,17 @@ pub fn topics_with_cluster() -> Vec<B256> {
 /// Reads a log of the registry. `None` if it is none of its events.
 ///
 /// # Errors
-/// The log has the topic of a known event, but the other topics or the data do not fit. Such a log is skipped by
-/// every node alike, without any effect.
+/// The log has the topic of a known event, but the other topics or the data do not fit. Such a log is skipped
+/// by every node alike, without any effect.
 pub fn decode(topics: &[B256], data: &[u8]) -> Result<Option<RegistryEvent>, DecodeError> {
     let Some(event) = topics.first().and_then(|topic| EVENTS.get(topic)) else { return Ok(None) };
-    typed(event, topics, data).map(Some).map_err(|fault| DecodeError { event: event.name.as_str(), fault })
+    decode_event(event, topics, data)
+        .map(Some)
+        .map_err(|fault| DecodeError { event: event.name.as_str(), fault })
 }
 
-fn typed(event: &'static Event, topics: &[B256], data: &[u8]) -> Result<RegistryEvent, Fault> {
-    // Not read ahead of the match: an ignored event is never undecodable.
+fn decode_event(event: &'static Event, topics: &[B256], data: &[u8]) -> Result<RegistryEvent, Fault> {
+    // Decoded lazily, so that an ignored event is never undecodable.
     let fields = || Fields::read(event, topics, data);
     macro_rules! cluster_event {
         ($variant:ident) => {{
@@ -148,8 +151,8 @@ fn typed(event: &'static Event, topics: &[B256], data: &[u8]) -> Result<Registry
     })
 }
 
-/// An event's fields, by their names in its signature. [`read::values`] has held every number to its type, so
-/// taking the low bits loses none.
+/// An event's fields, by their names in its signature. [`read::values`] has range-checked every number, so
+/// taking the low bits loses nothing.
 struct Fields(Vec<(&'static str, Token)>);
 
 impl Fields {

@@ -10,15 +10,15 @@ pub const ARTIFACT: &str = include_str!("../solidity/artifact/DevRegistry.json")
 /// # Errors
 /// The committed artifact is damaged.
 pub fn bytecode() -> Result<Vec<u8>, ArtifactError> {
-    code().map(|artifact| artifact.bytecode)
+    parse_artifact().map(|artifact| artifact.bytecode)
 }
 
-/// The code that ends up on chain. It depends on no constructor, so it can stand in a genesis allocation.
+/// The deployed code. It depends on no constructor, so it can be put into a genesis allocation.
 ///
 /// # Errors
 /// The committed artifact is damaged.
 pub fn runtime_bytecode() -> Result<Vec<u8>, ArtifactError> {
-    code().map(|artifact| artifact.deployed_bytecode)
+    parse_artifact().map(|artifact| artifact.deployed_bytecode)
 }
 
 /// The committed artifact cannot be read.
@@ -37,7 +37,7 @@ struct Artifact {
     deployed_bytecode: Vec<u8>,
 }
 
-fn code() -> Result<Artifact, ArtifactError> {
+fn parse_artifact() -> Result<Artifact, ArtifactError> {
     Ok(serde_json::from_str(ARTIFACT)?)
 }
 

@@ -4,16 +4,16 @@ use alloy_primitives::{Address, U256};
 
 use crate::cluster::Cluster;
 
-/// What the registry told. The first ten are what a node acts upon or reports; the next four it ignores, but a tool reads the
+/// A registry event. A node acts on or reports the first ten; it ignores the next four, but tools read the
 /// cluster's state from them.
 ///
-/// Fields are as the log has them: lengths, order and uniqueness are not checked, because the rules for that belong
-/// to whoever applies the event.
+/// Fields are as in the log: lengths, order and uniqueness are not checked, because that is up to the code
+/// that applies the event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RegistryEvent {
     /// A new operator.
     OperatorAdded {
-        /// Given out by the contract, from 1, never again.
+        /// Assigned by the contract from 1; never reused.
         operator_id: u64,
         /// The account that registered it.
         owner: Address,
@@ -22,9 +22,9 @@ pub enum RegistryEvent {
         /// Per block and validator.
         fee: U256,
     },
-    /// An operator is gone for good.
+    /// An operator was removed.
     OperatorRemoved {
-        /// Which one.
+        /// Its id.
         operator_id: u64,
     },
     /// An operator announced a new fee, which it may execute after a waiting period.
@@ -78,7 +78,7 @@ pub enum RegistryEvent {
         /// The validator's key.
         public_key: Vec<u8>,
     },
-    /// The operators stop working for a cluster.
+    /// A cluster was liquidated.
     ClusterLiquidated {
         /// The cluster's owner.
         owner: Address,
@@ -87,7 +87,7 @@ pub enum RegistryEvent {
         /// State of the cluster afterwards.
         cluster: Cluster,
     },
-    /// The operators work for a cluster again.
+    /// A liquidated cluster was reactivated.
     ClusterReactivated {
         /// The cluster's owner.
         owner: Address,
@@ -96,7 +96,7 @@ pub enum RegistryEvent {
         /// State of the cluster afterwards.
         cluster: Cluster,
     },
-    /// Where the rewards of all of an owner's validators go.
+    /// An owner set the fee recipient of its validators.
     FeeRecipientAddressUpdated {
         /// Whose validators.
         owner: Address,
@@ -112,7 +112,7 @@ pub enum RegistryEvent {
         /// State of the cluster afterwards.
         cluster: Cluster,
     },
-    /// The owner took out of a cluster.
+    /// The owner withdrew funds.
     ClusterWithdrawn {
         /// The cluster's owner.
         owner: Address,
@@ -139,7 +139,7 @@ pub enum RegistryEvent {
         /// State of the cluster afterwards.
         cluster: Cluster,
     },
-    /// Another event of the contract: whitelists, administration. Not looked into.
+    /// Any other event, such as whitelists or administration. Not decoded.
     Ignored {
         /// Its name.
         name: &'static str,

@@ -1,17 +1,19 @@
-//! What the SSV registry contract says, typed.
+//! Typed access to the SSV registry contract.
 //!
-//! Two generations of the contract matter: v1.2.0 (fees in the SSV token) and v2.0.0 (fees in ether). All events a
-//! node acts upon are byte for byte the same in both; the calls that carry a deposit differ ([`Generation`]).
+//! Two generations of the contract matter: v1.2.0 (fees in the SSV token) and v2.0.0 (fees in ether). All
+//! events a node acts upon are byte for byte the same in both; the calls that carry a deposit differ
+//! ([`Generation`]).
 //!
-//! * [`decode`] turns a log into a [`RegistryEvent`]; it tells a log that is none of the registry's events (`None`)
-//!   from one whose topics or data do not fit ([`DecodeError`]).
-//! * [`call`] builds the calldata of what operators and stakers call; [`view`] asks and reads the contract's views.
-//! * [`Revert`] puts into words why the contract refused a call.
-//! * [`Signer`] signs a [`Transaction`] with a 32-byte key; [`account`] is about texts. Nothing here talks to a node.
+//! * [`decode`] turns a log into a [`RegistryEvent`]; it tells a log that is none of the registry's events
+//!   (`None`) from one whose topics or data do not fit ([`DecodeError`]).
+//! * [`call`] builds the calldata of operators' and stakers' calls; [`view`] encodes and decodes view calls.
+//! * [`Revert`] explains why the contract rejected a call.
+//! * [`Signer`] signs a [`Transaction`] with a 32-byte key; [`account`] handles signed messages. There is no
+//!   network I/O.
 //! * `solidity/` beside the sources holds the registry of local networks; [`dev_registry`] its compiled code.
 //!
-//! The signatures stand in `abi/*.abi` in human-readable form and are read by `ethers-core` at first use. Nothing
-//! of it shows in this crate's own API.
+//! The signatures are in `abi/*.abi`, in human-readable form, and are parsed by `ethers-core` at first use.
+//! No `ethers` type appears in this crate's API.
 
 #![expect(
     clippy::needless_pass_by_value,

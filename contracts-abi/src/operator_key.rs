@@ -1,6 +1,6 @@
-//! An operator's public key on chain is the base64 text of its PEM form, ABI-encoded once more as one dynamic value:
-//! offset word 0x20, length word, text, padding.
-//! The contract does not look into it, so anything can stand there.
+//! An operator's public key on chain is the base64 text of its PEM form, ABI-encoded once more as one dynamic
+//! value: offset word 0x20, length word, text, padding. The contract does not validate it, so it can be any
+//! bytes.
 
 use ethers_core::abi::{ParamType, Token};
 
@@ -15,8 +15,8 @@ pub fn wrap(text: &str) -> Vec<u8> {
 /// The text inside a wrapped key, as bytes: it need not be UTF-8, nor a key at all.
 ///
 /// # Errors
-/// The bytes are not one ABI-encoded dynamic value in whole words. The Go node reads them as the result of a call, where padding must not
-/// be missing, and an operator that it skips must not exist for us.
+/// The bytes are not one ABI-encoded dynamic value in whole words. The Go node decodes them as a call result,
+/// which requires padding, and we must skip every operator that it skips.
 pub fn unwrap(wrapped: &[u8]) -> Result<Vec<u8>, Fault> {
     let value = read::values(&[ParamType::Bytes], wrapped)?.pop();
     let (len, at) = (wrapped.len(), wrapped.len().next_multiple_of(32));

@@ -1,15 +1,16 @@
-//! Reads ABI-encoded values strictly, by the rules of the reference node's decoder (go-ethereum `accounts/abi`).
+//! Reads ABI-encoded values strictly, by the rules of the Go node's decoder (go-ethereum `accounts/abi`).
 //!
-//! What is undecodable decides whether a ValidatorAdded event consumes a nonce, so every node must draw the line at
-//! the same place. `ethers` draws it elsewhere: it cuts a number that is too big for its type to the low bits and
-//! takes a boolean of 2 for `false`. The rules here:
+//! Whether a `ValidatorAdded` event decodes decides whether it consumes a nonce, so all nodes must agree on
+//! that exactly. `ethers` differs: it truncates a number that is too big for its type, and reads a boolean of
+//! 2 as `false`. The rules here:
 //!
 //! 1. Offsets are followed wherever they point inside the data; order, gaps and overlaps do not matter.
-//! 2. A number must fit its type; a boolean is 0 or 1; the upper twelve bytes of an address are not looked at.
+//! 2. A number must fit its type; a boolean is 0 or 1; the upper twelve bytes of an address are not looked
+//!    at.
 //! 3. The content of `bytes` must be there; its padding may be missing. Bytes after what is read are ignored.
 //!
-//! *Deviation*: go-ethereum accepts a log with no data at all for an event that has data, and leaves its fields
-//! empty. Here that is too short. The contract cannot emit it.
+//! *Deviation*: go-ethereum accepts a log with no data at all for an event that has data, and leaves its
+//! fields empty. Here that is too short. The contract cannot emit it.
 
 use ethers_core::abi::{ParamType, Token};
 use ethers_core::types::{H160, U256};
@@ -49,14 +50,14 @@ pub enum Fault {
         /// Where the word starts.
         at: usize,
     },
-    /// The signature has a type that no signature of the registry has.
+    /// The signature uses a type that the registry's ABI never uses.
     #[error("unsupported ABI type")]
     UnknownType,
 }
 
 /// Reads values of the given types, laid out one after another as the arguments of a call or event.
 pub(crate) fn values(types: &[ParamType], data: &[u8]) -> Result<Vec<Token>, Fault> {
-    sequence(types, 0, data)
+    read_sequence(types, 0, data)
 }
 
 /// The numbers of a value that was read as `uint64[]`.
@@ -64,17 +65,17 @@ pub(crate) fn ids(list: Option<Token>) -> Option<Vec<u64>> {
     list?.into_array()?.into_iter().map(|id| Some(id.into_uint()?.low_u64())).collect()
 }
 
-fn sequence(types: &[ParamType], mut at: usize, data: &[u8]) -> Result<Vec<Token>, Fault> {
+fn read_sequence(types: &[ParamType], mut at: usize, data: &[u8]) -> Result<Vec<Token>, Fault> {
     let mut tokens = Vec::with_capacity(types.len());
     for kind in types {
-        tokens.push(value(kind, at, data)?);
+        tokens.push(read_value(kind, at, data)?);
         at += head_len(kind);
     }
     Ok(tokens)
 }
 
-/// Reads one value whose head stands at `at`.
-fn value(kind: &ParamType, at: usize, data: &[u8]) -> Result<Token, Fault> {
+/// Reads the value whose head is at `at`.
+fn read_value(kind: &ParamType, at: usize, data: &[u8]) -> Result<Token, Fault> {
     match kind {
         ParamType::Uint(bits) => {
             let number = U256::from_big_endian(word(at, data)?);
@@ -85,71 +86,71 @@ fn value(kind: &ParamType, at: usize, data: &[u8]) -> Result<Token, Fault> {
             }
         }
         ParamType::Address => Ok(Token::Address(H160::from_slice(&word(at, data)?[12..]))),
-        ParamType::Bool => boolean(at, data),
+        ParamType::Bool => read_bool(at, data),
         ParamType::FixedBytes(len) => {
             let word = word(at, data)?;
             Ok(Token::FixedBytes(word.get(..*len).ok_or(Fault::UnknownType)?.to_vec()))
         }
-        ParamType::Bytes => Ok(Token::Bytes(content(at, data)?.to_vec())),
-        ParamType::String => Ok(Token::String(String::from_utf8_lossy(content(at, data)?).into_owned())),
-        ParamType::Array(inner) => list(inner, at, data),
-        ParamType::Tuple(inner) => tuple(kind, inner, at, data),
+        ParamType::Bytes => Ok(Token::Bytes(read_bytes(at, data)?.to_vec())),
+        ParamType::String => Ok(Token::String(String::from_utf8_lossy(read_bytes(at, data)?).into_owned())),
+        ParamType::Array(inner) => read_array(inner, at, data),
+        ParamType::Tuple(inner) => read_tuple(kind, inner, at, data),
         ParamType::Int(_) | ParamType::FixedArray(..) => Err(Fault::UnknownType),
     }
 }
 
-fn boolean(at: usize, data: &[u8]) -> Result<Token, Fault> {
+fn read_bool(at: usize, data: &[u8]) -> Result<Token, Fault> {
     let number = U256::from_big_endian(word(at, data)?);
     if number.bits() > 1 { Err(Fault::NotABoolean { at }) } else { Ok(Token::Bool(!number.is_zero())) }
 }
 
-/// Bytes with a length before them, found through an offset.
-fn content(at: usize, data: &[u8]) -> Result<&[u8], Fault> {
-    let (start, len) = tail(at, data)?;
-    part(start, len, data)
+/// Reads length-prefixed bytes, through an offset.
+fn read_bytes(at: usize, data: &[u8]) -> Result<&[u8], Fault> {
+    let (start, len) = follow_offset(at, data)?;
+    checked_slice(start, len, data)
 }
 
-fn list(inner: &ParamType, at: usize, data: &[u8]) -> Result<Token, Fault> {
-    let (start, count) = tail(at, data)?;
+fn read_array(inner: &ParamType, at: usize, data: &[u8]) -> Result<Token, Fault> {
+    let (start, count) = follow_offset(at, data)?;
     let size = head_len(inner);
     // Checked before anything is allocated for the elements.
-    part(start, count.saturating_mul(size), data)?;
+    checked_slice(start, count.saturating_mul(size), data)?;
     let elements = &data[start..];
-    (0..count).map(|i| value(inner, i * size, elements)).collect::<Result<_, _>>().map(Token::Array)
+    (0..count).map(|i| read_value(inner, i * size, elements)).collect::<Result<_, _>>().map(Token::Array)
 }
 
-fn tuple(kind: &ParamType, inner: &[ParamType], at: usize, data: &[u8]) -> Result<Token, Fault> {
+fn read_tuple(kind: &ParamType, inner: &[ParamType], at: usize, data: &[u8]) -> Result<Token, Fault> {
     if !kind.is_dynamic() {
-        return sequence(inner, at, data).map(Token::Tuple);
+        return read_sequence(inner, at, data).map(Token::Tuple);
     }
-    let offset = position(at, data)?;
+    let offset = read_usize(at, data)?;
     let rest = data.get(offset..).ok_or(Fault::TooShort { at: offset, len: data.len() })?;
-    sequence(inner, 0, rest).map(Token::Tuple)
+    read_sequence(inner, 0, rest).map(Token::Tuple)
 }
 
 /// Follows an offset to a length word: where the content starts, and the length.
-fn tail(at: usize, data: &[u8]) -> Result<(usize, usize), Fault> {
-    let offset = position(at, data)?;
-    let length = position(offset, data)?;
+fn follow_offset(at: usize, data: &[u8]) -> Result<(usize, usize), Fault> {
+    let offset = read_usize(at, data)?;
+    let length = read_usize(offset, data)?;
     Ok((offset.saturating_add(WORD), length))
 }
 
-/// A word that is an offset or a length; one beyond the address space saturates and fails where it is used.
-fn position(at: usize, data: &[u8]) -> Result<usize, Fault> {
+/// Reads an offset or a length. A value beyond the address space saturates, and fails where it is used.
+fn read_usize(at: usize, data: &[u8]) -> Result<usize, Fault> {
     let number = U256::from_big_endian(word(at, data)?);
     Ok(if number.bits() > 63 { usize::MAX } else { usize::try_from(number.low_u64()).unwrap_or(usize::MAX) })
 }
 
 fn word(at: usize, data: &[u8]) -> Result<&[u8], Fault> {
-    part(at, WORD, data)
+    checked_slice(at, WORD, data)
 }
 
-fn part(start: usize, len: usize, data: &[u8]) -> Result<&[u8], Fault> {
+fn checked_slice(start: usize, len: usize, data: &[u8]) -> Result<&[u8], Fault> {
     let end = start.saturating_add(len);
     data.get(start..end).ok_or(Fault::TooShort { at: end, len: data.len() })
 }
 
-/// Bytes a value occupies in place; a dynamic one is an offset there.
+/// Size of a value's head; for a dynamic value, its offset.
 fn head_len(kind: &ParamType) -> usize {
     match kind {
         ParamType::Tuple(inner) if !kind.is_dynamic() => inner.iter().map(head_len).sum(),

@@ -1,4 +1,4 @@
-//! Why the contract refused a call, in words.
+//! Decodes and explains revert reasons.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -17,7 +17,7 @@ const MESSAGE: [u8; 4] = [0x08, 0xc3, 0x79, 0xa0];
 /// `Panic(uint256)`, which the compiler's own checks raise.
 const PANIC: [u8; 4] = [0x4e, 0x48, 0x7b, 0x71];
 
-/// What the contract said when it refused. [`fmt::Display`] gives a sentence for the person who called.
+/// The reason why the contract reverted. [`fmt::Display`] gives a sentence for the user.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Revert {
     /// One of the registry's own errors.
@@ -27,11 +27,11 @@ pub enum Revert {
         /// Its arguments, as text.
         arguments: Vec<String>,
     },
-    /// A plain text.
+    /// Plain text.
     Message(String),
     /// A failed check of the compiler, such as an overflow.
     Panic(u64),
-    /// Nothing: no code at the address, an unknown call, a payment to a call that takes none, or no gas left.
+    /// No reason given: no code at the address, an unknown call, ether sent to a non-payable call, or no gas.
     Silent,
     /// Data that is none of the above.
     Unknown(Vec<u8>),
@@ -65,14 +65,14 @@ impl Revert {
             other => {
                 let error = ERRORS.get(&other)?;
                 let kinds: Vec<_> = error.inputs.iter().map(|input| input.kind.clone()).collect();
-                let arguments = read::values(&kinds, arguments).ok()?.iter().map(text).collect();
+                let arguments = read::values(&kinds, arguments).ok()?.iter().map(token_text).collect();
                 Some(Self::Registry { name: error.name.as_str(), arguments })
             }
         }
     }
 }
 
-fn text(token: &Token) -> String {
+fn token_text(token: &Token) -> String {
     match token {
         Token::Uint(number) => number.to_string(),
         Token::Address(address) => format!("{address:?}"),
@@ -92,7 +92,7 @@ impl fmt::Display for Revert {
         match self {
             Self::Registry { name, arguments } => {
                 write!(f, "{name}({})", arguments.join(", "))?;
-                words::of(name).map_or(Ok(()), |words| write!(f, ": {words}"))
+                words::explain_error(name).map_or(Ok(()), |words| write!(f, ": {words}"))
             }
             Self::Message(text) => write!(f, "the contract says: {text}"),
             Self::Panic(code) => write!(f, "a check inside the contract failed (panic {code:#x})"),

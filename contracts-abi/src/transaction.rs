@@ -29,7 +29,7 @@ pub enum Fees {
     },
 }
 
-/// A call of a contract on one chain, by one account's next transaction.
+/// An unsigned transaction that calls or deploys a contract.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Transaction {
     /// The chain it is valid on.
@@ -56,7 +56,7 @@ pub struct SignedTransaction {
 }
 
 impl Transaction {
-    /// Takes what another program signed, if it is exactly this transaction and signed by `account`.
+    /// Accepts externally signed bytes if they are exactly this transaction, signed by `account`.
     #[must_use]
     pub fn signed_by(&self, account: Address, raw: &[u8]) -> Option<SignedTransaction> {
         let fields = Rlp::new(raw.strip_prefix(&[2]).unwrap_or(raw));
@@ -68,7 +68,7 @@ impl Transaction {
         };
         // Any other `v` is for another chain, and the library does not check it before it calculates with it.
         let even = self.even_v()?;
-        let typed = typed(self);
+        let typed = to_typed_transaction(self);
         let is_ours = matches!(signature.v.checked_sub(even), Some(0 | 1))
             && signature.verify(typed.sighash(), to_ethers_address(account)).is_ok()
             && *typed.rlp_signed(&signature) == *raw;
@@ -84,13 +84,13 @@ impl Transaction {
     }
 }
 
-/// A key that cannot sign.
+/// A signing error.
 #[derive(Debug, thiserror::Error)]
 pub enum SignError {
     /// Zero, or not below the order of secp256k1.
     #[error("these 32 bytes are not a secp256k1 secret key")]
     NotAKey,
-    /// The signing library gave up.
+    /// The signing library failed.
     #[error("the transaction could not be signed")]
     Failed,
 }
@@ -132,14 +132,14 @@ impl Signer {
     /// # Errors
     /// The signing library failed.
     pub fn sign(&self, transaction: &Transaction) -> Result<SignedTransaction, SignError> {
-        let typed = typed(transaction);
+        let typed = to_typed_transaction(transaction);
         let signature = self.sign_hash(typed.sighash(), transaction.even_v().ok_or(SignError::Failed)?)?;
         let raw = typed.rlp_signed(&signature).to_vec();
         Ok(SignedTransaction { hash: keccak256(&raw), raw })
     }
 }
 
-fn typed(transaction: &Transaction) -> TypedTransaction {
+fn to_typed_transaction(transaction: &Transaction) -> TypedTransaction {
     let to = transaction.to.map(|to| NameOrAddress::Address(to_ethers_address(to)));
     let value = to_ethers_u256(transaction.call.value);
     let data = transaction.call.calldata.clone();

@@ -1,4 +1,4 @@
-//! Questions to the contract, asked by `eth_call`, and how to read the answers.
+//! Encodes the contract's view calls (`eth_call`) and decodes their results.
 
 pub mod accounting;
 
@@ -9,8 +9,8 @@ use crate::abi::{SHARED, V2};
 use crate::convert::{from_ethers_address, from_ethers_u256};
 use crate::read::{self, Fault};
 
-/// What `getOperatorById` and `getOperatorByIdSSV` say. They never revert: an unknown id has zeros, and a removed operator keeps
-/// its owner.
+/// The result of `getOperatorById` or `getOperatorByIdSSV`. Neither reverts: an unknown id gives zeros; a
+/// removed operator keeps its owner.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OperatorView {
     /// The account that registered it.
@@ -19,18 +19,20 @@ pub struct OperatorView {
     pub fee: U256,
     /// Validators it has now.
     pub validator_count: u32,
-    /// The contract that admits accounts besides the whitelist; for operators from before v1.2.0 possibly a plain account.
+    /// The contract that admits accounts besides the whitelist; for operators from before v1.2.0 possibly a
+    /// plain account.
     pub whitelisting_contract: Option<Address>,
     /// Only whitelisted accounts may assign validators.
     pub is_private: bool,
-    /// With v1: registered and not removed. With v2 each view speaks of its own kind of clusters, so an operator of v1 that no
-    /// cluster has paid in ether yet is inactive in `getOperatorById`, though it is registered: ask [`OperatorView::is_registered`].
+    /// With v1: registered and not removed. With v2 each view covers only clusters of its own asset, so a
+    /// registered v1 operator that no cluster has paid in ether yet is inactive in `getOperatorById`: use
+    /// [`OperatorView::is_registered`].
     pub is_active: bool,
 }
 
 impl OperatorView {
-    /// Whether the operator is registered and not removed. With v2 this takes both views, `legacy` being the answer to
-    /// [`legacy_operator_call`]; v1 has the first one only.
+    /// Whether the operator is registered and not removed. With v2 this takes both views, `legacy` being the
+    /// answer to [`legacy_operator_call`]; v1 has the first one only.
     #[must_use]
     pub const fn is_registered(&self, legacy: Option<&Self>) -> bool {
         match legacy {
@@ -46,12 +48,12 @@ pub fn version_call() -> Vec<u8> {
     SHARED.calldata("getVersion", &[])
 }
 
-/// The answer of `getVersion()`.
+/// Decodes `getVersion()`.
 ///
 /// # Errors
-/// The answer is not one ABI-encoded text: the contract is another one.
+/// The result is not one ABI-encoded string: this is another contract.
 pub fn read_version(answer: &[u8]) -> Result<String, Fault> {
-    one(ParamType::String, answer)?.into_string().ok_or(Fault::UnknownType)
+    decode_one(ParamType::String, answer)?.into_string().ok_or(Fault::UnknownType)
 }
 
 /// Calldata of `getOperatorById(uint64)`.
@@ -60,16 +62,17 @@ pub fn operator_call(operator_id: u64) -> Vec<u8> {
     SHARED.calldata("getOperatorById", &[&operator_id])
 }
 
-/// Calldata of `getOperatorByIdSSV(uint64)`, which v2 has: the operator as clusters that pay in the SSV token see it.
+/// Calldata of `getOperatorByIdSSV(uint64)`, which v2 has: the operator as clusters that pay in the SSV token
+/// see it.
 #[must_use]
 pub fn legacy_operator_call(operator_id: u64) -> Vec<u8> {
     V2.calldata("getOperatorByIdSSV", &[&operator_id])
 }
 
-/// The answer of either call.
+/// Decodes an operator view.
 ///
 /// # Errors
-/// The answer has not the shape of an operator: the contract is another one.
+/// The result is not an operator tuple: this is another contract.
 pub fn read_operator(answer: &[u8]) -> Result<OperatorView, Fault> {
     let kinds = [
         ParamType::Address,
@@ -105,14 +108,14 @@ pub fn validator_call(owner: Address, public_key: &[u8]) -> Vec<u8> {
     SHARED.calldata("getValidator", &[&owner, &public_key.to_vec()])
 }
 
-/// The answer of `getValidator(address,bytes)`: is it registered by this owner?
+/// Decodes `getValidator(address,bytes)`: whether this owner has registered it.
 ///
 /// # Errors
-/// The answer is not a boolean: the contract is another one.
+/// The result is not a boolean: this is another contract.
 pub fn read_validator(answer: &[u8]) -> Result<bool, Fault> {
-    one(ParamType::Bool, answer)?.into_bool().ok_or(Fault::UnknownType)
+    decode_one(ParamType::Bool, answer)?.into_bool().ok_or(Fault::UnknownType)
 }
 
-fn one(kind: ParamType, answer: &[u8]) -> Result<Token, Fault> {
+fn decode_one(kind: ParamType, answer: &[u8]) -> Result<Token, Fault> {
     read::values(&[kind], answer)?.pop().ok_or(Fault::UnknownType)
 }

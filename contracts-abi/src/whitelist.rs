@@ -1,4 +1,4 @@
-//! Which accounts a private operator admits. A view answers for one account; only the events list them.
+//! Private operators' whitelists. A view checks one account; only the events list all accounts.
 
 use alloy_primitives::Address;
 use ethers_core::abi::{ParamType, Token};
@@ -7,21 +7,23 @@ use crate::abi::SHARED;
 use crate::convert::from_ethers_address;
 use crate::read::{self, Fault, ids};
 
-/// Calldata of `getWhitelistedOperators`: which of these operators (ascending) admit the account, by list or by contract.
+/// Calldata of `getWhitelistedOperators`: which of these operators (ascending) admit the account, by list or
+/// by contract.
 #[must_use]
 pub fn admitting_call(operator_ids: Vec<u64>, account: Address) -> Vec<u8> {
     SHARED.calldata("getWhitelistedOperators", &[&operator_ids, &account])
 }
 
-/// The answer of [`admitting_call`].
+/// Decodes [`admitting_call`].
 ///
 /// # Errors
-/// The answer is not a list of ids.
+/// The result is not a list of ids.
 pub fn read_admitting(answer: &[u8]) -> Result<Vec<u64>, Fault> {
     ids(read::values(&[list_of(ParamType::Uint(64))], answer)?.pop()).ok_or(Fault::UnknownType)
 }
 
-/// The operators and accounts in the data of `OperatorMultipleWhitelistUpdated` or `OperatorMultipleWhitelistRemoved`.
+/// The operators and accounts in the data of `OperatorMultipleWhitelistUpdated` or
+/// `OperatorMultipleWhitelistRemoved`.
 ///
 /// # Errors
 /// The data are not these two lists.

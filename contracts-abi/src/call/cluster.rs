@@ -1,4 +1,4 @@
-//! What stakers call for a cluster as a whole.
+//! Stakers' calls that manage a whole cluster.
 
 use alloy_primitives::{Address, B256, U256};
 
@@ -15,21 +15,21 @@ pub fn deposit(generation: Generation, owner: Address, into: ClusterRef, amount:
     }
 }
 
-/// Takes out of the caller's cluster.
+/// Withdraws from one's own cluster.
 #[must_use]
 pub fn withdraw(from: ClusterRef, amount: U256) -> Call {
     let ClusterRef { operator_ids, cluster } = from;
     Call::unpaid(SHARED.calldata("withdraw", &[&operator_ids, &amount, &cluster]))
 }
 
-/// Stops the caller's own cluster, or anyone's that cannot pay; what is left goes to the caller.
+/// Liquidates the caller's own cluster, or any that cannot pay; its balance goes to the caller.
 #[must_use]
 pub fn liquidate(owner: Address, what: ClusterRef) -> Call {
     let ClusterRef { operator_ids, cluster } = what;
     Call::unpaid(SHARED.calldata("liquidate", &[&owner, &operator_ids, &cluster]))
 }
 
-/// Starts the caller's liquidated cluster again and pays `amount` into it.
+/// Reactivates the caller's liquidated cluster and pays `amount` into it.
 #[must_use]
 pub fn reactivate(generation: Generation, what: ClusterRef, amount: U256) -> Call {
     let ClusterRef { operator_ids, cluster } = what;
@@ -46,14 +46,16 @@ pub fn liquidate_legacy(owner: Address, what: ClusterRef) -> Call {
     Call::unpaid(V2.calldata("liquidateSSV", &[&owner, &operator_ids, &cluster]))
 }
 
-/// v2 only: the caller's cluster pays in ether from now on, starting with `amount`. Its SSV balance is refunded.
+/// v2 only: the caller's cluster pays in ether from now on, starting with `amount`. Its SSV balance is
+/// refunded.
 #[must_use]
 pub fn migrate(what: ClusterRef, amount: U256) -> Call {
     let ClusterRef { operator_ids, cluster } = what;
     Call::paying(amount, V2.calldata("migrateClusterToETH", &[&operator_ids, &cluster]))
 }
 
-/// v2 only: sets the effective balance (whole ether) that a cluster is charged for, by a proof against the oracles' root of `block`.
+/// v2 only: sets the effective balance (whole ether) that a cluster is charged for, by a proof against the
+/// oracles' root of `block`.
 #[must_use]
 pub fn update_balance(
     owner: Address,

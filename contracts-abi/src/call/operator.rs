@@ -1,4 +1,4 @@
-//! What operators call. The same in both generations, unless a function says otherwise.
+//! Operators' calls. The same in both contract versions, unless stated otherwise.
 
 use alloy_primitives::{Address, U256};
 
@@ -6,14 +6,14 @@ use super::Call;
 use crate::abi::{SHARED, V2};
 use crate::operator_key;
 
-/// A new operator. `key_text` is the base64 of its PEM public key, wrapped here; `fee` is per block and validator;
-/// a `private` operator takes validators of whitelisted accounts only.
+/// Registers an operator. `key_text` is the base64 of its PEM public key, wrapped here; `fee` is per block
+/// and validator; a `private` operator serves whitelisted accounts only.
 #[must_use]
 pub fn register(key_text: &str, fee: U256, private: bool) -> Call {
     Call::unpaid(SHARED.calldata("registerOperator", &[&operator_key::wrap(key_text), &fee, &private]))
 }
 
-/// The operator leaves for good; its id and key are never used again.
+/// Removes the operator for good; its id and key are never reused.
 #[must_use]
 pub fn remove(operator_id: u64) -> Call {
     Call::unpaid(SHARED.calldata("removeOperator", &[&operator_id]))
@@ -43,7 +43,7 @@ pub fn reduce_fee(operator_id: u64, fee: U256) -> Call {
     Call::unpaid(SHARED.calldata("reduceOperatorFee", &[&operator_id, &fee]))
 }
 
-/// Takes `amount` of what the operator earned; `None` takes all.
+/// Withdraws `amount` of the earnings; `None` withdraws all.
 #[must_use]
 pub fn withdraw_earnings(operator_id: u64, amount: Option<U256>) -> Call {
     match amount {
@@ -77,19 +77,19 @@ pub fn set_privacy(operator_ids: Vec<u64>, private: bool) -> Call {
     }
 }
 
-/// Admits accounts to the operators while these are private.
+/// Whitelists accounts for these operators, while private.
 #[must_use]
 pub fn set_whitelists(operator_ids: Vec<u64>, addresses: &[Address]) -> Call {
     Call::unpaid(SHARED.calldata("setOperatorsWhitelists", &[&operator_ids, &addresses.to_vec()]))
 }
 
-/// Takes the admission of accounts back.
+/// Removes whitelisted accounts.
 #[must_use]
 pub fn remove_whitelists(operator_ids: Vec<u64>, addresses: &[Address]) -> Call {
     Call::unpaid(SHARED.calldata("removeOperatorsWhitelists", &[&operator_ids, &addresses.to_vec()]))
 }
 
-/// Lets a contract admit accounts besides the whitelist; `None` ends that.
+/// Sets a contract that whitelists more accounts; `None` removes it.
 #[must_use]
 pub fn set_whitelisting_contract(operator_ids: Vec<u64>, contract: Option<Address>) -> Call {
     match contract {

@@ -1,20 +1,20 @@
-//! What stakers call for their validators.
+//! Stakers' calls for their validators.
 
 use alloy_primitives::{Address, U256};
 
 use super::{Call, ClusterRef, Generation};
 use crate::abi::{SHARED, V1, V2};
 
-/// One validator to assign.
+/// A validator to register.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Assignment {
     /// The validator's key, 48 bytes.
     pub public_key: Vec<u8>,
-    /// Owner-nonce signature, share public keys, encrypted shares. The contract does not look into them.
+    /// Owner-nonce signature, share public keys, encrypted shares. The contract does not validate them.
     pub shares: Vec<u8>,
 }
 
-/// Assigns one validator to a cluster and pays `amount` into it.
+/// Registers a validator in a cluster and pays `amount` into it.
 #[must_use]
 pub fn register(generation: Generation, validator: Assignment, to: ClusterRef, amount: U256) -> Call {
     let Assignment { public_key, shares } = validator;
@@ -30,7 +30,7 @@ pub fn register(generation: Generation, validator: Assignment, to: ClusterRef, a
     }
 }
 
-/// Assigns several validators to a cluster, in this order (each takes the owner's next nonce), and pays `amount`
+/// Registers several validators in a cluster, in order (each takes the owner's next nonce), and pays `amount`
 /// into it once.
 #[must_use]
 pub fn bulk_register(
@@ -52,14 +52,14 @@ pub fn bulk_register(
     }
 }
 
-/// Takes one validator away from its operators.
+/// Removes one validator from its operators.
 #[must_use]
 pub fn remove(public_key: Vec<u8>, from: ClusterRef) -> Call {
     let ClusterRef { operator_ids, cluster } = from;
     Call::unpaid(SHARED.calldata("removeValidator", &[&public_key, &operator_ids, &cluster]))
 }
 
-/// Takes several validators of one cluster away from its operators.
+/// Removes several validators of one cluster from its operators.
 #[must_use]
 pub fn bulk_remove(public_keys: Vec<Vec<u8>>, from: ClusterRef) -> Call {
     let ClusterRef { operator_ids, cluster } = from;
@@ -78,7 +78,7 @@ pub fn bulk_exit(public_keys: Vec<Vec<u8>>, operator_ids: Vec<u64>) -> Call {
     Call::unpaid(SHARED.calldata("bulkExitValidator", &[&public_keys, &operator_ids]))
 }
 
-/// Where the rewards of all of the caller's validators go.
+/// Sets the fee recipient of the caller's validators.
 #[must_use]
 pub fn set_fee_recipient(recipient: Address) -> Call {
     Call::unpaid(SHARED.calldata("setFeeRecipientAddress", &[&recipient]))

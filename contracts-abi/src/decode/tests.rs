@@ -74,9 +74,9 @@ fn reads_a_validator_added() {
     assert_eq!(event, expected);
 }
 
-/// The layout that the reference describes, with the head it gives for four operators.
+/// The layout of the test vectors, with their head for four operators.
 #[test]
-fn the_layout_of_validator_added_is_that_of_the_reference() {
+fn the_layout_of_validator_added_is_the_expected_one() {
     let data = validator_added_data();
     assert_eq!(data.len(), 1856);
     let words: Vec<_> = data.chunks(32).take(3).map(U256::from_be_slice).collect();
@@ -225,7 +225,8 @@ fn an_operator_key_that_is_not_wrapped_is_undecodable() {
     );
 }
 
-/// A public key of the wrong length is malformed for whoever applies the event, not undecodable: it takes a nonce.
+/// A public key of the wrong length is malformed for whoever applies the event, not undecodable: it takes a
+/// nonce.
 #[test]
 fn lengths_are_not_judged_here() {
     let data = ethabi::encode(&[ids(&[]), Token::Bytes(vec![]), Token::Bytes(vec![1]), cluster_token(true)]);

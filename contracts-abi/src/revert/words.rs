@@ -1,7 +1,7 @@
-//! What the errors mean for the caller, and what to do. Errors that no call of an operator or staker raises have no
-//! words: their name has to do.
+//! Explanations of the contract's errors, with remedies. Errors that no operator's or staker's call raises
+//! are shown by name only.
 
-pub(super) fn of(name: &str) -> Option<&'static str> {
+pub(super) fn explain_error(name: &str) -> Option<&'static str> {
     TABLE.iter().find(|(known, _)| *known == name).map(|(_, words)| *words)
 }
 

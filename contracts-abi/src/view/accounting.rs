@@ -3,18 +3,18 @@
 use alloy_primitives::{Address, U256};
 use ethers_core::abi::{ParamType, Token};
 
-use super::one;
+use super::decode_one;
 use crate::abi::{SHARED, V2};
 use crate::call::ClusterRef;
 use crate::convert::from_ethers_u256;
 use crate::read::{self, Fault};
 
-/// Which of the registry's two sets of balances and fees is meant.
+/// Selects one of the registry's two sets of balances and fees.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Books {
-    /// Those of the generation's own asset: SSV in v1, ether in v2.
+    /// In the contract version's own asset: SSV in v1, ether in v2.
     Current,
-    /// Those that v2 keeps in SSV for clusters that have not migrated.
+    /// In SSV, kept by v2 for clusters that have not migrated.
     Legacy,
 }
 
@@ -28,7 +28,7 @@ impl Books {
         }
     }
 
-    /// What the whole cluster pays per block while it is active.
+    /// The whole cluster's fee per block while it is active.
     #[must_use]
     pub fn burn_rate_call(self, owner: Address, of: &ClusterRef) -> Vec<u8> {
         match self {
@@ -55,7 +55,7 @@ impl Books {
         }
     }
 
-    /// What an operator can withdraw.
+    /// An operator's earnings.
     #[must_use]
     pub fn earnings_call(self, operator_id: u64) -> Vec<u8> {
         match self {
@@ -89,12 +89,12 @@ pub fn effective_balance_call(owner: Address, of: &ClusterRef) -> Vec<u8> {
     V2.calldata("getEffectiveBalance", &[&owner, &of.operator_ids, &of.cluster])
 }
 
-/// The answer of a view that returns one number.
+/// Decodes a view's single number result.
 ///
 /// # Errors
-/// The answer is something else.
+/// The result is malformed.
 pub fn read_number(answer: &[u8]) -> Result<U256, Fault> {
-    one(ParamType::Uint(256), answer)?.into_uint().map(from_ethers_u256).ok_or(Fault::UnknownType)
+    decode_one(ParamType::Uint(256), answer)?.into_uint().map(from_ethers_u256).ok_or(Fault::UnknownType)
 }
 
 /// A fee change that was declared and is not executed yet.
@@ -114,10 +114,10 @@ pub fn declared_fee_call(operator_id: u64) -> Vec<u8> {
     SHARED.calldata("getOperatorDeclaredFee", &[&operator_id])
 }
 
-/// The answer of [`declared_fee_call`].
+/// Decodes [`declared_fee_call`].
 ///
 /// # Errors
-/// The answer is something else.
+/// The result is malformed.
 pub fn read_declared_fee(answer: &[u8]) -> Result<Option<DeclaredFee>, Fault> {
     let kinds = [ParamType::Bool, ParamType::Uint(256), ParamType::Uint(64), ParamType::Uint(64)];
     match read::values(&kinds, answer)?.as_slice() {

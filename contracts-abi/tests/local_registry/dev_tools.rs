@@ -49,8 +49,8 @@ fn validator_added(operator_ids: &[u64], key_len: usize, shares_len: usize) -> V
     ])
 }
 
-/// Scenario 11, first half: logs that the real registry cannot emit, but that are well-formed. The checks of whoever
-/// applies them must catch them; here they decode as they are.
+/// Scenario 11, first half: logs that the real registry cannot emit, but that are well-formed. The checks of
+/// whoever applies them must catch them; here they decode as they are.
 #[test]
 fn emits_events_that_the_checks_would_prevent() {
     let registry = Registry::deploy();

@@ -1,4 +1,5 @@
-//! Clusters that pay in ether are charged and liquidated by their effective balance. The figures are worked out by hand.
+//! Clusters that pay in ether are charged and liquidated by their effective balance. The figures are worked
+//! out by hand.
 
 use alloy_primitives::U256;
 use contracts_abi::call::{cluster, operator, validator};
@@ -101,7 +102,8 @@ fn a_report_settles_at_the_old_balance_and_charges_the_new_one_from_then_on() {
     assert_eq!(settled, wei(1_000_000 - 10 * 2 * RATE));
     // 95 / 32 is 2.96875, and is rounded up to 2.9688.
     assert_eq!((pool.ether(), pool.burn_rate(Books::Current)), (95, U256::from(9_203_280)));
-    // Operators and network are each rounded down: 831.264 and 89.064 after ten blocks, 914.390 and 97.970 after eleven.
+    // Operators and network are each rounded down: 831.264 and 89.064 after ten blocks, 914.390 and 97.970
+    // after eleven.
     pool.mine(10);
     assert_eq!(pool.balance(Books::Current), settled - wei(831 + 89));
     pool.mine(1);

@@ -1,5 +1,5 @@
-//! The registry of local networks: is the committed code what the sources compile to, and does it do on a real
-//! execution client what the real registry does?
+//! The registry of local networks: is the committed code what the sources compile to, and does it do on a
+//! real execution client what the real registry does?
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "helpers of tests fail the test")]
 

@@ -1,5 +1,5 @@
-//! Calls and events whose hashes were computed apart from this code, built from a published ceremony (ssv-dkg) with operators
-//! 11, 22, 33 and 44.
+//! Calls and events whose hashes were computed apart from this code, built from a published ceremony
+//! (ssv-dkg) with operators 11, 22, 33 and 44.
 
 use alloy_primitives::{U256, address, b256, hex, keccak256};
 use contracts_abi::call::{cluster, operator, validator};
@@ -74,7 +74,7 @@ fn calldata_is_that_of_the_worked_examples() {
     }
 }
 
-/// The worked event of the reference: what the contract emits is byte for byte what the real one would.
+/// The worked example's event: what the contract emits is byte for byte what the real one would.
 #[test]
 fn the_event_is_that_of_the_worked_example() {
     let ceremony = Ceremony::read();

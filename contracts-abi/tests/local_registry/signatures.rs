@@ -6,7 +6,7 @@ use alloy_primitives::{B256, hex};
 use contracts_abi::{Revert, known_topics};
 
 #[test]
-fn every_event_has_the_topic_of_the_reference() {
+fn every_event_has_the_topic_of_the_deployed_abi() {
     let mut ours: BTreeMap<B256, &str> = known_topics().collect();
     for (name, topic) in EVENTS {
         let topic: B256 = topic.parse().unwrap();
@@ -16,7 +16,7 @@ fn every_event_has_the_topic_of_the_reference() {
 }
 
 #[test]
-fn every_error_has_the_selector_of_the_reference() {
+fn every_error_has_the_selector_of_the_deployed_abi() {
     // Serves every argument list: a number or address of 64, or an offset to an empty byte string.
     let arguments = format!("{:064x}{:0128x}", 64, 0);
     for (name, selector) in ERRORS {

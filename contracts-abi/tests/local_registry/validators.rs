@@ -221,7 +221,8 @@ fn the_fee_recipient_is_told_at_any_time() {
     told(Address::ZERO);
 }
 
-/// Scenario 10: a stranger deposits, the owner withdraws to zero, and anyone liquidates once the collateral is raised.
+/// Scenario 10: a stranger deposits, the owner withdraws to zero, and anyone liquidates once the collateral
+/// is raised.
 #[test]
 fn money_goes_in_and_out() {
     let registry = Registry::with_operators(4);
