@@ -1,7 +1,7 @@
-//! What the members of a ceremony say to each other, each signed with the key that its author made for this ceremony.
+//! The messages that members of a ceremony send each other, each signed with its author's per-ceremony key.
 //!
-//! JSON with the reference's names and indentation; hashes and signatures as in `kyber share/dkg/structs.go`. On the wire an operator
-//! is an index, its id less one.
+//! JSON with the names and indentation of `ssv-dkg`; hashes and signatures as in
+//! `kyber share/dkg/structs.go`. On the wire an operator is an index: its id minus one.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -13,12 +13,12 @@ use types::{OperatorId, PublicKeyBytes, SignatureBytes};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SessionId(pub [u8; 32]);
 
-/// A polynomial's commitments, and its value for each other member, encrypted.
+/// A dealer's commitments, and an encrypted sub-share for each other member.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Deals {
-    /// Whose polynomial.
+    /// The sender.
     pub dealer: OperatorId,
-    /// The points of its coefficients.
+    /// Commitments to coefficients.
     pub commitments: Vec<PublicKey>,
     /// One for each receiver but the dealer.
     pub deals: Vec<Deal>,
@@ -28,35 +28,35 @@ pub struct Deals {
     pub signature: SignatureBytes,
 }
 
-/// One value.
+/// One deal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Deal {
-    /// For whom.
+    /// Receiver.
     pub receiver: OperatorId,
-    /// The value.
+    /// Sub-share.
     pub encrypted: Vec<u8>,
 }
 
-/// What a member thinks of the deals it got. Only complaints are sent.
+/// A member's verdict on received deals. Only complaints are sent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Responses {
-    /// Who speaks.
+    /// The sender.
     pub receiver: OperatorId,
     /// Whether each dealer's deal is good.
     pub responses: Vec<(OperatorId, bool)>,
     /// The ceremony.
     pub session: SessionId,
-    /// The speaker's signature.
+    /// The sender's signature.
     pub signature: SignatureBytes,
 }
 
 /// Why text is not a valid bundle.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum BundleError {
-    /// Not this JSON.
+    /// Invalid JSON.
     #[error("unexpected JSON: {0}")]
     Json(String),
-    /// A member that is no point, or bytes of another length.
+    /// A field is not a valid point, or has the wrong length.
     #[error("{0} is malformed")]
     Field(&'static str),
 }
@@ -73,7 +73,7 @@ struct DealsText {
 struct DealsBody {
     dealer_index: u32,
     deals: Option<Vec<DealText>>,
-    /// The points are beside this object, where they are text.
+    /// Always null: the commitments are beside this object.
     #[serde(default, skip_deserializing)]
     public: (),
     #[serde(rename = "SessionID")]
@@ -105,10 +105,10 @@ struct ResponseText {
     status: bool,
 }
 
-/// What new members of a committee send in place of deals: they have no share yet.
+/// The empty bundle that new members send instead of deals, having no share yet.
 #[must_use]
 pub fn nothing_to_deal() -> Vec<u8> {
-    text(&DealsText { deal: DealsBody::default(), public: None })
+    encode_json(&DealsText { deal: DealsBody::default(), public: None })
 }
 
 impl Deals {
@@ -134,10 +134,10 @@ impl Deals {
     }
 
     fn hash(&self) -> [u8; 32] {
-        let mut bytes = index(self.dealer).to_be_bytes().to_vec();
+        let mut bytes = wire_index(self.dealer).to_be_bytes().to_vec();
         self.commitments.iter().for_each(|point| bytes.extend_from_slice(&point.to_bytes().0));
         for deal in &self.deals {
-            bytes.extend_from_slice(&index(deal.receiver).to_be_bytes());
+            bytes.extend_from_slice(&wire_index(deal.receiver).to_be_bytes());
             bytes.extend_from_slice(&deal.encrypted);
         }
         bytes.extend_from_slice(&self.session.0);
@@ -148,18 +148,18 @@ impl Deals {
     #[must_use]
     pub fn to_json(&self) -> Vec<u8> {
         let deal = |deal: &Deal| DealText {
-            share_index: index(deal.receiver),
+            share_index: wire_index(deal.receiver),
             encrypted_share: Some(STANDARD.encode(&deal.encrypted)),
         };
         let body = DealsBody {
-            dealer_index: index(self.dealer),
+            dealer_index: wire_index(self.dealer),
             deals: Some(self.deals.iter().map(deal).collect()),
             public: (),
             session: Some(STANDARD.encode(self.session.0)),
             signature: Some(STANDARD.encode(self.signature.0)),
         };
         let points = self.commitments.iter().map(|point| hex::encode(point.to_bytes().0));
-        text(&DealsText { deal: body, public: Some(points.collect()) })
+        encode_json(&DealsText { deal: body, public: Some(points.collect()) })
     }
 
     /// Reads JSON text of at most 4096 bytes, the limit of the message around it.
@@ -167,7 +167,7 @@ impl Deals {
     /// # Errors
     /// [`BundleError`].
     pub fn from_json(json: &[u8]) -> Result<Self, BundleError> {
-        let DealsText { deal, public } = read(json)?;
+        let DealsText { deal, public } = parse_json(json)?;
         let commitment = |text: String| {
             let bytes: PublicKeyBytes = text.parse().ok()?;
             PublicKey::from_bytes(&bytes).ok()
@@ -177,15 +177,15 @@ impl Deals {
         for DealText { share_index, encrypted_share } in deal.deals.unwrap_or_default() {
             let encrypted = STANDARD.decode(encrypted_share.unwrap_or_default());
             let encrypted = encrypted.map_err(|_| BundleError::Field("an encrypted share"))?;
-            deals.push(Deal { receiver: operator(share_index), encrypted });
+            deals.push(Deal { receiver: operator_at_index(share_index), encrypted });
         }
         deals.sort_by_key(|deal| deal.receiver);
         Ok(Self {
-            dealer: operator(deal.dealer_index),
+            dealer: operator_at_index(deal.dealer_index),
             commitments: commitments.ok_or(BundleError::Field("a commitment"))?,
             deals,
-            session: SessionId(bytes(deal.session, "the session id")?),
-            signature: SignatureBytes(bytes(deal.signature, "the signature")?),
+            session: SessionId(decode_base64(deal.session, "the session id")?),
+            signature: SignatureBytes(decode_base64(deal.signature, "the signature")?),
         })
     }
 }
@@ -213,9 +213,9 @@ impl Responses {
     }
 
     fn hash(&self) -> [u8; 32] {
-        let mut bytes = index(self.receiver).to_be_bytes().to_vec();
+        let mut bytes = wire_index(self.receiver).to_be_bytes().to_vec();
         for (dealer, is_good) in &self.responses {
-            bytes.extend_from_slice(&index(*dealer).to_be_bytes());
+            bytes.extend_from_slice(&wire_index(*dealer).to_be_bytes());
             bytes.push(u8::from(*is_good));
         }
         bytes.extend_from_slice(&self.session.0);
@@ -226,11 +226,11 @@ impl Responses {
     #[must_use]
     pub fn to_json(&self) -> Vec<u8> {
         let response = |(dealer, status): &(OperatorId, bool)| ResponseText {
-            dealer_index: index(*dealer),
+            dealer_index: wire_index(*dealer),
             status: *status,
         };
-        text(&ResponsesText {
-            share_index: index(self.receiver),
+        encode_json(&ResponsesText {
+            share_index: wire_index(self.receiver),
             responses: Some(self.responses.iter().map(response).collect()),
             session: Some(STANDARD.encode(self.session.0)),
             signature: Some(STANDARD.encode(self.signature.0)),
@@ -242,39 +242,39 @@ impl Responses {
     /// # Errors
     /// [`BundleError`].
     pub fn from_json(json: &[u8]) -> Result<Self, BundleError> {
-        let ResponsesText { share_index, responses, session, signature } = read(json)?;
-        let response = |text: ResponseText| (operator(text.dealer_index), text.status);
+        let ResponsesText { share_index, responses, session, signature } = parse_json(json)?;
+        let response = |text: ResponseText| (operator_at_index(text.dealer_index), text.status);
         let mut responses: Vec<_> = responses.unwrap_or_default().into_iter().map(response).collect();
         responses.sort_by_key(|(dealer, _)| *dealer);
         Ok(Self {
-            receiver: operator(share_index),
+            receiver: operator_at_index(share_index),
             responses,
-            session: SessionId(bytes(session, "the session id")?),
-            signature: SignatureBytes(bytes(signature, "the signature")?),
+            session: SessionId(decode_base64(session, "the session id")?),
+            signature: SignatureBytes(decode_base64(signature, "the signature")?),
         })
     }
 }
 
-/// A committee has no ids beyond 32 bits, nor zero.
-fn index(operator: OperatorId) -> u32 {
+/// The wire index: a valid operator id minus one.
+fn wire_index(operator: OperatorId) -> u32 {
     u32::try_from(operator.0.saturating_sub(1)).unwrap_or(u32::MAX)
 }
 
-fn operator(index: u32) -> OperatorId {
+fn operator_at_index(index: u32) -> OperatorId {
     OperatorId(u64::from(index).saturating_add(1))
 }
 
-fn read<'t, T: Deserialize<'t>>(json: &'t [u8]) -> Result<T, BundleError> {
+fn parse_json<'t, T: Deserialize<'t>>(json: &'t [u8]) -> Result<T, BundleError> {
     serde_json::from_slice(json).map_err(|error| BundleError::Json(error.to_string()))
 }
 
-fn bytes<const N: usize>(text: Option<String>, name: &'static str) -> Result<[u8; N], BundleError> {
+fn decode_base64<const N: usize>(text: Option<String>, name: &'static str) -> Result<[u8; N], BundleError> {
     let bytes = STANDARD.decode(text.unwrap_or_default()).ok();
     bytes.and_then(|bytes| bytes.try_into().ok()).ok_or(BundleError::Field(name))
 }
 
-/// JSON with one space for each level, as the reference writes it. Nothing here can fail to be written.
-fn text(value: &impl Serialize) -> Vec<u8> {
+/// Encodes JSON with a one-space indent, as `ssv-dkg` does. These types cannot fail to serialize.
+fn encode_json(value: &impl Serialize) -> Vec<u8> {
     let mut out = Vec::new();
     let formatter = serde_json::ser::PrettyFormatter::with_indent(b" ");
     let mut serializer = serde_json::Serializer::with_formatter(&mut out, formatter);

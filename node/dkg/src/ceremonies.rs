@@ -1,4 +1,4 @@
-//! The ceremonies that an operator is in, and the bound on them.
+//! The bounded table of an operator's running ceremonies.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -7,12 +7,12 @@ use crate::ceremony::Ceremony;
 use crate::message::CeremonyId;
 use crate::refusal::Refusal;
 
-/// Beyond this number a new one is refused, unless old ones can be evicted.
+/// Beyond this, a new ceremony is refused, unless old ones can be evicted.
 const MAX_CEREMONIES: usize = 1024;
 /// From this age on a ceremony is evicted when the table is full.
 const EVICTABLE_AGE: Duration = Duration::from_secs(60);
-/// At this age it is forgotten in any case, so that an abandoned one leaves no secrets. Initiators that take many validators one by
-/// one come back to the last of a hundred after half an hour, each taking twenty seconds.
+/// At this age a ceremony is always dropped, so that no secrets linger. An initiator that handles 100
+/// validators in turn, at 20 seconds each, reaches the last after half an hour.
 const MAX_AGE: Duration = Duration::from_secs(3600);
 
 /// Ceremonies by their id. The caller passes the time of a monotonic clock.
@@ -21,7 +21,7 @@ pub(crate) struct Ceremonies(HashMap<CeremonyId, Entry>);
 
 struct Entry {
     since: Duration,
-    /// Absent while it is worked on.
+    /// `None` while it is in use.
     ceremony: Option<Box<Ceremony>>,
 }
 
@@ -31,14 +31,15 @@ impl Ceremonies {
         self.0.retain(|_, place| now.saturating_sub(place.since) < MAX_AGE);
     }
 
-    /// Takes a place for a new ceremony.
+    /// Reserves a new ceremony's entry.
     ///
     /// # Errors
-    /// [`Refusal::Known`] for one that is going on, [`Refusal::Full`] when all places are taken by young ones.
+    /// [`Refusal::Known`] for a duplicate id, [`Refusal::Full`] if the table is full of recent ceremonies.
     pub fn begin(&mut self, id: CeremonyId, now: Duration) -> Result<(), Refusal> {
         self.forget_old(now);
         let age = |place: &Entry| now.saturating_sub(place.since);
-        // However old: whoever takes part has the initiator's request, and would end a slow ceremony by repeating it.
+        // At any age: every participant has the initiator's request, and could abort a slow ceremony by
+        // replaying it.
         if self.0.contains_key(&id) {
             return Err(Refusal::Known);
         }
@@ -52,7 +53,7 @@ impl Ceremonies {
         Ok(())
     }
 
-    /// Takes a ceremony out, to go on with it. Whoever asks for it meanwhile is refused.
+    /// Takes a ceremony out to process a message. Concurrent requests for it fail.
     ///
     /// # Errors
     /// [`Refusal::Unknown`], [`Refusal::Order`].
@@ -60,14 +61,14 @@ impl Ceremonies {
         self.0.get_mut(&id).ok_or(Refusal::Unknown)?.ceremony.take().ok_or(Refusal::Order)
     }
 
-    /// Puts a ceremony into its place. Without a place it is dropped: it was forgotten meanwhile.
+    /// Stores a ceremony in its entry, or drops it if the entry has expired meanwhile.
     pub fn put(&mut self, id: CeremonyId, ceremony: Box<Ceremony>) {
         if let Some(place) = self.0.get_mut(&id) {
             place.ceremony = Some(ceremony);
         }
     }
 
-    /// Gives up a place whose ceremony did not begin.
+    /// Removes a failed ceremony's reserved entry.
     pub fn end(&mut self, id: CeremonyId) {
         self.0.remove(&id);
     }

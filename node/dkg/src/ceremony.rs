@@ -1,7 +1,9 @@
-//! One ceremony as an operator sees it: every round is answered at once, from what it brings and what is remembered.
+//! An operator's state machine for one ceremony. Each round is answered at once, from its messages and this
+//! state.
 //!
-//! Three things are remembered between rounds: the key it was joined with, the own value of the own polynomial, and, for new shares, the old
-//! one. Each is good for one step. Whatever comes twice, late or out of order finds them gone.
+//! Three secrets are kept between rounds: the ceremony key, our own sub-share and, in a reshare, our old
+//! share. Each is used for one step and then dropped, so a repeated, late or out-of-order message cannot use
+//! it.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +19,7 @@ use crate::bundle::{Deal, Deals, Responses, nothing_to_deal};
 use crate::cipher;
 use crate::committee::Committee;
 use crate::envelope::session_id;
-use crate::fault::names;
+use crate::fault::join_ids;
 use crate::message::{
     BundleMessage, CeremonyId, Exchange, Kind, ResultData, Round, SignedTransport, Transport, decode, limits,
 };
@@ -32,35 +34,35 @@ use crate::terms::Terms;
 pub struct Reply {
     /// The message.
     pub body: Vec<u8>,
-    /// Why the ceremony fails, for this operator's own log: others learn no more than that it does.
+    /// Why the ceremony failed, for this operator's log only: others learn just that it failed.
     pub objection: Option<String>,
 }
 
-/// What an operator remembers of a ceremony. Secrets in it are wiped as soon as they were used. No `Debug`.
+/// An operator's state of one ceremony. Its secrets are wiped as soon as they are used. No `Debug`.
 pub(crate) struct Ceremony {
     id: CeremonyId,
     initiator: OperatorPublicKey,
     terms: Terms,
-    /// Who will have shares.
+    /// New share holders.
     committee: Committee,
-    /// Who has shares now, if there are any.
-    old: Option<Old>,
+    /// The old shares, in a reshare.
+    old: Option<OldShares>,
     /// Our old share, until it is dealt.
     old_share: Option<SecretKey>,
     stage: Stage,
-    /// The initiator has sent the files.
+    /// The result files were received.
     has_files: bool,
 }
 
-/// What is public about the old shares of a validator that gets new ones.
-pub(crate) struct Old {
+/// In a reshare, the public data about the validator's old shares.
+pub(crate) struct OldShares {
     pub validator: PublicKeyBytes,
     pub committee: Committee,
     pub commitments: Vec<PublicKey>,
 }
 
-impl Old {
-    /// Whether a dealer's new polynomial shares its old share, and nothing else.
+impl OldShares {
+    /// Whether the constant term of a dealer's new polynomial is its old share.
     pub fn is_share_of(&self, dealer: OperatorId, commitments: &[PublicKey]) -> bool {
         commitments.first().copied() == point_at(&self.commitments, dealer)
     }
@@ -79,25 +81,25 @@ struct Dealt {
     key: SecretKey,
     /// The dealers and their keys.
     dealers: BTreeMap<OperatorId, PublicKey>,
-    /// What we dealt to ourselves, if we dealt.
+    /// Our commitments and sub-share, if any.
     own: Option<(Vec<PublicKey>, Zeroizing<Scalar>)>,
 }
 
 impl Ceremony {
-    /// One that we sent a key for.
+    /// Starts after sending a key.
     pub fn joined(
         id: CeremonyId,
         initiator: OperatorPublicKey,
         terms: Terms,
         committee: Committee,
-        old: Option<Old>,
+        old: Option<OldShares>,
         old_share: Option<SecretKey>,
         key: SecretKey,
     ) -> Self {
         Self { id, initiator, terms, committee, old, old_share, stage: Stage::Joined(key), has_files: false }
     }
 
-    /// One that was over at once.
+    /// Starts finished: a resign.
     pub fn over(id: CeremonyId, initiator: OperatorPublicKey, terms: Terms, committee: Committee) -> Self {
         Self {
             id,
@@ -120,11 +122,11 @@ impl Ceremony {
         }
     }
 
-    /// Goes on with what all operators said.
+    /// Processes one round of messages.
     ///
     /// # Errors
-    /// [`Refusal`]. What is not signed by the initiator, or is of another round, changes nothing: whoever takes part has the initiator's messages and can
-    /// repeat them. After any other refusal the ceremony is over.
+    /// [`Refusal`]. A message not signed by the initiator, or of another round, changes nothing: any
+    /// participant can replay the initiator's messages. Any other refusal ends the ceremony.
     pub fn advance(
         &mut self,
         operator: &Operator,
@@ -152,7 +154,8 @@ impl Ceremony {
         }
     }
 
-    /// The finished files, if the initiator of this ceremony sends them at its end, once. Their content is not looked at.
+    /// Accepts the result files once, from the initiator, after the ceremony has ended. Their content is not
+    /// checked.
     ///
     /// # Errors
     /// [`Refusal`].
@@ -171,8 +174,9 @@ impl Ceremony {
         Ok(results)
     }
 
-    /// The messages of a round by their operators. All who will have a share must be there, and enough of those who have one.
-    fn messages<'r>(
+    /// Verifies a round's messages and maps them by operator. Requires all new share holders, and a quorum of
+    /// the old ones.
+    fn verify_messages<'r>(
         &self,
         round: &'r Round,
         kind: Kind,
@@ -206,7 +210,7 @@ impl Ceremony {
         (Kind::of_keys(self.old.is_some()), Kind::of_bundles(self.old.is_some()))
     }
 
-    /// All keys are there: deals, if we have anything to deal.
+    /// Handles the key round; returns our deals, if any.
     fn deal(
         &mut self,
         operator: &Operator,
@@ -216,17 +220,18 @@ impl Ceremony {
     ) -> Result<Vec<u8>, Refusal> {
         let (asked, answer) = self.kinds();
         let mut keys = BTreeMap::new();
-        for (id, message) in self.messages(round, asked)? {
+        for (id, message) in self.verify_messages(round, asked)? {
             let exchange: Exchange = decode(&message.data, limits::ANSWER)?;
             let point = read_points(&exchange.key).filter(|points| points.len() == 1);
             let point = point.and_then(|points| points.first().copied()).ok_or(Refusal::Round)?;
-            // A key that is there twice is stolen: its thief cannot read its deals, and the ceremony would fail late.
+            // A duplicate key was copied: the copier cannot decrypt its deals, and the ceremony would fail
+            // late.
             if keys.values().any(|other| *other == point) {
                 return Err(Refusal::Round);
             }
             keys.insert(id, point);
         }
-        // The round may be one of an earlier ceremony of this name, from before a restart.
+        // The round may be from a ceremony with the same id, from before a restart.
         if keys.get(&operator.id) != Some(&key.public_key()) {
             return Err(Refusal::Order);
         }
@@ -268,10 +273,10 @@ impl Ceremony {
         operator.signer.message(kind, self.id, &message).map_err(|_| Refusal::Failed)
     }
 
-    /// All deals are there: our share, or complaints.
+    /// Returns our output, or complaints about deals.
     fn finish(&self, operator: &Operator, round: &Round, dealt: &Dealt) -> Result<Reply, Refusal> {
         let (_, kind) = self.kinds();
-        let messages = self.messages(round, kind)?;
+        let messages = self.verify_messages(round, kind)?;
         let mut values = Vec::new();
         let mut complaints = Vec::new();
         for (dealer, key) in &dealt.dealers {
@@ -280,7 +285,7 @@ impl Ceremony {
                 Some((commitments, value)) => Some((commitments.clone(), value.clone())),
                 None => messages
                     .get(dealer)
-                    .and_then(|message| self.accept(operator.id, *dealer, key, &dealt.key, message)),
+                    .and_then(|message| self.verify_deal(operator.id, *dealer, key, &dealt.key, message)),
             };
             match value {
                 Some((commitments, value)) => values.push((*dealer, commitments, value)),
@@ -290,11 +295,11 @@ impl Ceremony {
         if !complaints.is_empty() {
             let responses = Responses::complain(operator.id, &complaints, session_id(self.id), &dealt.key);
             let body = self.reply(operator, kind, Kind::RESPONSES, responses.to_json())?;
-            let objection = format!("invalid deals received from operator {}", names(&complaints));
+            let objection = format!("invalid deals received from operator {}", join_ids(&complaints));
             return Ok(Reply { body, objection: Some(objection) });
         }
-        let made = self.own_result(&values).and_then(|(share, validator)| {
-            output::make(&operator.signer, operator.id, self.id, &share, validator, &self.terms).ok()
+        let made = self.combine_deals(&values).and_then(|(share, validator)| {
+            output::build(&operator.signer, operator.id, self.id, &share, validator, &self.terms).ok()
         });
         let (reply, objection) = match made {
             Some(output) => (operator.signer.message(Kind::OUTPUT, self.id, &output), None),
@@ -306,8 +311,8 @@ impl Ceremony {
         Ok(Reply { body: reply.map_err(|_| Refusal::Failed)?, objection })
     }
 
-    /// A deal to us that its dealer is committed to.
-    fn accept(
+    /// Decrypts and verifies a dealer's deal to us.
+    fn verify_deal(
         &self,
         own: OperatorId,
         dealer: OperatorId,
@@ -336,8 +341,8 @@ impl Ceremony {
         (point_at(&deals.commitments, own) == Some(point)).then_some((deals.commitments, value))
     }
 
-    /// Our share and the validator's key, from what everybody dealt us.
-    fn own_result(
+    /// Combines all sub-shares into our share and the validator's key.
+    fn combine_deals(
         &self,
         values: &[(OperatorId, Vec<PublicKey>, Zeroizing<Scalar>)],
     ) -> Option<(SecretKey, PublicKeyBytes)> {
@@ -355,10 +360,11 @@ impl Ceremony {
     }
 }
 
-/// How much each dealer's polynomial counts for, in their ascending order.
+/// The weight of each dealer's polynomial, in ascending order of dealers.
 ///
-/// For a new key the polynomials are added. For new shares they are interpolated, and by the reference's rule (`kyber share/poly.go`,
-/// `xyScalar`) only the first quorum of the old committee counts: everybody must take the same, or the shares are of different polynomials.
+/// For a new key the polynomials are added. In a reshare they are interpolated, and as in `ssv-dkg`
+/// (`kyber share/poly.go`, `xyScalar`) only the first quorum of the old committee counts: all must use the
+/// same quorum, or their shares lie on different polynomials.
 pub(crate) fn weights(dealers: &[OperatorId], old: Option<&Committee>) -> Option<Vec<Scalar>> {
     let Some(old) = old else { return Some(vec![Scalar::ONE; dealers.len()]) };
     let first = dealers.get(..old.threshold())?;

@@ -1,7 +1,7 @@
-//! A sub-share on its way to one operator: the ECIES of `kyber` (`encrypt/ecies`).
+//! Encrypts a sub-share for one operator, with the ECIES of `kyber` (`encrypt/ecies`).
 //!
-//! A fresh point `R = k G`, then AES-256-GCM of the 32 bytes under a key and nonce that HKDF-SHA-256 draws from `k PK`. The key is used
-//! once, so a nonce that follows from it is as good as any.
+//! A fresh point `R = k G`, then AES-256-GCM of the 32 bytes under a key and nonce that HKDF-SHA-256 derives
+//! from `k PK`. The key is used only once, so a derived nonce is safe.
 
 use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
 use aws_lc_rs::hkdf::{HKDF_SHA256, KeyType, Salt};
@@ -77,7 +77,7 @@ mod tests {
         [8, 16, 24].iter().fold(limb(0), |sum, at| sum.times(shift).plus(limb(*at)))
     }
 
-    /// Computed with other libraries by the rules of the reference.
+    /// Computed with other libraries by the rules of `ssv-dkg`.
     #[test]
     fn a_published_deal() {
         let receiver = SecretKey::from_scalar(scalar("receiver")).unwrap();

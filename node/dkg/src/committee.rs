@@ -1,4 +1,4 @@
-//! The operators of a ceremony, checked once.
+//! The validated operators of a ceremony.
 
 use crypto::rsa::OperatorPublicKey;
 use types::committee::Thresholds;
@@ -13,7 +13,7 @@ pub struct Member {
     pub id: OperatorId,
     /// Its key, as it is registered.
     pub text: KeyText,
-    /// The same, parsed.
+    /// Its key, parsed.
     pub key: OperatorPublicKey,
 }
 
@@ -24,7 +24,7 @@ pub struct Committee(Vec<Member>);
 /// Why operators do not form a committee.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum CommitteeError {
-    /// Another number of them.
+    /// An invalid size.
     #[error("a committee must have 4, 7, 10 or 13 operators, not {0}")]
     Size(usize),
     /// Not ascending, or repeated.
@@ -57,12 +57,12 @@ impl Member {
 }
 
 impl Committee {
-    /// Checks members.
+    /// Validates them.
     ///
     /// # Errors
     /// [`CommitteeError`].
     pub fn new(members: Vec<Member>) -> Result<Self, CommitteeError> {
-        check(members.iter().map(|member| member.id))?;
+        check_ids(members.iter().map(|member| member.id))?;
         for (at, member) in members.iter().enumerate() {
             if members.iter().take(at).any(|earlier| earlier.text == member.text) {
                 return Err(CommitteeError::SameKey(member.id));
@@ -76,13 +76,13 @@ impl Committee {
     /// # Errors
     /// [`CommitteeError`].
     pub fn read(operators: &Operators) -> Result<Self, CommitteeError> {
-        // Before any key is parsed.
-        check(operators.iter().map(|operator| operator.id))?;
+        // Before parsing any key.
+        check_ids(operators.iter().map(|operator| operator.id))?;
         let members = operators.iter().map(|operator| Member::new(operator.id, &operator.key));
         Self::new(members.collect::<Result<_, _>>()?)
     }
 
-    /// The form of a request.
+    /// Encodes for a request.
     pub fn to_operators(&self) -> Operators {
         let operator = |member: &Member| Operator { id: member.id, key: member.text.clone() };
         // A committee has at most 13 members, the limit of the list.
@@ -109,7 +109,7 @@ impl Committee {
         self.0.iter().find(|member| member.text == *text)
     }
 
-    /// How many of them can sign.
+    /// The signing threshold.
     pub fn threshold(&self) -> usize {
         Thresholds::of_size(self.0.len()).quorum_len()
     }
@@ -125,7 +125,7 @@ impl Committee {
     /// Both committees' members, ascending, each once.
     ///
     /// # Errors
-    /// [`CommitteeError::SameKey`] when an operator has another key, or a key another operator, in the other one.
+    /// [`CommitteeError::SameKey`] if the committees pair one id with two keys, or one key with two ids.
     pub fn union(&self, other: &Self) -> Result<Vec<Member>, CommitteeError> {
         let mut all = self.0.clone();
         for member in &other.0 {
@@ -140,7 +140,7 @@ impl Committee {
     }
 }
 
-fn check(ids: impl ExactSizeIterator<Item = OperatorId>) -> Result<(), CommitteeError> {
+fn check_ids(ids: impl ExactSizeIterator<Item = OperatorId>) -> Result<(), CommitteeError> {
     if !COMMITTEE_SIZES.contains(&ids.len()) {
         return Err(CommitteeError::Size(ids.len()));
     }

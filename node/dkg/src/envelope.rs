@@ -1,4 +1,4 @@
-//! Signing messages and knowing who signed them; the names of ceremonies.
+//! Signs and verifies messages, and derives ceremony ids.
 
 use std::sync::Arc;
 
@@ -9,17 +9,18 @@ use types::{ByteList, Encode};
 use crate::bundle::{SessionId, sha256};
 use crate::message::{CeremonyId, Hash, KeyText, Kind, Round, SignedTransport, Transport, Version, decode};
 
-/// Versions that are taken for one protocol.
+/// Versions that share the same protocol.
 const COMPATIBLE: [&[u8]; 2] = [b"3.1.0", b"3.1.1"];
 
-/// Whether programs that announce these versions can hold a ceremony together. People write them with a `v` and without.
+/// Whether programs that announce these versions can run a ceremony together. A leading `v` is ignored.
 #[must_use]
 pub fn is_compatible(one: &[u8], other: &[u8]) -> bool {
     let [one, other] = [one, other].map(|version| version.strip_prefix(b"v").unwrap_or(version));
     one == other || (COMPATIBLE.contains(&one) && COMPATIBLE.contains(&other))
 }
 
-/// An RSA key and the name under which it signs: an operator's registered one, or what an initiator made for one run. No `Debug`.
+/// Signs messages with an RSA key: an operator's registered key, or an initiator's key for one run. No
+/// `Debug`.
 pub struct Signer {
     key: Arc<OperatorPrivateKey>,
     text: KeyText,
@@ -41,7 +42,7 @@ impl Signer {
         &self.text
     }
 
-    /// The version it speaks.
+    /// Its protocol version.
     pub fn version(&self) -> &Version {
         &self.version
     }
@@ -63,7 +64,7 @@ impl Signer {
         self.message_of(kind, identifier, data.as_ssz_bytes())
     }
 
-    /// As [`Self::message`], for data that is no container.
+    /// As [`Self::message`], for already encoded data.
     pub(crate) fn message_of(
         &self,
         kind: Kind,
@@ -74,10 +75,11 @@ impl Signer {
         self.seal(Transport { kind, identifier, data, version: self.version.clone() })
     }
 
-    /// One of our messages again, announcing another version: `ssv-dkg` takes none but its own. It names the same ceremony.
+    /// Re-signs our message with another version, as `ssv-dkg` accepts only its own. The ceremony id stays
+    /// the same.
     ///
     /// # Errors
-    /// [`RsaError::Library`], also for what is no message.
+    /// [`RsaError::Library`], also for a malformed `body`.
     pub fn reissue(&self, body: &[u8], version: Version) -> Result<Vec<u8>, RsaError> {
         let signed: SignedTransport = decode(body, body.len()).map_err(|_| RsaError::Library)?;
         self.seal(Transport { version, ..signed.message })
@@ -88,13 +90,13 @@ impl Signer {
         Ok(SignedTransport { message, signer: self.text.clone(), signature }.as_ssz_bytes())
     }
 
-    /// What every operator said, passed on under our signature.
+    /// Signs the operators' messages of a round, for relaying.
     pub(crate) fn round(
         &self,
         identifier: CeremonyId,
         messages: Vec<SignedTransport>,
     ) -> Result<Vec<u8>, RsaError> {
-        let signature = self.sign(&joined(&messages))?;
+        let signature = self.sign(&concat_ssz(&messages))?;
         let messages = messages.try_into().map_err(|_| RsaError::Library)?;
         Ok(Round { identifier, messages, signature }.as_ssz_bytes())
     }
@@ -116,28 +118,28 @@ impl Round {
     /// Whether this key signed it.
     #[must_use]
     pub fn is_signed_by(&self, key: &OperatorPublicKey) -> bool {
-        key.verify_pss(&joined(self.messages.as_slice()), &self.signature)
+        key.verify_pss(&concat_ssz(self.messages.as_slice()), &self.signature)
     }
 }
 
-/// The encodings, one after the other.
-fn joined<T: Encode>(messages: &[T]) -> Vec<u8> {
+/// Concatenates the SSZ encodings.
+fn concat_ssz<T: Encode>(messages: &[T]) -> Vec<u8> {
     messages.iter().flat_map(Encode::as_ssz_bytes).collect()
 }
 
 /// The text that an owner signs for requests: the hash of their encodings, as 64 hex digits.
 #[must_use]
 pub fn text_to_sign<T: Encode>(messages: &[T]) -> String {
-    hex::encode(keccak256(joined(messages)))
+    hex::encode(keccak256(concat_ssz(messages)))
 }
 
-/// What an account signs when it is shown that text (EIP-191), and what a contract is asked about.
+/// The hash that an owner signs: [`text_to_sign`] as in EIP-191. Also used for contract owners.
 #[must_use]
 pub fn owner_hash<T: Encode>(messages: &[T]) -> Hash {
     keccak256(format!("\x19Ethereum Signed Message:\n64{}", text_to_sign(messages)))
 }
 
-/// The name of the ceremony that a message begins: who asks, what for, and the seed.
+/// Derives a ceremony's id from its initiator, its request and the seed.
 #[must_use]
 pub fn ceremony_id(initiator: &KeyText, message: &impl Encode, seed: CeremonyId) -> CeremonyId {
     let asker = keccak256(initiator.as_slice());

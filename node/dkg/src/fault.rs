@@ -4,16 +4,16 @@ use std::fmt;
 
 use types::{Address, OperatorId, PublicKeyBytes};
 
-/// What an operator did, or did not do.
+/// An operator's fault in a ceremony.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Fault {
     /// No answer in time, or no connection.
     #[error("did not answer: {0}")]
     Silent(String),
-    /// It says no.
+    /// A refusal.
     #[error("refused the request: \"{}\"", .0.replace('"', "'"))]
     Refused(String),
-    /// Its part failed, and it does not say why: its log does.
+    /// It reported a failure; the reason is only in its log.
     #[error("reported a ceremony failure; the reason is in that operator's log")]
     Failed,
     /// Not a message of the protocol.
@@ -31,40 +31,40 @@ pub enum Fault {
     /// The signature of a message is wrong.
     #[error("sent a message with an invalid signature")]
     Signature,
-    /// It calls itself somebody else.
+    /// It claims a different id.
     #[error("identified itself as operator {0}")]
     OtherOperator(OperatorId),
-    /// Its key for the ceremony is no point.
+    /// Its ceremony key is invalid.
     #[error("sent an invalid exchange key")]
     ExchangeKey,
     /// Its commitments to the old shares do not agree with the proofs.
     #[error("sent commitments that do not match the proofs of the old shares")]
     OldShares,
-    /// Its deals are not for the others, or not as many commitments as there must be.
+    /// Its deals have the wrong receivers, or invalid commitments.
     #[error("sent invalid deals: {0}")]
     Deals(&'static str),
-    /// It says that others dealt badly.
-    #[error("complained about the deals from operator {}", names(.0))]
+    /// It complained of others' deals.
+    #[error("complained about the deals from operator {}", join_ids(.0))]
     Complaint(Vec<OperatorId>),
-    /// Others say that it dealt badly.
-    #[error("sent bad deals, according to operator {}", names(.0))]
+    /// Others complained of its deals.
+    #[error("sent bad deals, according to operator {}", join_ids(.0))]
     BadDeal(Vec<OperatorId>),
-    /// Its deals took so many seconds that others complained of not having them.
+    /// Its deals came late, after this many seconds, so that others complained.
     #[error("took {0} s to send its deals")]
     Slow(u64),
-    /// Its time ran out before it had read the deals, which were sent on in time.
+    /// It timed out before reading the deals, although they were relayed in time.
     #[error("was too slow to process the deals")]
     Behind,
-    /// It has another validator in mind.
+    /// It signed for another validator.
     #[error("signed for a different validator, {0}")]
     ValidatorKey(PublicKeyBytes),
-    /// Not the share that it was dealt.
+    /// Its share does not match deals.
     #[error("reported a share that does not match the deals: {0}")]
     ShareKey(PublicKeyBytes),
-    /// It has another owner in mind.
+    /// It signed for another owner.
     #[error("signed for a different owner, {0}")]
     Owner(Address),
-    /// Not the length of an encrypted share.
+    /// Its encrypted share has a bad length.
     #[error("sent an encrypted share of the wrong length")]
     EncryptedShare,
     /// The signature of its proof is wrong.
@@ -75,22 +75,22 @@ pub enum Fault {
     PartialSignature,
 }
 
-/// The ids as a list for people.
-pub(crate) fn names(operators: &[OperatorId]) -> String {
+/// Joins the ids with commas.
+pub(crate) fn join_ids(operators: &[OperatorId]) -> String {
     operators.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
 }
 
 /// A failed ceremony.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Failure {
-    /// Who, and what of it.
+    /// Faults, by operator.
     pub faults: Vec<(OperatorId, Fault)>,
-    /// What nobody can be blamed for.
+    /// A cause with no one to blame.
     pub other: Option<String>,
 }
 
 impl Failure {
-    pub(crate) fn of_nobody(why: impl Into<String>) -> Self {
+    pub(crate) fn without_blame(why: impl Into<String>) -> Self {
         Self { faults: Vec::new(), other: Some(why.into()) }
     }
 

@@ -1,7 +1,7 @@
-//! The initiator's side: it carries what operators say from one to the other, and checks all of it.
+//! The initiator's side: it relays the operators' messages between them, and verifies them all.
 //!
-//! It cannot read the deals, but it sees what everybody is committed to. So the validator's key and the key of every share are known before
-//! anybody shows them, and whoever shows another is named.
+//! It cannot decrypt the deals, but it sees all commitments. So it knows the validator's key and every
+//! share's key in advance, and blames any operator that reports a different one.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use rand::CryptoRng;
 use types::{ByteList, Encode, List, OperatorId, PublicKeyBytes};
 
 use crate::bundle::{Deals, Responses};
-use crate::ceremony::{Old, weights};
+use crate::ceremony::{OldShares, weights};
 use crate::committee::{Committee, CommitteeError, Member};
 use crate::envelope::{Signer, ceremony_id, session_id};
 use crate::fault::{Failure, Fault};
@@ -28,14 +28,14 @@ use crate::refusal::Refusal;
 use crate::requests::old_commitments;
 use crate::terms::{Terms, TermsError};
 
-/// What came back from an operator.
+/// An operator's response.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Answer {
     /// The body of a good answer.
     Body(Vec<u8>),
     /// The body of an error.
     Refused(Vec<u8>),
-    /// Nothing, and why.
+    /// No response; why.
     Silent(String),
 }
 
@@ -45,16 +45,16 @@ pub type Answers = BTreeMap<OperatorId, Answer>;
 /// Why a request cannot be built.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RequestError {
-    /// No possible committee.
+    /// An invalid committee.
     #[error(transparent)]
     Committee(#[from] CommitteeError),
-    /// No possible validator.
+    /// Invalid terms.
     #[error(transparent)]
     Terms(#[from] TermsError),
     /// Proofs that operators would refuse.
     #[error("invalid proofs: {0}")]
     Proofs(Refusal),
-    /// A round of messages has 13 at most.
+    /// A round holds at most 13 messages.
     #[error(
         "too many reshare participants: {0} (the new operators and a quorum of the old), at most 13. Reshare in two steps, \
          through a committee that overlaps more with both"
@@ -68,21 +68,22 @@ pub enum RequestError {
     Rsa(#[from] RsaError),
 }
 
-/// One ceremony as its initiator sees it. Its steps are [`Self::exchanges`], [`Self::deals`] and [`Self::outputs`], in this order.
+/// The initiator's state of one ceremony. Its steps are [`Self::exchanges`], [`Self::deals`] and
+/// [`Self::outputs`], in this order.
 pub struct Asked {
     id: CeremonyId,
     committee: Committee,
     terms: Terms,
-    old: Option<Old>,
-    /// Who takes part: at first all, then all who answered.
+    old: Option<OldShares>,
+    /// Participants: first all, then those who answered.
     participants: Vec<Member>,
     keys: BTreeMap<OperatorId, PublicKey>,
-    /// Validator and shares, as soon as everybody is committed.
+    /// Validator and share keys, once all commitments are in.
     expected: Option<(PublicKey, Vec<PublicKey>)>,
 }
 
 impl Asked {
-    /// Asks for a new validator key. Returns what all of the committee must get.
+    /// Starts key generation. Returns the request to send to the committee.
     ///
     /// # Errors
     /// [`RequestError`].
@@ -112,33 +113,34 @@ impl Asked {
         id: CeremonyId,
         committee: Committee,
         terms: Terms,
-        old: Option<Old>,
+        old: Option<OldShares>,
         participants: Vec<Member>,
     ) -> Self {
         Self { id, committee, terms, old, participants, keys: BTreeMap::new(), expected: None }
     }
 
-    /// The ceremony's name.
+    /// The ceremony's id.
     pub fn id(&self) -> CeremonyId {
         self.id
     }
 
-    /// Who gets the next message, but for the one after the deals: that goes to [`Self::committee`].
+    /// The recipients of the next message, except that the deals go only to [`Self::committee`].
     pub fn participants(&self) -> impl Iterator<Item = OperatorId> + '_ {
         self.participants.iter().map(|member| member.id)
     }
 
-    /// Who will have a share.
+    /// The new share holders.
     pub fn committee(&self) -> &Committee {
         &self.committee
     }
 
-    /// What was agreed on.
+    /// The agreed terms.
     pub fn terms(&self) -> &Terms {
         &self.terms
     }
 
-    /// Opens the answers of those who must answer. Old operators that leave may be missing, down to their threshold.
+    /// Verifies the responses. Departing operators may be missing, as long as a quorum of the old ones
+    /// remains.
     fn open(
         &mut self,
         mut answers: Answers,
@@ -167,10 +169,10 @@ impl Asked {
         Ok(opened)
     }
 
-    /// Takes everybody's key for the ceremony. Returns what all participants must get.
+    /// Verifies all ceremony keys. Returns the message to send to all participants.
     ///
     /// # Errors
-    /// [`Failure`]: who did what.
+    /// [`Failure`], with blame.
     pub fn exchanges(&mut self, signer: &Signer, answers: Answers) -> Result<Vec<u8>, Failure> {
         let kind = Kind::of_keys(self.old.is_some());
         let mut messages = self.open(answers, &[kind])?;
@@ -194,10 +196,10 @@ impl Asked {
             }
         }
         failure.or(())?;
-        self.pass_on(signer, messages)
+        self.relay(signer, messages)
     }
 
-    /// A round has a place for 13 messages: old operators that leave and are not needed do not take part.
+    /// Drops surplus departing operators, since a round holds at most 13 messages.
     fn leave_out_surplus(&mut self, messages: &mut BTreeMap<OperatorId, SignedTransport>) {
         let leaving: Vec<_> =
             messages.keys().copied().filter(|id| self.committee.get(*id).is_none()).collect();
@@ -208,25 +210,25 @@ impl Asked {
         self.participants.retain(|member| messages.contains_key(&member.id));
     }
 
-    fn pass_on(
+    fn relay(
         &self,
         signer: &Signer,
         messages: BTreeMap<OperatorId, SignedTransport>,
     ) -> Result<Vec<u8>, Failure> {
         let messages: Vec<_> = messages.into_values().collect();
-        signer.round(self.id, messages).map_err(|error| Failure::of_nobody(error.to_string()))
+        signer.round(self.id, messages).map_err(|error| Failure::without_blame(error.to_string()))
     }
 
-    /// Takes everybody's deals. Returns what all of the committee must get.
+    /// Verifies all deals. Returns the message to send to the committee.
     ///
     /// # Errors
-    /// [`Failure`]: who did what.
+    /// [`Failure`], with blame.
     pub fn deals(&mut self, signer: &Signer, answers: Answers) -> Result<Vec<u8>, Failure> {
         let kind = Kind::of_bundles(self.old.is_some());
         let before = self.participants.len();
         let messages = self.open(answers, &[kind])?;
         if self.participants.len() != before {
-            // Who has shown a key is expected to deal by all the others.
+            // The others expect deals from everyone who sent a key.
             let gone = self.keys.keys().filter(|id| !messages.contains_key(id));
             let mut failure = Failure::default();
             gone.for_each(|id| {
@@ -247,13 +249,13 @@ impl Asked {
             }
         }
         failure.or(())?;
-        self.expected = self.expect(&dealt);
+        self.expected = self.expected_keys(&dealt);
         if self.expected.is_none() {
-            return Err(Failure::of_nobody(
+            return Err(Failure::without_blame(
                 "the operators' commitments do not combine to a valid validator key",
             ));
         }
-        self.pass_on(signer, messages)
+        self.relay(signer, messages)
     }
 
     fn read_deals(&self, id: OperatorId, signed: &SignedTransport) -> Result<Vec<PublicKey>, Fault> {
@@ -285,8 +287,8 @@ impl Asked {
         Ok(deals.commitments)
     }
 
-    /// The validator's key and those of all shares.
-    fn expect(&self, dealt: &[(OperatorId, Vec<PublicKey>)]) -> Option<(PublicKey, Vec<PublicKey>)> {
+    /// Derives the validator and share keys.
+    fn expected_keys(&self, dealt: &[(OperatorId, Vec<PublicKey>)]) -> Option<(PublicKey, Vec<PublicKey>)> {
         let dealers: Vec<_> = dealt.iter().map(|(id, _)| *id).collect();
         let weights = weights(&dealers, self.old.as_ref().map(|old| &old.committee))?;
         let commitment = |power: usize| {
@@ -304,7 +306,7 @@ impl Asked {
     /// Checks and combines the outputs of all operators.
     ///
     /// # Errors
-    /// [`Failure`]: who did what.
+    /// [`Failure`], with blame.
     pub fn outputs(mut self, answers: Answers, rng: &mut dyn CryptoRng) -> Result<Validator, Failure> {
         self.participants = self.committee.members().to_vec();
         let old = self.old.take();
@@ -314,7 +316,7 @@ impl Asked {
         let mut outputs = Vec::new();
         for (id, signed) in &messages {
             if signed.message.kind == complaint {
-                self.complaint(*id, signed, &mut failure);
+                self.blame_complaint(*id, signed, &mut failure);
                 continue;
             }
             match decode::<Output>(&signed.message.data, limits::ANSWER) {
@@ -323,14 +325,15 @@ impl Asked {
             }
         }
         failure.or(())?;
-        let (validator, share_keys) =
-            self.expected.ok_or_else(|| Failure::of_nobody("the operators have not sent their deals yet"))?;
+        let (validator, share_keys) = self
+            .expected
+            .ok_or_else(|| Failure::without_blame("the operators have not sent their deals yet"))?;
         let (ceremony, committee, terms) = (self.id, &self.committee, &self.terms);
         Expected { ceremony, committee, terms, validator, share_keys }.check(outputs, rng)
     }
 
-    /// Either of the two is at fault, and nobody but they can know who: both are named.
-    fn complaint(&self, id: OperatorId, signed: &SignedTransport, failure: &mut Failure) {
+    /// Blames both the complainer and the dealer: only they can know who is at fault.
+    fn blame_complaint(&self, id: OperatorId, signed: &SignedTransport, failure: &mut Failure) {
         let message = decode::<BundleMessage>(&signed.message.data, limits::ANSWER).ok();
         let message = message.filter(|message| message.kind == Kind::RESPONSES);
         let responses = message.and_then(|message| Responses::from_json(&message.data).ok());
@@ -356,7 +359,7 @@ impl Asked {
     }
 }
 
-/// Opens one answer: it must be of this operator, for this ceremony, and of one of these kinds.
+/// Verifies that a response is from this operator, for this ceremony, and of one of `kinds`.
 fn open(answer: Answer, from: &Member, id: CeremonyId, kinds: &[Kind]) -> Result<SignedTransport, Fault> {
     let body = match answer {
         Answer::Body(body) => body,
@@ -405,7 +408,7 @@ pub fn read_pong(answer: Answer, from: &Member) -> Result<(Pong, String), Fault>
     Ok((pong, printable(&signed.message.version)))
 }
 
-/// The finished files, for those who made them.
+/// Signs the result files for the operators.
 ///
 /// # Errors
 /// [`RsaError::Library`], also for files beyond their limits, which none of ours are.
@@ -431,7 +434,7 @@ fn threshold(committee: &Committee) -> u64 {
     u64::try_from(committee.threshold()).unwrap_or(u64::MAX)
 }
 
-/// Puts together a request for new signatures. The owner must have been the proofs' owner.
+/// Builds a resign request, for new signatures. The proofs must be of the same owner.
 ///
 /// # Errors
 /// [`RequestError`], for everything that the operators would refuse.
@@ -455,7 +458,7 @@ pub fn resign_message(
     Ok(ResignMessage { operators: committee.to_operators(), resign, proofs })
 }
 
-/// Puts together a request for new shares.
+/// Builds a reshare request: new shares.
 ///
 /// # Errors
 /// As [`resign_message`].
@@ -500,7 +503,8 @@ fn validator_of(proofs: &[SignedProof], terms: &Terms) -> Result<PublicKeyBytes,
     if proofs.iter().all(is_of) { Ok(validator) } else { Err(RequestError::Proofs(Refusal::OtherProof)) }
 }
 
-/// Signs a request about existing keys, with the signature of their owner in it. It goes to all operators of the messages.
+/// Signs a resign or reshare request that carries the owner's signature. It goes to all operators in the
+/// messages.
 fn signed_by_owner<T: Encode + types::Decode>(
     signer: &Signer,
     kind: Kind,
@@ -514,13 +518,13 @@ fn signed_by_owner<T: Encode + types::Decode>(
     Ok(signer.message(kind, seed, &SignedByOwner { messages, signature })?)
 }
 
-/// Requests for new signatures that were sent: what their answers are checked against.
+/// The initiator's state for sent resign requests, used to verify the responses.
 pub struct Resigned {
     ceremonies: Vec<Asked>,
 }
 
 impl Resigned {
-    /// Asks for new signatures. All messages must have the same committee. Returns what all of it must get.
+    /// Starts a resign. All messages must have the same committee. Returns the request to send to it.
     ///
     /// # Errors
     /// [`RequestError`].
@@ -549,17 +553,17 @@ impl Resigned {
         Ok((Self { ceremonies }, body))
     }
 
-    /// Takes everybody's signatures and puts them together.
+    /// Verifies and combines the partial signatures.
     ///
     /// # Errors
-    /// [`Failure`]: who did what.
+    /// [`Failure`], with blame.
     pub fn outputs(self, answers: Answers, rng: &mut dyn CryptoRng) -> Result<Vec<Validator>, Failure> {
         let answers = split_answers(answers, self.ceremonies.len());
         self.ceremonies.into_iter().zip(answers).map(|(asked, answers)| asked.outputs(answers, rng)).collect()
     }
 }
 
-/// Asks for new shares. Returns a ceremony for each message, and what all participants must get.
+/// Starts a reshare. Returns a ceremony per message, and the request for all participants.
 ///
 /// # Errors
 /// [`RequestError`].
@@ -577,7 +581,7 @@ pub fn reshare(
         let commitments = old_commitments(&old, proofs, validator).map_err(RequestError::Proofs)?;
         let participants = old.union(&new)?;
         let id = ceremony_id(signer.text(), message, seed);
-        let old = Old { committee: old, validator, commitments };
+        let old = OldShares { committee: old, validator, commitments };
         ceremonies.push(Asked::new(id, new, terms, Some(old), participants));
     }
     let body = signed_by_owner(signer, Kind::RESHARE, messages, signature, seed)?;
@@ -596,7 +600,7 @@ pub fn split_answers(answers: Answers, validators: usize) -> Vec<Answers> {
         for (at, part) in parts.iter_mut().enumerate() {
             let own = match (&answer, bodies.as_ref().and_then(|bodies| bodies.get(at))) {
                 (Answer::Body(_), Some(body)) => Answer::Body(body.to_vec()),
-                // Not in parts: what is wrong with it is told when it is opened.
+                // Not splittable: verification reports the error later.
                 (Answer::Body(whole), None) => Answer::Body(whole.clone()),
                 (other @ (Answer::Refused(_) | Answer::Silent(_)), _) => other.clone(),
             };

@@ -1,16 +1,19 @@
-//! A key ceremony as a pure machine: a validator's key is made by its future committee, and never exists whole.
+//! Distributed key generation, without I/O: the future committee makes a validator's key, which never exists
+//! whole.
 //!
-//! Every operator draws a polynomial and deals its values to the others; the validator's key is the sum of all constants, which nobody knows
-//! ([`polynomial`], after Pedersen). Operators never talk to each other: the [`initiator`] carries what they say, signed by them and in part
-//! encrypted, and puts the [`output`]s together.
+//! Every operator draws a polynomial and deals its values to the others; the validator's key is the sum of
+//! all constant terms, which nobody knows ([`polynomial`], after Pedersen). Operators never talk directly:
+//! the [`initiator`] relays their signed and partly encrypted messages, and combines the [`output`]s.
 //!
-//! * [`message`]: what travels, with the limits that are checked before anything is read; [`bundle`]: what members say to each other;
-//! * [`committee`], [`terms`]: who gets shares, and of what; [`proof`]: how an operator finds its share again;
-//! * [`operator`]: the operator's side, [`requests`]: what it checks before it does anything; [`initiator`]: the other side;
-//! * [`refusal`]: why an operator says no; [`fault`]: what an operator did wrong.
+//! * [`message`]: the wire format, with size limits that are checked before parsing; [`bundle`]: messages
+//!   between members;
+//! * [`committee`], [`terms`]: who gets shares, and of what; [`proof`]: how an operator finds its share
+//!   again;
+//! * [`operator`]: the operator's side, [`requests`]: its request validation; [`initiator`]: the other side;
+//! * [`refusal`]: why an operator rejects a request; [`fault`]: what an operator did wrong.
 //!
-//! The protocol is that of `ssv-dkg` 3.1, byte for byte. The crate reads no clock and no file, and randomness is handed in, but for the padding that
-//! `aws-lc-rs` draws.
+//! The protocol is that of `ssv-dkg` 3.1, byte for byte. The crate reads no clock and no file, and the caller
+//! supplies all randomness except the padding that `aws-lc-rs` draws.
 #![deny(clippy::arithmetic_side_effects)]
 #![cfg_attr(test, allow(clippy::arithmetic_side_effects))]
 

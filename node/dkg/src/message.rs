@@ -1,7 +1,7 @@
-//! What travels between an initiator and an operator: SSZ containers inside signed envelopes.
+//! The wire format between an initiator and an operator: SSZ containers inside signed envelopes.
 //!
-//! Source: `ssv-dkg pkgs/wire/types.go`, `dkg-spec types.go`. Every list has the reference's limit, and every body has one that follows
-//! from the limits of its parts ([`limits`]); it is checked before anything is parsed.
+//! Source: `ssv-dkg pkgs/wire/types.go`, `dkg-spec types.go`. Every list has the same limit as there. Every
+//! body has a size limit derived from those of its parts ([`limits`]), which is checked before parsing.
 
 use std::fmt;
 
@@ -16,7 +16,7 @@ pub type KeyText = ByteList<2048>;
 /// The version that both sides must agree on, as text.
 pub type Version = ByteList<128>;
 
-/// The longest bodies of requests and replies. A valid one is never longer.
+/// Size limits of requests and replies. A valid message never exceeds them.
 pub mod limits {
     /// Operators of one committee.
     pub const OPERATORS: usize = 13;
@@ -31,29 +31,29 @@ pub mod limits {
     const PROOFS: usize = OPERATORS * (OFFSET + 260 + 120 + 512);
     const SIGNED: usize = 8 + KEY_TEXT;
 
-    /// Of a request for a new validator key.
+    /// Bytes in a request for a new key.
     pub const INIT: usize = ENVELOPE + 56 + COMMITTEE + 32;
-    /// Of a request for new signatures.
+    /// Bytes in a resign request.
     pub const RESIGN: usize = ENVELOPE + SIGNED + VALIDATORS * (OFFSET + 12 + COMMITTEE + 92 + 32 + PROOFS);
-    /// Of a request for new shares.
+    /// Bytes in a reshare request.
     pub const RESHARE: usize =
         ENVELOPE + SIGNED + VALIDATORS * (OFFSET + 8 + 116 + 2 * COMMITTEE + 32 + PROOFS);
-    /// Of one operator's answer within a ceremony.
+    /// Bytes in one operator's ceremony reply.
     pub const ANSWER: usize = ENVELOPE + 12 + 4096;
-    /// Of everybody's answers together.
+    /// Bytes in a round of all replies.
     pub const ROUND: usize = 32 + KEY_TEXT + OPERATORS * (OFFSET + ANSWER);
-    /// Of the finished files.
+    /// Bytes in the results.
     pub const RESULTS: usize = ENVELOPE + 40 + COMMITTEE + 8192 + 2 * 32768;
-    /// Of the answer to a request about many validators.
+    /// Bytes in the reply to a multi-validator request.
     pub const ANSWERS: usize = VALIDATORS * (OFFSET + ANSWER);
-    /// Of an error.
+    /// Error bytes.
     pub const ERROR: usize = OFFSET + 512;
 }
 
 /// Reads a container of at most `limit` bytes.
 ///
 /// # Errors
-/// What is wrong with the bytes, in words.
+/// The bytes are too long, or invalid SSZ.
 pub fn decode<T: Decode>(bytes: &[u8], limit: usize) -> Result<T, Malformed> {
     if bytes.len() > limit {
         return Err(Malformed::TooLong { len: bytes.len(), limit });
@@ -61,7 +61,7 @@ pub fn decode<T: Decode>(bytes: &[u8], limit: usize) -> Result<T, Malformed> {
     T::from_ssz_bytes(bytes).map_err(|error| Malformed::Ssz(format!("{error:?}")))
 }
 
-/// Bytes of the other side as text, without control characters.
+/// Converts a peer's bytes to text, without control characters.
 pub(crate) fn printable(text: &[u8]) -> String {
     types::text::printable(&String::from_utf8_lossy(text), "", usize::MAX)
 }
@@ -69,12 +69,12 @@ pub(crate) fn printable(text: &[u8]) -> String {
 /// Why bytes do not decode.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Malformed {
-    /// No valid message is as long.
+    /// Over the size limit.
     #[error("message too large: {len} bytes, at most {limit}")]
     TooLong {
-        /// Bytes that came.
+        /// Actual length.
         len: usize,
-        /// The most there can be.
+        /// The maximum length.
         limit: usize,
     },
     /// Not the encoding of this container.
@@ -99,7 +99,7 @@ impl fmt::Debug for CeremonyId {
     }
 }
 
-/// What a message is.
+/// A message's type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 #[ssz(struct_behaviour = "transparent")]
 pub struct Kind(pub u64);
@@ -148,11 +148,11 @@ impl Kind {
 /// A message before it is signed.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Transport {
-    /// What it is.
+    /// Its type.
     pub kind: Kind,
-    /// Its ceremony; of a request, the random seed.
+    /// The ceremony id; in a request, the seed.
     pub identifier: CeremonyId,
-    /// A container by its kind.
+    /// The payload, per `kind`.
     pub data: ByteList<8_388_608>,
     /// The sender's version.
     pub version: Version,
@@ -163,13 +163,13 @@ pub struct Transport {
 pub struct SignedTransport {
     /// The message.
     pub message: Transport,
-    /// Who signed.
+    /// Signer key.
     pub signer: KeyText,
     /// Its signature.
     pub signature: KeyText,
 }
 
-/// What every operator said in a round, passed on by the initiator.
+/// All operators' messages of a round, relayed by the initiator.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Round {
     /// The ceremony.
@@ -180,7 +180,7 @@ pub struct Round {
     pub signature: KeyText,
 }
 
-/// Why an operator does not do what it was asked.
+/// An operator's error response to a request.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct ErrorText {
     /// In words.
@@ -192,7 +192,7 @@ pub struct ErrorText {
 pub struct Exchange {
     /// A compressed point of G1.
     pub key: ByteList<2048>,
-    /// For new shares: commitments to the polynomial of the old ones.
+    /// In a reshare: commitments to the old shares' polynomial.
     pub commitments: ByteList<2048>,
 }
 
@@ -212,7 +212,7 @@ pub struct Pong {
     pub id: OperatorId,
     /// Its key.
     pub key: KeyText,
-    /// Whether it can ask contracts that own validators.
+    /// Whether it can verify contract owners (EIP-1271).
     pub multisig: bool,
     /// Whether its execution client answers.
     pub is_chain_connected: bool,
@@ -250,7 +250,7 @@ pub type Operators = List<Operator, { limits::OPERATORS }>;
 pub struct Init {
     /// Its committee, ascending.
     pub operators: Operators,
-    /// How many of them can sign.
+    /// The signing threshold.
     pub threshold: u64,
     /// Where the validator withdraws to.
     pub withdrawal_credentials: ByteList<32>,
@@ -264,7 +264,7 @@ pub struct Init {
     pub amount: u64,
 }
 
-/// New signatures of an existing key.
+/// Parameters of a resign request.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Resign {
     /// The key.
@@ -281,7 +281,7 @@ pub struct Resign {
     pub amount: u64,
 }
 
-/// New shares of an existing key, for another committee.
+/// A request to reshare a key to another committee.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Reshare {
     /// The key.
@@ -290,9 +290,9 @@ pub struct Reshare {
     pub old_operators: Operators,
     /// Who gets it.
     pub new_operators: Operators,
-    /// How many of the old ones can sign.
+    /// The old committee's threshold.
     pub old_threshold: u64,
-    /// How many of the new ones can sign.
+    /// The new committee's threshold.
     pub new_threshold: u64,
     /// As in [`Init`].
     pub fork: ForkVersion,
@@ -327,21 +327,21 @@ impl Reshare {
 /// The proofs of a committee, in its order.
 pub type Proofs = List<SignedProof, { limits::OPERATORS }>;
 
-/// New signatures, with what proves the old key.
+/// A resign request with the committee's proofs.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct ResignMessage {
     /// The committee.
     pub operators: Operators,
-    /// What is asked.
+    /// The request.
     pub resign: Resign,
     /// The committee's proofs.
     pub proofs: Proofs,
 }
 
-/// New shares, with what proves the old ones.
+/// A reshare request with the old proofs.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct ReshareMessage {
-    /// What is asked.
+    /// The request.
     pub reshare: Reshare,
     /// The old committee's proofs.
     pub proofs: Proofs,
@@ -352,26 +352,26 @@ pub struct ReshareMessage {
 pub struct SignedByOwner<T: ssz::Encode + ssz::Decode> {
     /// One for each validator.
     pub messages: List<T, { limits::VALIDATORS }>,
-    /// An account's signature, or what its contract takes for one.
+    /// The owner's signature: ECDSA, or in its contract's format.
     pub signature: ByteList<2048>,
 }
 
 /// An operator's output of a ceremony.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Output {
-    /// Who.
+    /// Id.
     pub operator: OperatorId,
     /// The ceremony.
     pub ceremony: CeremonyId,
-    /// Its part of the deposit's signature.
+    /// Partial signature of the deposit.
     pub deposit_signature: SignatureBytes,
-    /// Its part of the signature for the owner and nonce.
+    /// Partial signature of the owner and nonce.
     pub nonce_signature: SignatureBytes,
     /// Its share, encrypted to itself, and signed.
     pub proof: SignedProof,
 }
 
-/// Replies about many validators: each with its length in front, four bytes, big-endian.
+/// Joins per-validator replies, each prefixed with its length: four bytes, big-endian.
 pub fn join_replies(replies: &[Vec<u8>]) -> Vec<u8> {
     let mut joined = Vec::new();
     for reply in replies {
@@ -382,7 +382,7 @@ pub fn join_replies(replies: &[Vec<u8>]) -> Vec<u8> {
     joined
 }
 
-/// The parts of joined replies; `None` when they do not come out even or are more than there are validators.
+/// Splits joined replies; `None` if they are truncated or exceed the validator limit.
 pub fn split_replies(mut joined: &[u8]) -> Option<Vec<&[u8]>> {
     let mut replies = Vec::new();
     while !joined.is_empty() {
@@ -397,5 +397,5 @@ pub fn split_replies(mut joined: &[u8]) -> Option<Vec<&[u8]>> {
     Some(replies)
 }
 
-/// A hash in 32 bytes, for what is no root of the chain.
+/// A 32-byte hash that is not a beacon chain root.
 pub(crate) type Hash = Root;

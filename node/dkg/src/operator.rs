@@ -1,4 +1,4 @@
-//! The operator's side: what each path of its server does.
+//! The operator's side: a handler for each HTTP endpoint.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -53,7 +53,7 @@ impl Operator {
         self.signer.message(Kind::PONG, CeremonyId::default(), &pong).map_err(|_| Refusal::Failed)
     }
 
-    /// Begins a ceremony; its place is given up again if that fails.
+    /// Begins a ceremony, and frees its entry if that fails.
     fn begin(
         &self,
         id: CeremonyId,
@@ -129,7 +129,7 @@ impl Operator {
         Ok(join_replies(&replies))
     }
 
-    /// `POST /dkg`: goes on with what all operators of a ceremony said.
+    /// `POST /dkg`: processes one round of all operators' messages.
     ///
     /// # Errors
     /// [`Refusal`].
@@ -146,7 +146,7 @@ impl Operator {
         self.ceremonies().forget_old(now);
     }
 
-    /// `POST /results`: the files of a ceremony that this operator was in. Their content is not looked at.
+    /// `POST /results`: the files of a ceremony that this operator was in. Their content is not checked.
     ///
     /// # Errors
     /// [`Refusal`].

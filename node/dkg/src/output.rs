@@ -17,8 +17,8 @@ use crate::message::{CeremonyId, Output};
 use crate::proof::{Proof, SignedProof};
 use crate::terms::Terms;
 
-/// Signs for a validator with an operator's share, and proves that the share is its.
-pub(crate) fn make(
+/// Builds an operator's output: its partial signatures and its share's proof.
+pub(crate) fn build(
     signer: &Signer,
     operator: OperatorId,
     ceremony: CeremonyId,
@@ -45,14 +45,14 @@ pub(crate) fn make(
     })
 }
 
-/// What a ceremony made: a validator's key that nobody has.
+/// A ceremony's result: a validator whose key nobody holds.
 #[derive(Clone, Debug)]
 pub struct Validator {
     /// The ceremony.
     pub ceremony: CeremonyId,
     /// The committee.
     pub committee: Committee,
-    /// What was agreed on.
+    /// The agreed terms.
     pub terms: Terms,
     /// The validator's key.
     pub key: PublicKeyBytes,
@@ -64,7 +64,7 @@ pub struct Validator {
     pub proofs: Vec<SignedProof>,
 }
 
-/// What the outputs must agree with: it follows from what everybody committed to.
+/// The values that all outputs must match, derived from the commitments.
 pub(crate) struct Expected<'c> {
     pub ceremony: CeremonyId,
     pub committee: &'c Committee,
@@ -80,7 +80,7 @@ impl Expected<'_> {
         let mut failure = Failure::default();
         let members = self.committee.members();
         if outputs.len() != members.len() {
-            return Err(Failure::of_nobody("operator outputs are missing"));
+            return Err(Failure::without_blame("operator outputs are missing"));
         }
         let key = self.validator.to_bytes();
         for ((output, member), share_key) in outputs.iter().zip(members).zip(&self.share_keys) {
@@ -119,7 +119,7 @@ impl Expected<'_> {
         })
     }
 
-    /// All parts are checked with one equation; who made a wrong one is found when it fails.
+    /// Batch-verifies and combines the partial signatures; blames any invalid one's signer.
     fn recombine(
         &self,
         roots: [Root; 2],
@@ -157,7 +157,7 @@ impl Expected<'_> {
         let quorum = self.committee.threshold();
         let ids: Vec<_> = self.committee.ids().take(quorum).collect();
         let nobody =
-            || Failure::of_nobody("the partial signatures do not combine to a valid validator signature");
+            || Failure::without_blame("the partial signatures do not combine to a valid validator signature");
         let coefficients = Coefficients::at_zero(&ids).map_err(|_| nobody())?;
         let mut whole = roots.iter().zip(&parts).map(|(root, parts)| {
             let signature = recombine(&coefficients, parts.get(..quorum)?)?;

@@ -1,6 +1,6 @@
-//! Polynomials that share a secret, and the public points that commit their author to them.
+//! Secret-sharing polynomials, and the public commitments to their coefficients.
 //!
-//! An operator's place is its id on the registry: `x = id`. The wire speaks of an index, `id - 1`.
+//! An operator's x-coordinate is its registry id: `x = id`. The wire format uses an index, `id - 1`.
 
 use crypto::bls::{BlsError, PublicKey, SecretKey};
 use crypto::field::{Scalar, evaluate};
@@ -12,7 +12,8 @@ use zeroize::Zeroizing;
 pub struct Polynomial(Zeroizing<Vec<Scalar>>);
 
 impl Polynomial {
-    /// A random polynomial with `threshold` coefficients. The first is `secret`, if there is one to be shared.
+    /// A random polynomial with `threshold` coefficients. The first is `secret`, if there is one to be
+    /// shared.
     pub fn random(threshold: usize, secret: Option<&SecretKey>, rng: &mut dyn CryptoRng) -> Self {
         let mut coefficients = Zeroizing::new(Vec::with_capacity(threshold));
         coefficients.push(secret.map_or_else(|| Scalar::random(rng), |secret| *secret.to_scalar()));
@@ -22,12 +23,12 @@ impl Polynomial {
         Self(coefficients)
     }
 
-    /// The value for an operator.
+    /// An operator's sub-share.
     pub fn at(&self, operator: OperatorId) -> Zeroizing<Scalar> {
         Zeroizing::new(evaluate(&self.0, Scalar::from(operator.0)))
     }
 
-    /// The points of the coefficients.
+    /// Commits to each coefficient.
     ///
     /// # Errors
     /// [`BlsError`] when a coefficient is zero, which is negligibly unlikely.
@@ -37,18 +38,19 @@ impl Polynomial {
     }
 }
 
-/// The point of a committed polynomial's value for an operator; `None` for infinity.
+/// The public key of an operator's share, from the commitments; `None` for infinity.
 pub fn point_at(commitments: &[PublicKey], operator: OperatorId) -> Option<PublicKey> {
     let x = Scalar::from(operator.0);
     let powers = std::iter::successors(Some(Scalar::ONE), |power| Some(power.times(x)));
     PublicKey::combine(commitments.iter().zip(powers)).ok()
 }
 
-/// The commitments of the polynomial through these points, one for each: the coefficients of the Lagrange basis are weights for them.
-/// `None` for repeated ids, or when a commitment is infinity.
+/// Interpolates the commitments of the polynomial through these points, one per point, with Lagrange basis
+/// coefficients as weights. `None` for repeated ids, or when a commitment is infinity.
 pub fn through(points: &[(OperatorId, PublicKey)]) -> Option<Vec<PublicKey>> {
     let places: Vec<Scalar> = points.iter().map(|(id, _)| Scalar::from(id.0)).collect();
-    let bases: Vec<Vec<Scalar>> = (0..places.len()).map(|own| basis(&places, own)).collect::<Option<_>>()?;
+    let bases: Vec<Vec<Scalar>> =
+        (0..places.len()).map(|own| lagrange_basis(&places, own)).collect::<Option<_>>()?;
     let commitment = |power: usize| {
         let weights = bases.iter().filter_map(|basis| basis.get(power).copied());
         PublicKey::combine(points.iter().map(|(_, point)| point).zip(weights)).ok()
@@ -56,8 +58,8 @@ pub fn through(points: &[(OperatorId, PublicKey)]) -> Option<Vec<PublicKey>> {
     (0..places.len()).map(commitment).collect()
 }
 
-/// The coefficients of the polynomial that is one at the place `own` and zero at the others.
-fn basis(places: &[Scalar], own: usize) -> Option<Vec<Scalar>> {
+/// Coefficients of the Lagrange polynomial that is 1 at `places[own]` and 0 at the others.
+fn lagrange_basis(places: &[Scalar], own: usize) -> Option<Vec<Scalar>> {
     let here = *places.get(own)?;
     let (mut coefficients, mut scale) = (vec![Scalar::ONE], Scalar::ONE);
     for (_, there) in places.iter().enumerate().filter(|(at, _)| *at != own) {
@@ -71,7 +73,7 @@ fn basis(places: &[Scalar], own: usize) -> Option<Vec<Scalar>> {
     Some(coefficients.into_iter().map(|coefficient| coefficient.times(scale)).collect())
 }
 
-/// Reads points one after the other, `None` if one is invalid.
+/// Parses concatenated points; `None` if one is invalid.
 pub fn read_points(bytes: &[u8]) -> Option<Vec<PublicKey>> {
     let points = bytes.chunks(PublicKeyBytes::LEN);
     points.map(|point| PublicKey::from_bytes(&PublicKeyBytes::try_from(point).ok()?).ok()).collect()

@@ -16,7 +16,7 @@ pub struct Proof {
     pub encrypted_share: ByteList<512>,
     /// The share's public key.
     pub share_key: PublicKeyBytes,
-    /// Who may ask for new signatures and new shares.
+    /// The owner, who may request resign and reshare.
     pub owner: Address,
 }
 
@@ -41,12 +41,12 @@ impl SignedProof {
         self.proof.owner == owner && self.proof.validator == validator
     }
 
-    /// Reads a `proofs.json`: the proofs of each validator. A file of one validator has its list alone.
+    /// Parses a `proofs.json` into each validator's proofs. A single validator's file is a flat list.
     ///
     /// # Errors
-    /// It is another file.
+    /// The JSON is invalid.
     pub fn of_validators(json: &[u8]) -> serde_json::Result<Vec<Vec<Self>>> {
-        // The form is told before it is parsed, so that an error is one of that form.
+        // Detect the layout first, so that a parse error refers to that layout.
         let is_of_many = json.iter().filter(|byte| !byte.is_ascii_whitespace()).nth(1) == Some(&b'[');
         if is_of_many {
             serde_json::from_slice(json)
@@ -88,12 +88,12 @@ impl<'de> Deserialize<'de> for SignedProof {
         use serde::de::Error;
         let SignedText { proof, signature } = SignedText::deserialize(deserializer)?;
         let mut signed = [0; RSA_LEN];
-        hex::decode_to_slice(plain(&signature), &mut signed)
+        hex::decode_to_slice(strip_0x(&signature), &mut signed)
             .map_err(|_| D::Error::custom("signature: expected 256 bytes in hex"))?;
-        let encrypted = hex::decode(plain(&proof.encrypted_share))
+        let encrypted = hex::decode(strip_0x(&proof.encrypted_share))
             .map_err(|_| D::Error::custom("encrypted_share: not hexadecimal"))?;
         let mut owner = [0; 20];
-        hex::decode_to_slice(plain(&proof.owner), &mut owner)
+        hex::decode_to_slice(strip_0x(&proof.owner), &mut owner)
             .map_err(|_| D::Error::custom("owner: expected an address in hex"))?;
         let key = |name: &str, text: &str| {
             text.parse::<PublicKeyBytes>().map_err(|error| D::Error::custom(format!("{name}: {error}")))
@@ -108,6 +108,6 @@ impl<'de> Deserialize<'de> for SignedProof {
     }
 }
 
-fn plain(text: &str) -> &str {
+fn strip_0x(text: &str) -> &str {
     text.strip_prefix("0x").unwrap_or(text)
 }

@@ -1,4 +1,4 @@
-//! Why an operator does not do what an initiator asks.
+//! Why an operator rejects an initiator's request.
 
 use types::{Address, ByteList, Encode, ForkVersion, OperatorId};
 
@@ -6,16 +6,16 @@ use crate::committee::CommitteeError;
 use crate::message::{ErrorText, Malformed};
 use crate::terms::TermsError;
 
-/// What initiators are told when the reason is not theirs to know: it may be about a secret.
+/// The error text for initiators when the real reason is withheld: it may concern a secret.
 pub const FAILED: &str = "CEREMONY_FAILED";
 
-/// One reason.
+/// A refusal.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     /// Not a message of the protocol.
     #[error("malformed request or version mismatch: {0}")]
     Malformed(#[from] Malformed),
-    /// A message of another kind than the path is for.
+    /// A message of the wrong kind for this endpoint.
     #[error("unexpected message of type {0}")]
     Kind(u64),
     /// The versions are not [compatible](crate::envelope::is_compatible).
@@ -23,21 +23,21 @@ pub enum Refusal {
         "wrong version: remote {theirs} local {ours}; in Capstan, set the version with --protocol-version or dkg.protocol_version"
     )]
     Version {
-        /// The initiator's.
+        /// Their version.
         theirs: String,
-        /// The operator's.
+        /// Our version.
         ours: String,
     },
-    /// The initiator's key is none, or did not sign.
+    /// The initiator's key or signature is invalid.
     #[error("invalid initiator signature")]
     Signature,
-    /// No possible committee.
+    /// An invalid committee.
     #[error(transparent)]
     Committee(#[from] CommitteeError),
-    /// No possible validator.
+    /// Invalid terms.
     #[error(transparent)]
     Terms(#[from] TermsError),
-    /// Another threshold than the committee's size gives.
+    /// The threshold is wrong for the committee's size.
     #[error("threshold {0} is wrong for this number of operators")]
     Threshold(u64),
     /// The request is for another chain.
@@ -51,10 +51,10 @@ pub enum Refusal {
     /// The committee does not have this operator, or with another id or key.
     #[error("operator {0} is not listed in the request, or is listed with a different key")]
     NotAMember(OperatorId),
-    /// The two committees are one.
+    /// Identical committees.
     #[error("the old and new operators are the same: use resign instead of reshare")]
     SameCommittee,
-    /// Nothing is asked.
+    /// No validators.
     #[error("the request contains no validators")]
     Empty,
     /// Not one proof for each operator.
@@ -63,7 +63,7 @@ pub enum Refusal {
     /// A proof of another validator or owner.
     #[error("a proof is for a different validator or owner")]
     OtherProof,
-    /// A proof that this operator did not make.
+    /// A proof not signed by its operator.
     #[error("the proof of operator {0} has an invalid signature")]
     ForeignProof(OperatorId),
     /// Share keys that are not of this validator.
@@ -75,10 +75,10 @@ pub enum Refusal {
     /// The owner did not sign.
     #[error("the owner {0} did not sign this request")]
     NotTheOwner(Address),
-    /// Whether the owner signed cannot be known now.
+    /// The owner's signature cannot be checked now.
     #[error("this operator cannot check the owner's signature: its execution client is not responding")]
     NoChain,
-    /// The same request again.
+    /// Duplicate ceremony id.
     #[error("duplicate ceremony id: start a new ceremony")]
     Known,
     /// Too many at once.
@@ -87,7 +87,7 @@ pub enum Refusal {
     /// No such ceremony.
     #[error("unknown or finished ceremony")]
     Unknown,
-    /// A message that should have come earlier, or has come before.
+    /// A message that is repeated or out of order.
     #[error("ceremony message out of order: a message was repeated or skipped")]
     Order,
     /// Not every operator's message is there.
@@ -96,15 +96,15 @@ pub enum Refusal {
     /// Too few of the old operators.
     #[error("too few old operators: {found} participating, {needed} required")]
     TooFew {
-        /// How many do.
+        /// Present.
         found: usize,
-        /// How many must.
+        /// Required.
         needed: usize,
     },
     /// A message that its operator did not sign for this ceremony.
     #[error("round message rejected: wrong ceremony, bad signature or duplicate")]
     Round,
-    /// Nothing to be told.
+    /// Reason withheld.
     #[error("{FAILED}")]
     Failed,
 }
@@ -117,7 +117,7 @@ impl Refusal {
     }
 }
 
-/// An error as operators send it, cut to what fits.
+/// Encodes an error response, cut to 512 bytes.
 #[must_use]
 pub fn body(text: &str) -> Vec<u8> {
     let bytes = text.as_bytes();

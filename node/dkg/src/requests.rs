@@ -1,4 +1,4 @@
-//! What an operator checks before it does anything, and how it joins a ceremony.
+//! How an operator validates a request, and how it joins a ceremony.
 
 use crypto::bls::{PublicKey, SecretKey};
 use crypto::field::Scalar;
@@ -8,7 +8,7 @@ use rand::CryptoRng;
 use types::{Address, ByteList, Encode, ForkVersion, OperatorId, PublicKeyBytes};
 use zeroize::Zeroizing;
 
-use crate::ceremony::{Ceremony, Old};
+use crate::ceremony::{Ceremony, OldShares};
 use crate::committee::{Committee, Member};
 use crate::envelope::{ceremony_id, is_compatible, owner_hash};
 use crate::message::{
@@ -22,7 +22,7 @@ use crate::proof::SignedProof;
 use crate::refusal::Refusal;
 use crate::terms::Terms;
 
-/// A request for a new key that may be followed.
+/// A validated request for a new key.
 pub(crate) struct InitRequest {
     id: CeremonyId,
     initiator: OperatorPublicKey,
@@ -30,7 +30,7 @@ pub(crate) struct InitRequest {
     terms: Terms,
 }
 
-/// A request about existing keys, which their owner must have signed. [`Self::approve`] says so.
+/// A resign or reshare request whose owner signature is unchecked; see [`Self::approve`].
 pub struct OwnerRequest<T> {
     seed: CeremonyId,
     initiator: OperatorPublicKey,
@@ -49,7 +49,7 @@ pub struct Approved<T> {
 }
 
 impl Operator {
-    /// Opens a request: its kind, version and signature.
+    /// Checks a request's kind, version and signature.
     fn open(
         &self,
         body: &[u8],
@@ -79,8 +79,8 @@ impl Operator {
         }
     }
 
-    /// Whether we are in the committee, with our key.
-    fn is_member(&self, members: &[Member]) -> Result<(), Refusal> {
+    /// Fails unless our id and key are in `members`.
+    fn check_member(&self, members: &[Member]) -> Result<(), Refusal> {
         let own = members.iter().find(|member| member.id == self.id || member.text == *self.signer.text());
         let is_whole = |own: &Member| own.id == self.id && own.text == *self.signer.text();
         own.filter(|own| is_whole(own)).map(drop).ok_or(Refusal::NotAMember(self.id))
@@ -97,7 +97,7 @@ impl Operator {
         self.check_chain(terms.fork)?;
         let committee = Committee::read(&init.operators)?;
         check_threshold(&committee, init.threshold)?;
-        self.is_member(committee.members())?;
+        self.check_member(committee.members())?;
         let id = ceremony_id(&signed.signer, &init, signed.message.identifier);
         Ok(InitRequest { id, initiator, committee, terms })
     }
@@ -116,7 +116,7 @@ impl Operator {
         Ok((Ceremony::joined(id, initiator, terms, committee, None, None, key), reply))
     }
 
-    /// A key for one ceremony, and the message that shows it.
+    /// Makes a ceremony key and its exchange message.
     fn exchange(
         &self,
         id: CeremonyId,
@@ -135,28 +135,29 @@ impl Operator {
         Ok((key, reply))
     }
 
-    /// Reads a request for new signatures. Whether its owner signed it must be found out next.
+    /// Parses a resign request. The caller must then verify the owner's signature.
     ///
     /// # Errors
     /// [`Refusal`].
     pub fn read_resign(&self, body: &[u8]) -> Result<OwnerRequest<ResignMessage>, Refusal> {
-        self.read_owners(body, limits::RESIGN, Kind::RESIGN, |message: &ResignMessage| {
+        self.read_owner_request(body, limits::RESIGN, Kind::RESIGN, |message: &ResignMessage| {
             (message.resign.owner, message.resign.validator, &message.proofs)
         })
     }
 
-    /// Reads a request for new shares. Whether its owner signed it must be found out next.
+    /// Parses a reshare request. The caller must then verify the owner's signature.
     ///
     /// # Errors
     /// [`Refusal`].
     pub fn read_reshare(&self, body: &[u8]) -> Result<OwnerRequest<ReshareMessage>, Refusal> {
-        self.read_owners(body, limits::RESHARE, Kind::RESHARE, |message: &ReshareMessage| {
+        self.read_owner_request(body, limits::RESHARE, Kind::RESHARE, |message: &ReshareMessage| {
             (message.reshare.owner, message.reshare.validator, &message.proofs)
         })
     }
 
-    /// All validators and all proofs must be of one owner: an owner's signature must not open another owner's validator.
-    fn read_owners<T: types::Decode + Encode>(
+    /// Parses a request. All validators and proofs must have one owner: a signature must not unlock another's
+    /// keys.
+    fn read_owner_request<T: types::Decode + Encode>(
         &self,
         body: &[u8],
         limit: usize,
@@ -195,15 +196,15 @@ impl Operator {
         let terms = resign.terms()?;
         self.check_chain(resign.fork)?;
         let committee = Committee::read(&operators)?;
-        self.is_member(committee.members())?;
+        self.check_member(committee.members())?;
         let share = self.own_share(&committee, &proofs)?.ok_or(Refusal::NotAMember(self.id))?;
-        let made = output::make(&self.signer, self.id, id, &share, resign.validator, &terms);
+        let made = output::build(&self.signer, self.id, id, &share, resign.validator, &terms);
         let made = made.map_err(|_| Refusal::Failed)?;
         let reply = self.signer.message(Kind::OUTPUT, id, &made).map_err(|_| Refusal::Failed)?;
         Ok((Ceremony::over(id, initiator, terms, committee), reply))
     }
 
-    /// The share in our own proof; `None` when the committee is not ours.
+    /// Decrypts our share; `None` if we are not in `committee`.
     fn own_share(&self, committee: &Committee, proofs: &[SignedProof]) -> Result<Option<SecretKey>, Refusal> {
         if proofs.len() != committee.members().len() {
             return Err(Refusal::ProofCount);
@@ -237,11 +238,11 @@ impl Operator {
         if old.is_same(&committee) {
             return Err(Refusal::SameCommittee);
         }
-        self.is_member(&old.union(&committee)?)?;
+        self.check_member(&old.union(&committee)?)?;
         let commitments = old_commitments(&old, &proofs, reshare.validator)?;
         let share = self.own_share(&old, &proofs)?;
         let (key, reply) = self.exchange(id, Kind::RESHARE_EXCHANGE, &commitments, rng)?;
-        let old = Old { validator: reshare.validator, committee: old, commitments };
+        let old = OldShares { validator: reshare.validator, committee: old, commitments };
         Ok((Ceremony::joined(id, initiator, terms, committee, Some(old), share, key), reply))
     }
 }
@@ -291,7 +292,7 @@ impl<T: Encode> OwnerRequest<T> {
         self.messages.len()
     }
 
-    /// Who must have signed.
+    /// The required signer.
     pub fn owner(&self) -> Address {
         self.owner
     }
@@ -301,12 +302,13 @@ impl<T: Encode> OwnerRequest<T> {
         self.hash
     }
 
-    /// The account's signature, or what its contract takes for one.
+    /// The owner's signature: ECDSA, or in its contract's format.
     pub fn signature(&self) -> &[u8] {
         &self.signature
     }
 
-    /// The validators of the request, each a ceremony of its own. To be called when the owner's signature was found to be good.
+    /// Splits the request into one ceremony per validator. Call this only after verifying the owner's
+    /// signature.
     pub fn approve(self) -> Vec<Approved<T>> {
         let Self { seed, initiator, initiator_text, messages, .. } = self;
         let approve = |message: T| Approved {

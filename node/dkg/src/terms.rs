@@ -1,4 +1,5 @@
-//! What a validator will be: whose, where its stake goes, and how much of it there is. Its deposit follows from that.
+//! A validator's terms: its owner, withdrawal credentials and deposit amount. Its deposit data is derived
+//! from them.
 
 use serde::{Deserialize, Serialize};
 use tree_hash_derive::TreeHash;
@@ -9,7 +10,7 @@ use types::{Address, ByteList, ForkVersion, PublicKeyBytes, Root, SignatureBytes
 pub const LEAST_DEPOSIT: u64 = 1_000_000_000;
 /// What a validator needs to become active, in gwei: 32 ether.
 pub const LEAST_STAKE: u64 = 32_000_000_000;
-/// What a ceremony signs for: up to 2048 ether, beyond which no balance earns.
+/// Allowed deposits, in gwei: up to 2048 ether, the most that earns rewards.
 const AMOUNTS: std::ops::RangeInclusive<u64> = LEAST_DEPOSIT..=2_048_000_000_000;
 /// The `deposit_cli_version` of a deposit file; launchpads check it.
 const DEPOSIT_TOOL: &str = "2.7.0";
@@ -33,7 +34,7 @@ pub fn public_forks() -> impl Iterator<Item = ForkVersion> {
     CHAINS.into_iter().map(|(_, fork)| fork)
 }
 
-/// What all operators sign for.
+/// A validator's agreed terms.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Terms {
     /// The genesis fork version of the chain.
@@ -57,10 +58,11 @@ pub enum TermsError {
     /// Not `01` or `02`, eleven zeros, address.
     #[error("withdrawal credentials must be 01 or 02, eleven zero bytes, and an address")]
     Credentials,
-    /// What is withdrawn there is burnt. A script gets this address from any contract's field that is not set yet.
+    /// The zero address, which burns withdrawals. A script gets it from any contract field that is not set
+    /// yet.
     #[error("the withdrawal address is the zero address: the stake would be lost")]
     Withdrawal,
-    /// Nobody.
+    /// Zeroed.
     #[error("the zero address cannot own a validator")]
     Owner,
 }
@@ -105,7 +107,7 @@ impl Terms {
         Ok(())
     }
 
-    /// Whether the deposit is too small to make an active validator by itself. `ssv-dkg` signs no such one.
+    /// Whether the deposit is too small to activate a validator by itself. `ssv-dkg` refuses to sign those.
     #[must_use]
     pub const fn is_partial(&self) -> bool {
         self.amount < LEAST_STAKE
@@ -120,7 +122,7 @@ impl Terms {
         Root::from(credentials)
     }
 
-    /// The credentials as a request has them.
+    /// The credentials in their wire format.
     pub(crate) fn credential_bytes(&self) -> ByteList<32> {
         ByteList::try_from(self.withdrawal_credentials.as_slice()).unwrap_or_default()
     }
@@ -210,10 +212,10 @@ pub enum DepositError {
     /// A public chain's name with another fork version.
     #[error("the genesis fork version does not match network {0}")]
     Chain(String),
-    /// No point of the group.
+    /// Invalid public key.
     #[error("the validator key is not a valid BLS public key")]
     Key,
-    /// No point of the curve.
+    /// Malformed signature.
     #[error("the signature is not a valid BLS signature")]
     NotASignature,
     /// Roots that do not follow from the fields.
@@ -222,13 +224,13 @@ pub enum DepositError {
     /// Signed by somebody else, or for something else.
     #[error("the deposit signature is invalid for this validator and deposit")]
     Signature,
-    /// Cannot be deposited.
+    /// Invalid terms.
     #[error(transparent)]
     Terms(#[from] TermsError),
 }
 
 impl Deposit {
-    /// Checks the deposit by itself, and returns what it is for. The owner and nonce are not in it.
+    /// Verifies the deposit; returns its key and terms, with the given owner and nonce.
     ///
     /// # Errors
     /// [`DepositError`].

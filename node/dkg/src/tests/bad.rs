@@ -167,7 +167,8 @@ fn deal_wrongly(dealer: OperatorId, receiver: OperatorId) -> Vec<(u64, Fault)> {
     failure.faults.into_iter().map(|(id, fault)| (id.0, fault)).collect()
 }
 
-/// An old operator cannot give another share than it has, nor can anybody speak of other shares than those in the proofs.
+/// An old operator cannot give another share than it has, nor can anybody speak of other shares than those in
+/// the proofs.
 #[test]
 fn new_shares_are_not_made_of_other_old_ones() {
     let mut world = World::new(&[1, 2, 3, 4, 5, 6, 7]);
@@ -261,7 +262,8 @@ fn a_wrong_result_is_found_and_its_author_named() {
     assert_eq!(found, [(4, Fault::EncryptedShare)]);
 }
 
-/// Every step is done once. What comes again gets nothing, before and after the ceremony, and whoever has not the initiator's key ends nothing.
+/// Every step is done once. What comes again gets nothing, before and after the ceremony, and whoever has not
+/// the initiator's key ends nothing.
 #[test]
 fn a_repeated_request_gets_nothing() {
     let mut world = World::new(&IDS);
@@ -280,7 +282,8 @@ fn a_repeated_request_gets_nothing() {
     for body in [&exchanges, &deals] {
         assert_eq!(world.ask(ids[0], Path::Exchanges, body), Err(Refusal::Order));
     }
-    // The same an hour later, when nothing is left of the first time: it joins with another key, and the messages of before fit no more.
+    // The same an hour later, when nothing is left of the first time: it joins with another key, and the
+    // messages of before fit no more.
     world.now = Duration::from_secs(61);
     assert_eq!(world.ask(ids[0], Path::Init, &init), Err(Refusal::Known));
     world.now = Duration::from_secs(3601);
@@ -380,7 +383,8 @@ fn requests_that_cannot_be_followed_are_refused_for_their_reason() {
     ));
 }
 
-/// An operator logs the initiator's version before any signature is checked, and the initiator prints the operator's.
+/// An operator logs the initiator's version before any signature is checked, and the initiator prints the
+/// operator's.
 #[test]
 fn a_version_is_shown_without_control_characters() {
     let odd = |number: usize| {

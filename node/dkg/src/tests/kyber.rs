@@ -1,5 +1,6 @@
-//! Against `kyber` itself: `fixtures/kyber.json` was written by a program over `drand/kyber` 1.3.2, `kyber-bls12381` 0.3.4 and the bundles of
-//! `ssv-dkg` 3.1.0. It has every message of a ceremony for a new key and of one for new shares, the members' keys, and what they ended with.
+//! Against `kyber` itself: `fixtures/kyber.json` was written by a program over `drand/kyber` 1.3.2,
+//! `kyber-bls12381` 0.3.4 and the bundles of `ssv-dkg` 3.1.0. It has every message of a ceremony for a new
+//! key and of one for new shares, the members' keys, and what they ended with.
 
 use super::*;
 use crate::bundle::{Deals, Responses, nothing_to_deal};

@@ -1,4 +1,4 @@
-//! Whole ceremonies in one process, with good and bad operators, and against what the reference wrote.
+//! Whole ceremonies in one process, with good and bad operators, and against what `ssv-dkg` wrote.
 
 mod bad;
 mod decoders;
@@ -32,7 +32,8 @@ use crate::terms::Terms;
 
 const OWNER: Address = Address::repeat_byte(0x42);
 
-/// Keys of operators 1 to 20, made by OpenSSL for these tests alone; the first is the initiator's. Operator 2 has 2,047 bits, and 3 has 2,041.
+/// Keys of operators 1 to 20, made by OpenSSL for these tests alone; the first is the initiator's. Operator 2
+/// has 2,047 bits, and 3 has 2,041.
 static KEYS: LazyLock<Vec<&str>> = LazyLock::new(|| {
     const END: &str = "-----END RSA PRIVATE KEY-----\n";
     include_str!("fixtures/operators.pem").split_inclusive(END).collect()

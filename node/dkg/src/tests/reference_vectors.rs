@@ -1,4 +1,5 @@
-//! Against ceremonies that `ssv-dkg` published, and encodings computed apart from this code. The files are read where the reference vectors are.
+//! Against ceremonies that `ssv-dkg` published, and encodings computed apart from this code. The files are
+//! read where the test vectors are.
 
 use std::fs;
 
