@@ -1,16 +1,16 @@
 //! Notices that the wall clock was set, by comparing it with the monotonic one.
 //!
-//! A consensus that is begun under a clock that is ahead silences the whole group in that committee until its slot has come. The beacon nodes show a wrong
-//! clock only after a slot or two, and this bridges that time.
+//! Consensus started while the clock is ahead silences the whole group in that committee until its slot
+//! comes. Beacon nodes reveal a wrong clock only after a slot or two; this covers the gap.
 
 use std::time::{Duration, Instant};
 
 use common::time::unix_micros;
 
-/// Smaller steps do no harm.
-const JUMP: Duration = Duration::from_millis(500);
+/// Smaller jumps do no harm.
+const MIN_JUMP: Duration = Duration::from_millis(500);
 
-/// The wall clock between two readings of the monotonic one: the thread may be paused between any two of them.
+/// A wall clock reading between two monotonic ones, since the thread may be paused between any two readings.
 #[derive(Clone, Copy)]
 struct Reading {
     before: Instant,
@@ -25,8 +25,8 @@ pub(crate) struct ClockJumps {
 }
 
 impl ClockJumps {
-    /// Whether the clock has jumped within this time.
-    pub(crate) fn within(&mut self, time: Duration) -> bool {
+    /// Whether the clock jumped in the last `time`.
+    pub(crate) fn has_jumped_within(&mut self, time: Duration) -> bool {
         let now = Reading {
             before: Instant::now(),
             wall: Duration::from_micros(unix_micros()),
@@ -41,7 +41,7 @@ impl ClockJumps {
 
 fn is_jump(last: Reading, now: Reading) -> bool {
     let (earliest, latest) = (last.wall + (now.before - last.after), last.wall + (now.after - last.before));
-    now.wall + JUMP < earliest || now.wall > latest + JUMP
+    now.wall + MIN_JUMP < earliest || now.wall > latest + MIN_JUMP
 }
 
 #[cfg(test)]

@@ -1,7 +1,8 @@
-//! Decides which machine is active: keeps the lease, takes a free one, and hands it to a machine that is better off.
+//! Elects the active machine: renews the lease, takes a free one, and hands it over to a fitter machine.
 //!
-//! A machine whose history is behind the shared one never takes over. One with any other obstacle does when no machine is fitter: some duties
-//! are better than none. The lease does not move back by itself, nor between machines that are equally fit, so what hits all of them moves nothing.
+//! A machine whose history is behind the shared one never takes over. With any other obstacle it does if none
+//! is fitter: some duties beat none. The lease never moves back by itself or between equally fit machines, so
+//! a fault that hits them all causes no failover.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -22,18 +23,18 @@ use crate::machine::Machine;
 use crate::member::Member;
 use crate::replica::Replica;
 
-/// How often in a slot the group is read.
+/// Polls of the group's state per slot.
 const POLLS_PER_SLOT: u32 = 24;
-/// A machine is cut off when for so many polls it has not heard a vote that another one has.
+/// A machine is cut off once it lags another in committee messages for this many polls.
 const UNHEARD_POLLS: u32 = 6;
-/// How often a lease is renewed in its length.
+/// Number of renewals per lease duration.
 const RENEWALS_PER_LEASE: u32 = 6;
-/// How long a node that stops waits for etcd.
+/// Time limit for etcd calls at shutdown.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(2);
-/// A schedule that begins no slot for so many slots is stuck. A search for a duplicate instance takes two.
+/// The scheduler is stuck if it starts no slot for this many. A duplicate instance check takes two.
 const STUCK_SLOTS: u32 = 3;
-/// So many slots without an active machine are too few for a person to have run the operator elsewhere.
-const SHORT_PAUSE: u64 = 3;
+/// Slots without an active machine that are too few for anyone to have run the operator elsewhere.
+const SHORT_PAUSE_SLOTS: u64 = 3;
 
 /// The task that takes part in a group's election.
 pub struct Election {
@@ -42,19 +43,19 @@ pub struct Election {
     clock: SlotClock,
     replica: Replica,
     report: MachineReport,
-    /// What ruled this machine out at the last poll.
+    /// Why this machine was barred at the last poll.
     bars: Vec<Reason>,
     /// When the shared history was last merged.
-    followed: Option<Instant>,
-    /// The epoch in which a machine that was in no group got ready. Its floor may reach to the end of it.
+    merged_at: Option<Instant>,
+    /// The epoch in which a newly joined machine got ready. Its watermarks may cover that whole epoch.
     joined: Option<Epoch>,
     is_joining: bool,
-    /// A slot that another machine has heard of and this one has not, and since when.
+    /// A slot whose messages only another machine received, and since when.
     unheard: Option<(u64, Instant)>,
-    /// Since when the lease is free.
-    vacant: Option<Instant>,
-    /// Since when another machine would be the better holder.
-    outdone: Option<Instant>,
+    /// When the lease became free.
+    vacant_since: Option<Instant>,
+    /// Since when another machine has been fitter than us.
+    outdone_since: Option<Instant>,
 }
 
 /// Whether a condition has held for this long; `since` remembers when it began.
@@ -63,21 +64,22 @@ fn has_lasted(since: &mut Option<Instant>, holds: bool, time: Duration) -> bool 
     since.is_some_and(|since| since.elapsed() >= time)
 }
 
-/// How long another machine must be better off before the holder hands over, `passed` into a slot: an outage of both reaches one of them first.
-/// A holder that is cut off does not wait into the next slot, which it would claim and lose.
-fn grace(slot_length: Duration, passed: Duration, health: &Report) -> Duration {
+/// How long another machine must be fitter before the holder hands over, `passed` into a slot: a shared
+/// outage may hit one of them first. A cut-off holder does not wait into the next slot, which it would claim
+/// and lose.
+fn handover_delay(slot_length: Duration, passed: Duration, health: &Report) -> Duration {
     let is_cut_off = health.has(Code::StandbyCutOff);
     if is_cut_off && passed >= slot_length * 3 / 4 { Duration::ZERO } else { slot_length / 6 }
 }
 
-/// Whether the node checks for a duplicate instance, and nothing bars it.
-fn is_searching(reasons: &[Reason]) -> bool {
+/// Whether a duplicate instance check runs and the node is not barred.
+fn is_in_duplicate_check(reasons: &[Reason]) -> bool {
     reasons.iter().any(|reason| reason.code() == Code::DuplicateCheck)
         && reasons.iter().all(|reason| reason.fitness() != Fitness::Barred)
 }
 
 impl Election {
-    /// For the machine with this vault and this libp2p peer id.
+    /// `peer_id` is this machine's libp2p peer id.
     #[must_use]
     pub fn new(
         member: Arc<Member>,
@@ -102,12 +104,12 @@ impl Election {
             replica,
             report,
             bars: Vec::new(),
-            followed: None,
+            merged_at: None,
             joined: None,
             is_joining: false,
             unheard: None,
-            vacant: None,
-            outdone: None,
+            vacant_since: None,
+            outdone_since: None,
         }
     }
 
@@ -121,7 +123,7 @@ impl Election {
     pub async fn run(mut self, stop: CancellationToken) {
         let (member, lease) = (Arc::clone(&self.member), watch::Sender::new(None));
         let work = async {
-            stop.run_until_cancelled(self.take_part(&lease)).await;
+            stop.run_until_cancelled(self.poll_forever(&lease)).await;
             let has_successor = member.status().group.machines.len() > 1;
             if member.term().is_some() && has_successor {
                 self.finish_slot().await;
@@ -141,7 +143,7 @@ impl Election {
         }
     }
 
-    async fn take_part(&mut self, lease: &watch::Sender<Option<i64>>) {
+    async fn poll_forever(&mut self, lease: &watch::Sender<Option<i64>>) {
         let mut failing = None;
         loop {
             let lease = *lease.borrow();
@@ -161,7 +163,7 @@ impl Election {
         }
     }
 
-    /// Reads the group, reports to it, and acts on it.
+    /// Reads the group's state, reports, and acts.
     async fn poll(&mut self, lease: Option<i64>) -> Result<()> {
         let member = Arc::clone(&self.member);
         let seen = self.replica.position().await?;
@@ -171,15 +173,15 @@ impl Election {
         self.is_joining |= seen.is_none();
 
         let unfollowed = self.follow(&state, seen).await.err();
-        let mut own = self.find_bars(unfollowed.as_ref(), of_node.is_some(), lease.is_some());
+        let mut own = self.barring_reasons(unfollowed.as_ref(), of_node.is_some(), lease.is_some());
         let of_node = match of_node {
-            Some(reasons) if is_searching(&reasons) => {
-                // It is not expected to hear anything meanwhile, and a successor would only begin the search again.
+            Some(reasons) if is_in_duplicate_check(&reasons) => {
+                // No messages are expected during the check, and a successor would only restart it.
                 member.heard_committee(Slot(self.latest_heard(&state)));
                 Vec::new()
             }
             Some(reasons) => {
-                own.extend(self.in_group(&state));
+                own.extend(self.group_obstacles(&state));
                 reasons
             }
             None => Vec::new(),
@@ -208,16 +210,16 @@ impl Election {
         }
 
         let is_outdone = state.machines.iter().any(|other| other.id != member.id && other.fitness < fitness);
-        let grace = grace(member.slot_length, self.time_into(self.clock.slot()), &health);
-        if has_lasted(&mut self.outdone, is_outdone && member.term().is_some(), grace) {
+        let handover_delay = handover_delay(member.slot_length, self.time_into(self.clock.slot()), &health);
+        if has_lasted(&mut self.outdone_since, is_outdone && member.term().is_some(), handover_delay) {
             self.finish_slot().await;
             self.resign(&self.report.obstacles.join("; ")).await;
         }
         if let Some(holder) = own_lease.filter(|_| member.term().is_none()) {
             member.group.release(&holder).await?;
         }
-        // The machine that is better off may be stuck.
-        let is_overdue = has_lasted(&mut self.vacant, state.holder.is_none(), member.slot_length);
+        // The fitter machine may be stuck.
+        let is_overdue = has_lasted(&mut self.vacant_since, state.holder.is_none(), member.slot_length);
         if let (Some(head), None, Some(lease)) = (&state.head, state.holder, lease)
             && fitness != Fitness::Barred
             && (!is_outdone || is_overdue)
@@ -228,13 +230,14 @@ impl Election {
         Ok(())
     }
 
-    /// While the group was down, a person may have run the operator from a backup. Such a node votes from the epoch after its start on, so
-    /// after a pause that reaches into a new epoch the group leaves that epoch out. The holder that ends the pause can raise only the shares
-    /// that it has, so a later one with further shares does the same. Returns the epoch that is left out.
+    /// While the group was down, someone may have run the operator from a backup. Such a node attests from
+    /// the epoch after its start, so after a pause that reaches into a new epoch the group skips that epoch.
+    /// A holder can raise only its own shares' watermarks, so a later holder with more shares does it again.
+    /// Returns the skipped epoch.
     async fn raise_after_pause(&self, head: &Head) -> Result<Option<Epoch>> {
         let (now, network) = (self.clock.slot(), &self.clock.rules().network);
         let (last, epoch) = (head.slot.unwrap_or(Slot(0)), network.epoch_of(now));
-        let has_paused = now > last.saturating_add(SHORT_PAUSE) && network.epoch_of(last) != epoch;
+        let has_paused = now > last.saturating_add(SHORT_PAUSE_SLOTS) && network.epoch_of(last) != epoch;
         if !has_paused && !self.replica.lacks_floor(head).await? {
             return Ok(None);
         }
@@ -250,7 +253,8 @@ impl Election {
         Ok(Some(epoch))
     }
 
-    /// Checks that etcd has lost nothing. A standby merges the shared history twice a slot, and before it tries to take over.
+    /// Checks that etcd has lost nothing. A standby merges the shared history twice a slot, and before it
+    /// tries to take over.
     async fn follow(&mut self, state: &GroupState, seen: Option<vault::group::Position>) -> Result<()> {
         let stored = self.member.group.intact_head(state, seen).await?;
         if self.member.term().is_some() {
@@ -258,17 +262,22 @@ impl Election {
         }
         self.member.shared().head = Some(stored.head);
         if state.holder.is_none()
-            || self.followed.is_none_or(|at| at.elapsed() >= self.member.slot_length / 2)
+            || self.merged_at.is_none_or(|at| at.elapsed() >= self.member.slot_length / 2)
         {
-            self.followed = None;
+            self.merged_at = None;
             self.replica.follow(stored).await?;
-            self.followed = Some(Instant::now());
+            self.merged_at = Some(Instant::now());
         }
         Ok(())
     }
 
-    /// What rules this machine out, whatever the state of the others. Each is logged when it begins.
-    fn find_bars(&mut self, unfollowed: Option<&StandbyError>, runs: bool, has_lease: bool) -> Vec<Reason> {
+    /// Returns the reasons that bar this machine regardless of the others, and logs new ones.
+    fn barring_reasons(
+        &mut self,
+        unfollowed: Option<&StandbyError>,
+        runs: bool,
+        has_lease: bool,
+    ) -> Vec<Reason> {
         let member = &self.member;
         let is_stuck =
             member.shared().scheduled.is_some_and(|at| at.elapsed() > member.slot_length * STUCK_SLOTS);
@@ -290,26 +299,27 @@ impl Election {
         bars
     }
 
-    /// The last slot that another machine has heard of. No message is about a slot to come, whatever a machine with a wrong clock has accepted.
+    /// The latest slot that another machine has messages for. Future slots are ignored: only a machine with a
+    /// wrong clock accepts them.
     fn latest_heard(&self, state: &GroupState) -> u64 {
         let others = state.machines.iter().filter(|other| other.id != self.member.id);
         others.map(|other| other.heard).filter(|slot| *slot <= self.clock.slot().get()).max().unwrap_or(0)
     }
 
-    /// The obstacles that only the group shows.
-    fn in_group(&mut self, state: &GroupState) -> Vec<Reason> {
+    /// Obstacles found by comparing machines.
+    fn group_obstacles(&mut self, state: &GroupState) -> Vec<Reason> {
         let latest = self.latest_heard(state);
         let heard = self.member.shared().heard;
         let waiting = self.unheard.filter(|(slot, _)| *slot > heard);
         self.unheard = (latest > heard).then(|| waiting.unwrap_or((latest, Instant::now())));
-        let patience = self.member.slot_length / POLLS_PER_SLOT * UNHEARD_POLLS;
+        let max_lag = self.member.slot_length / POLLS_PER_SLOT * UNHEARD_POLLS;
         let epoch = self.clock.epoch();
         let is_new = self.is_joining && *self.joined.get_or_insert(epoch) == epoch;
         let is_twin =
             |other: &MachineReport| other.id != self.member.id && other.peer_id == self.report.peer_id;
         let found = [
             self.unheard
-                .is_some_and(|(_, since)| since.elapsed() >= patience)
+                .is_some_and(|(_, since)| since.elapsed() >= max_lag)
                 .then_some(Reason::StandbyCutOff),
             is_new.then_some(Reason::StandbyJoining),
             state.machines.iter().any(is_twin).then_some(Reason::StandbySameKey),
@@ -317,7 +327,8 @@ impl Election {
         found.into_iter().flatten().collect()
     }
 
-    /// Claims no later slot, and waits until the duties of this one are done or the successor needs the lease for the next one.
+    /// Claims no later slot, and waits until the duties of this one are done or the successor needs the lease
+    /// for the next one.
     pub(crate) async fn finish_slot(&self) {
         let length = self.member.slot_length;
         let slot = self.clock.slot();
@@ -347,12 +358,14 @@ impl Election {
     }
 }
 
-/// Keeps a lease of etcd alive, and gets a new one when it has expired. The election reports an etcd that does not answer.
+/// Keeps an etcd lease alive, and replaces it when it expires. An unreachable etcd is reported by the
+/// election.
 async fn keep_lease(member: &Member, lease: &watch::Sender<Option<i64>>) {
     let etcd = &member.group.etcd;
     loop {
         let current = *lease.borrow();
-        // A machine that cannot read its history or its group lets the lease expire, and with it a report that may still say "eligible".
+        // A machine that cannot read its history or its group lets the lease expire, and with it a report
+        // that may still say "eligible".
         let hangs =
             member.shared().polled.is_some_and(|at| at.elapsed() > member.slot_length + member.lease_length);
         let needs_new = match current {
@@ -381,11 +394,12 @@ mod tests {
     #[test]
     fn only_a_holder_that_is_cut_off_late_in_a_slot_hands_over_at_once() {
         let (slot, second) = (Duration::from_secs(12), Duration::from_secs(1));
-        let grace = |passed, reason| grace(slot, passed, &judge(vec![reason], Role::Operator));
+        let handover_delay =
+            |passed, reason| handover_delay(slot, passed, &judge(vec![reason], Role::Operator));
         // If the holder was to lead, its committee is silent until the first round ends.
         let noticed = slot / 2 + slot / POLLS_PER_SLOT * UNHEARD_POLLS;
-        assert_eq!(grace(noticed, Reason::StandbyCutOff), Duration::ZERO);
-        assert_eq!(grace(noticed - second, Reason::StandbyCutOff), second * 2);
-        assert_eq!(grace(noticed, Reason::StandbyJoining), second * 2);
+        assert_eq!(handover_delay(noticed, Reason::StandbyCutOff), Duration::ZERO);
+        assert_eq!(handover_delay(noticed - second, Reason::StandbyCutOff), second * 2);
+        assert_eq!(handover_delay(noticed, Reason::StandbyJoining), second * 2);
     }
 }

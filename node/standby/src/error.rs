@@ -1,4 +1,4 @@
-//! What goes wrong in a standby group, with the remedy.
+//! Standby group errors, with their remedies.
 
 use health::Reason;
 use types::Slot;
@@ -7,8 +7,8 @@ use vault::HistoryError;
 /// A result whose error is a [`StandbyError`], unless another is named.
 pub(crate) type Result<T, E = StandbyError> = std::result::Result<T, E>;
 
-/// etcd's words for what does not pass by itself, and the remedy. Its statuses differ between versions.
-const REFUSALS: [(&str, &str); 5] = [
+/// etcd's messages for permanent errors, with remedies. Status codes vary between versions.
+const PERMANENT_ERRORS: [(&str, &str); 5] = [
     ("database space exceeded", "etcd is full: compact and defragment it, then run `etcdctl alarm disarm`"),
     ("user name is empty", NO_USERS),
     ("will be ignored and not used", NO_USERS),
@@ -18,8 +18,8 @@ const REFUSALS: [(&str, &str); 5] = [
 const NO_USERS: &str =
     "users and roles are not supported: run `etcdctl auth disable`, and require client certificates";
 
-fn of_etcd(answers: &str) -> String {
-    match REFUSALS.iter().find(|(words, _)| answers.contains(words)) {
+fn etcd_error_message(answers: &str) -> String {
+    match PERMANENT_ERRORS.iter().find(|(words, _)| answers.contains(words)) {
         Some((_, remedy)) => format!("etcd rejected the request ({answers}): {remedy}"),
         None => format!(
             "etcd does not answer ({answers}): check standby.etcd_urls, the certificates, and that a majority of its members are running"
@@ -30,16 +30,16 @@ fn of_etcd(answers: &str) -> String {
 /// Why a machine cannot follow, found or dissolve its group.
 #[derive(Debug, thiserror::Error)]
 pub enum StandbyError {
-    /// No member of etcd gave an answer that can be used.
-    #[error("{}", of_etcd(.0))]
+    /// No etcd member gave a usable response.
+    #[error("{}", etcd_error_message(.0))]
     Etcd(String),
     /// The certificates are not usable.
     #[error("the certificates for etcd cannot be used: {0}")]
     Tls(String),
-    /// A value in etcd is not understood.
+    /// A value in etcd cannot be parsed.
     #[error("unsupported standby group format in etcd ({0}): upgrade this machine")]
     Layout(#[from] serde_json::Error),
-    /// Nobody has founded the group.
+    /// The group does not exist.
     #[error(
         "no standby group for this operator in etcd: check standby.etcd_urls, or stop the node that signed last and run `capstan standby init` there"
     )]
@@ -56,15 +56,15 @@ pub enum StandbyError {
          then run `capstan standby dissolve` and `capstan standby init` here"
     )]
     SignedOutside(Slot),
-    /// The group is there already.
+    /// The group already exists.
     #[error("this operator already has a standby group: join it with `capstan run`")]
     Exists,
-    /// The history is no basis for a group.
+    /// The signing history may have gaps.
     #[error(
         "this slashing protection database may be incomplete: create the group on the machine that signed last, or run this node without [standby] until it has completed a duty"
     )]
     Incomplete,
-    /// Machines of the group run.
+    /// Machines are running.
     #[error("machines in the standby group are running ({0}): stop them first")]
     Running(String),
     /// The group changed during the command.
@@ -75,10 +75,10 @@ pub enum StandbyError {
         "failover is paused until the slashing protection watermarks can be raised to the current slot: {0}"
     )]
     NoFloor(String),
-    /// The own history failed, or does not fit.
+    /// Local history error or mismatch.
     #[error(transparent)]
     History(#[from] HistoryError),
-    /// The node stops.
+    /// Shutting down.
     #[error("the slashing protection database was not updated: {0}")]
     Interrupted(#[from] tokio::task::JoinError),
 }

@@ -1,6 +1,7 @@
 //! A client of etcd's JSON gateway (API v3). Reads are linearizable, which is etcd's default.
 //!
-//! A request goes to the member that answered last, then to the others in turn. So it may be carried out twice, or long after it was given up.
+//! A request goes to the member that responded last, then to the others in turn. So it may be executed twice,
+//! or long after it timed out.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
@@ -16,23 +17,23 @@ use url::Url;
 
 use crate::error::{Result, StandbyError};
 
-/// Keys in one answer.
+/// Keys per response.
 pub(crate) const PAGE: usize = 2_000;
-/// Bytes of one answer: several times a page.
-const MAX_ANSWER: usize = 8 << 20;
-/// Characters of a refusal that are repeated.
-const MAX_REFUSAL: usize = 200;
+/// Response limit in bytes: several pages.
+const MAX_RESPONSE_BYTES: usize = 8 << 20;
+/// Characters quoted of an error response.
+const MAX_ERROR_CHARS: usize = 200;
 
 /// Certificates for https, as PEM.
 #[derive(Clone, Copy, Default)]
 pub struct Tls<'a> {
-    /// The only authorities to trust; the public ones and the system's when absent.
+    /// The only CAs to trust; `None` trusts the public and the system's CAs.
     pub authorities: Option<&'a str>,
     /// This machine's certificate and its key.
     pub identity: Option<&'a str>,
 }
 
-/// The members of one etcd.
+/// Client for etcd.
 pub struct Etcd {
     client: Client,
     urls: Vec<SafeUrl>,
@@ -49,7 +50,7 @@ pub(crate) struct Entry {
     pub mod_revision: i64,
 }
 
-/// The gateway leaves out what is empty, false or zero.
+/// The gateway omits empty, false and zero fields.
 #[derive(Deserialize)]
 pub(crate) struct Page {
     /// Required, so that another server's `{}` is not taken for an empty history.
@@ -62,13 +63,13 @@ pub(crate) struct Page {
 }
 
 #[derive(Deserialize)]
-struct Outcome {
+struct TxnResponse {
     #[serde(default)]
     succeeded: bool,
 }
 
 #[derive(Deserialize)]
-struct Granted {
+struct GrantResponse {
     #[serde(rename = "ID", deserialize_with = "number")]
     id: i64,
     #[serde(default, rename = "TTL", deserialize_with = "number")]
@@ -76,8 +77,8 @@ struct Granted {
 }
 
 #[derive(Deserialize)]
-struct Renewed {
-    result: Granted,
+struct KeepAliveResponse {
+    result: GrantResponse,
 }
 
 fn bytes<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<u8>, D::Error> {
@@ -88,33 +89,33 @@ fn number<'de, D: Deserializer<'de>>(from: D) -> Result<i64, D::Error> {
     String::deserialize(from)?.parse().map_err(D::Error::custom)
 }
 
-fn encoded(bytes: &[u8]) -> String {
+fn to_base64(bytes: &[u8]) -> String {
     BASE64_STANDARD.encode(bytes)
 }
 
-/// The end of the range of keys under a prefix. No key of ours has 0xff right after one.
-fn end_of(prefix: &[u8]) -> String {
-    encoded(&[prefix, &[0xff]].concat())
+/// The range end for keys with `prefix`. No key of ours has 0xff right after a prefix.
+fn prefix_range_end(prefix: &[u8]) -> String {
+    to_base64(&[prefix, &[0xff]].concat())
 }
 
 /// The condition that a key has this value.
 pub(crate) fn equals(key: &[u8], value: &[u8]) -> Value {
-    json!({ "key": encoded(key), "target": "VALUE", "result": "EQUAL", "value": encoded(value) })
+    json!({ "key": to_base64(key), "target": "VALUE", "result": "EQUAL", "value": to_base64(value) })
 }
 
 /// The condition that a key does not exist.
 pub(crate) fn absent(key: &[u8]) -> Value {
-    json!({ "key": encoded(key), "target": "CREATE", "result": "EQUAL", "create_revision": "0" })
+    json!({ "key": to_base64(key), "target": "CREATE", "result": "EQUAL", "create_revision": "0" })
 }
 
 /// Writes a key. With a lease it is deleted when the lease ends.
 pub(crate) fn put(key: &[u8], value: &[u8], lease: Option<i64>) -> Value {
-    json!({ "request_put": { "key": encoded(key), "value": encoded(value), "lease": lease.unwrap_or(0).to_string() } })
+    json!({ "request_put": { "key": to_base64(key), "value": to_base64(value), "lease": lease.unwrap_or(0).to_string() } })
 }
 
-/// Deletes the keys that begin with this.
+/// Deletes all keys with `prefix`.
 pub(crate) fn delete_prefix(prefix: &[u8]) -> Value {
-    json!({ "request_delete_range": { "key": encoded(prefix), "range_end": end_of(prefix) } })
+    json!({ "request_delete_range": { "key": to_base64(prefix), "range_end": prefix_range_end(prefix) } })
 }
 
 impl Etcd {
@@ -139,37 +140,44 @@ impl Etcd {
 
     /// The keys under `prefix`, beginning at `from`, that were written in revision `since` or later.
     pub(crate) async fn page(&self, prefix: &[u8], from: &[u8], since: i64) -> Result<Page> {
-        let range = json!({ "key": encoded(from), "range_end": end_of(prefix), "limit": PAGE, "min_mod_revision": since.to_string() });
-        self.call("kv/range", &range).await
+        let range = json!({ "key": to_base64(from), "range_end": prefix_range_end(prefix), "limit": PAGE, "min_mod_revision": since.to_string() });
+        self.call_any_member("kv/range", &range).await
     }
 
-    /// Makes all changes if all conditions hold; whether they did.
+    /// Applies `changes` if all conditions hold; `true` if so.
     pub(crate) async fn transact(&self, conditions: &[Value], changes: &[Value]) -> Result<bool> {
-        let outcome: Outcome =
-            self.call("kv/txn", &json!({ "compare": conditions, "success": changes })).await?;
+        let outcome: TxnResponse =
+            self.call_any_member("kv/txn", &json!({ "compare": conditions, "success": changes })).await?;
         Ok(outcome.succeeded)
     }
 
-    /// A new lease and its length, which is at least one and a half of etcd's election timeout.
+    /// Returns a new lease's id and TTL, which is at least 1.5 times etcd's election timeout.
     pub(crate) async fn grant(&self, length: Duration) -> Result<(i64, Duration)> {
-        let Granted { id, seconds } = self.call("lease/grant", &json!({ "TTL": length.as_secs() })).await?;
+        let GrantResponse { id, seconds } =
+            self.call_any_member("lease/grant", &json!({ "TTL": length.as_secs() })).await?;
         Ok((id, Duration::from_secs(seconds.unsigned_abs())))
     }
 
     /// False if the lease has expired.
     pub(crate) async fn renew(&self, lease: i64) -> Result<bool> {
-        Ok(self.call::<Renewed>("lease/keepalive", &json!({ "ID": lease.to_string() })).await?.result.seconds
+        Ok(self
+            .call_any_member::<KeepAliveResponse>("lease/keepalive", &json!({ "ID": lease.to_string() }))
+            .await?
+            .result
+            .seconds
             > 0)
     }
 
     pub(crate) async fn revoke(&self, lease: i64) -> Result<()> {
-        self.call::<IgnoredAny>("lease/revoke", &json!({ "ID": lease.to_string() })).await.map(drop)
+        self.call_any_member::<IgnoredAny>("lease/revoke", &json!({ "ID": lease.to_string() }))
+            .await
+            .map(drop)
     }
 
-    async fn call<T: DeserializeOwned>(&self, path: &str, request: &Value) -> Result<T> {
+    async fn call_any_member<T: DeserializeOwned>(&self, path: &str, request: &Value) -> Result<T> {
         let (first, mut failures) = (self.preferred.load(Ordering::Relaxed), Vec::new());
         for (place, url) in self.urls.iter().enumerate().cycle().skip(first).take(self.urls.len()) {
-            match self.ask(url, path, request).await {
+            match self.call_member(url, path, request).await {
                 Ok(answer) => {
                     self.preferred.store(place, Ordering::Relaxed);
                     return Ok(answer);
@@ -180,7 +188,7 @@ impl Etcd {
         Err(StandbyError::Etcd(failures.join("; ")))
     }
 
-    async fn ask<T: DeserializeOwned>(
+    async fn call_member<T: DeserializeOwned>(
         &self,
         url: &SafeUrl,
         path: &str,
@@ -189,10 +197,10 @@ impl Etcd {
         let request = self.client.post(url.expose_with(&format!("v3/{path}"))).json(request);
         let response = request.send().await.map_err(|error| http::cause(&error))?;
         let status = response.status();
-        let body = http::body(response, MAX_ANSWER).await.map_err(|error| error.to_string())?;
+        let body = http::body(response, MAX_RESPONSE_BYTES).await.map_err(|error| error.to_string())?;
         let answer = status.is_success().then(|| serde_json::from_slice(&body).ok());
         answer.flatten().ok_or_else(|| {
-            let text = types::text::printable(&String::from_utf8_lossy(&body), "", MAX_REFUSAL);
+            let text = types::text::printable(&String::from_utf8_lossy(&body), "", MAX_ERROR_CHARS);
             format!("status {}, {}", status.as_u16(), Secrets::of_url(url.expose()).hide(&text))
         })
     }

@@ -1,4 +1,4 @@
-//! The beginning and the end of a group. Both work on the history of a stopped node, and block while they use it.
+//! Creates and dissolves a group. Both use the signing history of a stopped node, and block while they do.
 
 use store::HistoryDb;
 use vault::group::{self as history, Position};
@@ -7,7 +7,7 @@ use vault::interchange;
 use crate::error::{Result, StandbyError};
 use crate::group::{Group, Head};
 
-/// Founds the group on this history. Returns the number of rows that it begins with.
+/// Creates the group from the history in `db`. Returns the initial number of rows.
 ///
 /// # Errors
 /// There is a group already, the history may be incomplete, or etcd does not answer.
@@ -40,15 +40,17 @@ pub async fn found(group: &Group, db: &HistoryDb) -> Result<usize> {
     Ok(rows.len())
 }
 
-/// Merges the shared history into this one and deletes the group, which fences every other machine. This one can run alone afterwards.
+/// Merges the shared history into this one and deletes the group, which fences every other machine. This one
+/// can run alone afterwards.
 ///
-/// With `force` the history leaves even if etcd does not answer or has lost data, and counts as restored from a backup.
-/// Returns whether the group is gone from etcd.
+/// With `force`, `db` leaves the group even if etcd is down or has lost data, and counts as restored from a
+/// backup. Returns whether the group is gone from etcd.
 ///
 /// # Errors
-/// Machines of the group run; a failure of the history. Without `force` also: etcd does not answer or has lost data.
+/// Machines are still running, or the database fails. Without `force` also: etcd does not answer or has lost
+/// data.
 pub async fn dissolve(group: &Group, db: &HistoryDb, force: bool) -> Result<bool> {
-    let is_removed = match remove(group, db, force).await {
+    let is_removed = match merge_and_remove_group(group, db, force).await {
         Ok(()) => true,
         Err(StandbyError::NoGroup) if force => true,
         Err(StandbyError::Etcd(_)) if force => false,
@@ -58,7 +60,7 @@ pub async fn dissolve(group: &Group, db: &HistoryDb, force: bool) -> Result<bool
     Ok(is_removed)
 }
 
-async fn remove(group: &Group, db: &HistoryDb, force: bool) -> Result<()> {
+async fn merge_and_remove_group(group: &Group, db: &HistoryDb, force: bool) -> Result<()> {
     let state = group.state().await?;
     if !state.machines.is_empty() {
         let names: Vec<_> = state.machines.iter().map(|machine| machine.name.as_str()).collect();
@@ -72,7 +74,7 @@ async fn remove(group: &Group, db: &HistoryDb, force: bool) -> Result<()> {
     }
     let stored =
         if force { state.head.as_ref().ok_or(StandbyError::NoGroup) } else { state.head_after(seen) }?;
-    // After a failure from here on, the history must still know that etcd is behind it.
+    // If a later step fails, the history must still record that etcd is behind it.
     let position = seen.filter(|_| force).unwrap_or(stored.head.position);
     let rows = group.rows(&stored.head, 0).await?;
     history::merge_replicated_rows(db, stored.head.chain, position, &rows)?;

@@ -1,4 +1,4 @@
-//! What etcd holds of one operator, under `/capstan/NETWORK/KEY_HASH/`.
+//! One operator's data in etcd, under `/capstan/NETWORK/KEY_HASH/`.
 //!
 //! | Key | Value |
 //! |---|---|
@@ -19,7 +19,7 @@ use vault::group::{Position, ReplicatedRow};
 use crate::error::{Result, StandbyError};
 use crate::etcd::{Etcd, absent, delete_prefix, equals, put};
 
-/// etcd takes 128 changes in a transaction unless it is told otherwise.
+/// By default, etcd allows at most 128 operations in a transaction.
 pub(crate) const ROWS_PER_WRITE: usize = 100;
 /// A hundred times the rows of the largest operator. A longer history is refused.
 const MAX_ROWS: usize = 1 << 20;
@@ -36,7 +36,7 @@ pub(crate) struct Head {
     pub position: Position,
     /// The genesis validators root.
     pub chain: Root,
-    /// The random number of the process that wrote it.
+    /// The random id of the process that wrote it.
     pub writer: u64,
     /// The last [`operator::SlotClaim`]: this field and the next two.
     pub slot: Option<Slot>,
@@ -44,7 +44,8 @@ pub(crate) struct Head {
     pub cleared: Option<Root>,
     /// A machine has seen a later head than this one: etcd has lost records.
     pub is_lost: bool,
-    /// The epoch to which a holder last raised its watermarks after a pause. Every later holder owes that floor, also for shares which that one lacked.
+    /// The epoch to which a holder last raised its watermarks after a pause. Later holders must do the same,
+    /// also for shares which that holder lacked.
     pub resumed: Option<Epoch>,
 }
 
@@ -56,7 +57,7 @@ impl Head {
     }
 }
 
-/// A head as it was read.
+/// A head read from etcd.
 #[derive(Debug, Clone)]
 pub(crate) struct StoredHead {
     pub head: Head,
@@ -65,13 +66,13 @@ pub(crate) struct StoredHead {
     pub revision: i64,
 }
 
-/// What a running machine tells the others.
+/// A running machine's status report.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct MachineReport {
-    /// The random number of its process.
+    /// Its process's random id.
     pub id: u64,
-    /// Its name, for people.
+    /// Human-readable name.
     pub name: String,
     /// Its version of Capstan.
     pub version: String,
@@ -79,20 +80,20 @@ pub struct MachineReport {
     pub peer_id: String,
     /// Why it should not be active; empty if it is eligible.
     pub obstacles: Vec<String>,
-    /// The code of each; an older version writes none. They stay text, as a newer version may have further ones.
+    /// Each obstacle's code; older versions write none. Strings, because a newer version may have more codes.
     pub codes: Vec<String>,
-    /// How bad the worst of them is.
+    /// Set by the worst obstacle.
     pub fitness: Fitness,
-    /// The last slot in whose vote it has heard other operators.
+    /// Last committee duty slot with other operators' messages.
     pub heard: u64,
 }
 
-/// A group at one moment.
+/// A snapshot of a group.
 #[derive(Debug, Clone, Default)]
 pub struct GroupState {
     pub(crate) head: Option<StoredHead>,
     pub(crate) holder: Option<Head>,
-    /// The machines that run.
+    /// The running machines.
     pub machines: Vec<MachineReport>,
 }
 
@@ -109,7 +110,7 @@ impl GroupState {
         self.holder.is_some_and(|holder| holder.writer == machine.id)
     }
 
-    /// The head, unless it is behind what a history had seen before this state was read.
+    /// The head, unless it is behind `seen`, which must be read before this state.
     pub(crate) fn head_after(&self, seen: Option<Position>) -> Result<&StoredHead> {
         let stored = self.head.as_ref().ok_or(if seen.is_some() {
             StandbyError::Lost
@@ -128,7 +129,7 @@ impl GroupState {
     }
 }
 
-/// The keys of one operator in one etcd.
+/// One operator's group in etcd.
 pub struct Group {
     pub(crate) etcd: Etcd,
     prefix: String,
@@ -148,7 +149,7 @@ impl Group {
     /// Reads head, holder and machines.
     ///
     /// # Errors
-    /// etcd does not answer, or holds what this version cannot read.
+    /// etcd does not answer, or its data cannot be parsed.
     pub async fn state(&self) -> Result<GroupState> {
         let (prefix, mut state) = (self.key("state/"), GroupState::default());
         for entry in self.etcd.page(&prefix, &prefix, 0).await?.entries {
@@ -164,7 +165,8 @@ impl Group {
         Ok(state)
     }
 
-    /// As [`GroupState::head_after`]. A loss is noted in the head, which stops the machines that have seen too little to notice it.
+    /// As [`GroupState::head_after`], but records data loss in the head, to stop machines that are too far
+    /// behind to notice it.
     pub(crate) async fn intact_head<'a>(
         &self,
         state: &'a GroupState,
@@ -172,7 +174,7 @@ impl Group {
     ) -> Result<&'a StoredHead> {
         let intact = state.head_after(seen);
         if let Some(stored) = state.head.as_ref().filter(|stored| intact.is_err() && !stored.head.is_lost) {
-            self.advance(
+            self.advance_head(
                 &[equals(&self.key(HEAD), &stored.bytes)],
                 &Head { is_lost: true, ..stored.head.next() },
                 Vec::new(),
@@ -206,28 +208,28 @@ impl Group {
         Err(StandbyError::Etcd(format!("the shared slashing protection data exceeds {MAX_ROWS} rows")))
     }
 
-    fn puts(&self, head: &Head, rows: &[ReplicatedRow]) -> Vec<Value> {
+    fn put_operations(&self, head: &Head, rows: &[ReplicatedRow]) -> Vec<Value> {
         let prefix = self.rows_prefix(head);
         rows.iter().map(|row| put(&[&prefix[..], &row.key].concat(), &row.value, None)).collect()
     }
 
-    /// Makes `next` the head, with further changes, if the conditions hold; whether that has happened.
-    async fn advance(&self, conditions: &[Value], next: &Head, mut changes: Vec<Value>) -> Result<bool> {
+    /// Sets the head to `next` and applies `changes` if the conditions hold. Returns `true` if so.
+    async fn advance_head(&self, conditions: &[Value], next: &Head, mut changes: Vec<Value>) -> Result<bool> {
         changes.push(put(&self.key(HEAD), &serde_json::to_vec(next)?, None));
-        // An earlier try, whose answer was lost, may have succeeded.
+        // An earlier try may have succeeded, with its response lost.
         Ok(self.etcd.transact(conditions, &changes).await?
             || self.state().await?.head.is_some_and(|stored| stored.head == *next))
     }
 
-    /// Founds the group unless there is one. Nobody reads the rows before the head names them.
+    /// Creates the group unless it exists. No row is read until the head is written.
     pub(crate) async fn create(&self, head: &Head, rows: &[ReplicatedRow]) -> Result<bool> {
         let no_group = [absent(&self.key(HEAD))];
         for chunk in rows.chunks(ROWS_PER_WRITE) {
-            if !self.etcd.transact(&no_group, &self.puts(head, chunk)).await? {
+            if !self.etcd.transact(&no_group, &self.put_operations(head, chunk)).await? {
                 return Ok(false);
             }
         }
-        self.advance(&no_group, head, vec![delete_prefix(&self.key(DISSOLVED))]).await
+        self.advance_head(&no_group, head, vec![delete_prefix(&self.key(DISSOLVED))]).await
     }
 
     /// Begins the next term, if nobody holds the lease and nothing was written since `last`.
@@ -242,13 +244,17 @@ impl Group {
         next.position.term = next.position.term.saturating_add(1);
         let conditions = [equals(&self.key(HEAD), &last.bytes), absent(&self.key(HOLDER))];
         let hold = put(&self.key(HOLDER), &serde_json::to_vec(&next)?, Some(lease));
-        Ok(self.advance(&conditions, &next, vec![hold]).await?.then_some(next))
+        Ok(self.advance_head(&conditions, &next, vec![hold]).await?.then_some(next))
     }
 
     /// Writes rows if nothing was written since `last`, which this process wrote.
     pub(crate) async fn write(&self, last: &Head, next: &Head, rows: &[ReplicatedRow]) -> Result<bool> {
-        self.advance(&[equals(&self.key(HEAD), &serde_json::to_vec(last)?)], next, self.puts(next, rows))
-            .await
+        self.advance_head(
+            &[equals(&self.key(HEAD), &serde_json::to_vec(last)?)],
+            next,
+            self.put_operations(next, rows),
+        )
+        .await
     }
 
     /// Frees the lease that this process took with this head.
@@ -265,27 +271,29 @@ impl Group {
         self.etcd.transact(&[], &[put(&key, &serde_json::to_vec(report)?, Some(lease))]).await.map(drop)
     }
 
-    /// Deletes the group if nothing was written since `last`, which the history `heir` covers.
+    /// Deletes the group if unchanged since `last`, which database `heir` has merged.
     pub(crate) async fn remove(&self, last: &StoredHead, heir: FileId) -> Result<bool> {
         let position = last.head.position;
         let changes = [
             delete_prefix(&self.key("state/")),
             delete_prefix(&self.key("rows/")),
             delete_prefix(&self.key(PREFERENCES)),
-            put(&self.key(DISSOLVED), &receipt(heir, position)?, None),
+            put(&self.key(DISSOLVED), &dissolved_value(heir, position)?, None),
         ];
         Ok(self.etcd.transact(&[equals(&self.key(HEAD), &last.bytes)], &changes).await?
             || self.was_removed_by(heir, position).await?)
     }
 
-    /// Whether an earlier [`Self::remove`] has succeeded. A missing head does not show that: another machine may have dissolved the group.
+    /// Whether an earlier [`Self::remove`] has succeeded. A missing head does not show that: another machine
+    /// may have dissolved the group.
     pub(crate) async fn was_removed_by(&self, heir: FileId, position: Position) -> Result<bool> {
-        let conditions = [absent(&self.key(HEAD)), equals(&self.key(DISSOLVED), &receipt(heir, position)?)];
+        let conditions =
+            [absent(&self.key(HEAD)), equals(&self.key(DISSOLVED), &dissolved_value(heir, position)?)];
         self.etcd.transact(&conditions, &[]).await
     }
 }
 
 /// The value of the key `dissolved`.
-fn receipt(heir: FileId, position: Position) -> serde_json::Result<Vec<u8>> {
+fn dissolved_value(heir: FileId, position: Position) -> serde_json::Result<Vec<u8>> {
     serde_json::to_vec(&(heir.0, position))
 }

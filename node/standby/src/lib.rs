@@ -1,7 +1,8 @@
-//! One operator on several machines, of which one signs. `decisions/0095-standby-groups.md` argues why nothing is signed twice.
+//! One operator on several machines, of which one signs. `decisions/0095-standby-groups.md` argues why
+//! nothing is signed twice.
 //!
-//! Safety is in `group` (what etcd holds), `term` (fenced writes) and `replica` (the takeover). The rest decides which machine should be active,
-//! and may be wrong at the price of duties only.
+//! Safety rests on `group` (data in etcd), `term` (fenced writes) and `replica` (takeover). The rest picks
+//! the active machine; a mistake there can only cost duties.
 
 mod clock_jumps;
 mod election;

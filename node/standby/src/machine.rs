@@ -1,11 +1,11 @@
-//! What the election asks of the rest of the node.
+//! The election's interface to the node.
 
 use health::Reason;
 use types::Slot;
 
 /// The rest of the node.
 pub trait Machine: Send + Sync {
-    /// All that is wrong with it; each reason knows what it means for a group. `None` while no conductor runs.
+    /// The node's health problems, each with its fitness for a group. `None` while no conductor runs.
     fn reasons(&self) -> Option<Vec<Reason>>;
 
     /// Whether duties of this slot are running.
@@ -14,6 +14,6 @@ pub trait Machine: Send + Sync {
     /// Raises the watermarks of all shares to the current epoch. Blocks.
     ///
     /// # Errors
-    /// Why the present is not certain, or the history failed.
+    /// The current slot is uncertain, or a write failed.
     fn raise_to_present(&self) -> Result<(), String>;
 }

@@ -1,4 +1,4 @@
-//! This process in its group: the vault's fence, the conductor's lease, and what the status shows.
+//! This process as a group member: the vault's fence, the conductor's lease, and its status.
 
 use std::pin::Pin;
 use std::sync::{Arc, MutexGuard, mpsc};
@@ -16,31 +16,31 @@ use crate::clock_jumps::ClockJumps;
 use crate::group::{Group, GroupState, Head};
 use crate::term::Term;
 
-/// A claim that is further ahead than so many slots was made under a wrong clock.
-const CLAIM_REACH: u64 = 2;
+/// A claim more than this many slots ahead was made with a wrong clock.
+const MAX_CLAIM_LEAD_SLOTS: u64 = 2;
 /// Slots for which a machine is not active after its clock has jumped.
-const CLOCK_SETTLING: u32 = 2;
+const CLOCK_SETTLING_SLOTS: u32 = 2;
 
 /// A machine's state in its group.
 #[derive(Debug, Clone, Default)]
 pub struct MemberStatus {
     /// Whether it signs.
     pub is_active: bool,
-    /// What the group shows to be wrong, without the reasons of the rest of the node.
+    /// Health problems found by the election, excluding the rest of the node's.
     pub reasons: Vec<Reason>,
-    /// How fit it is to be active, by those and the node's.
+    /// Its fitness to be active, given all problems.
     pub fitness: Fitness,
-    /// The group as it was read last; empty while etcd does not answer.
+    /// The group's last known state; empty while etcd does not answer.
     pub group: GroupState,
-    /// How often it has become active since the start.
+    /// Times it has become active since startup.
     pub takeovers: u64,
-    /// Records and slot claims that the fence has refused since the start.
+    /// Writes and slot claims refused by fencing since startup.
     pub fenced: u64,
 }
 
 /// One running machine of a group.
 pub struct Member {
-    /// Its name, for people.
+    /// Human-readable name.
     pub name: String,
     pub(crate) id: u64,
     pub(crate) group: Arc<Group>,
@@ -50,7 +50,7 @@ pub struct Member {
     shared: Mutex<Shared>,
 }
 
-/// What the election shares with the vault and the conductor.
+/// State shared by election, vault and conductor.
 #[derive(Default)]
 pub(crate) struct Shared {
     term: Option<Arc<Term>>,
@@ -63,12 +63,12 @@ pub(crate) struct Shared {
     pub polled: Option<Instant>,
     /// When the schedule last began a slot.
     pub scheduled: Option<Instant>,
-    /// The last slot in whose vote other operators were heard.
+    /// Last committee duty slot with others' messages.
     pub heard: u64,
     pub on_duplicate_instance: bool,
     /// Why etcd granted no lease at the last attempt.
     pub no_lease: Option<String>,
-    /// That etcd granted a longer lease than was asked for.
+    /// Set if etcd granted a longer lease than requested.
     long_lease: Option<Reason>,
     pub status: MemberStatus,
 }
@@ -104,7 +104,7 @@ impl Member {
         status
     }
 
-    /// Notes that etcd has granted a lease of this length.
+    /// Records the granted lease's length; warns if long.
     pub(crate) fn note_lease(&self, granted: Duration) {
         let note = (granted > self.lease_length).then_some(Reason::StandbyLongLease {
             granted_seconds: granted.as_secs(),
@@ -134,7 +134,7 @@ impl Member {
     }
 
     pub(crate) fn clock_has_jumped(&self) -> bool {
-        self.shared().jumps.within(self.slot_length * CLOCK_SETTLING)
+        self.shared().jumps.has_jumped_within(self.slot_length * CLOCK_SETTLING_SLOTS)
     }
 
     pub(crate) fn shared(&self) -> MutexGuard<'_, Shared> {
@@ -164,7 +164,7 @@ impl Member {
         let term = self.term().filter(|_| self.is_held() && !is_successors)?;
         if self
             .last_claim()
-            .is_some_and(|last| (slot..=slot.saturating_add(CLAIM_REACH)).contains(&last.slot))
+            .is_some_and(|last| (slot..=slot.saturating_add(MAX_CLAIM_LEAD_SLOTS)).contains(&last.slot))
         {
             return None;
         }
@@ -216,7 +216,7 @@ impl Lease for Member {
         now: Slot,
         own: Vec<SignedProposerPreferences>,
     ) -> Pin<Box<dyn Future<Output = Vec<SignedProposerPreferences>> + Send + '_>> {
-        // The election reports an etcd that cannot be read.
+        // The election reports etcd read errors.
         Box::pin(async move { self.group.exchange_preferences(now, &own).await.unwrap_or_default() })
     }
 }

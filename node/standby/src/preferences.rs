@@ -1,7 +1,8 @@
-//! Passes signed proposer preferences between the machines of a group. A committee signs them once, with the machine that is active then.
+//! Passes signed proposer preferences between the machines of a group. A committee signs them once, with the
+//! machine that is active then.
 //!
-//! Writes are not fenced: preferences are public, and beacon nodes verify their signatures. If two machines write at once,
-//! one write has no effect, and that machine adds its preferences at its next exchange.
+//! Writes are not fenced: preferences are public, and beacon nodes verify their signatures. If two machines
+//! write at once, one write has no effect, and that machine adds its preferences at its next exchange.
 
 use types::Slot;
 use types::beacon::gloas::preferences::SignedProposerPreferences;
@@ -31,7 +32,7 @@ impl Group {
         all.retain(|one| one.message.proposal_slot >= now);
         all.sort_by_key(|one| one.message.proposal_slot);
         all.truncate(MAX_PREFERENCES);
-        // Only with something to add, so that a machine whose clock is ahead removes nothing.
+        // Write only to add entries, so a machine whose clock is ahead removes nothing.
         if all.iter().any(|one| !stored.contains(one))
             && let Err(error) =
                 self.etcd.transact(&[unchanged], &[put(&key, &serde_json::to_vec(&all)?, None)]).await

@@ -16,7 +16,7 @@ use crate::term::Term;
 pub(crate) struct Replica {
     member: Arc<Member>,
     vault: Arc<Vault>,
-    /// The head that was followed last.
+    /// The head that was merged last.
     followed: Option<StoredHead>,
 }
 
@@ -25,7 +25,7 @@ impl Replica {
         Self { member, vault, followed: None }
     }
 
-    /// What the own history has seen of its group. Waits for a write that is under way.
+    /// The local history's replication position. Waits for a write in progress.
     pub(crate) async fn position(&self) -> Result<Option<Position>> {
         let vault = Arc::clone(&self.vault);
         Ok(spawn_blocking(move || {
@@ -36,13 +36,13 @@ impl Replica {
         .await??)
     }
 
-    /// Whether a share of this machine lacks the floor of the group's last pause. Call after [`Self::follow`].
+    /// Whether a local share's watermark predates the group's last pause. Call after [`Self::follow`].
     pub(crate) async fn lacks_floor(&self, head: &Head) -> Result<bool> {
         let (Some(resumed), vault) = (head.resumed, Arc::clone(&self.vault)) else { return Ok(false) };
         Ok(spawn_blocking(move || vault.has_target_watermark_below(resumed)).await??)
     }
 
-    /// Merges what was written since the last call.
+    /// Merges rows written since the last call.
     pub(crate) async fn follow(&mut self, stored: &StoredHead) -> Result<()> {
         let last = self.followed.take().filter(|last| last.head.position.group == stored.head.position.group);
         if last.as_ref().is_none_or(|last| last.head != stored.head) {
@@ -53,8 +53,8 @@ impl Replica {
     }
 
     /// Fences every earlier holder, merges the whole shared history, and only then lets this machine write.
-    /// False if another machine was faster, or a write was not confirmed.
-    /// If the watermarks were `raised` to an epoch, the group first gets the whole own history, so that this floor holds for successors too.
+    /// False if another machine was faster, or a write was not confirmed. If the watermarks were `raised` to
+    /// an epoch, the group first gets the whole own history, so that this floor holds for successors too.
     pub(crate) async fn take_over(
         &self,
         last: &StoredHead,

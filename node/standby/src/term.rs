@@ -1,4 +1,4 @@
-//! The writes of one term: one after the other, and none after the first that is not confirmed.
+//! The writes of one term: strictly sequential, and none after the first unconfirmed write.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,17 +10,17 @@ use vault::group::{Position, ReplicatedRow};
 
 use crate::group::{Group, Head, ROWS_PER_WRITE};
 
-/// Between two tries while etcd elects a leader.
+/// Retry delay while etcd elects a leader.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
 /// The right to write to the shared history.
 pub(crate) struct Term {
     group: Arc<Group>,
-    /// Where it began.
+    /// Start position.
     pub first: Position,
     last: Mutex<Head>,
     ended: CancellationToken,
-    /// How long one write is tried.
+    /// Retry timeout for one write.
     write_timeout: Duration,
 }
 
@@ -68,7 +68,8 @@ impl Term {
         if self.has_ended() {
             return None;
         }
-        // Also if this future is dropped: another write under the same sequence number could be taken for this one.
+        // End the term if this future is dropped: another write with its sequence number could pass for this
+        // one.
         let unconfirmed = self.ended.clone().drop_guard();
         let next = change(last.next());
         let mut why = "etcd did not confirm a write in time".to_owned();

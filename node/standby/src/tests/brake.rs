@@ -5,7 +5,7 @@ use super::*;
 #[tokio::test(flavor = "multi_thread")]
 async fn a_successor_has_the_slashing_brake_and_its_release_before_it_signs() {
     let server = Server::start().await;
-    let (old, new) = (server.node(founder(&server).await), server.node(folder()));
+    let (old, new) = (server.node(founder(&server).await), server.node(temp_dir()));
     let owner = Address::repeat_byte(1);
     assert!(old.take_over(&server).await.unwrap());
     old.vault.pause_owner(owner, PublicKeyBytes([1; 48]));

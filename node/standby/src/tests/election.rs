@@ -41,18 +41,18 @@ struct Candidate {
 }
 
 impl Candidate {
-    async fn start(server: &Server, folder: TempDir, lease_length: Duration) -> Self {
-        Self::start_after(server, folder, lease_length, |_| ()).await
+    async fn start(server: &Server, dir: TempDir, lease_length: Duration) -> Self {
+        Self::start_after(server, dir, lease_length, |_| ()).await
     }
 
     async fn start_after(
         server: &Server,
-        folder: TempDir,
+        dir: TempDir,
         lease_length: Duration,
         prepare: impl FnOnce(&Vault),
     ) -> Self {
         let (line, stop) = (Line::to(server).await, CancellationToken::new());
-        let mut node = Node::start(group(&[&line.url]), folder, lease_length);
+        let mut node = Node::start(group(&[&line.url]), dir, lease_length);
         // A machine that has just joined would not be eligible in this epoch.
         node.replica.follow(&server.group().state().await.unwrap().head.unwrap()).await.unwrap();
         block_in_place(|| prepare(&node.vault));
@@ -80,7 +80,7 @@ impl Candidate {
 async fn pair(server: &Server, lease_length: Duration) -> (Candidate, Candidate) {
     let first = Candidate::start(server, founder(server).await, lease_length).await;
     until("the first machine is active", async || first.node.member.status().is_active).await;
-    (first, Candidate::start(server, folder(), lease_length).await)
+    (first, Candidate::start(server, temp_dir(), lease_length).await)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -109,7 +109,8 @@ fn unknown_fork(has_begun: bool) -> Reason {
     Reason::ForkUnsupported { detail: "the fork heze is not supported".to_owned(), has_begun }
 }
 
-/// Waits until etcd has these codes of the machine, and for longer than a handover takes. Returns the fencing number then.
+/// Waits until etcd has these codes of the machine, and for longer than a handover takes. Returns the fencing
+/// number then.
 async fn term_after_reporting(server: &Server, machine: &Candidate, codes: &[&str]) -> Option<u64> {
     let is_reported = |one: &MachineReport| one.id == machine.node.member.id && one.codes == codes;
     let state = async || server.group().state().await.unwrap();
@@ -166,10 +167,11 @@ fn the_reports_of_older_and_newer_versions_are_read() {
     assert_eq!(serde_json::from_str::<MachineReport>(&written).unwrap().codes, ["of_a_later_version"]);
 }
 
-/// A new machine ends the pause since slot 1, claims the present slot and stops. The founder takes over from it.
+/// A new machine ends the pause since slot 1, claims the present slot and stops. The founder takes over from
+/// it.
 async fn founder_after_a_pause(server: &Server, prepare_first: impl FnOnce(&Vault)) -> Candidate {
     let founder = founder(server).await;
-    let first = Candidate::start_after(server, folder(), LONG, prepare_first).await;
+    let first = Candidate::start_after(server, temp_dir(), LONG, prepare_first).await;
     until("the first machine is active", async || first.node.member.status().is_active).await;
     let slot = SlotClock::new(chain()).slot();
     assert!(first.node.member.claim(SlotClaim { slot, is_alone: true, cleared: None }).await);
@@ -208,7 +210,7 @@ async fn a_machine_that_dissolves_the_group_keeps_the_floor_after_a_pause() {
     let server = Server::start().await;
     let founder = founder(&server).await;
     let lacks_the_share = |vault: &Vault| vault.unload_shares(&[share().signer()]).unwrap();
-    let first = Candidate::start_after(&server, folder(), LONG, lacks_the_share).await;
+    let first = Candidate::start_after(&server, temp_dir(), LONG, lacks_the_share).await;
     until("the first machine is active", async || first.node.member.status().is_active).await;
     first.stop.cancel();
     first.task.await.unwrap();
@@ -298,7 +300,7 @@ async fn a_longer_lease_than_was_asked_for_is_told() {
     let (first, _second) = pair(&server, Duration::from_secs(2)).await;
     let longer = Reason::StandbyLongLease { granted_seconds: 3, asked_seconds: 2 };
     assert!(first.node.member.status().reasons.contains(&longer));
-    let third = Candidate::start(&server, folder(), LONG).await;
+    let third = Candidate::start(&server, temp_dir(), LONG).await;
     until("it has a lease", async || third.node.member.status().group.machines.len() == 3).await;
     assert!(third.node.member.status().reasons.iter().all(|reason| reason.code() != longer.code()));
 }

@@ -10,7 +10,7 @@ use super::*;
 #[tokio::test(flavor = "multi_thread")]
 async fn an_old_holder_is_refused_and_its_successor_knows_all_that_it_signed() {
     let server = Server::start().await;
-    let (old, new) = (server.node(founder(&server).await), server.node(folder()));
+    let (old, new) = (server.node(founder(&server).await), server.node(temp_dir()));
     for standby in [&old, &new] {
         assert_eq!(vote(&standby.vault, (1, 2), 1), Err(SignRefusal::Fenced));
     }
@@ -41,7 +41,7 @@ async fn a_lost_answer_costs_nothing_and_a_late_request_lowers_no_watermark() {
     line.set(Fault::LosesAnswers);
     vote(&old.vault, (2, 3), 1).unwrap();
     line.replay().await;
-    let new = server.node(folder());
+    let new = server.node(temp_dir());
     new.take_over(&server).await.unwrap();
     assert!(matches!(vote(&new.vault, (2, 3), 2), Err(SignRefusal::Slashable(_))));
 }
@@ -50,7 +50,7 @@ async fn a_lost_answer_costs_nothing_and_a_late_request_lowers_no_watermark() {
 async fn more_rows_than_a_transaction_or_a_page_holds_all_arrive() {
     let server = Server::start().await;
     let (old, mut follower, new) =
-        (server.node(founder(&server).await), server.node(folder()), server.node(folder()));
+        (server.node(founder(&server).await), server.node(temp_dir()), server.node(temp_dir()));
     let all: Vec<_> =
         (0..=crate::etcd::PAGE).map(|_| (CommitteeId(rand::random()), RunnerRole::Aggregator)).collect();
     old.take_over(&server).await.unwrap();
@@ -66,7 +66,7 @@ async fn more_rows_than_a_transaction_or_a_page_holds_all_arrive() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_slot_is_claimed_once_and_a_wrong_clock_does_not_stop_the_group() {
     let server = Server::start().await;
-    let (old, new) = (server.node(founder(&server).await), server.node(folder()));
+    let (old, new) = (server.node(founder(&server).await), server.node(temp_dir()));
     let claims = async |node: &Node, slot| {
         node.member.claim(SlotClaim { slot: Slot(slot), is_alone: true, cleared: None }).await
     };
@@ -83,8 +83,8 @@ async fn no_order_of_takeovers_losses_and_crashes_grants_a_conflict() {
     let wanted = std::env::var("CAPSTAN_STANDBY_GRANTS").map_or(60, |count| count.parse().unwrap());
     let server = Server::start().await;
     let line = Line::to(&server).await;
-    let start = |folder| Node::start(group(&[&line.url]), folder, Duration::from_millis(250));
-    let mut nodes = Vec::from([founder(&server).await, folder(), folder()].map(start));
+    let start = |dir| Node::start(group(&[&line.url]), dir, Duration::from_millis(250));
+    let mut nodes = Vec::from([founder(&server).await, temp_dir(), temp_dir()].map(start));
     let mut random = StdRng::seed_from_u64(1);
     let (mut votes, mut blocks, mut spoken) = (BTreeSet::new(), BTreeMap::new(), BTreeSet::new());
     for step in 0_u64.. {
@@ -99,8 +99,8 @@ async fn no_order_of_takeovers_losses_and_crashes_grants_a_conflict() {
         );
         match random.random_range(0..16) {
             0 => {
-                let folder = nodes.remove(random.random_range(0..3)).stop();
-                nodes.push(start(folder));
+                let dir = nodes.remove(random.random_range(0..3)).stop();
+                nodes.push(start(dir));
             }
             1 | 2 => line.replay().await,
             _ => {}
@@ -144,7 +144,7 @@ async fn no_order_of_takeovers_losses_and_crashes_grants_a_conflict() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_open_source_floor_holds_for_the_successor_and_a_closed_one_costs_it_no_vote() {
     let server = Server::start().await;
-    let (first, second) = (server.node(founder(&server).await), server.node(folder()));
+    let (first, second) = (server.node(founder(&server).await), server.node(temp_dir()));
     block_in_place(|| {
         first.vault.raise_all_watermarks(WatermarkFloor::at_current_slot(Epoch(20), Slot(640), None))
     })
@@ -155,7 +155,7 @@ async fn an_open_source_floor_holds_for_the_successor_and_a_closed_one_costs_it_
     block_in_place(|| second.vault.finalize_watermark_floors(None, Some(Epoch(3)))).unwrap();
     vote(&second.vault, (3, 21), 1).unwrap();
 
-    let third = server.node(folder());
+    let third = server.node(temp_dir());
     assert!(third.take_over(&server).await.unwrap());
     vote(&third.vault, (3, 22), 1).unwrap();
 }

@@ -5,7 +5,7 @@ use crate::etcd::{delete_prefix, put};
 #[tokio::test(flavor = "multi_thread")]
 async fn a_group_begins_and_ends_with_a_complete_history() {
     let server = Server::start().await;
-    let (group, unused) = (server.group(), folder());
+    let (group, unused) = (server.group(), temp_dir());
     assert!(matches!(found(&group, alone(&unused).slashing_db()).await, Err(StandbyError::Incomplete)));
     let second = server.node(unused);
     assert!(matches!(second.take_over(&server).await, Err(StandbyError::NoGroup)));
@@ -42,30 +42,27 @@ async fn nothing_is_signed_over_an_etcd_that_has_lost_data() {
         assert_eq!(vote(&node.vault, (2, 3), 1), Err(SignRefusal::Fenced));
         assert!(matches!(node.take_over(&server).await, Err(StandbyError::Lost)));
         assert!(
-            server.node(folder()).take_over(&server).await.is_err(),
+            server.node(temp_dir()).take_over(&server).await.is_err(),
             "nor by a machine that has seen nothing"
         );
         assert!(matches!(dissolve(&group, node.vault.slashing_db(), false).await, Err(StandbyError::Lost)));
     }
-    let folder = node.stop();
-    assert!(matches!(found(&group, &db(&folder)).await, Err(StandbyError::Lost)));
-    dissolve(&group, &db(&folder), true).await.unwrap();
-    assert!(matches!(found(&group, &db(&folder)).await, Err(StandbyError::Incomplete)));
-    assert!(alone(&folder).may_have_run_elsewhere().unwrap());
+    let dir = node.stop();
+    assert!(matches!(found(&group, &db(&dir)).await, Err(StandbyError::Lost)));
+    dissolve(&group, &db(&dir), true).await.unwrap();
+    assert!(matches!(found(&group, &db(&dir)).await, Err(StandbyError::Incomplete)));
+    assert!(alone(&dir).may_have_run_elsewhere().unwrap());
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_machine_that_ran_alone_while_etcd_was_away_does_not_rejoin() {
     let server = Server::start().await;
-    let (folder, line) = (founder(&server).await, Line::to(&server).await);
+    let (dir, line) = (founder(&server).await, Line::to(&server).await);
     line.set(Fault::LosesRequests);
-    assert!(matches!(dissolve(&group(&[&line.url]), &db(&folder), false).await, Err(StandbyError::Etcd(_))));
-    assert!(!dissolve(&group(&[&line.url]), &db(&folder), true).await.unwrap());
-    assert!(speaks(&alone(&folder), 9));
-    assert!(matches!(
-        server.node(folder).take_over(&server).await,
-        Err(StandbyError::SignedOutside(Slot(9)))
-    ));
+    assert!(matches!(dissolve(&group(&[&line.url]), &db(&dir), false).await, Err(StandbyError::Etcd(_))));
+    assert!(!dissolve(&group(&[&line.url]), &db(&dir), true).await.unwrap());
+    assert!(speaks(&alone(&dir), 9));
+    assert!(matches!(server.node(dir).take_over(&server).await, Err(StandbyError::SignedOutside(Slot(9)))));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -78,7 +75,7 @@ async fn only_the_machine_that_dissolved_the_group_leaves_it_after_a_lost_answer
     assert!(dissolve(&repeats_at_another_member, &db(&first), false).await.unwrap());
 
     found(&server.group(), &db(&first)).await.unwrap();
-    let second = server.node(folder());
+    let second = server.node(temp_dir());
     second.take_over(&server).await.unwrap();
     vote(&second.vault, (1, 2), 2).unwrap();
     assert!(matches!(dissolve(&group(&[&line.url]), &db(&first), false).await, Err(StandbyError::Etcd(_))));
@@ -94,7 +91,7 @@ async fn only_the_machine_that_dissolved_the_group_leaves_it_after_a_lost_answer
 #[tokio::test(flavor = "multi_thread")]
 async fn a_machine_that_dissolves_the_group_keeps_a_source_floor_that_another_had_open() {
     let server = Server::start().await;
-    let (first, second) = (founder(&server).await, server.node(folder()));
+    let (first, second) = (founder(&server).await, server.node(temp_dir()));
     block_in_place(|| {
         second.vault.raise_all_watermarks(WatermarkFloor::at_current_slot(Epoch(20), Slot(640), None))
     })

@@ -65,22 +65,22 @@ fn armed(vault: Vault) -> Vault {
     vault
 }
 
-fn db(folder: &TempDir) -> HistoryDb {
-    HistoryDb::open(folder.path()).unwrap()
+fn db(dir: &TempDir) -> HistoryDb {
+    HistoryDb::open(dir.path()).unwrap()
 }
 
-fn folder() -> TempDir {
+fn temp_dir() -> TempDir {
     tempfile::tempdir().unwrap()
 }
 
 /// The vault of a node without a group.
-fn alone(folder: &TempDir) -> Vault {
-    armed(Vault::open(db(folder), chain()).unwrap())
+fn alone(dir: &TempDir) -> Vault {
+    armed(Vault::open(db(dir), chain()).unwrap())
 }
 
 /// The same, started in this epoch without knowing the justified one.
-fn alone_in(folder: &TempDir, epoch: u64) -> Vault {
-    let vault = Vault::open(db(folder), chain()).unwrap();
+fn alone_in(dir: &TempDir, epoch: u64) -> Vault {
+    let vault = Vault::open(db(dir), chain()).unwrap();
     vault
         .load_shares(
             vec![share()],
@@ -91,14 +91,14 @@ fn alone_in(folder: &TempDir, epoch: u64) -> Vault {
     vault
 }
 
-/// The folder of a node that voted for target 1 and spoke in slot 1, and then founded the group.
+/// Directory of a node that voted for target 1 and spoke in slot 1, and then founded the group.
 async fn founder(server: &Server) -> TempDir {
-    let folder = folder();
-    let vault = alone(&folder);
+    let dir = temp_dir();
+    let vault = alone(&dir);
     vote(&vault, (0, 1), 0).unwrap();
     assert!(speaks(&vault, 1));
     found(&server.group(), vault.slashing_db()).await.unwrap();
-    folder
+    dir
 }
 
 fn vote(vault: &Vault, (source, target): (u64, u64), block: u8) -> Result<(), SignRefusal> {
@@ -144,19 +144,18 @@ struct Node {
     member: Arc<Member>,
     vault: Arc<Vault>,
     replica: Replica,
-    folder: TempDir,
+    dir: TempDir,
 }
 
 impl Node {
-    fn start(group: Group, folder: TempDir, lease_length: Duration) -> Self {
+    fn start(group: Group, dir: TempDir, lease_length: Duration) -> Self {
         let member = Arc::new(Member::new(group, "machine".to_owned(), lease_length, SLOT));
-        let vault =
-            Arc::new(armed(Vault::open_replicated(db(&folder), chain(), Some(member.clone())).unwrap()));
-        Self { replica: Replica::new(Arc::clone(&member), Arc::clone(&vault)), member, vault, folder }
+        let vault = Arc::new(armed(Vault::open_replicated(db(&dir), chain(), Some(member.clone())).unwrap()));
+        Self { replica: Replica::new(Arc::clone(&member), Arc::clone(&vault)), member, vault, dir }
     }
 
     fn stop(self) -> TempDir {
-        self.folder
+        self.dir
     }
 
     /// As if the lease of whoever holds it had just expired.

@@ -25,7 +25,7 @@ async fn signed_preferences_outlive_their_machine_until_their_slot() {
     first.member.exchange_preferences(Slot(10), of_slots([20, 30])).await;
     let first = first.stop();
 
-    let second = server.node(folder());
+    let second = server.node(temp_dir());
     let exchange = |now, own| second.member.exchange_preferences(Slot(now), own);
     assert_eq!(exchange(1_000, Vec::new()).await, [], "with a clock that is ahead");
     assert_eq!(exchange(20, Vec::new()).await, of_slots([20, 30]));

@@ -15,7 +15,7 @@ const ETCD: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../scripts/etcd");
 pub(super) struct Server {
     pub url: Url,
     _child: Process,
-    _folder: TempDir,
+    _dir: TempDir,
 }
 
 impl Server {
@@ -33,7 +33,7 @@ impl Server {
             );
         });
         let free = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
-        let (folder, url) = (folder(), format!("http://{free}"));
+        let (dir, url) = (temp_dir(), format!("http://{free}"));
         let child = Command::new(ETCD)
             .args([
                 "--listen-client-urls",
@@ -44,11 +44,11 @@ impl Server {
                 "http://127.0.0.1:0",
             ])
             .args(options)
-            .current_dir(folder.path())
+            .current_dir(dir.path())
             .stderr(Stdio::null())
             .spawn()
             .unwrap();
-        let server = Self { url: url.parse().unwrap(), _child: Process(child), _folder: folder };
+        let server = Self { url: url.parse().unwrap(), _child: Process(child), _dir: dir };
         let group = server.group();
         until("etcd answers", async || group.state().await.is_ok()).await;
         server
@@ -58,8 +58,8 @@ impl Server {
         group(&[&self.url])
     }
 
-    pub(super) fn node(&self, folder: TempDir) -> Node {
-        Node::start(self.group(), folder, LONG)
+    pub(super) fn node(&self, dir: TempDir) -> Node {
+        Node::start(self.group(), dir, LONG)
     }
 }
 
