@@ -1,7 +1,8 @@
-//! The one definition of a committee's health, and of when its trouble is the node's (`decisions/0153-a-committees-health.md`).
+//! Defines a committee's health, and when its problems count as the node's
+//! (`decisions/0153-a-committees-health.md`).
 //!
-//! A living operator says something about every attestation of its committee. So a committee is measured by its duties, not by the clock alone,
-//! and a verdict holds until the next duty: one validator has one in an epoch.
+//! A live operator sends a message for every attestation of its committee. So a committee is measured by its
+//! duties, not by time alone, and a verdict holds until the next duty: a validator has one per epoch.
 
 mod all;
 #[cfg(test)]
@@ -14,29 +15,31 @@ use types::{Address, CommitteeId, OperatorId, Slot, Thresholds};
 
 pub use self::all::Committees;
 
-/// Slots that an operator may be silent whatever the duties are: a node that starts, ours or its own, needs some to find its peers.
-const PATIENCE: u64 = 8;
-/// Slots from the first to the last of the undecided attestations that are no bad luck any more. The last is judged two slots later.
-const UNDECIDED: u64 = 6;
+/// Slots that an operator may always be silent for: a node that starts, ours or theirs, needs time to find
+/// its peers.
+const GRACE_SLOTS: u64 = 8;
+/// Undecided attestations that span this many slots are not just bad luck. The last of them is judged two
+/// slots later.
+const UNDECIDED_SLOTS: u64 = 6;
 /// Owners that a sentence names.
 const NAMED_OWNERS: usize = 2;
 
 types::named_enum! {
-    /// How a committee stands, the gravest last.
+    /// A committee's state, the worst last.
     #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
     pub enum State {
         /// It has no active validator, so it needs no quorum.
         Idle => "idle",
-        /// It has had too few duties since this node began to watch.
+        /// Too few duties have been observed to judge the committee.
         #[default]
         Unknown => "unknown",
-        /// It decides, and can lose an operator.
+        /// It decides, with a spare operator.
         Working => "working",
-        /// It decides, and stops with the next operator that fails.
+        /// It reaches consensus, but has no operator to spare.
         NeedsEveryone => "needs_everyone",
-        /// Too few of its operators are heard, but this node may be the deaf one.
+        /// Too few operators are heard, but this node may be missing messages.
         NotHeard => "not_heard",
-        /// A quorum is heard, and agrees on nothing.
+        /// A quorum is heard, but never decides.
         NeverDecides => "never_decides",
         /// Too many of its operators are silent.
         NoQuorum => "no_quorum",
@@ -44,84 +47,89 @@ types::named_enum! {
 }
 
 impl State {
-    /// The state of this name.
+    /// Parses a state's name.
     #[must_use]
     pub fn parse(name: &str) -> Option<Self> {
         Self::from_name(name)
     }
 
-    /// Whether it is known to decide.
+    /// Whether consensus succeeds.
     #[must_use]
     pub const fn works(self) -> bool {
         matches!(self, Self::Working | Self::NeedsEveryone)
     }
 
-    /// Whether it is known to do nothing.
+    /// Whether consensus surely fails.
     #[must_use]
     pub const fn is_dead(self) -> bool {
         matches!(self, Self::NeverDecides | Self::NoQuorum)
     }
 
-    /// Whether this node does no duties in it, whoever is the cause.
+    /// Whether its duties fail at this node, whatever the cause.
     #[must_use]
     pub const fn is_failing(self) -> bool {
         self.is_dead() || matches!(self, Self::NotHeard)
     }
 }
 
-/// What a node has seen of a committee that has had duties lately.
+/// This node's observations of a committee with recent duties.
 #[derive(Debug, Clone, Default)]
 pub struct Evidence {
-    /// The first duty since it is watched.
+    /// Slot of the first observed duty.
     pub first: Slot,
-    /// The newest vote that each operator spoke about. Other messages do not count: registrations come also from one that cannot attest.
+    /// Slot of each operator's latest committee duty message. Other messages do not count: one that cannot
+    /// attest may still register.
     pub heard: BTreeMap<OperatorId, Slot>,
-    /// The first slot that each operator spoke about after its last pause.
+    /// Slot of each operator's first message after its last outage.
     pub returned: BTreeMap<OperatorId, Slot>,
-    /// The first duty that each operator has said nothing about.
+    /// The first duty that each operator sent no message for.
     pub missed: BTreeMap<OperatorId, Slot>,
-    /// The newest attestation that it is known to have decided.
+    /// Slot of the latest attestation known to be decided.
     pub decided: Option<Slot>,
-    /// The first and the last attestation since then that stayed undecided while this node did its part.
+    /// Slots of the first and last later attestation that stayed undecided though this node took part.
     pub undecided: Option<(Slot, Slot)>,
-    /// The last slot in which this node may have missed what was said.
+    /// The last slot in which this node may have missed messages.
     pub deaf_at: Option<Slot>,
 }
 
 impl Evidence {
-    /// Whether an operator whose last word was about `newest` has said nothing about the duties from slot `due` on, and patience is at an end.
+    /// Whether an operator whose last message was for slot `newest` has sent none for duties from `due` on,
+    /// and its grace period is over.
     #[must_use]
     pub fn is_silent(&self, newest: Option<&Slot>, due: Slot, now: Slot) -> bool {
-        newest.is_none_or(|slot| *slot < due) && newest.unwrap_or(&self.first).saturating_add(PATIENCE) <= now
+        newest.is_none_or(|slot| *slot < due)
+            && newest.unwrap_or(&self.first).saturating_add(GRACE_SLOTS) <= now
     }
 
-    /// Whether more operators fell silent than a quorum can spare, while this node went on hearing another. It was not deaf then.
+    /// Whether silent operators cost the quorum while this node still heard another operator, and so was not
+    /// cut off itself.
     #[must_use]
     pub fn saw_quorum_end(&self, members: &[OperatorId], own: Option<OperatorId>) -> bool {
         let others = || members.iter().filter(|member| Some(**member) != own);
         let last_word = |member| self.heard.get(member).copied().unwrap_or(self.first);
         let newest = others().map(last_word).max().unwrap_or_default();
-        let gone = others().filter(|member| last_word(member).saturating_add(PATIENCE / 2) <= newest).count();
+        let gone =
+            others().filter(|member| last_word(member).saturating_add(GRACE_SLOTS / 2) <= newest).count();
         members.len().saturating_sub(gone) < Thresholds::of_size(members.len()).quorum_len()
     }
 
-    /// Notes that an operator spoke about the vote of a slot.
+    /// Records an operator's message for a committee duty.
     pub fn hear(&mut self, operator: OperatorId, slot: Slot) {
         let newest = self.heard.get(&operator).copied();
-        if newest.is_none_or(|newest| newest.saturating_add(PATIENCE / 2) < slot) {
+        if newest.is_none_or(|newest| newest.saturating_add(GRACE_SLOTS / 2) < slot) {
             self.returned.insert(operator, slot);
         }
         self.heard.insert(operator, newest.map_or(slot, |newest| newest.max(slot)));
     }
 
-    /// Notes a decision. One that comes late clears only the attestations up to its own.
+    /// Records a decision. A late one clears only attestations up to its slot.
     pub fn decide(&mut self, slot: Slot) {
         self.decided = self.decided.max(Some(slot));
         let later = self.undecided.filter(|(_, last)| *last > slot);
         self.undecided = later.map(|(first, last)| (if first > slot { first } else { last }, last));
     }
 
-    /// Notes an attestation that is late and undecided.
+    /// Records a late, undecided attestation.
     pub fn fail_to_decide(&mut self, slot: Slot) {
         if Some(slot) > self.decided {
             let (first, last) = self.undecided.unwrap_or((slot, slot));
@@ -129,8 +137,8 @@ impl Evidence {
         }
     }
 
-    /// The verdict in slot `now`. `due` is the last but one of the duties that are over, if there are two: one may be missed by bad luck.
-    /// The `own` operator is never silent; its troubles are the node's.
+    /// Returns the committee's health in slot `now`. `due` is the second-to-last finished duty, if any: one
+    /// may be missed by chance. The `own` operator is never silent; its problems are the node's.
     #[must_use]
     pub fn judge(
         &self,
@@ -153,8 +161,8 @@ impl Evidence {
         let last_word = silent.keys().filter_map(|member| self.heard.get(member)).max();
         let mut since = *last_word.unwrap_or(&self.first);
         let state = if members.len().saturating_sub(silent.len()) < quorum {
-            // A duty that passed while this node was deaf says nothing of the others.
-            if self.deaf_at.is_some_and(|deaf| Some(deaf) >= due || deaf.saturating_add(PATIENCE) > now) {
+            // Duties during which we missed messages say nothing about the others.
+            if self.deaf_at.is_some_and(|deaf| Some(deaf) >= due || deaf.saturating_add(GRACE_SLOTS) > now) {
                 return Health { state: State::NotHeard, since, ..Health::default() };
             }
             State::NoQuorum
@@ -173,33 +181,35 @@ impl Evidence {
         Health { state, present, silent, spare, since }
     }
 
-    /// The first of the undecided attestations, if they are too many. A quorum must still have spoken at the end: operators that have just died
-    /// leave attestations undecided too, before they count as silent.
+    /// The first undecided attestation's slot, if there are too many. A quorum must have been heard to the
+    /// end: operators that just went down also leave attestations undecided before they count as silent.
     fn stuck_since(&self, members: &[OperatorId], own: Option<OperatorId>, quorum: usize) -> Option<Slot> {
         let (first, last) = self.undecided?;
-        let enough = first.saturating_add(UNDECIDED);
+        let enough = first.saturating_add(UNDECIDED_SLOTS);
         let spoke =
             members.iter().filter(|member| Some(**member) == own || self.heard.get(*member) >= Some(&enough));
         (last >= enough && spoke.count() >= quorum).then_some(first)
     }
 }
 
-/// The verdict on a committee. Shown, it is a few words.
+/// A committee's health. Displays as a short phrase.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Health {
-    /// How it stands.
+    /// Current state.
     pub state: State,
-    /// The operators that take part, each with the first slot after its last pause. Soon after a start one may be neither here nor silent.
+    /// Participating operators, each with the first slot after its last outage. Soon after startup, one may
+    /// be neither here nor silent.
     pub present: BTreeMap<OperatorId, Slot>,
-    /// The operators that do not, each with the first duty that it missed. None while this node may be the deaf one.
+    /// Silent operators, each with the first duty that it missed. Empty while this node may be missing
+    /// messages.
     pub silent: BTreeMap<OperatorId, Slot>,
-    /// Operators that take part beyond the quorum, if that is known.
+    /// Participating operators beyond the quorum, if known.
     pub spare: Option<i64>,
-    /// The last word of a silent operator, or the first undecided attestation.
+    /// Slot of a silent operator's last message or first undecided duty.
     pub since: Slot,
 }
 
-fn joined<T: ToString>(items: impl IntoIterator<Item = T>, by: &str) -> String {
+fn join_with<T: ToString>(items: impl IntoIterator<Item = T>, by: &str) -> String {
     items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(by)
 }
 
@@ -220,7 +230,7 @@ impl fmt::Display for Health {
             return Ok(());
         }
         let noun = if self.silent.len() == 1 { "operator" } else { "operators" };
-        let silent = joined(self.silent.keys(), ", ");
+        let silent = join_with(self.silent.keys(), ", ");
         if self.state == State::NeverDecides {
             write!(f, ", and no messages from {noun} {silent}")
         } else {
@@ -229,37 +239,37 @@ impl fmt::Display for Health {
     }
 }
 
-/// A committee of this node. Shown, it is the sentence of the status and the log.
+/// A committee of this node. Displays as a sentence for the status and log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Committee {
-    /// Its name.
+    /// Its id.
     pub id: CommitteeId,
     /// Its operators, ascending.
     pub operators: Vec<OperatorId>,
-    /// The owners of its validators; the one with the most is the first.
+    /// Its validators' owners, the one with the most validators first.
     pub owners: Vec<Address>,
     /// How many validators it runs.
     pub validators: u32,
     /// Whether `committees.acknowledged` names it.
     pub is_acknowledged: bool,
-    /// How it stands.
+    /// Its health.
     pub health: Health,
 }
 
 impl Committee {
-    /// The operators to ask.
+    /// Silent operators.
     #[must_use]
     pub fn silent(&self) -> Vec<OperatorId> {
         self.health.silent.keys().copied().collect()
     }
 
-    /// Whether the operator has said that it is dead, and nothing shows otherwise. It is then shown, and has no other effect.
+    /// Whether it is acknowledged as dead and not seen to work. It is then listed, but has no other effect.
     #[must_use]
     pub const fn is_excused(&self) -> bool {
         self.is_acknowledged && !self.health.state.works()
     }
 
-    /// Whether its failed duties are no news.
+    /// Whether duty failures are expected.
     #[must_use]
     pub const fn is_written_off(&self) -> bool {
         self.health.state.is_dead() || self.is_excused()
@@ -269,11 +279,11 @@ impl Committee {
 impl fmt::Display for Committee {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { id, validators, health, .. } = self;
-        let operators = joined(&self.operators, "-");
+        let operators = join_with(&self.operators, "-");
         write!(f, "committee {id} ({validators} validators) has {health}; it is {operators}")?;
         if !self.owners.is_empty() {
             let named = self.owners.iter().take(NAMED_OWNERS).map(|owner| format!("{owner:#x}"));
-            write!(f, ", used by {}", joined(named, ", "))?;
+            write!(f, ", used by {}", join_with(named, ", "))?;
         }
         match self.owners.len().saturating_sub(NAMED_OWNERS) {
             0 => Ok(()),

@@ -1,11 +1,13 @@
-//! Makes [`Reason`](crate::Reason) and [`Code`](crate::Code) from one list, so that no reason can lack a property.
+//! Makes [`Reason`](crate::Reason) and [`Code`](crate::Code) from one list, so that no reason can lack a
+//! property.
 
-/// A name that is no code of this version.
+/// An unrecognized health code name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("unknown health code {0}")]
 pub struct UnknownCode(pub String);
 
-/// `fitness` and `says` (the arguments of `write!`) see the variant's fields by reference. `explains` is a list of slices of codes.
+/// `fitness` and `says` (the arguments of `write!`) see the variant's fields by reference. `explains` is a
+/// list of slices of codes.
 macro_rules! reasons {
     ($(
         $(#[doc = $meaning:literal])+
@@ -16,8 +18,8 @@ macro_rules! reasons {
             remedy: $remedy:literal,
         }
     )+) => {
-        /// What a guard has found. It is displayed as a sentence for people, which nothing may compare: that is what [`Code`] is for.
-        /// A field `detail` holds the whole sentence of a crate that does not know this one.
+        /// A finding of a health check. It displays as a human-readable sentence; never compare that, use
+        /// [`Code`]. A `detail` field holds a whole sentence from a crate that does not depend on this one.
         #[derive(Debug, Clone, PartialEq, Eq)]
         #[allow(missing_docs, reason = "its sentence shows what a variant's fields mean")]
         pub enum Reason {
@@ -38,7 +40,7 @@ macro_rules! reasons {
                 match self { $(Self::$variant { .. } => Code::$variant,)+ }
             }
 
-            /// What it means for a standby group.
+            /// Its effect on standby elections.
             #[must_use]
             pub fn fitness(&self) -> $crate::Fitness {
                 match self { $(Self::$variant $({ $($field),+ })? => $fitness,)+ }
@@ -62,13 +64,13 @@ macro_rules! reasons {
                 match self { $(Self::$variant => $name,)+ }
             }
 
-            /// What is the matter, without the particulars.
+            /// Describes the problem, without the details.
             #[must_use]
             pub const fn meaning(self) -> &'static str {
                 match self { $(Self::$variant => concat!($($meaning),+).trim_ascii_start(),)+ }
             }
 
-            /// What to do.
+            /// The fix.
             #[must_use]
             pub const fn remedy(self) -> &'static str {
                 match self { $(Self::$variant => $remedy,)+ }
@@ -86,7 +88,7 @@ macro_rules! reasons {
                 match self { $(Self::$variant => $crate::Stops::$stops,)+ }
             }
 
-            /// How soon a person has to look, if it lasts.
+            /// How soon someone must look, if it lasts.
             #[must_use]
             pub const fn urgency(self) -> $crate::Urgency {
                 match self { $(Self::$variant => $crate::Urgency::$urgency,)+ }
@@ -100,7 +102,8 @@ macro_rules! reasons {
                 matches!((standing, role), (Standing::Obstacle, _) | (Standing::ObstacleOfOperator, $crate::Role::Operator))
             }
 
-            /// Whether the other can be a consequence of this. Whether it is may depend on the particulars of both.
+            /// Whether `other` can be a consequence of this code. Whether it really is may depend on the
+            /// details.
             #[must_use]
             pub fn explains(self, other: Self) -> bool {
                 let groups: &[&[Self]] = match self { $(Self::$variant => &[$($explained),*],)+ };

@@ -1,4 +1,4 @@
-//! What guards measure, as far as several reasons share it or an explanation depends on it.
+//! Measurements that several reasons share, or that decide whether one explains another.
 
 use std::fmt;
 
@@ -6,33 +6,34 @@ use types::Slot;
 
 use crate::Reason;
 
-/// What some beacon nodes need before they tell who is live.
+/// Flags that some beacon nodes need to report liveness.
 pub const LIVENESS_FLAGS: &str =
     "Teku has to be started with --beacon-liveness-tracking-enabled, Grandine with --track-liveness";
 
-/// For the log and, after their number, for the status.
+/// Text for the log and, after a count, for the status.
 pub const MOVED_WAIT: &str = "moved validators wait for the chain: it lacks blocks or does not justify, so their former operators may \
      still sign on another branch. Check that your clients follow the right chain; signing begins by itself when it has recovered";
 
 const MIB: u64 = 1024 * 1024;
 
-/// The room on one file system.
+/// Space on one file system.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Space {
-    /// What the node's user may still write.
+    /// Bytes available to the node's user.
     pub free_bytes: u64,
     /// Its size.
     pub total_bytes: u64,
 }
 
 impl Space {
-    /// Under 64 MiB are free. The databases leave the last of it to the signing history, so their other writes fail.
+    /// Under 64 MiB are free. The databases reserve the rest for the signing history, so their other writes
+    /// fail.
     #[must_use]
     pub const fn is_full(self) -> bool {
         self.free_bytes < 64 * MIB
     }
 
-    /// Under a tenth is free, which counts as 128 MiB at least and as 2 GiB at most. A full disk is low too.
+    /// Under a tenth is free, a threshold clamped to between 128 MiB and 2 GiB. A full disk is low too.
     #[must_use]
     pub fn is_low(self) -> bool {
         self.free_bytes < (self.total_bytes / 10).clamp(128 * MIB, 2048 * MIB)
@@ -42,7 +43,7 @@ impl Space {
 /// A file system that the node writes to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Disk {
-    /// What of the node's lies on it.
+    /// The node's path on this disk.
     pub path: String,
     /// `None` if it could not be measured.
     pub space: Option<Space>,
@@ -53,7 +54,7 @@ pub struct Disk {
 }
 
 impl Disk {
-    /// The reason, unless it is known to have room.
+    /// Its problem: full, low or unmeasured.
     #[must_use]
     pub fn reason(self) -> Option<Reason> {
         match self.space {
@@ -78,12 +79,12 @@ impl fmt::Display for Disk {
 pub struct ClockOffset {
     /// Negative when it is behind.
     pub ahead_millis: i64,
-    /// How far off that may be.
+    /// The margin of error.
     pub error_millis: u64,
 }
 
 impl ClockOffset {
-    /// 0 when it is behind.
+    /// Lead; 0 if behind.
     pub(crate) fn lead_millis(self) -> u64 {
         u64::try_from(self.ahead_millis).unwrap_or(0)
     }
@@ -101,16 +102,16 @@ impl fmt::Display for ClockOffset {
     }
 }
 
-/// How many of the latest votes went wrong.
+/// Counts of recent failed attestations.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Failures {
-    /// Those that failed or were late.
+    /// Failed or late attestations.
     pub failed: u64,
     /// All.
     pub judged: u64,
-    /// The name of the commonest reason in their records.
+    /// The name of the most common failure reason.
     pub commonest: &'static str,
-    /// The slot of the newest one.
+    /// The latest failure's slot.
     pub last: Slot,
 }
 
@@ -127,16 +128,16 @@ impl fmt::Display for Failures {
 /// What a registry that is too old waits for.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Awaited {
-    /// The contract is not read to its head.
+    /// The contract is still being synced.
     #[default]
     History,
-    /// The execution client fails, syncs or is behind what was read.
+    /// The execution client fails, syncs or is behind the registry.
     Client,
     /// Our own database or vault.
     Storage,
     /// The execution client has newer blocks, which are not read.
     Tip,
-    /// The network's follow distance leaves no room in the limit.
+    /// The network's follow distance exceeds the age limit.
     Settings,
     /// The execution client answers, and lacks a block that a beacon node has.
     StalledClient,
@@ -175,26 +176,27 @@ impl Awaited {
     }
 }
 
-/// How old the registry is, and how old it may be, for validators that do not leave.
+/// The registry's age and its limit, for validators that are not leaving.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct RegistryAge {
-    /// Seconds from the last block that was read to the start of the current slot; `None` until the contract was read to its head.
+    /// Seconds from the last block that was read to the start of the current slot; `None` until the contract
+    /// was read to its head.
     pub seconds: Option<u64>,
-    /// Beyond this no vote and no block is signed. After a block that is early in its epoch it is less than the setting, by the follow
-    /// distance at most.
+    /// Beyond this age, no attestation or block is signed. After a block early in its epoch, it is up to the
+    /// follow distance below the setting.
     pub limit_seconds: u64,
-    /// Why it is no younger.
+    /// The cause of the lag.
     pub awaited: Awaited,
 }
 
 impl RegistryAge {
-    /// Whether no vote and no block is signed.
+    /// Whether the age stops signing.
     #[must_use]
     pub fn is_too_old(&self) -> bool {
         self.seconds.is_none_or(|seconds| seconds > self.limit_seconds)
     }
 
-    /// The reason, where it is too old.
+    /// The reason, if it is too old.
     #[must_use]
     pub fn reason(&self) -> Option<Reason> {
         let age = *self;

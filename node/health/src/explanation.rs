@@ -1,20 +1,20 @@
-//! Whether one reason really accounts for another. A cause that lasts, or is too small, must not hide a second one.
+//! Whether one reason really explains another. A long-standing or minor cause must not hide a second problem.
 
 use types::OperatorId;
 
 use crate::{Awaited, Code, Reason, RegistryAge};
 
-/// Other operators take messages that are up to about so early, so a smaller error of the clock cuts nobody off.
+/// Other operators accept messages up to about this early, so a smaller clock error cuts nobody off.
 const TOLERATED_MILLIS: u64 = 1_000;
 
 impl Reason {
-    /// Whether the other is a consequence of this.
+    /// Whether this reason causes `other`.
     #[must_use]
     pub fn explains(&self, other: &Self) -> bool {
-        self.code().explains(other.code()) && self.fits(other)
+        self.code().explains(other.code()) && self.explains_in_detail(other)
     }
 
-    fn fits(&self, other: &Self) -> bool {
+    fn explains_in_detail(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::DiskFull { disk }, Self::HistoryFailed { .. } | Self::DiskSlow { .. }) => {
                 disk.holds_history
@@ -27,7 +27,7 @@ impl Reason {
             (
                 Self::ClockOff { offset, .. },
                 Self::ExecutionStalled { age } | Self::ChainHalted { age } | Self::RegistryTooOld { age },
-            ) => is_recent_without(age, offset.lead_millis()),
+            ) => is_recent_without_lead(age, offset.lead_millis()),
             (Self::ClockOff { offset, slot_millis }, Self::NoNewBlocks { .. }) => {
                 offset.lead_millis() > *slot_millis
             }
@@ -54,7 +54,7 @@ impl Reason {
                 Self::DutiesFailing { .. },
             ) => *are_most_silent,
 
-            // A committee may be dead for good, so it accounts for its own operators alone.
+            // A committee may be dead for good, so it explains only its own operators.
             (_, Self::SubnetSilent { operators, .. }) => {
                 self.committee().is_none_or(|committee| are_among(operators, &committee.operators))
             }
@@ -70,8 +70,8 @@ impl Reason {
     }
 }
 
-/// Whether the registry would be recent enough by a clock that is not so far ahead.
-fn is_recent_without(age: &RegistryAge, lead_millis: u64) -> bool {
+/// Whether the registry would be recent enough without the clock's lead.
+fn is_recent_without_lead(age: &RegistryAge, lead_millis: u64) -> bool {
     age.seconds
         .is_some_and(|seconds| seconds.saturating_sub(lead_millis.div_ceil(1_000)) <= age.limit_seconds)
 }

@@ -1,10 +1,13 @@
-//! Why a node or a committee does not work. The status, the metrics, `doctor` and the election of a standby group all take it from here.
+//! Why a node or a committee does not work. The status, the metrics, `doctor` and the election of a standby
+//! group all take it from here.
 //!
-//! A guard that finds something returns a [`Reason`]. [`judge`] sorts all of them into a [`Report`]: obstacles and notes, the root cause first.
-//! A running node judges through a [`Timeline`], which knows what began when.
-//! What holds for every reason of a kind, such as its remedy, is told by its [`Code`]. [`committee`] defines the health of one committee.
+//! A guard that finds something returns a [`Reason`]. [`judge`] sorts all of them into a [`Report`]:
+//! obstacles and notes, the root cause first. A running node judges through a [`Timeline`], which knows what
+//! began when. A reason's [`Code`] gives the properties of its kind, such as the remedy. [`committee`]
+//! defines the health of one committee.
 //!
-//! A new reason is its guard and one entry in `reasons.rs`. Why so: `node/decisions/0152-one-truth-about-health.md`.
+//! A new reason is its guard and one entry in `reasons.rs`. Why so:
+//! `node/decisions/0152-one-truth-about-health.md`.
 
 #![deny(clippy::arithmetic_side_effects)]
 

@@ -1,7 +1,8 @@
-//! Every reason. The order is that of precedence: a cause stands before whatever it explains.
+//! All health reasons, by precedence: a cause is listed before whatever it explains.
 //!
-//! An entry's comment, its remedy and its terms become its row in `deploy/manual/TROUBLESHOOTING.md`. A fitness above `Eligible` can move a standby
-//! group's lease, so it is only for what another machine might not suffer from.
+//! An entry's comment, its remedy and its terms become its row in `deploy/manual/TROUBLESHOOTING.md`. A
+//! fitness above `Eligible` can move a standby group's lease, so it is only for what another machine might
+//! not suffer from.
 
 use std::sync::Arc;
 
@@ -15,11 +16,11 @@ use crate::evidence::{ClockOffset, Disk, Failures, LIVENESS_FLAGS, MOVED_WAIT, R
 
 /// This node's duties fail.
 const FAILING: &[C] = &[C::BeaconNodeFailsDuties, C::SignerFailsDuties, C::DutiesFailing];
-/// A party took long.
+/// Slow components.
 const SLOW: &[C] = &[C::BeaconNodeSlow, C::SignerSlow, C::DiskSlow, C::EtcdSlow];
-/// The others seem late.
+/// Others seem late.
 const HELD_UP: &[C] = &[C::OthersHoldUpDuties, C::DutiesHeldUp];
-/// The others seem gone: so it looks to a node that does not take part itself.
+/// Other operators seem gone, as they do to a node that takes no part itself.
 const UNHEARD: &[C] = &[
     C::SubnetDeaf,
     C::StandbyCutOff,
@@ -30,8 +31,8 @@ const UNHEARD: &[C] = &[
     C::NoCommitteeWorks,
     C::SubnetSilent,
 ];
-/// What only a beacon node can tell is not known.
-const UNTOLD: &[C] = &[
+/// Data that only a beacon node has is missing.
+const NO_BEACON_DATA: &[C] = &[
     C::SharesWaiting,
     C::JustifiedEpochUnknown,
     C::ValidatorsUnknown,
@@ -41,22 +42,22 @@ const UNTOLD: &[C] = &[
     C::ValidatorsNotRefreshed,
     C::JustifiedEpochAwaited,
 ];
-/// What a beacon node that is down also fails at.
-const OF_BEACON_NODES: &[C] =
+/// Side effects of a beacon node being down.
+const BEACON_SYMPTOMS: &[C] =
     &[C::BeaconNodeSlow, C::BeaconNodeNoEvents, C::RelayFailing, C::FeeRecipientsRefused];
-/// The start is not over.
+/// Startup is incomplete.
 const UNSTARTED: &[C] = &[C::Preparing, C::StandbyNotLoaded, C::StandbyStarting];
 /// The newest block seems old.
-const OLD: &[C] = &[C::ExecutionStalled, C::ChainHalted, C::NoNewBlocks, C::RegistryTooOld];
-/// What follows when an execution client fails.
+const STALE_HEAD: &[C] = &[C::ExecutionStalled, C::ChainHalted, C::NoNewBlocks, C::RegistryTooOld];
+/// Consequences of an execution client failure.
 const WITHOUT_EXECUTION: &[C] =
     &[C::BeaconOptimistic, C::RegistryTooOld, C::StandbyStarting, C::SpareExecutionClientDown];
 
-fn listed(operators: &[OperatorId]) -> String {
+fn join_operators(operators: &[OperatorId]) -> String {
     operators.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
 }
 
-fn counted(count: usize, noun: &str) -> String {
+fn pluralize(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
@@ -64,7 +65,7 @@ fn and_more(more: usize) -> String {
     if more == 0 { String::new() } else { format!(" and {more} more") }
 }
 
-fn observed(watched: usize, alive: usize) -> String {
+fn doppelganger_sentence(watched: usize, alive: usize) -> String {
     format!(
         "{watched} validators are in the doppelganger check (safety.doppelganger) and sign nothing slashable yet; {alive} of them are live, \
          elsewhere or through their committee"
@@ -109,12 +110,12 @@ reasons! {
     }
     /// The clock is more than 500 ms off that of the beacon nodes.
     "clock_off" ClockOff { offset: ClockOffset, slot_millis: u64 } => {
-        // A consensus that it began in a slot to come would silence the whole group until then.
+        // Consensus started in a future slot would silence the whole standby group until then.
         is: Obstacle, fault: ThisMachine, stops: AllDuties, urgency: Page,
         fitness: if offset.lead_millis() > *slot_millis { Barred } else { Unable },
         explains: [
             &[C::SilentUntil, C::SharesWaiting, C::DutiesUnknown, C::DuplicateCheckInconclusive, C::StandbyClockJumped, C::BeaconNodeSlow],
-            OLD, FAILING, UNHEARD, HELD_UP
+            STALE_HEAD, FAILING, UNHEARD, HELD_UP
         ],
         says: ("{offset}"),
         remedy: "Run chrony or systemd-timesyncd on this machine and on those of the beacon nodes.",
@@ -150,14 +151,14 @@ reasons! {
     /// A fork that this process cannot follow is less than a day away, or has begun.
     "fork_unsupported" ForkUnsupported { detail: String, has_begun: bool } => {
         is: Obstacle, fault: ThisMachine, stops: AllDuties, urgency: Page, fitness: Fitness::unable_if(*has_begun),
-        explains: [UNTOLD, FAILING, UNHEARD, HELD_UP],
+        explains: [NO_BEACON_DATA, FAILING, UNHEARD, HELD_UP],
         says: ("{detail}"),
         remedy: "Upgrade Capstan, or restart it if only the fork's date has changed. See FORKS.md.",
     }
     /// The beacon nodes differ about a fork that is less than a day away, or has begun.
     "fork_disputed" ForkDisputed { detail: String, has_begun: bool } => {
         is: Obstacle, fault: BeaconNode, stops: AllDuties, urgency: Page, fitness: Fitness::unable_if(*has_begun),
-        explains: [UNTOLD, FAILING, UNHEARD, HELD_UP],
+        explains: [NO_BEACON_DATA, FAILING, UNHEARD, HELD_UP],
         says: ("{detail}"),
         remedy: "Upgrade the beacon node that is wrong, or remove it from beacon.urls. See FORKS.md.",
     }
@@ -167,7 +168,7 @@ reasons! {
         is: Obstacle, fault: BeaconNode, stops: AllDuties, urgency: Page, fitness: Unable,
         explains: [
             &[C::Starting, C::DuplicateCheckInconclusive],
-            OLD, UNSTARTED, UNTOLD, OF_BEACON_NODES, FAILING, UNHEARD, HELD_UP
+            STALE_HEAD, UNSTARTED, NO_BEACON_DATA, BEACON_SYMPTOMS, FAILING, UNHEARD, HELD_UP
         ],
         says: ("{detail}"),
         remedy: "Start the beacon node or let it sync, and check the way to it. A second one in beacon.urls takes over by itself.",
@@ -206,7 +207,7 @@ reasons! {
         is: Obstacle, fault: ExecutionClient, stops: AllDuties, urgency: Page, fitness: Unable,
         explains: [
             &[C::ChainHalted, C::NoNewBlocks, C::RegistryTooOld, C::Starting, C::DuplicateCheckInconclusive],
-            UNSTARTED, UNTOLD, OF_BEACON_NODES, FAILING, UNHEARD, HELD_UP
+            UNSTARTED, NO_BEACON_DATA, BEACON_SYMPTOMS, FAILING, UNHEARD, HELD_UP
         ],
         says: ("{detail}"),
         remedy: "Start the beacon node's execution client or let it sync, and check the engine address and the JWT secret.",
@@ -422,12 +423,12 @@ reasons! {
     "doppelganger_check" DoppelgangerCheck { watched: usize, alive: usize, are_most_silent: bool } => {
         is: Obstacle, fault: Nobody, stops: Signing, urgency: Ticket, fitness: Fitness::unable_if(*are_most_silent),
         explains: [],
-        says: ("{}", observed(*watched, *alive)),
+        says: ("{}", doppelganger_sentence(*watched, *alive)),
         remedy: "Wait two epochs. If it lasts, a validator runs elsewhere: find that instance and stop it.",
     }
     /// Reactivated shares leave out the rest of this epoch.
     "sitting_out" SittingOut => {
-        // No other machine may vote in an epoch that this one sits out for safety.
+        // No other machine may attest in an epoch that this one skips for safety.
         is: Obstacle, fault: Nobody, stops: Signing, urgency: None, fitness: Eligible,
         explains: [],
         says: ("the shares were reactivated and attest from the next epoch, in case they already attested elsewhere in this epoch: wait"),
@@ -435,7 +436,7 @@ reasons! {
     }
     /// A subnet's peers bring no messages, though some are being sent.
     "subnet_deaf" SubnetDeaf { detail: String } => {
-        // No obstacle: a stranger can arrange it, for 32 epochs at most.
+        // Not an obstacle: a stranger can cause it, for up to 32 epochs.
         is: Note, fault: Network, stops: SomeDuties, urgency: Page, fitness: Eligible,
         explains: [&[C::StandbyCutOff, C::DutiesFailing, C::CommitteeNotHeard, C::NoCommitteeWorks], HELD_UP],
         says: ("{detail}"),
@@ -521,7 +522,8 @@ reasons! {
         remedy: "Wait for the next epoch.",
     }
 
-    // Results. They only impair a machine: it hands over to one without obstacles, and takes over again whenever no machine is better off.
+    // Duty results only impair a machine: it hands over to one without obstacles, and takes over again
+    // whenever no machine is fitter.
 
     /// A cause is over, and no attestation has failed since.
     "recovering" Recovering { after: Code, until: Slot } => {
@@ -632,11 +634,11 @@ reasons! {
         remedy: "Remove it from committees.acknowledged and run `capstan reload`, or its next failure stays silent.",
     }
 
-    // What stops no duty, or those of some owners alone.
+    // Reasons that stop no duties, or only some owners'.
 
     /// The journal takes no writes.
     "journal_failed" JournalFailed { why: String } => {
-        // It costs no duty, and the machine that took over might.
+        // No duty is lost, whereas a failover might lose some.
         is: Obstacle, fault: ThisMachine, stops: Records, urgency: Page, fitness: Eligible,
         explains: [],
         says: (
@@ -659,7 +661,7 @@ reasons! {
         says: (
             "slashing brake engaged: no attestations or blocks are signed here for {} of the owner {owner}; when nothing else signs with its \
              keys, run `capstan release-brake {owner}`",
-            counted(*validators, "validator")
+            pluralize(*validators, "validator")
         ),
         remedy: "Have the owner stop whatever else signs with its keys, then run `capstan release-brake OWNER`.",
     }
@@ -670,7 +672,7 @@ reasons! {
         says: (
             "slashing not confirmed, so it engages no brake: a beacon node reports it for {}, such as {first}, and neither signatures nor \
              another beacon node prove it; check a block explorer and the beacon nodes",
-            counted(*count, "validator")
+            pluralize(*count, "validator")
         ),
         remedy: "Look the validator up in a block explorer. If it is not slashed, replace that beacon node.",
     }
@@ -807,7 +809,8 @@ reasons! {
         says: ("validators cannot be looked up, so exits and slashings are not seen: {why}"),
         remedy: "Check the beacon node, and that no gateway in front of it refuses the request.",
     }
-    /// Shares were activated without the justified epoch, which matters only on a chain that stops justifying.
+    /// Shares were activated without the justified epoch, which matters only on a chain that stops
+    /// justifying.
     "justified_epoch_awaited" JustifiedEpochAwaited { count: usize } => {
         is: Note, fault: BeaconNode, stops: Nothing, urgency: None, fitness: Eligible,
         explains: [],
@@ -823,7 +826,7 @@ reasons! {
         explains: [],
         says: (
             "{} waiting for a proof, {proven} proven: {detail}{}",
-            counted(*waiting, "share"),
+            pluralize(*waiting, "share"),
             if *proven > 0 { ". If an owner removes such a validator, the proven shares of all other owners wait too" } else { "" }
         ),
         remedy: "Add a source with proofs to checkpoint.sources, or a client with old receipts to execution.history_urls. See CHECKPOINTS.md.",
@@ -832,7 +835,7 @@ reasons! {
     "fee_recipient_unproven" FeeRecipientUnproven { owners: usize } => {
         is: Note, fault: NotKnown, stops: Nothing, urgency: None, fitness: Eligible,
         explains: [],
-        says: ("only the checkpoint names the fee recipient of {}", counted(*owners, "owner")),
+        says: ("only the checkpoint names the fee recipient of {}", pluralize(*owners, "owner")),
         remedy: "Add a source with proofs to checkpoint.sources, set execution.history_urls, or have the owner set the fee recipient again. See CHECKPOINTS.md.",
     }
     /// The audit has found the registry's checkpoint to be wrong.
@@ -904,7 +907,7 @@ reasons! {
     "others_hold_up_duties" OthersHoldUpDuties { failures: Failures, operators: Vec<OperatorId> } => {
         is: Note, fault: OtherOperators, stops: SomeDuties, urgency: Ticket, fitness: Eligible,
         explains: [],
-        says: ("other operators hold up duties: {failures}; contact operators {}", listed(operators)),
+        says: ("other operators hold up duties: {failures}; contact operators {}", join_operators(operators)),
         remedy: "Contact the named operators. `capstan duty` shows what was heard of each, and when.",
     }
     /// Recent attestations failed or were late, though every operator was heard.
@@ -934,7 +937,7 @@ reasons! {
         // No obstacle: anybody can register a validator that never passes, because it runs elsewhere.
         is: Note, fault: Nobody, stops: SomeDuties, urgency: None, fitness: Eligible,
         explains: [],
-        says: ("{}", observed(*watched, *alive)),
+        says: ("{}", doppelganger_sentence(*watched, *alive)),
         remedy: "Wait two epochs. If it lasts, tell the owner that the validator runs elsewhere.",
     }
     /// A validator was registered with a share that this operator cannot use.
@@ -985,7 +988,7 @@ reasons! {
 }
 
 impl Reason {
-    /// The committee that it is about.
+    /// The affected committee, if any.
     #[must_use]
     pub fn committee(&self) -> Option<&Committee> {
         if let Self::CommitteeNoQuorum { committee }
@@ -1013,9 +1016,9 @@ impl Reason {
     }
 }
 
-/// The sentence for so many further reasons of a code, if it is one of which strangers can cause any number.
+/// The summary of `count` more reasons with this code, if strangers can cause any number of them.
 #[allow(clippy::wildcard_enum_match_arm, reason = "the configuration bounds all others")]
-pub(crate) fn further(code: Code, count: usize) -> Option<String> {
+pub(crate) fn overflow_sentence(code: Code, count: usize) -> Option<String> {
     let committees = |what: &str| Some(format!("{count} more committees {what}"));
     match code {
         C::CommitteeNoQuorum => committees("have no quorum"),
@@ -1029,7 +1032,7 @@ pub(crate) fn further(code: Code, count: usize) -> Option<String> {
         )),
         C::SlashingBrake => Some(format!(
             "slashing brake engaged for {}: see `capstan status --json`",
-            counted(count, "more owner")
+            pluralize(count, "more owner")
         )),
         _ => None,
     }

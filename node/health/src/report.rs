@@ -1,39 +1,42 @@
-//! The sum of all reasons: whether the node is ready, and what to name first.
+//! Combines all reasons: whether the node is ready, and what to list first.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use types::{CommitteeId, OperatorId};
 
-use crate::reasons::further;
+use crate::reasons::overflow_sentence;
 use crate::{Code, Fault, Fitness, Reason, Role};
 
-/// Of a code that strangers can multiply, so many reasons are named. One more cause counts the rest.
-const NAMED: usize = 3;
+/// Reasons listed per code that strangers can cause without limit. One more entry counts the rest.
+const MAX_NAMED: usize = 3;
 
-/// A reason among the others.
+/// One entry of a report.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Cause {
     /// Its kind.
     pub code: Code,
-    /// For people.
+    /// The text.
     pub sentence: String,
     /// Whether it makes the node unready; otherwise it is a note.
     pub is_obstacle: bool,
-    /// The root cause that it follows from, which stands before it in the report. `None` if it is a root cause itself.
+    /// The root cause of this entry, which is listed before it in the report. `None` if it is a root cause
+    /// itself.
     pub explained_by: Option<Code>,
-    /// How it is told under that root cause. Its sentence ends with advice, which misleads where another party has to act.
+    /// The text shown under the root cause. `sentence` ends with advice, which misleads if another party has
+    /// to act.
     pub consequence: Option<String>,
-    /// What it means for a standby group.
+    /// Its effect on standby elections.
     pub fitness: Fitness,
     /// The operators that it blames.
     pub operators: Vec<OperatorId>,
-    /// The committee that it is about.
+    /// The affected committee, if any.
     pub committee: Option<CommitteeId>,
 }
 
 impl Cause {
-    /// One that a tool has found by its own tests, and tells in its own words. It means nothing to a standby group.
+    /// Creates a cause that a tool found by its own checks, with its own text. It has no effect on a standby
+    /// group.
     #[must_use]
     pub const fn new(code: Code, sentence: String, role: Role) -> Self {
         Self {
@@ -52,8 +55,8 @@ impl Cause {
 /// The health of a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Report {
-    /// First the root causes of obstacles, then the obstacles that follow from them, then the root causes among the notes, then all other
-    /// notes. Within each of these, the most urgent first.
+    /// First the root causes of obstacles, then the obstacles that follow from them, then the root causes
+    /// among the notes, then all other notes. Within each of these, the most urgent first.
     pub causes: Vec<Cause>,
 }
 
@@ -63,7 +66,7 @@ impl Report {
     pub fn of(mut causes: Vec<Cause>) -> Self {
         causes.sort_by_key(|cause| cause.code);
         let roots = roots(&causes, |cause| cause.code, |_, _| Some(0));
-        arrange(causes, &roots, |_| None)
+        sort_into_report(causes, &roots, |_| None)
     }
 
     /// Whether there is no obstacle.
@@ -72,35 +75,36 @@ impl Report {
         self.obstacles().next().is_none()
     }
 
-    /// Whether a reason of this kind is among them.
+    /// Whether the report has a cause with `code`.
     #[must_use]
     pub fn has(&self, code: Code) -> bool {
         self.causes.iter().any(|cause| cause.code == code)
     }
 
-    /// What makes the node unready.
+    /// Causes of not being ready.
     pub fn obstacles(&self) -> impl Iterator<Item = &Cause> {
         self.causes.iter().filter(|cause| cause.is_obstacle)
     }
 
-    /// All the rest.
+    /// The others.
     pub fn notes(&self) -> impl Iterator<Item = &Cause> {
         self.causes.iter().filter(|cause| !cause.is_obstacle)
     }
 
-    /// What a standby group is told: another machine might not suffer from it.
+    /// Causes sent to the standby group: another machine may be unaffected.
     pub fn unfit(&self) -> impl Iterator<Item = &Cause> {
         self.causes.iter().filter(|cause| cause.fitness > Fitness::Eligible)
     }
 
-    /// The worst of all.
+    /// Worst fitness.
     #[must_use]
     pub fn fitness(&self) -> Fitness {
         self.causes.iter().map(|cause| cause.fitness).max().unwrap_or_default()
     }
 }
 
-/// Sorts reasons into a report. Their order matters only among those of one code, where the most important belong first.
+/// Sorts reasons into a report. Their order matters only among those of one code, where the most important
+/// belong first.
 ///
 /// A reason that another explains is marked, never dropped, and only while that other one holds.
 #[must_use]
@@ -111,7 +115,7 @@ pub fn judge(mut reasons: Vec<Reason>, role: Role) -> Report {
     report(&reasons, &roots, role)
 }
 
-/// The report of reasons that are ordered by code, and have these [`roots`].
+/// Builds the report from reasons sorted by code, and their [`roots`].
 pub(crate) fn report(reasons: &[Reason], roots: &[usize], role: Role) -> Report {
     let cause = |reason: &Reason| Cause {
         fitness: reason.fitness(),
@@ -119,13 +123,15 @@ pub(crate) fn report(reasons: &[Reason], roots: &[usize], role: Role) -> Report 
         committee: reason.committee().map(|committee| committee.id),
         ..Cause::new(reason.code(), String::new(), role)
     };
-    // Of hundreds of committees only a few are named, so only those are put into words.
-    arrange(reasons.iter().map(cause).collect(), roots, |place| reasons.get(place).map(Reason::to_string))
+    // Only a few of possibly hundreds of committees are listed, so format only those.
+    sort_into_report(reasons.iter().map(cause).collect(), roots, |place| {
+        reasons.get(place).map(Reason::to_string)
+    })
 }
 
-/// For each of these, which are ordered by code, the place of its root cause: its own if nothing explains it.
+/// Returns the index of each item's root cause: its own if nothing explains it. `all` is sorted by code.
 ///
-/// `onset` says when the first began, if it explains the second. Of several causes the earliest counts.
+/// `onset(cause, effect)` is when `cause` began, if it explains `effect`. The earliest cause wins.
 pub(crate) fn roots<T>(all: &[T], code: fn(&T) -> Code, onset: impl Fn(&T, &T) -> Option<u64>) -> Vec<usize> {
     let mut roots: Vec<usize> = Vec::with_capacity(all.len());
     for kind in all.chunk_by(|one, other| code(one) == code(other)) {
@@ -141,33 +147,33 @@ pub(crate) fn roots<T>(all: &[T], code: fn(&T) -> Code, onset: impl Fn(&T, &T) -
     roots
 }
 
-/// Puts causes with these [`roots`] in the order of a report. `words` may give the sentence of the one at a place.
-fn arrange(causes: Vec<Cause>, roots: &[usize], words: impl Fn(usize) -> Option<String>) -> Report {
+/// Sorts causes with these [`roots`] into report order. `words` may return the sentence for an index.
+fn sort_into_report(causes: Vec<Cause>, roots: &[usize], words: impl Fn(usize) -> Option<String>) -> Report {
     let codes: Vec<Code> = causes.iter().map(|cause| cause.code).collect();
     let of_obstacles: BTreeSet<usize> =
         causes.iter().zip(roots).filter(|(cause, _)| cause.is_obstacle).map(|(_, root)| *root).collect();
-    let mark = |(place, (cause, root)): (usize, (Cause, &usize))| {
+    let rank = |(place, (cause, root)): (usize, (Cause, &usize))| {
         let explained_by = codes.get(*root).copied().filter(|_| *root != place);
         (cause.is_obstacle || of_obstacles.contains(&place), place, Cause { explained_by, ..cause })
     };
-    let mut ranked: Vec<(bool, usize, Cause)> = causes.into_iter().zip(roots).enumerate().map(mark).collect();
+    let mut ranked: Vec<(bool, usize, Cause)> = causes.into_iter().zip(roots).enumerate().map(rank).collect();
     ranked.sort_by_key(|(leads, _, cause)| {
         (!leads, cause.explained_by.is_some(), Reverse(cause.code.urgency()))
     });
 
     let (mut totals, mut seen) = (BTreeMap::new(), BTreeMap::new());
     for code in &codes {
-        count(&mut totals, *code);
+        increment(&mut totals, *code);
     }
     let fold = |(_, place, mut cause): (bool, usize, Cause)| {
-        let beyond = count(&mut seen, cause.code).saturating_sub(NAMED);
-        let unnamed = totals.get(&cause.code).map_or(0, |total| total.saturating_sub(NAMED));
-        match further(cause.code, unnamed).filter(|_| beyond > 0) {
+        let beyond = increment(&mut seen, cause.code).saturating_sub(MAX_NAMED);
+        let unnamed = totals.get(&cause.code).map_or(0, |total| total.saturating_sub(MAX_NAMED));
+        match overflow_sentence(cause.code, unnamed).filter(|_| beyond > 0) {
             None => {
                 cause.sentence = words(place).unwrap_or(cause.sentence);
                 Some(cause)
             }
-            // The first of the rest stands for all of it. It is a root cause if any of them is.
+            // The first unlisted cause stands for all. It is a root cause if any of them is.
             Some(sentence) => {
                 (beyond == 1).then(|| Cause { sentence, operators: Vec::new(), committee: None, ..cause })
             }
@@ -184,8 +190,8 @@ fn with_consequence(cause: Cause) -> Cause {
     Cause { consequence: cause.explained_by.map(words), ..cause }
 }
 
-/// Counts one more, and returns how many there are now.
-fn count(counts: &mut BTreeMap<Code, usize>, code: Code) -> usize {
+/// Increments the count of `code` and returns it.
+fn increment(counts: &mut BTreeMap<Code, usize>, code: Code) -> usize {
     let count = counts.entry(code).or_default();
     *count = count.saturating_add(1);
     *count

@@ -1,8 +1,8 @@
-//! The terms in which every reason is described.
+//! The properties that classify every reason.
 
 use serde::{Deserialize, Serialize};
 
-/// What a node is there for.
+/// The mode a node runs in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Role {
     /// It does an operator's duties.
@@ -15,7 +15,7 @@ pub enum Role {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Standing {
     Obstacle,
-    /// To an observer it is a note: that is what it is there to tell.
+    /// Makes an operator unready; an observer only reports it.
     ObstacleOfOperator,
     Note,
 }
@@ -34,7 +34,7 @@ types::named_enum! {
         Signer => "signer",
         /// mev-boost or a relay behind it.
         Relay => "relay",
-        /// The way to the other operators.
+        /// The peer-to-peer network.
         Network => "network",
         /// Operators that the cause names.
         OtherOperators => "other_operators",
@@ -44,9 +44,9 @@ types::named_enum! {
         Etcd => "etcd",
         /// The chain itself.
         Chain => "chain",
-        /// It is how things should be.
+        /// This is expected behavior.
         Nobody => "nobody",
-        /// No measurement tells.
+        /// Cannot be determined.
         NotKnown => "not_known",
     }
 }
@@ -65,7 +65,7 @@ types::named_enum! {
         Signing => "signing",
         /// Every duty.
         AllDuties => "all_duties",
-        /// This machine's taking over in its standby group.
+        /// This machine's ability to take over as standby.
         Failover => "failover",
     }
 }
@@ -83,8 +83,8 @@ types::named_enum! {
     }
 }
 
-/// How fit a machine is to be the active one of a standby group, from best to worst. The lease goes to the best machine. The names are stored
-/// in etcd.
+/// How fit a machine is to be the active one of a standby group, from best to worst. The lease goes to the
+/// best machine. The names are stored in etcd.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Fitness {
@@ -93,7 +93,7 @@ pub enum Fitness {
     Eligible,
     /// It would miss some duties.
     Impaired,
-    /// It has not heard what another machine has: it is cut off, or has just started.
+    /// It lacks messages that another machine has: it is cut off, or just started.
     Unproven,
     /// It would miss most duties.
     Unable,
@@ -102,7 +102,7 @@ pub enum Fitness {
 }
 
 impl Fitness {
-    /// Of a reason that may or may not stop most duties.
+    /// `Unable` if most duties stop, else `Impaired`.
     pub(crate) const fn unable_if(stops_most: bool) -> Self {
         if stops_most { Self::Unable } else { Self::Impaired }
     }

@@ -1,4 +1,5 @@
-//! When each reason began: a cause explains only what began after it, and an obstacle that comes and goes does not make readiness flicker.
+//! Tracks when each reason began: a cause explains only what began after it, and an intermittent obstacle
+//! does not make readiness flap.
 //!
 //! **Bound**: one entry for each code and committee that was seen in the last [`REMEMBERED_SLOTS`] slots.
 
@@ -9,12 +10,12 @@ use types::{CommitteeId, Slot};
 use crate::report::{report, roots};
 use crate::{Aftermath, Code, Fault, Reason, Report, Role};
 
-/// A reason that returns within so many slots counts as having lasted.
+/// A reason that recurs within this many slots counts as continuous.
 const REMEMBERED_SLOTS: u64 = 8;
-/// An obstacle that has returned stays for so many slots after it was last seen.
+/// A recurring obstacle is kept for this many slots after it was last seen.
 const HELD_SLOTS: u64 = 4;
-/// Most guards notice a cause within so many slots, while its consequences may show at once.
-const NOTICE_SLOTS: u64 = 4;
+/// Most guards detect a cause within this many slots, while its effects may show at once.
+const DETECTION_SLOTS: u64 = 4;
 /// A peer or client that hangs is noticed only by a timeout.
 const TIMEOUT_MILLIS: u64 = 60_000;
 /// A deaf subnet is proven by two epochs of silence.
@@ -44,7 +45,7 @@ pub struct Timeline {
     episodes: BTreeMap<(Code, Option<CommitteeId>), Episode>,
 }
 
-/// The time for which one reason has held, in [`Moment::millis`].
+/// The period in which a reason has held, in [`Moment::millis`].
 #[derive(Debug)]
 struct Episode {
     reason: Reason,
@@ -53,13 +54,13 @@ struct Episode {
     last_seen: u64,
     is_present: bool,
     has_returned: bool,
-    /// Since when it has been a root cause. While it is explained, it passes from one cause to the next, as from a client that is down to
-    /// one that syncs.
+    /// When the reason became a root cause. While it is explained, its cause may change, as from a client
+    /// that is down to one that syncs.
     root_since: Option<u64>,
 }
 
-fn key(reason: &Reason) -> (Code, Option<CommitteeId>) {
-    // Which committee stands for all may change while none works.
+fn episode_key(reason: &Reason) -> (Code, Option<CommitteeId>) {
+    // The committee named in `NoCommitteeWorks` may change.
     let committee = reason.committee().filter(|_| reason.code() != Code::NoCommitteeWorks);
     (reason.code(), committee.map(|committee| committee.id))
 }
@@ -67,9 +68,10 @@ fn key(reason: &Reason) -> (Code, Option<CommitteeId>) {
 impl Timeline {
     /// As [`crate::judge`], with what earlier calls have seen. Call it at least once in a slot.
     pub fn judge(&mut self, mut reasons: Vec<Reason>, role: Role, now: Moment) -> Report {
-        // The end of a later cause says nothing of failures that began before it.
+        // The end of a later cause does not explain failures that preceded it.
         let episodes = &self.episodes;
-        let is_explained = |one: &Reason| episodes.get(&key(one)).is_none_or(|it| it.root_since.is_none());
+        let is_explained =
+            |one: &Reason| episodes.get(&episode_key(one)).is_none_or(|it| it.root_since.is_none());
         let recovering = self.aftermath.look(&reasons, now.slot).filter(|recovering| {
             reasons.iter().any(|other| recovering.explains(other) && is_explained(other))
         });
@@ -83,7 +85,7 @@ impl Timeline {
         let roots = roots(&reasons, Reason::code, |cause, effect| self.onset(cause, effect, now));
         let mut is_root = BTreeMap::new();
         for (place, (reason, root)) in reasons.iter().zip(&roots).enumerate() {
-            *is_root.entry(key(reason)).or_insert(true) &= place == *root;
+            *is_root.entry(episode_key(reason)).or_insert(true) &= place == *root;
         }
         for (key, episode) in &mut self.episodes {
             let since = episode.root_since.unwrap_or(now.millis);
@@ -95,7 +97,7 @@ impl Timeline {
     fn record(&mut self, reasons: &[Reason], now: Moment) {
         let oldest = now.millis.saturating_sub(now.slots(REMEMBERED_SLOTS));
         self.episodes.retain(|_, episode| episode.is_present || episode.last_seen >= oldest);
-        let present: BTreeMap<_, _> = reasons.iter().map(|reason| (key(reason), reason)).collect();
+        let present: BTreeMap<_, _> = reasons.iter().map(|reason| (episode_key(reason), reason)).collect();
         for (key, episode) in &mut self.episodes {
             let is_present = present.contains_key(key);
             episode.has_returned |= is_present && !episode.is_present;
@@ -104,7 +106,7 @@ impl Timeline {
         for (key, reason) in present {
             let episode = self.episodes.entry(key).or_insert_with(|| Episode {
                 reason: reason.clone(),
-                began: now.millis.saturating_sub(proven_age(reason, now)),
+                began: now.millis.saturating_sub(proven_age_millis(reason, now)),
                 last_seen: now.millis,
                 is_present: true,
                 has_returned: false,
@@ -114,12 +116,13 @@ impl Timeline {
         }
     }
 
-    /// When `cause` began, if it explains `effect`. A committee that died earlier comes after the causes on this node.
+    /// When `cause` began, if it explains `effect`. A committee that died earlier ranks after causes on this
+    /// node.
     fn onset(&self, cause: &Reason, effect: &Reason, now: Moment) -> Option<u64> {
-        let began = self.episodes.get(&key(cause)).filter(|_| cause.explains(effect))?.began;
-        // The verdict on a committee takes longer than any guard needs to notice a cause.
-        let slack = if effect.committee().is_some() { 0 } else { notice_millis(cause, now) };
-        let effect = self.episodes.get(&key(effect))?;
+        let began = self.episodes.get(&episode_key(cause)).filter(|_| cause.explains(effect))?.began;
+        // Judging a committee takes longer than any guard needs to detect a cause.
+        let slack = if effect.committee().is_some() { 0 } else { detection_delay_millis(cause, now) };
+        let effect = self.episodes.get(&episode_key(effect))?;
         let rank =
             if cause.committee().is_some() { began.max(effect.began.saturating_add(1)) } else { began };
         effect.root_since.is_none_or(|since| began.saturating_sub(slack) <= since).then_some(rank)
@@ -137,9 +140,9 @@ impl Episode {
     }
 }
 
-/// For how many milliseconds a reason has held by its own evidence.
+/// A reason's age in milliseconds, according to its own evidence.
 #[allow(clippy::wildcard_enum_match_arm, reason = "most reasons have no such evidence")]
-fn proven_age(reason: &Reason, now: Moment) -> u64 {
+fn proven_age_millis(reason: &Reason, now: Moment) -> u64 {
     match reason {
         Reason::ExecutionStalled { age } | Reason::ChainHalted { age } => {
             age.seconds.unwrap_or(0).saturating_mul(1_000)
@@ -153,8 +156,8 @@ fn proven_age(reason: &Reason, now: Moment) -> u64 {
 
 /// How long a cause may have held before its guard noticed.
 #[allow(clippy::wildcard_enum_match_arm, reason = "most guards take the usual time")]
-fn notice_millis(cause: &Reason, now: Moment) -> u64 {
-    let usual = now.slots(NOTICE_SLOTS);
+fn detection_delay_millis(cause: &Reason, now: Moment) -> u64 {
+    let usual = now.slots(DETECTION_SLOTS);
     match cause.code() {
         // These were measured in the very duties that they explain.
         Code::BeaconNodeSlow | Code::SignerSlow | Code::DiskSlow | Code::EtcdSlow => u64::MAX,
@@ -163,7 +166,7 @@ fn notice_millis(cause: &Reason, now: Moment) -> u64 {
         | Code::ExecutionUnavailable
         | Code::SignerDown
         | Code::EtcdUnavailable => usual.max(TIMEOUT_MILLIS),
-        // It begins when a cause ends.
+        // Begins when a cause ends.
         Code::Recovering => 0,
         _ => usual,
     }

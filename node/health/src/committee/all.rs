@@ -1,4 +1,4 @@
-//! All committees of a node, and what they mean for the node.
+//! The health of all committees, and its effect on the node.
 
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -8,19 +8,20 @@ use types::CommitteeId;
 use super::{Committee, State};
 use crate::Reason;
 
-/// The verdicts of one slot.
+/// All committees' health.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Committees {
     /// By id.
     all: Vec<Arc<Committee>>,
-    /// Made once, as the status is asked for many times in a slot.
+    /// Cached: the status is requested many times per slot.
     reasons: Vec<Reason>,
     any_works: bool,
 }
 
 impl Committees {
-    /// `is_early` says that the node has not watched long enough for each committee to have had a duty. One that is not judged yet may then
-    /// be one that works: a stranger's dead committee with many validators is judged sooner than a good one with few.
+    /// `is_early` means that not every committee may have had a duty since startup. One that is not judged
+    /// yet may then be working: a stranger's dead committee with many validators is judged sooner than a good
+    /// one with few.
     #[must_use]
     pub fn new(committees: impl IntoIterator<Item = Committee>, is_early: bool) -> Self {
         let mut all: Vec<_> = committees.into_iter().map(Arc::new).collect();
@@ -37,25 +38,26 @@ impl Committees {
         Self { all, reasons, any_works }
     }
 
-    /// All of them, by id.
+    /// Iterates by id.
     pub fn iter(&self) -> impl Iterator<Item = &Committee> {
         self.all.iter().map(|one| &**one)
     }
 
-    /// One of them.
+    /// Finds by id.
     #[must_use]
     pub fn get(&self, id: CommitteeId) -> Option<&Committee> {
         let place = self.all.binary_search_by_key(&id, |one| one.id).ok()?;
         self.all.get(place).map(|one| &**one)
     }
 
-    /// What there is to say, the largest committees first.
+    /// Health reasons, the largest committees first.
     #[must_use]
     pub fn reasons(&self) -> &[Reason] {
         &self.reasons
     }
 
-    /// Whether a failed duty of this committee says nothing of the node: it is acknowledged, or it is dead while another works.
+    /// Whether this committee's failed duties are not the node's fault: it is acknowledged, or dead while
+    /// another works.
     #[must_use]
     pub fn explains_failures(&self, id: CommitteeId) -> bool {
         self.get(id).is_some_and(|one| one.is_excused() || (self.any_works && one.health.state.is_dead()))
@@ -70,7 +72,7 @@ fn reason(one: &Arc<Committee>) -> Option<Reason> {
         (State::NotHeard | State::NeverDecides | State::NoQuorum, true) => {
             Reason::CommitteeAcknowledged { committee }
         }
-        // Soon after a start the last operator may only not have been heard yet.
+        // Just after startup, the last operator may not have been heard yet.
         (State::NeedsEveryone, false) if one.health.silent.is_empty() => return None,
         (State::NeedsEveryone, false) => Reason::CommitteeNeedsEveryone { committee },
         (State::NotHeard, false) => Reason::CommitteeNotHeard { committee },

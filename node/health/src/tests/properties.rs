@@ -88,7 +88,8 @@ fn mending_the_first_cause_again_and_again_names_every_reason_in_the_end() {
 
 #[test]
 fn what_stops_all_signing_makes_a_machine_unable_but_for_the_known_exceptions() {
-    // Another machine would fare no better, or cannot see it; or the failing writes and the registry's age are what counts.
+    // Another machine would fare no better, or cannot see it; or the failing writes and the registry's age
+    // are what counts.
     let exceptions = [
         Code::DiskFull,
         Code::RegistryStorageFailed,
