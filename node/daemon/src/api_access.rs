@@ -1,4 +1,4 @@
-//! What protects the API, and what a configuration leaves open.
+//! The API's token and TLS, and warnings about exposed ports.
 
 use std::net::IpAddr;
 use std::path::Path;
@@ -14,7 +14,7 @@ use crate::events;
 
 /// Token and certificate of the API, with their files read.
 pub struct ApiAccess {
-    /// `None` if reading needs none.
+    /// `None` if reads are open.
     pub(crate) token: Option<Token>,
     pub(crate) tls: Option<Arc<ServerConfig>>,
 }
@@ -23,7 +23,7 @@ impl ApiAccess {
     /// Reads the files that the section names.
     ///
     /// # Errors
-    /// One cannot be used.
+    /// A file is unusable.
     pub fn read(api: &ApiSection) -> anyhow::Result<Self> {
         let token =
             api.token_file.as_deref().filter(|_| api.require_token).map(required_token).transpose()?;
@@ -33,7 +33,7 @@ impl ApiAccess {
     }
 }
 
-/// The token in a file, for an API that answers nobody without it.
+/// Reads the token for an API that requires it for all requests.
 pub(crate) fn required_token(file: &Path) -> anyhow::Result<Token> {
     let text = events::token(file)?;
     if is_placeholder(&text) {
@@ -44,7 +44,8 @@ pub(crate) fn required_token(file: &Path) -> anyhow::Result<Token> {
     Ok(Token::new(&text))
 }
 
-/// Whether the whole token is what a shell, a template or a reader was to fill in. A random one may hold any of these signs.
+/// Whether the whole token is a placeholder like `${NAME}` or `<NAME>`. A random token may contain any of
+/// these characters.
 fn is_placeholder(token: &str) -> bool {
     let is_name = |name: &str| {
         name.bytes().all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit() || byte == b'_')
@@ -54,7 +55,7 @@ fn is_placeholder(token: &str) -> bool {
         || brackets.iter().any(|(open, close)| token.starts_with(open) && token.ends_with(close))
 }
 
-/// What other machines can read or overhear. No start is refused for it: a firewall or a proxy may see to it.
+/// Warnings about ports open to other machines. They never stop startup: a firewall or proxy may guard them.
 #[must_use]
 pub fn warnings(NodeConfig { api, metrics, .. }: &NodeConfig) -> Vec<String> {
     let is_exposed = |listen: IpAddr| !listen.to_canonical().is_loopback();
@@ -71,7 +72,7 @@ pub fn warnings(NodeConfig { api, metrics, .. }: &NodeConfig) -> Vec<String> {
     let of_api = lack.filter(|_| is_exposed(api.listen)).map(|lack| {
         format!("the API listens beyond loopback ({}) without {lack} (API-ACCESS.md)", api.listen)
     });
-    // That port is there to be open, but whoever demands a token may think that it is covered.
+    // This port is meant to be open, but a user who requires a token may think it is covered.
     let of_metrics = metrics.address().filter(|address| api.require_token && is_exposed(address.ip())).map(|address| {
         format!("metrics.port listens beyond loopback ({address}) without token or TLS: restrict it with a firewall, or scrape the API's port (API-ACCESS.md)")
     });

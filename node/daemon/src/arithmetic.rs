@@ -1,8 +1,8 @@
-//! Which arithmetic signs with the shares: decided once, at the start of a node or a signer, and logged.
+//! Chooses and logs the BLS arithmetic for share signatures, once at the startup of a node or signer.
 
 use crypto::bls::{FastArithmetic, SelfTestError};
 
-/// What the operator asked for.
+/// The configured arithmetic.
 #[derive(Debug, Clone, Copy)]
 pub struct Choice {
     /// `safety.fast_arithmetic` or `--fast-arithmetic`.
@@ -12,7 +12,8 @@ pub struct Choice {
 }
 
 impl Choice {
-    /// The faster arithmetic, if it is chosen and passes its self-test; `None` is plain `blst`. Blocks for the time of the test.
+    /// The faster arithmetic, if it is chosen and passes its self-test; `None` is plain `blst`. Blocks for
+    /// the time of the test.
     #[must_use]
     pub fn decide(self) -> Option<FastArithmetic> {
         self.decide_by(|| FastArithmetic::self_test(&mut rand::rng()))

@@ -1,4 +1,4 @@
-//! The background proof of the registry as the node meets it: when it gives way, and what is told of it.
+//! The registry's background proof (audit) in the node: when it pauses, and how it is reported.
 
 use std::sync::Arc;
 
@@ -16,9 +16,10 @@ use crate::config::NodeConfig;
 use crate::errors::usage;
 use crate::setup::execution_urls;
 
-/// Percent of a slot with a proposal in which its block is fetched and imported: at 12 s, until a second after votes are due.
+/// Percent of a proposal's slot spent fetching and importing its block: at 12 s, until 1 s after attestations
+/// are due.
 const PROPOSING_UNTIL: u64 = 42;
-/// Percent of such a slot from which the next block is built, if that is ours too.
+/// Percent into a proposal's slot from which our next block is built.
 const BUILDING_FROM: u64 = 75;
 
 /// Whether the execution client builds or imports a block of ours.
@@ -28,12 +29,12 @@ pub(crate) fn near_proposals(clock: SlotClock, overview: Arc<ArcSwapOption<Overv
         let millis = unix_millis().saturating_sub(clock.slot_start_ms(now));
         let percent = millis.saturating_mul(100) / clock.rules().network.slot_millis().max(1);
         let proposes = |slot| overview.has_own_proposal(slot) == Some(true);
-        is_near(percent, proposes(now), proposes(now.next()))
+        is_near_proposal(percent, proposes(now), proposes(now.next()))
     })
 }
 
 /// A third of each slot stays free even if all blocks are ours, as on a small network.
-const fn is_near(percent: u64, proposes: bool, proposes_next: bool) -> bool {
+const fn is_near_proposal(percent: u64, proposes: bool, proposes_next: bool) -> bool {
     if proposes {
         percent < PROPOSING_UNTIL || (proposes_next && percent >= BUILDING_FROM)
     } else {
@@ -41,7 +42,7 @@ const fn is_near(percent: u64, proposes: bool, proposes_next: bool) -> bool {
     }
 }
 
-/// For the status.
+/// The API's form.
 pub(crate) fn status(audit: &Audit) -> api::Audit {
     api::Audit {
         state: audit.state.name().to_owned(),
@@ -52,7 +53,7 @@ pub(crate) fn status(audit: &Audit) -> api::Audit {
     }
 }
 
-/// What stays unproven, if only the setting keeps the proof from running.
+/// Reports what stays unproven if only configuration blocks the audit.
 pub(crate) fn reason(known: &Completeness, is_proven: bool) -> Option<Reason> {
     let audit = known.audit.filter(|audit| audit.state.is_withheld())?;
     let open = if known.checkpoint.is_some_and(|basis| basis.finding == registry::Finding::Unread) {
@@ -65,7 +66,8 @@ pub(crate) fn reason(known: &Completeness, is_proven: bool) -> Option<Reason> {
     Some(Reason::AuditNotRunning { detail: format!("{open}, since the audit {}", status(&audit)) })
 }
 
-/// Why the registry in use may lack events, if there is a sign of it. An operator that `is_idle` cannot tell that it has nothing to do.
+/// Why the registry may lack events, if there is a sign of it. If `is_idle`, the missing events may hide all
+/// our validators.
 pub(crate) fn doubt(known: &Completeness, is_idle: bool) -> Option<Reason> {
     let detail = if known.lacks_logs {
         "an execution client's log index lacks contract events"
@@ -75,7 +77,8 @@ pub(crate) fn doubt(known: &Completeness, is_idle: bool) -> Option<Reason> {
         return None;
     };
     let detail = detail.to_owned();
-    // Anybody can make an invalid registration, and without a proof that would keep the node unready for ever.
+    // Anybody can make an invalid registration, and without a proof that would keep the node unready for
+    // ever.
     let is_stuck = |audit: Audit| audit.state.is_withheld() || audit.state == AuditState::NoHistory;
     let is_obstacle = is_idle && (known.lacks_logs || !known.audit.is_some_and(is_stuck));
     Some(if is_obstacle {
@@ -85,8 +88,8 @@ pub(crate) fn doubt(known: &Completeness, is_idle: bool) -> Option<Reason> {
     })
 }
 
-/// What a node with this configuration would do about a whole history, and what that would take. It asks for about 600 headers and the receipts of
-/// 16 blocks, and reads nothing of the data directory.
+/// Estimates the state and cost of auditing the whole history with this configuration. Requests about 600
+/// headers and the receipts of 16 blocks, and does not read the data directory.
 ///
 /// # Errors
 /// No execution client gives a sample.
@@ -107,8 +110,9 @@ mod tests {
 
     #[test]
     fn the_slot_before_a_proposal_and_its_first_part_are_left_to_it() {
-        let busy =
-            |proposes, next| (0..100).filter(|percent| is_near(*percent, proposes, next)).collect::<Vec<_>>();
+        let busy = |proposes, next| {
+            (0..100).filter(|percent| is_near_proposal(*percent, proposes, next)).collect::<Vec<_>>()
+        };
         assert_eq!((busy(false, false).len(), busy(false, true).len()), (0, 100));
         assert_eq!(busy(true, false), (0..42).collect::<Vec<_>>());
         assert_eq!(busy(true, true), (0..42).chain(75..100).collect::<Vec<_>>());

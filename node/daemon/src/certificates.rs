@@ -1,12 +1,13 @@
-//! The node's own TLS certificates as causes. Nothing else shows their end on this side: it is the other side that refuses them.
+//! Health reasons for the node's own TLS certificates. Nothing else shows their expiry here: it is the peer
+//! that rejects them.
 
 use common::time::{iso8601, unix_seconds};
 use health::Reason;
 
-/// Public authorities renew a month ahead, so a renewal has failed by then.
+/// Public CAs renew a month ahead, so renewal has failed by this point.
 const WARNING_SECONDS: u64 = 14 * 24 * 3_600;
 
-/// One for each certificate that this process has loaded, and that has expired or soon will.
+/// A reason for each loaded certificate that has expired or will expire soon.
 #[must_use]
 pub fn reasons() -> Vec<Reason> {
     let now = unix_seconds();

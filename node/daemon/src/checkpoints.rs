@@ -1,4 +1,4 @@
-//! Checkpoints as the node meets them: fetched for the registry, served on the API, written for a command.
+//! Registry checkpoints in the node: fetched for the registry, served on the API, written by a command.
 
 mod supply;
 
@@ -18,11 +18,11 @@ pub use self::supply::{show, write};
 use crate::config::NodeConfig;
 use crate::errors::usage;
 
-/// The sources of the configuration, as the registry asks them.
+/// Fetches checkpoints from the configured sources.
 pub(crate) struct Fetcher {
     sources: Option<Sources>,
     rules: Arc<NetworkRules>,
-    /// Of the last checkpoint that was fetched: how many sources named it, and at most a few warnings for each source.
+    /// For the last fetched checkpoint: how many sources offered it, and at most a few warnings per source.
     last: Mutex<(usize, Vec<String>)>,
 }
 
@@ -75,16 +75,16 @@ impl CheckpointSource for Fetcher {
     }
 }
 
-/// What a running node has to do with checkpoints.
+/// A node's checkpoint fetching and serving.
 pub struct Checkpoints {
     fetcher: Arc<Fetcher>,
-    /// If it serves any.
+    /// Set if serving.
     pub(crate) supply: Option<Arc<Supply>>,
 }
 
 impl Checkpoints {
-    /// Gives the follower what the configuration has in place of old blocks.
-    pub(crate) fn equip(
+    /// Configures the follower's history clients and checkpoint sources.
+    pub(crate) fn configure_follower(
         config: &NodeConfig,
         rules: &Arc<NetworkRules>,
         registry: &Registry,
@@ -96,7 +96,7 @@ impl Checkpoints {
             config.execution.history_urls.iter().map(|url| url.parse()).collect();
         follower = follower
             .with_history_urls(&history.map_err(|error| usage(format!("execution.history_urls: {error}")))?);
-        // `trust_shares` also holds for a checkpoint whose sources are no longer named.
+        // `trust_shares` also applies to a checkpoint whose sources are now unset.
         if fetcher.sources.is_some() || rests_on_checkpoint(&registry.completeness().borrow()) {
             follower = follower.with_checkpoints(Arc::clone(&fetcher) as _, unproven_shares(config));
         }
@@ -106,7 +106,7 @@ impl Checkpoints {
         Ok((Self { fetcher, supply: Supply::of(config, rules)? }, follower))
     }
 
-    /// What an operator should know of the checkpoint and its sources.
+    /// Health reasons about the checkpoint and its sources.
     pub(crate) fn reasons(&self, registry: &Registry, rules: &NetworkRules) -> Vec<Reason> {
         let wrong = basis(registry, rules).filter(api::Basis::is_wrong);
         let wrong = wrong.map(|basis| Reason::CheckpointWrong { detail: format!("the registry {basis}") });
@@ -117,7 +117,7 @@ impl Checkpoints {
         warnings.into_iter().map(|detail| Reason::CheckpointWarning { detail }).chain(wrong).collect()
     }
 
-    /// Those for the API, if they are served.
+    /// The API's checkpoints, if served.
     pub(crate) fn served(&self, registry: &Registry, node: &str) -> Option<Arc<dyn api::Checkpoints>> {
         let (registry, node) = (registry.clone(), node.to_owned());
         Some(Arc::new(Served { supply: self.supply.clone()?, registry, node }))
@@ -128,7 +128,7 @@ fn rests_on_checkpoint(known: &Completeness) -> bool {
     known.checkpoint.is_some_and(|basis| basis.finding == Finding::Unread)
 }
 
-/// Why the operator signs nothing, if that is because all its shares wait for their proofs or the audit.
+/// The reason that nothing is signed, if all shares are waiting for their proofs or the audit.
 pub(crate) fn obstacle(registry: &Registry) -> Option<Reason> {
     let set = registry.set();
     (set.proofs.waiting > 0 && set.own_active().next().is_none()).then_some(Reason::CheckpointAudit)

@@ -1,4 +1,4 @@
-//! What is checked, and what the user is told, when a database is opened.
+//! The checks and messages around opening a database.
 
 use std::fs::{self, File};
 use std::io;
@@ -15,18 +15,20 @@ pub(crate) const LOST_HISTORY_REMEDY: &str = "put the newest copy of `history.re
  this operator is running, move `registry` and `history.lock` away: every share is then reactivated at the current epoch. A machine in a \
  standby group starts with an empty data directory instead";
 
-/// Says on standard error if opening migrated the database `file` in `folder`. Commands do not print the store's log.
-pub fn note_migration(was_migrated: bool, file: DatabaseFile, folder: &Path, out: impl Reporter + Copy) {
+/// Reports on standard error if opening migrated the database `file` in `dir`. Commands do not print the
+/// store's log.
+pub fn note_migration(was_migrated: bool, file: DatabaseFile, dir: &Path, out: impl Reporter + Copy) {
     if was_migrated {
         out.note(format_args!(
             "note: the {} database in {} was migrated to a newer schema: older versions of Capstan can no longer open it",
             file.label(),
-            folder.display()
+            dir.display()
         ));
     }
 }
 
-/// The signing history that the shares of this registry were armed in (layout: `migrations/registry`). `None` if it has no shares.
+/// The signing history that the shares of this registry were armed in (layout: `migrations/registry`). `None`
+/// if it has no shares.
 pub fn bound_history(registry: &RegistryDb) -> anyhow::Result<Option<HistoryVersion>> {
     let Some(row) = registry.get(RegistryTable::Binding, b"history")? else { return Ok(None) };
     if registry.rows(RegistryTable::Shares, &[])?.is_empty() {
@@ -39,67 +41,70 @@ pub fn bound_history(registry: &RegistryDb) -> anyhow::Result<Option<HistoryVers
     Ok(Some(history_version.ok_or(RegistryError::Layout { table: "binding" })?))
 }
 
-/// Whether the folder has no history although its lock file or its registry tells of one.
-fn is_history_lost(folder: &Path) -> anyhow::Result<bool> {
-    if when_free(folder, HistoryDb::is_lost)? {
+/// Whether the history is missing from `dir` though its lock file or registry expects it.
+fn is_history_lost(dir: &Path) -> anyhow::Result<bool> {
+    if when_free(dir, HistoryDb::is_lost)? {
         return Ok(true);
     }
-    if folder.join("history.redb").symlink_metadata().is_ok() {
+    if dir.join("history.redb").symlink_metadata().is_ok() {
         return Ok(false);
     }
-    match when_free(folder, RegistryDb::open_existing) {
+    match when_free(dir, RegistryDb::open_existing) {
         Err(StoreError::Missing { .. }) => Ok(false),
         registry => Ok(bound_history(&registry?)?.is_some()),
     }
 }
 
-/// Refuses to begin a history where one was lost: an empty one would erase the witness of the last commit, and be saved by the next backup.
-pub fn refuse_lost_history(folder: &Path, remedy: &str) -> anyhow::Result<()> {
-    if is_history_lost(folder)? { Err(lost_history(folder, remedy)) } else { Ok(()) }
+/// Fails if the signing history was lost: a new, empty one would erase the record of the last commit, and be
+/// saved by the next backup.
+pub fn refuse_lost_history(dir: &Path, remedy: &str) -> anyhow::Result<()> {
+    if is_history_lost(dir)? { Err(lost_history_error(dir, remedy)) } else { Ok(()) }
 }
 
 /// Opens the slashing protection database for a service. Blocks while a command has it open.
-pub fn open_history(folder: &Path) -> anyhow::Result<HistoryDb> {
-    when_free(folder, HistoryDb::open).map_err(unopened)
+pub fn open_history(dir: &Path) -> anyhow::Result<HistoryDb> {
+    when_free(dir, HistoryDb::open).map_err(unopened)
 }
 
-fn lost_history(folder: &Path, remedy: &str) -> anyhow::Error {
-    decide(format!("the slashing protection database is missing from {}: {remedy}", folder.display()))
+fn lost_history_error(dir: &Path, remedy: &str) -> anyhow::Error {
+    decide(format!("the slashing protection database is missing from {}: {remedy}", dir.display()))
 }
 
 fn is_absent(path: &Path) -> bool {
     path.symlink_metadata().is_err_and(|error| error.kind() == io::ErrorKind::NotFound)
 }
 
-/// Moving the registry away too is how an operator decides for a new history.
-pub(crate) fn has_registry(folder: &Path) -> bool {
-    !is_absent(&folder.join(DatabaseFile::Registry.name()))
+/// An operator opts for a new history by moving the registry away too.
+pub(crate) fn has_registry(dir: &Path) -> bool {
+    !is_absent(&dir.join(DatabaseFile::Registry.name()))
 }
 
-/// Whether an operator's start would miss the slashing protection database. Opens and locks nothing, so where only the registry could tell,
-/// the answer is a warning.
+/// Checks whether startup would find the slashing protection database missing. Opens and locks nothing, so
+/// returns a warning where only the registry could tell.
 ///
 /// # Errors
 /// The lock file records commits to a database that is gone.
-pub fn look_for_history(folder: &Path) -> anyhow::Result<Option<&'static str>> {
-    if !has_registry(folder) || !is_absent(&folder.join("history.redb")) {
+pub fn look_for_history(dir: &Path) -> anyhow::Result<Option<&'static str>> {
+    if !has_registry(dir) || !is_absent(&dir.join("history.redb")) {
         return Ok(None);
     }
-    if HistoryDb::witnessed(folder).is_some() {
-        return Err(lost_history(folder, LOST_HISTORY_REMEDY));
+    if HistoryDb::witnessed(dir).is_some() {
+        return Err(lost_history_error(dir, LOST_HISTORY_REMEDY));
     }
     Ok(Some(
         "the data directory has a registry but no history.redb; the node refuses to start if that registry has shares",
     ))
 }
 
-/// Copies the history of the data folder `from` into `to`, and opens the copy. That needs no lock and changes nothing.
+/// Copies the history from data directory `from` to `to`, and opens the copy. Needs no lock and changes
+/// nothing.
 ///
 /// # Errors
 /// As [`HistoryDb::open_existing`]. A copy from the middle of a commit fails its verification.
 pub fn open_history_copy(from: &Path, to: &Path) -> Result<HistoryDb, StoreError> {
     let copy = |name: &str| io::copy(&mut File::open(from.join(name))?, &mut File::create(to.join(name))?);
-    // The lock file names the last commit. It is copied first, so that a copy which lacks that commit is refused.
+    // The lock file names the last commit. It is copied first, so that a copy which lacks that commit is
+    // refused.
     if copy("history.lock").is_err() {
         let _absent = fs::remove_file(to.join("history.lock"));
     }
@@ -111,8 +116,8 @@ pub fn open_history_copy(from: &Path, to: &Path) -> Result<HistoryDb, StoreError
     }
 }
 
-/// What to say of a history that cannot be opened. A disk that is full or failing may work at the next start. Whatever else the engine fails
-/// with may mean a file that is none of its own any more; the file is irreplaceable, so an operator must look.
+/// Classifies a failure to open the history. A full or failing disk may work at the next start. Any other
+/// engine error may mean that the file is damaged; it is irreplaceable, so an operator must look at it.
 pub fn unopened(error: StoreError) -> anyhow::Error {
     if !matches!(error, StoreError::Engine { .. }) || error.may_pass() {
         return error.into();
@@ -159,8 +164,8 @@ mod tests {
                 .downcast_ref()
                 .is_some_and(|error: &StoreError| !error.operator_must_decide())
         );
-        let folder = tempfile::tempdir().unwrap();
-        std::fs::write(folder.path().join("history.redb"), [7; 8192]).unwrap();
-        assert!(unopened(HistoryDb::open(folder.path()).err().unwrap()).is::<crate::errors::Decision>());
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::write(dir.path().join("history.redb"), [7; 8192]).unwrap();
+        assert!(unopened(HistoryDb::open(dir.path()).err().unwrap()).is::<crate::errors::Decision>());
     }
 }

@@ -1,6 +1,6 @@
-//! Subnets on which gossip does not work: one look in each slot at what the operator has heard and at the network's peers. What is found is
-//! logged and kept for the status, and has the network search for other peers. None of it makes the node unready: anybody can register a
-//! committee whose other operators are dead. Why these rules: `node/decisions/0150-deafness.md`.
+//! Detects subnets on which gossip fails, by checking received messages and peers once per slot. Problems are
+//! logged, kept for the status, and start a search for other peers. None makes the node unready: anybody can
+//! register a committee whose other operators are dead. Rationale: `node/decisions/0150-deafness.md`.
 
 #[cfg(test)]
 mod tests;
@@ -18,24 +18,25 @@ use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
 use self::trouble::Trouble;
-use self::watch::{Facts, Watch};
+use self::watch::{SubnetMonitor, SubnetSample};
 
-/// What the last look has found, the gravest first.
+/// The latest subnet problems, the worst first.
 #[derive(Debug, Clone, Default)]
 pub struct Deafness(Arc<ArcSwap<Vec<Trouble>>>);
 
 impl Deafness {
-    /// The part of the status.
+    /// The API's subnet list.
     pub(crate) fn troubled(&self) -> Vec<api::TroubledSubnet> {
         self.0.load().iter().map(Trouble::status).collect()
     }
 
-    /// One for each troubled subnet.
+    /// A reason per troubled subnet.
     pub(crate) fn reasons(&self) -> Vec<Reason> {
         self.0.load().iter().map(Trouble::reason).collect()
     }
 
-    /// Runs until the node stops. It also tells the operator whose silence means nothing: where it is deaf, and what is `acknowledged`.
+    /// Runs until the node stops. Also tells the operator which silence to discount: on deaf subnets, and of
+    /// `acknowledged` committees.
     pub(crate) async fn run(
         self,
         clock: SlotClock,
@@ -44,7 +45,7 @@ impl Deafness {
         acknowledged: Arc<ArcSwap<BTreeSet<types::CommitteeId>>>,
         stop: CancellationToken,
     ) -> anyhow::Result<()> {
-        let mut watch = Watch::new(Arc::clone(&clock.rules().network));
+        let mut watch = SubnetMonitor::new(Arc::clone(&clock.rules().network));
         while stop.run_until_cancelled(clock.sleep_to_mid_next_slot()).await.is_some() {
             let now = clock.slot();
             let (fork, overview) = (clock.rules().network.fork_at(now), overview.load_full());
@@ -52,13 +53,13 @@ impl Deafness {
             let asked = overview.clone();
             let hearing =
                 spawn_blocking(move || asked.map(|overview| overview.subnet_activity(fork))).await?;
-            // A network that has stopped is on no topic.
+            // A stopped network reports no topics.
             let peers = network.topics().await.unwrap_or_default();
             let facts = hearing.into_iter().flatten().map(|(subnet, hearing)| {
                 let topic = Topic { fork, subnet };
-                Facts { topic, hearing, peers: peers.get(&topic).copied().unwrap_or_default() }
+                SubnetSample { topic, hearing, peers: peers.get(&topic).copied().unwrap_or_default() }
             });
-            let look = watch.look(now, facts);
+            let look = watch.check(now, facts);
             let deaf = look.troubles.iter().filter(|one| one.code() == api::SubnetProblem::Deaf);
             let deaf: BTreeSet<_> = deaf.map(|one| one.topic.subnet).collect();
             if let Some(overview) = overview {
@@ -74,14 +75,14 @@ impl Deafness {
                     ?subnets,
                     "searching for other peers: these subnets lack a mesh or their committees' messages"
                 );
-                // Nor does it search.
+                // Fails once stopped.
                 let _ = network.seek(look.seek).await;
             }
         }
         Ok(())
     }
 
-    /// Tells what begins, changes and ends.
+    /// Stores `troubles` and logs changes.
     fn replace(&self, troubles: Vec<Trouble>) {
         let now = Arc::new(troubles);
         let before = self.0.swap(Arc::clone(&now));

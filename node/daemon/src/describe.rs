@@ -1,4 +1,5 @@
-//! What a report says of a node's settings and clients. A running node makes it itself, since only it knows its flags and variables.
+//! A node's settings and client versions, for a report. A running node builds it, since only it knows its
+//! flags and variables.
 
 mod settings;
 
@@ -16,13 +17,13 @@ use crate::config::{Loaded, NodeConfig};
 use crate::setup::rules;
 use crate::tasks::remote_signer::ConfiguredSigner;
 
-/// No client is waited for longer.
+/// Cap on a client's timeout.
 const MAX_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A node's settings, and the programs that it works with. It holds no secret.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Description {
-    /// The version of the program that made it.
+    /// Capstan's version.
     pub version: String,
     /// Where the API listens.
     pub api: SocketAddr,
@@ -32,16 +33,16 @@ pub struct Description {
     pub clients: Vec<ClientVersion>,
 }
 
-/// What one client calls itself.
+/// One client's version.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct ClientVersion {
     /// `beacon node`, `execution client`, `history client` or `signer`.
     pub kind: String,
     /// Scheme, host and port; none for the signer, whose version names it.
     pub address: Option<String>,
-    /// Its answer.
+    /// Its reply.
     pub version: Option<String>,
-    /// Why there is none.
+    /// The error, if any.
     pub problem: Option<String>,
 }
 
@@ -50,17 +51,17 @@ impl Description {
     pub async fn of(loaded: &Loaded, timeout: Duration) -> Self {
         let (config, timeout) = (&loaded.config, timeout.min(MAX_TIMEOUT));
         let secrets = &secrets(config);
-        let beacon_nodes = urls(&config.beacon.urls).map(|url| async move {
-            ask("beacon node", Some(&url), beacon::version(&url, timeout), timeout, secrets).await
+        let beacon_nodes = parse_urls(&config.beacon.urls).map(|url| async move {
+            query_version("beacon node", Some(&url), beacon::version(&url, timeout), timeout, secrets).await
         });
-        let current = urls(&config.execution.urls).map(|url| ("execution client", url));
-        let old = urls(&config.execution.history_urls).map(|url| ("history client", url));
+        let current = parse_urls(&config.execution.urls).map(|url| ("execution client", url));
+        let old = parse_urls(&config.execution.history_urls).map(|url| ("history client", url));
         let execution = current.chain(old).map(|(kind, url)| async move {
-            ask(kind, Some(&url), Box::pin(Probe::version(&url, timeout)), timeout, secrets).await
+            query_version(kind, Some(&url), Box::pin(Probe::version(&url, timeout)), timeout, secrets).await
         });
         let (beacon_nodes, execution) = (join_all(beacon_nodes), join_all(execution));
         let (beacon_nodes, execution, signer) =
-            tokio::join!(beacon_nodes, execution, Box::pin(signer(config, timeout, secrets)));
+            tokio::join!(beacon_nodes, execution, Box::pin(signer_version(config, timeout, secrets)));
         Self {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             api: SocketAddr::new(config.api.listen, config.api.port),
@@ -70,11 +71,11 @@ impl Description {
     }
 }
 
-fn urls(texts: &[String]) -> std::vec::IntoIter<Url> {
+fn parse_urls(texts: &[String]) -> std::vec::IntoIter<Url> {
     texts.iter().filter_map(|text| text.parse().ok()).collect::<Vec<_>>().into_iter()
 }
 
-async fn signer(config: &NodeConfig, timeout: Duration, secrets: &Secrets) -> Option<ClientVersion> {
+async fn signer_version(config: &NodeConfig, timeout: Duration, secrets: &Secrets) -> Option<ClientVersion> {
     let section = &config.signer;
     if section.address.is_none() && section.socket.is_none() && section.web3signer_url.is_none() {
         return None;
@@ -85,10 +86,10 @@ async fn signer(config: &NodeConfig, timeout: Duration, secrets: &Secrets) -> Op
         let signer = signer.ok_or("its settings cannot be used: run `capstan doctor`")?;
         signer.probe().await.map(|(what, _)| what).map_err(|error| format!("{error:#}"))
     };
-    Some(ask("signer", None, probe, timeout, secrets).await)
+    Some(query_version("signer", None, probe, timeout, secrets).await)
 }
 
-async fn ask(
+async fn query_version(
     kind: &str,
     url: Option<&Url>,
     question: impl Future<Output = Result<String, String>>,
@@ -105,7 +106,7 @@ async fn ask(
     }
 }
 
-/// The secrets in the addresses of a configuration.
+/// Collects the secrets in the configured URLs.
 #[must_use]
 pub fn secrets(config: &NodeConfig) -> Secrets {
     let mut secrets = Secrets::default();

@@ -10,21 +10,21 @@ use health::{Disk, Space};
 
 /// The pause between two measurements.
 const PAUSE: Duration = Duration::from_secs(1);
-/// An older measurement is not known to hold.
-const MOST_AGE: Duration = Duration::from_secs(30);
+/// An older measurement counts as unknown.
+const MAX_AGE: Duration = Duration::from_secs(30);
 
-/// The latest measurement. A thread of its own takes it, since a file system that hangs must not hold up the duties' runtime or a standby group's
-/// election. The thread ends with this value.
+/// The latest free space measurement. It has its own thread, since a hanging file system must not block
+/// duties or a standby election. The thread ends when this is dropped.
 pub struct Disks(Arc<ArcSwap<(Instant, Vec<Disk>)>>);
 
 impl Disks {
     /// Measures now, and then in the background.
     pub(crate) fn watch(data_dir: &Path) -> std::io::Result<Self> {
         let data_dir = data_dir.to_owned();
-        Self::watch_by(move || measure(&data_dir))
+        Self::watch_with(move || measure(&data_dir))
     }
 
-    fn watch_by(mut measure: impl FnMut() -> Vec<Disk> + Send + 'static) -> std::io::Result<Self> {
+    fn watch_with(mut measure: impl FnMut() -> Vec<Disk> + Send + 'static) -> std::io::Result<Self> {
         let latest = Arc::new(ArcSwap::from_pointee((Instant::now(), measure())));
         let watched = Arc::downgrade(&latest);
         std::thread::Builder::new().name("disks".to_owned()).spawn(move || {
@@ -39,17 +39,18 @@ impl Disks {
 
     /// Never waits.
     pub(crate) fn latest(&self) -> Vec<Disk> {
-        self.at(Instant::now())
+        self.latest_at(Instant::now())
     }
 
-    fn at(&self, now: Instant) -> Vec<Disk> {
+    fn latest_at(&self, now: Instant) -> Vec<Disk> {
         let (taken, disks) = &**self.0.load();
-        let is_fresh = now.saturating_duration_since(*taken) <= MOST_AGE;
+        let is_fresh = now.saturating_duration_since(*taken) <= MAX_AGE;
         disks.iter().map(|disk| Disk { space: disk.space.filter(|_| is_fresh), ..disk.clone() }).collect()
     }
 }
 
-/// The file system of the data folder, and then that of the signing history if a link or a mount puts it on another.
+/// Measures the data directory's file system, then the signing history's if a link or mount puts it on
+/// another.
 #[must_use]
 pub fn measure(data_dir: &Path) -> Vec<Disk> {
     let history = data_dir.join("history.redb");
@@ -74,7 +75,7 @@ fn space(path: &Path) -> Option<Space> {
     })
 }
 
-/// The part of the status.
+/// The disk, for the API.
 pub(crate) fn status(disk: Disk) -> api::Disk {
     api::Disk {
         holds: if disk.holds_data { "data" } else { "history" }.to_owned(),
@@ -92,27 +93,27 @@ mod tests {
 
     #[test]
     fn the_size_is_that_of_df_and_a_history_elsewhere_is_measured_there() {
-        let folder = tempfile::tempdir().unwrap();
+        let dir = tempfile::tempdir().unwrap();
         let holds = || -> Vec<_> {
-            measure(folder.path()).iter().map(|disk| (disk.holds_data, disk.holds_history)).collect()
+            measure(dir.path()).iter().map(|disk| (disk.holds_data, disk.holds_history)).collect()
         };
         assert_eq!(holds(), [(true, true)]);
-        let df = std::process::Command::new("df").arg("-Pk").arg(folder.path()).output().unwrap();
+        let df = std::process::Command::new("df").arg("-Pk").arg(dir.path()).output().unwrap();
         let df = String::from_utf8(df.stdout).unwrap();
         let kib: u64 = df.lines().nth(1).unwrap().split_whitespace().nth(1).unwrap().parse().unwrap();
-        assert_eq!(measure(folder.path())[0].space.unwrap().total_bytes.div_ceil(1024), kib);
+        assert_eq!(measure(dir.path())[0].space.unwrap().total_bytes.div_ceil(1024), kib);
 
-        std::os::unix::fs::symlink("/dev/null", folder.path().join("history.redb")).unwrap();
+        std::os::unix::fs::symlink("/dev/null", dir.path().join("history.redb")).unwrap();
         assert_eq!(holds(), [(true, false), (false, true)]);
     }
 
     #[test]
     fn a_file_system_that_hangs_holds_nobody_up_and_becomes_unmeasured() {
-        let folder = tempfile::tempdir().unwrap();
-        let mut first = Some(measure(folder.path()));
+        let dir = tempfile::tempdir().unwrap();
+        let mut first = Some(measure(dir.path()));
         let (hangs, is_hanging) = std::sync::mpsc::sync_channel(1);
         let (_release, released) = std::sync::mpsc::sync_channel::<()>(1);
-        let disks = Disks::watch_by(move || {
+        let disks = Disks::watch_with(move || {
             first.take().unwrap_or_else(|| {
                 hangs.send(()).unwrap();
                 released.recv().unwrap_err();
@@ -122,15 +123,15 @@ mod tests {
         .unwrap();
         is_hanging.recv().unwrap();
         let taken = disks.0.load().0;
-        assert!(disks.at(taken + MOST_AGE)[0].space.is_some());
-        let reason = disks.at(taken + MOST_AGE + PAUSE).remove(0).reason();
+        assert!(disks.latest_at(taken + MAX_AGE)[0].space.is_some());
+        let reason = disks.latest_at(taken + MAX_AGE + PAUSE).remove(0).reason();
         assert_eq!(reason.map(|reason| reason.code()), Some(health::Code::DiskUnmeasured));
     }
 
     #[test]
-    fn a_folder_that_is_gone_is_not_taken_for_one_with_room() {
-        let folder = tempfile::tempdir().unwrap();
-        let reason = measure(&folder.path().join("gone")).remove(0).reason();
+    fn a_directory_that_is_gone_is_not_taken_for_one_with_room() {
+        let dir = tempfile::tempdir().unwrap();
+        let reason = measure(&dir.path().join("gone")).remove(0).reason();
         assert_eq!(reason.map(|reason| reason.code()), Some(health::Code::DiskUnmeasured));
     }
 }

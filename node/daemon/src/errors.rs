@@ -1,6 +1,6 @@
-//! The errors after which starting again does not help. The program gives each kind its exit code.
+//! Errors that a restart does not fix. The program gives each kind its own exit code.
 
-/// An operator must choose: wrong network, wrong key, damaged or foreign history, a second live copy.
+/// An operator must decide: wrong network or key, damaged or foreign history, a duplicate instance.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct Decision(pub String);

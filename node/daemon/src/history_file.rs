@@ -1,6 +1,7 @@
 //! Reads a slashing protection file (EIP-3076) as the validator clients write it.
 //!
-//! Only the highest epochs and slot of each entry count, so only these are kept: the history of years takes no more memory than a minimal one.
+//! Only the highest epochs and slot of each entry count, so only these are kept: the history of years takes
+//! no more memory than a minimal one.
 
 use std::collections::BTreeMap;
 use std::io::BufReader;
@@ -17,14 +18,14 @@ use vault::interchange::{Entry, Interchange, Metadata, SignedAttestation, Signed
 
 use crate::errors::usage;
 
-/// No document is longer: the whole history of some ten thousand keys fits.
+/// Maximum file size; the full history of some ten thousand keys fits.
 const MAX_DOCUMENT: u64 = 1 << 30;
-/// Up to this length a document is read whole, so that a fault can be explained from its text.
+/// Files up to this size are read whole, so that a parse error can be explained from the text.
 const READ_WHOLE: u64 = 16 << 20;
 const NOT_DELETED: &str = "the validator client failed to delete a key, so it may still sign and its slashing protection data may be missing: delete all keys \
  again, and import that response";
 
-/// The document in a file, with one block and one vote an entry at most.
+/// Reads the file, keeping at most one block and attestation per entry.
 ///
 /// # Errors
 /// The file cannot be read, or holds something else.
@@ -48,7 +49,7 @@ pub fn read(path: &Path) -> anyhow::Result<Interchange> {
 }
 
 fn parse(text: &str) -> Result<Document, String> {
-    /// What a client's key manager answers when keys are deleted.
+    /// A key manager's response to a request to delete keys.
     #[derive(Deserialize)]
     struct Deleted {
         #[serde(default)]
@@ -70,7 +71,8 @@ fn parse(text: &str) -> Result<Document, String> {
     })
 }
 
-/// Here and below, a list may be `null`, as Go writes an empty one. It may not be left out: its name could be mistyped.
+/// Here and below, a list may be `null`, as Go writes an empty one. It may not be missing: its name could be
+/// mistyped.
 #[derive(Deserialize)]
 struct Document {
     metadata: Head,
@@ -109,14 +111,14 @@ impl From<Signed> for Entry {
     }
 }
 
-/// Members besides the numbers. A signing root is not needed, so it may be anything.
-type Others = BTreeMap<String, IgnoredAny>;
+/// An item's other JSON fields. The signing root is unused, so it may be anything.
+type OtherFields = BTreeMap<String, IgnoredAny>;
 
 #[derive(Deserialize)]
 struct Block {
     slot: Option<MaybeQuoted<u64>>,
     #[serde(flatten)]
-    others: Others,
+    others: OtherFields,
 }
 
 #[derive(Deserialize)]
@@ -124,42 +126,42 @@ struct Vote {
     source_epoch: Option<MaybeQuoted<u64>>,
     target_epoch: Option<MaybeQuoted<u64>>,
     #[serde(flatten)]
-    others: Others,
+    others: OtherFields,
 }
 
-/// Something that was signed, with `N` numbers.
-trait Item<const N: usize> {
+/// A signed item with `N` slot or epoch fields.
+trait SignedItem<const N: usize> {
     const NAMES: [&'static str; N];
 
-    fn parts(self) -> ([Option<MaybeQuoted<u64>>; N], Others);
+    fn parts(self) -> ([Option<MaybeQuoted<u64>>; N], OtherFields);
 }
 
-impl Item<1> for Block {
+impl SignedItem<1> for Block {
     const NAMES: [&'static str; 1] = ["slot"];
 
-    fn parts(self) -> ([Option<MaybeQuoted<u64>>; 1], Others) {
+    fn parts(self) -> ([Option<MaybeQuoted<u64>>; 1], OtherFields) {
         ([self.slot], self.others)
     }
 }
 
-impl Item<2> for Vote {
+impl SignedItem<2> for Vote {
     const NAMES: [&'static str; 2] = ["source_epoch", "target_epoch"];
 
-    fn parts(self) -> ([Option<MaybeQuoted<u64>>; 2], Others) {
+    fn parts(self) -> ([Option<MaybeQuoted<u64>>; 2], OtherFields) {
         ([self.source_epoch, self.target_epoch], self.others)
     }
 }
 
-/// The highest of each number in a list; none if it is empty.
-fn highest<'de, D: Deserializer<'de>, T: Item<N> + Deserialize<'de>, const N: usize>(
+/// Each field's maximum over a list; `None` if it is empty.
+fn highest<'de, D: Deserializer<'de>, T: SignedItem<N> + Deserialize<'de>, const N: usize>(
     from: D,
 ) -> Result<Option<[u64; N]>, D::Error> {
-    from.deserialize_any(Highest::<T, N>(PhantomData))
+    from.deserialize_any(HighestVisitor::<T, N>(PhantomData))
 }
 
-struct Highest<T, const N: usize>(PhantomData<T>);
+struct HighestVisitor<T, const N: usize>(PhantomData<T>);
 
-impl<'de, T: Item<N> + Deserialize<'de>, const N: usize> Visitor<'de> for Highest<T, N> {
+impl<'de, T: SignedItem<N> + Deserialize<'de>, const N: usize> Visitor<'de> for HighestVisitor<T, N> {
     type Value = Option<[u64; N]>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -206,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn every_clients_export_gives_the_same_marks() {
+    fn every_clients_export_gives_the_same_watermarks() {
         let clean =
             document(&json!([{ "slot": "90" }]), &json!([{ "source_epoch": "4", "target_epoch": "8" }]));
         let expected: Interchange = serde_json::from_value(clean.clone()).unwrap();
@@ -226,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_that_may_be_a_mark_is_passed_over() {
+    fn nothing_that_may_be_a_watermark_is_passed_over() {
         let with = |votes| document(&json!([]), &votes).to_string();
         let statuses = json!([{ "status": "deleted" }, { "status": "error", "message": "locked" }]);
         for (text, told) in [

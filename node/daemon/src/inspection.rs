@@ -1,4 +1,4 @@
-//! What a start would make of the data directory: its own steps, on copies of the databases.
+//! Checks the data directory by running the startup steps on copies of the databases.
 //!
 //! Opening a database locks, repairs and migrates it, and a check may do none of that to the original.
 
@@ -29,40 +29,40 @@ use crate::tasks::takeover;
 /// An operator's key, as far as this machine has it.
 #[derive(Clone)]
 pub struct Keys {
-    /// Its identity.
+    /// Public key.
     pub public: OperatorPublicKey,
     /// `None` if a remote signer has it.
     pub secret: Option<Arc<OperatorPrivateKey>>,
 }
 
 impl Keys {
-    /// Those of a configuration; an observer has none.
+    /// Opens the keys; `None` for an observer.
     ///
     /// # Errors
-    /// As at a start.
+    /// As at startup.
     pub fn open(config: &NodeConfig, out: impl Reporter + Copy) -> anyhow::Result<Option<Self>> {
         let secret = open_operator_key(config, out)?.map(Arc::new);
         let public = secret.as_ref().map(|key| key.public_key().clone()).or(stated_public_key(config)?);
         Ok(public.map(|public| Self { public, secret }))
     }
 
-    /// What decrypts shares here.
+    /// The local share decryptor.
     #[must_use]
     pub fn opener(&self) -> Option<Arc<dyn ShareOpener>> {
         self.secret.clone().map(|secret| secret as _)
     }
 }
 
-/// A registry that a start would go on from.
+/// The registry that startup would resume.
 #[derive(Debug)]
 pub struct Stored {
     /// The last block that it has read.
     pub block: u64,
-    /// Ours, if it was registered by then.
+    /// Our id, if registered by then.
     pub operator: Option<OperatorId>,
     /// Validators whose share signs.
     pub signing: BTreeSet<PublicKeyBytes>,
-    /// The other validators of ours that are not liquidated; without a fault where only the remote signer can tell it.
+    /// Our other unliquidated validators; the fault is `None` where only the remote signer can determine it.
     pub not_signing: Vec<(PublicKeyBytes, Option<ShareFault>)>,
     /// How many of `signing` the slashing brake stops.
     pub braked: usize,
@@ -72,24 +72,24 @@ pub struct Stored {
 
 /// Whether a node runs in this data directory.
 #[must_use]
-pub fn is_running(folder: &Path) -> bool {
-    Control::connect(folder).is_ok()
+pub fn is_running(dir: &Path) -> bool {
+    Control::connect(dir).is_ok()
 }
 
-/// Opens copies of the databases in the empty folder `scratch`. `None`: a start would be a first one. A beacon node is waited for
-/// until `patience` is over; without one, what depends on the chain is left out.
+/// Opens copies of the databases in the empty directory `scratch`; `None` means a first start. Waits up to
+/// `max_wait` for a beacon node; without one, chain-dependent checks are skipped.
 ///
 /// # Errors
-/// What a start would end with; or the copies cannot be made, which is no decision ([`crate::errors`]).
+/// The error that startup would hit; or copying fails, which needs no decision ([`crate::errors`]).
 pub async fn inspect(
     config: &NodeConfig,
     rules: &NetworkRules,
     keys: Option<&Keys>,
     scratch: &Path,
-    patience: Duration,
+    max_wait: Duration,
 ) -> anyhow::Result<Option<Stored>> {
     let (from, to, signs) = (config.data_dir.clone(), scratch.to_owned(), keys.is_some());
-    let (has_registry, history) = spawn_blocking(move || copy(&from, &to, signs)).await??;
+    let (has_registry, history) = spawn_blocking(move || copy_databases(&from, &to, signs)).await??;
     let rules = Arc::new(rules.clone());
     let history_version = history.as_ref().map_or_else(
         || Nobody.history_version(),
@@ -97,7 +97,7 @@ pub async fn inspect(
     );
     let brakes = history.as_ref().map(vault::read_pauses).transpose()?.unwrap_or_default();
     if let Some(history) = history {
-        check_history(history, config, &rules, patience).await?;
+        check_history(history, config, &rules, max_wait).await?;
     }
     if !has_registry {
         return Ok(None);
@@ -109,19 +109,19 @@ pub async fn inspect(
         timing: Timing::of(&rules),
         rules,
     };
-    let opener = keys.and_then(Keys::opener).unwrap_or_else(|| Arc::new(Unopened));
-    let armer = Arc::new(Unarmed(history_version));
-    spawn_blocking(move || Ok(stored(&Registry::open(config, opener, armer)?.0, &brakes))).await?
+    let opener = keys.and_then(Keys::opener).unwrap_or_else(|| Arc::new(OfflineSigner));
+    let armer = Arc::new(NoopArmer(history_version));
+    spawn_blocking(move || Ok(summarize_registry(&Registry::open(config, opener, armer)?.0, &brakes))).await?
 }
 
-/// Whether there is a registry, and the history if there is one.
-fn copy(from: &Path, to: &Path, signs: bool) -> anyhow::Result<(bool, Option<HistoryDb>)> {
+/// Returns whether a registry exists, and the history if any.
+fn copy_databases(from: &Path, to: &Path, signs: bool) -> anyhow::Result<(bool, Option<HistoryDb>)> {
     let history = match signs.then(|| open_history_copy(from, to)) {
         None | Some(Err(StoreError::Missing { .. })) => None,
         Some(opened) => Some(opened.map_err(unopened)?),
     };
     match JournalDb::open_view(from, to) {
-        // A start begins a damaged journal anew.
+        // Startup recreates a damaged journal.
         Ok(_) | Err(StoreError::Missing { .. } | StoreError::Damaged { .. } | StoreError::Engine { .. }) => {}
         Err(error) => return Err(error.into()),
     }
@@ -132,12 +132,12 @@ fn copy(from: &Path, to: &Path, signs: bool) -> anyhow::Result<(bool, Option<His
     }
 }
 
-/// Fails if a start could not open it.
+/// Fails if startup could not open it.
 async fn check_history(
     history: HistoryDb,
     config: &NodeConfig,
     rules: &Arc<NetworkRules>,
-    patience: Duration,
+    max_wait: Duration,
 ) -> anyhow::Result<()> {
     let is_in_group = vault::group::replication_position(&history)?.is_some();
     if is_in_group && !config.standby.is_on() {
@@ -145,9 +145,9 @@ async fn check_history(
     }
     let expected = Expectations::of(rules, interchange::stored_genesis_root(&history)?);
     let nodes = BeaconNodes::start(&beacon_settings(config, rules), expected)?;
-    let Ok(spec) = timeout(patience, nodes.chain()).await else { return Ok(()) };
+    let Ok(spec) = timeout(max_wait, nodes.chain()).await else { return Ok(()) };
     let chain = Arc::new(ChainRules::new(Arc::clone(rules), spec?)?);
-    // That of a group opens only with the group's lease.
+    // A group's history opens only with its lease.
     if is_in_group {
         return Ok(());
     }
@@ -156,10 +156,10 @@ async fn check_history(
     Ok(())
 }
 
-fn stored(registry: &Registry, brakes: &[SlashingPause]) -> Option<Stored> {
+fn summarize_registry(registry: &Registry, brakes: &[SlashingPause]) -> Option<Stored> {
     let (set, known) = (registry.set(), *registry.completeness().borrow());
     let checkpoint = known.checkpoint.filter(|basis| basis.finding == Finding::Unread);
-    // Nothing is signed by a snapshot: the history is read as at a first start.
+    // A snapshot is not used for signing: events are read as at a first start.
     if checkpoint.is_none() && known.origin.is_some_and(|origin| origin.finding == Finding::Unread) {
         return None;
     }
@@ -179,10 +179,10 @@ fn stored(registry: &Registry, brakes: &[SlashingPause]) -> Option<Stored> {
     })
 }
 
-/// Stands for a remote signer that is not asked, as at a start while it is down.
-struct Unopened;
+/// Stand-in for a remote signer that is not called, as if it were down.
+struct OfflineSigner;
 
-impl ShareOpener for Unopened {
+impl ShareOpener for OfflineSigner {
     fn check(&self, _: &[u8], _: &PublicKeyBytes) -> Result<Result<ShareKey, ShareFault>, ArmFailed> {
         Err("the remote signer is not asked".into())
     }
@@ -192,10 +192,10 @@ impl ShareOpener for Unopened {
     }
 }
 
-/// Arms nothing, and names this history.
-struct Unarmed(HistoryVersion);
+/// Arms nothing; reports this version.
+struct NoopArmer(HistoryVersion);
 
-impl Armer for Unarmed {
+impl Armer for NoopArmer {
     fn claim(&self, given: &[SharePlace]) -> Result<Vec<SharePlace>, ArmFailed> {
         Nobody.claim(given)
     }

@@ -4,11 +4,12 @@ pub mod network_key;
 pub mod operator_key;
 pub mod password;
 
-/// What to say where [`is_key_itself`].
+/// Error text for [`is_key_itself`].
 pub(crate) const NO_FILE: &str =
     "is a key, but a file path is expected: put the key in a file and give its path";
 
-/// Whether what was given as the name of a key file is a key, as the Go node takes them: PEM, PEM in base64, JSON or hex.
+/// Whether a key file's name is really a key, in a form that the Go node takes: PEM, PEM in base64, JSON or
+/// hex.
 pub(crate) fn is_key_itself(name: &str) -> bool {
     let digits = name.trim_start_matches("0x");
     ["-----BEGIN", "LS0tLS1CRUdJT", "{\""].iter().any(|start| name.starts_with(start))

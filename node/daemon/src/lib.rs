@@ -1,8 +1,8 @@
 //! The running node: everything of `capstan run` but its arguments.
 //!
-//! [`config`] merges the layers of configuration, [`setup`] opens the files that it names, [`wire`] starts the [`tasks`], and [`lifecycle`] stops
-//! them. The tasks share the state in [`node`]. [`view`] answers the API from it, and [`control`] the commands
-//! that act on a running node.
+//! [`config`] merges the layers of configuration, [`setup`] opens the files that it names, [`wire`] starts
+//! the [`tasks`], and [`lifecycle`] stops them. The tasks share the state in [`node`]. [`view`] answers the
+//! API from it, and [`control`] the commands that act on a running node.
 
 pub mod api_access;
 pub mod arithmetic;

@@ -1,8 +1,10 @@
-//! The life of a running node: its tasks are started in the order in which they need each other, and stopped in the opposite order.
+//! The life of a running node: its tasks are started in the order in which they need each other, and stopped
+//! in the opposite order.
 //!
-//! Each task has a token of its own. The node stops on SIGINT or SIGTERM, or when a task ends by itself, which is always an error.
-//! Then the tasks are stopped from the last to the first, each within its budget: what is fed stops before what feeds it, and the
-//! databases, opened first, see every write. A second signal ends the process at once.
+//! Each task has a token of its own. The node stops on SIGINT or SIGTERM, or when a task ends by itself,
+//! which is always an error. Tasks then stop from last to first, each within its timeout: consumers stop
+//! before producers, and the databases, opened first, see every write. A second signal ends the process at
+//! once.
 
 use std::future::Future;
 use std::time::Duration;
@@ -18,20 +20,21 @@ use tokio_util::sync::CancellationToken;
 /// How long a task may take to stop.
 pub(crate) const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Cancels the returned token at the first SIGINT or SIGTERM; the second one ends the process. Call inside a tokio runtime.
+/// Cancels the returned token at the first SIGINT or SIGTERM; the second one ends the process. Call inside a
+/// tokio runtime.
 ///
 /// # Errors
-/// The system does not let signals be caught.
+/// Signal handlers cannot be installed.
 pub fn stop_on_signals() -> anyhow::Result<CancellationToken> {
     let catch = |kind| signal(kind).context("cannot install signal handlers");
     let (mut interrupt, mut terminate) = (catch(SignalKind::interrupt())?, catch(SignalKind::terminate())?);
     let stop = CancellationToken::new();
     let token = stop.clone();
     tokio::spawn(async move {
-        let name = either(&mut interrupt, &mut terminate).await;
+        let name = next_signal(&mut interrupt, &mut terminate).await;
         tracing::info!(signal = name, "stopping; send the signal again to stop immediately");
         token.cancel();
-        let name = either(&mut interrupt, &mut terminate).await;
+        let name = next_signal(&mut interrupt, &mut terminate).await;
         tracing::warn!(signal = name, "stopped immediately");
         crate::logging::finish();
         std::process::exit(1);
@@ -39,7 +42,7 @@ pub fn stop_on_signals() -> anyhow::Result<CancellationToken> {
     Ok(stop)
 }
 
-async fn either(interrupt: &mut Signal, terminate: &mut Signal) -> &'static str {
+async fn next_signal(interrupt: &mut Signal, terminate: &mut Signal) -> &'static str {
     tokio::select! {
         _ = interrupt.recv() => "SIGINT",
         _ = terminate.recv() => "SIGTERM",
@@ -68,7 +71,7 @@ impl Tasks {
         Self { stop, tasks: Vec::new() }
     }
 
-    /// Starts a task that works until its token is cancelled and then has `closing` to come to an end.
+    /// Starts a task that runs until its token is cancelled, and must then stop within `closing`.
     pub fn open<F>(
         &mut self,
         name: &'static str,
@@ -83,7 +86,7 @@ impl Tasks {
         self.tasks.push(RunningTask { name, closing, stop, task });
     }
 
-    /// Starts a task that has [`STOP_TIMEOUT`] to come to an end.
+    /// Starts a task that must stop within [`STOP_TIMEOUT`].
     pub(crate) fn start<F>(&mut self, name: &'static str, work: impl FnOnce(CancellationToken) -> F)
     where
         F: Future<Output = anyhow::Result<()>> + Send + 'static,
@@ -103,16 +106,17 @@ impl Tasks {
     /// Waits until the node is to stop, or a task ends by itself, and stops every task.
     ///
     /// # Errors
-    /// The first failure: of the task that ended by itself, or of one that did not stop well.
+    /// The first failure: of the task that ended by itself, or of one that failed to stop.
     pub async fn run(mut self) -> anyhow::Result<()> {
         let ended = self.wait().await;
         self.close(ended).await
     }
 
-    /// Stops every task, for the reason that `ended` gives. The token given to [`Self::new`] is cancelled first.
+    /// Stops every task, for the reason that `ended` gives. The token given to [`Self::new`] is cancelled
+    /// first.
     ///
     /// # Errors
-    /// `ended`, or else of the first task that did not stop well.
+    /// `ended`, or else the first failure to stop a task.
     pub async fn close(mut self, ended: anyhow::Result<()>) -> anyhow::Result<()> {
         self.stop.cancel();
         let mut first = ended.err();
@@ -127,7 +131,7 @@ impl Tasks {
     }
 
     /// # Errors
-    /// A task ended by itself; it is taken out.
+    /// A task ended by itself; it is removed.
     async fn wait(&mut self) -> anyhow::Result<()> {
         if self.tasks.is_empty() {
             self.stop.cancelled().await;
@@ -139,7 +143,7 @@ impl Tasks {
             (outcome, position, _) = any => (outcome, position),
         };
         let task = self.tasks.remove(position);
-        match result(task.name, outcome) {
+        match task_result(task.name, outcome) {
             Ok(()) => Err(anyhow!("{} exited unexpectedly", task.name)),
             Err(error) => Err(error),
         }
@@ -152,7 +156,7 @@ impl RunningTask {
         match timeout(self.closing, &mut self.task).await {
             Ok(outcome) => {
                 tracing::debug!(task = self.name, "stopped");
-                result(self.name, outcome)
+                task_result(self.name, outcome)
             }
             Err(_) => {
                 self.task.abort();
@@ -162,7 +166,7 @@ impl RunningTask {
     }
 }
 
-fn result(name: &'static str, outcome: Result<anyhow::Result<()>, JoinError>) -> anyhow::Result<()> {
+fn task_result(name: &'static str, outcome: Result<anyhow::Result<()>, JoinError>) -> anyhow::Result<()> {
     match outcome {
         Ok(result) => result.with_context(|| format!("{name} failed")),
         Err(error) => Err(anyhow!("{name} crashed: {error}")),

@@ -1,6 +1,6 @@
 //! Log lines: on standard error, as text or JSON, filtered as configured.
 //!
-//! A thread of its own writes them, so that a reader that stalls stops no duty.
+//! A separate thread writes them, so that a stalled reader stops no duty.
 //!
 //! **Bound**: [`QUEUED_LINES`] wait. Further ones are dropped and counted.
 
@@ -19,8 +19,9 @@ use self::repeats::Repeats;
 use crate::config::{LogFormat, LogSection};
 use crate::errors::usage;
 
-/// What strangers can make the libraries say, line by line, is counted instead (`dropped` in the status), and the store tells of its engine's failures once. The configured filter may ask for more.
-/// At debug level, the WebSocket client prints its address with key and login.
+/// Mutes libraries. Lines that strangers can trigger are counted instead (`dropped` in the status), and the
+/// store logs engine failures once. The configured filter may override this. At debug level, the WebSocket
+/// client prints its URL with key and login.
 const QUIET: &str = "discv5=error,async_nats=off,sled=off,jsonrpsee-client=warn";
 
 /// Some 5 MB.
@@ -30,7 +31,7 @@ const QUEUED_LINES: usize = 16_384;
 static WRITER: std::sync::OnceLock<(ErrorCounter, Mutex<Option<WorkerGuard>>)> = std::sync::OnceLock::new();
 
 static REPEATS: LazyLock<Repeats> = LazyLock::new(Repeats::default);
-/// How often the counts of repeated warnings are looked at.
+/// Interval for checking the counts of repeated warnings.
 const COUNT_INTERVAL: Duration = Duration::from_secs(5);
 
 /// How many lines were dropped because the log was not read.
@@ -38,13 +39,14 @@ pub(crate) fn dropped_lines() -> u64 {
     WRITER.get().map_or(0, |(dropped, _)| dropped.dropped_lines() as u64)
 }
 
-/// Ends logging, and waits up to a second for the lines that are not written yet. Call before the process exits.
+/// Ends logging, and waits up to a second for the lines that are not written yet. Call before the process
+/// exits.
 pub fn finish() {
     REPEATS.log_counts(None);
     drop(WRITER.get().and_then(|(_, thread)| thread.lock().take()));
 }
 
-/// Changes what the process logs.
+/// Changes the log filter.
 pub struct LogFilter(reload::Handle<EnvFilter, Registry>);
 
 impl LogFilter {
@@ -53,8 +55,8 @@ impl LogFilter {
     }
 }
 
-/// Parts that were split off another, by the name that filters may still give them.
-const SPLIT_OFF: [(&str, &str); 7] = [
+/// (old, new) log targets of split crates; filters may use the old name.
+const SPLIT_CRATES: [(&str, &str); 7] = [
     ("app::dkg", "ceremony"),
     ("registry::execution", "execution"),
     ("app", "daemon"),
@@ -64,13 +66,13 @@ const SPLIT_OFF: [(&str, &str); 7] = [
     ("registry", "execution"),
 ];
 
-/// The directives that those parts take over from `level`. They go first, so that its own win.
-fn inherited<'a>(level: &'a str) -> String {
+/// The directives that split-off crates inherit from `level`. They go first, so its own win.
+fn inherited_directives<'a>(level: &'a str) -> String {
     let directives = level
         .split(',')
         .map(|directive| directive.trim().split_once('=').unwrap_or((directive.trim(), "trace")));
     let heirs = |(name, level): (&'a str, &'a str)| {
-        SPLIT_OFF.iter().filter_map(move |(former, part)| {
+        SPLIT_CRATES.iter().filter_map(move |(former, part)| {
             let module =
                 name.strip_prefix(former).filter(|rest| rest.is_empty() || rest.starts_with("::"))?;
             Some(format!("{part}{module}={level},"))
@@ -79,9 +81,9 @@ fn inherited<'a>(level: &'a str) -> String {
     directives.flat_map(heirs).collect()
 }
 
-/// Parts that `level` does not name still warn, so that a mistyped name does not silence the node.
+/// Crates that `level` does not name still warn, so a mistyped name does not silence the node.
 fn filter(level: &str) -> anyhow::Result<EnvFilter> {
-    EnvFilter::try_new(format!("warn,{QUIET},{}{level}", inherited(level)))
+    EnvFilter::try_new(format!("warn,{QUIET},{}{level}", inherited_directives(level)))
         .map_err(|error| usage(format!("log.level is not a valid log filter: {error}")))
 }
 
@@ -139,9 +141,9 @@ mod tests {
 
     #[test]
     fn a_filter_still_covers_what_was_split_off_its_part() {
-        assert_eq!(inherited("warn, registry=debug,api"), "execution=debug,common=trace,");
-        assert_eq!(inherited("info,beacon=debug,apis"), "");
-        assert!(inherited("app::wire=debug").contains("daemon::wire=debug,"));
-        assert!(inherited("registry::execution=debug").starts_with("execution=debug,"));
+        assert_eq!(inherited_directives("warn, registry=debug,api"), "execution=debug,common=trace,");
+        assert_eq!(inherited_directives("info,beacon=debug,apis"), "");
+        assert!(inherited_directives("app::wire=debug").contains("daemon::wire=debug,"));
+        assert!(inherited_directives("registry::execution=debug").starts_with("execution=debug,"));
     }
 }

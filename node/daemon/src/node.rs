@@ -1,7 +1,7 @@
 //! The state that the tasks of a running node share. The API reads it through [`crate::view`].
 //!
-//! The node answers from its start on. The parts that need the chain's genesis and forks are added as [`Known`]
-//! once a beacon node has reported those.
+//! The node answers from its start on. The parts that need the chain's genesis and forks are added as
+//! [`Known`] once a beacon node has reported those.
 
 pub(crate) mod clusters;
 mod reasons;
@@ -53,15 +53,15 @@ pub struct RunningNode {
     pub lost_at_finality: AtomicU64,
     /// The configured display names of operators.
     pub operator_names: ArcSwap<NamesFile>,
-    /// The committees that the operator knows to be dead.
+    /// Committees acknowledged as dead.
     pub acknowledged: Arc<ArcSwap<BTreeSet<CommitteeId>>>,
-    /// The builder settings of single owners.
+    /// Per-owner builder settings.
     pub owner_rules: operator::RulesByOwner,
     /// Free space where the databases are.
     pub disks: Disks,
     /// When the node started.
     pub started: Instant,
-    /// When each of its causes began.
+    /// Health reasons over time.
     pub timeline: Mutex<health::Timeline>,
     /// The estimate of the operator's score, once there is one.
     pub score: ArcSwapOption<api::Score>,
@@ -83,13 +83,13 @@ pub struct Known {
     pub network: NetworkHandle,
     /// This node's libp2p peer id.
     pub peer_id: String,
-    /// The validators that it looks after.
+    /// The validators that it tracks.
     pub selection: operator::ValidatorSelection,
     /// The remote signer, if there is one.
     pub signer: Option<Arc<dyn signer::RemoteSigner>>,
     /// Funds and fees.
     pub accounting: Accounting,
-    /// What its validators earned.
+    /// Validator rewards.
     pub rewards: crate::rewards::Books,
     /// The checkpoints that it starts from and serves.
     pub checkpoints: Checkpoints,
@@ -109,7 +109,7 @@ impl RunningNode {
         self.known.load().as_deref().and_then(Known::operator)
     }
 
-    /// The status of the conductor, once it runs.
+    /// The operator service's status, if running.
     pub(crate) fn conductor(&self) -> Option<operator::Status> {
         self.overview.load_full().map(|overview| overview.status())
     }

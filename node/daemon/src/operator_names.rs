@@ -1,6 +1,6 @@
 //! The file of `api.operator_names_file`: an operator's id and a name on each line.
 //!
-//! Names are a convenience, so nothing here fails: what cannot be read is left out and told.
+//! Names are a convenience, so nothing fails: unreadable input is skipped and reported.
 //!
 //! **Bound**: [`MAX_FILE`] bytes, [`MAX_NAMES`] names.
 
@@ -14,10 +14,10 @@ use types::text::printable;
 const MAX_FILE: u64 = 1 << 20;
 /// Several times the operators of mainnet.
 const MAX_NAMES: usize = 10_000;
-/// Faulty lines that are told.
-const TOLD: usize = 3;
+/// Bad lines to report.
+const MAX_REPORTED: usize = 3;
 const SEPARATORS: [char; 4] = ['=', ':', ',', ';'];
-/// With those that word processors put in their place.
+/// Quote pairs, including word processors' curly ones.
 const QUOTES: [(char, char); 4] = [('"', '"'), ('\'', '\''), ('“', '”'), ('‘', '’')];
 
 /// All names of the file.
@@ -42,7 +42,7 @@ impl NamesFile {
         Self { names, problem: problem.map(told) }
     }
 
-    /// The same for a running node, which logs what is wrong.
+    /// Like `read`, but logs any problem; for a running node.
     pub(crate) fn load(path: Option<&Path>, before: &Self) -> Self {
         let file = Self::read(path, before);
         if let Some(problem) = &file.problem {
@@ -67,7 +67,7 @@ impl NamesFile {
             .map_or_else(|| format!("{} in the file", self.names.len()), |why| format!("warning: {why}"))
     }
 
-    /// The names of these operators: a file may have the whole network's, and the status is asked for often.
+    /// Names of `operators` only: the file may cover the whole network, and the status is requested often.
     pub(crate) fn of(&self, operators: impl Iterator<Item = u64>) -> OperatorNames {
         let mut by_id = BTreeMap::new();
         for (id, name) in operators.filter_map(|id| self.names.get_key_value(&id)) {
@@ -78,21 +78,21 @@ impl NamesFile {
 }
 
 fn read_text(path: &Path) -> io::Result<String> {
-    // Opening a pipe waits for its writer, and the start would wait with it.
+    // Opening a pipe waits for its writer, which would block startup.
     if !path.metadata()?.is_file() {
         return Err(io::Error::other("not a regular file"));
     }
     Ok(common::text::read(path, MAX_FILE)?.to_string())
 }
 
-/// A faulty line is told by its number alone: the path may be that of a secret, and the API has no password.
+/// Bad lines are reported by number only: the path may point at a secret, and the API has no password.
 fn parse(text: &str) -> NamesFile {
     let text = text.replace("\r\n", "\n");
-    // Files that were joined have a byte-order mark in the middle.
+    // Concatenated files have a BOM in the middle.
     let lines = text.split(['\n', '\r']).map(|line| line.trim_start_matches('\u{feff}').trim());
     let (mut names, mut faults) = (BTreeMap::new(), Vec::new());
-    for (number, line) in (1_usize..).zip(lines).filter(|(_, line)| !is_decoration(line)) {
-        let fault = match entry(line) {
+    for (number, line) in (1_usize..).zip(lines).filter(|(_, line)| !is_non_entry(line)) {
+        let fault = match parse_entry(line) {
             None => "is not an operator id and a name, such as `7 = Alice`".to_owned(),
             Some((id, _)) if names.len() >= MAX_NAMES && !names.contains_key(&id) => {
                 format!("is beyond the limit of {MAX_NAMES} names")
@@ -102,17 +102,17 @@ fn parse(text: &str) -> NamesFile {
                 Some(_) | None => continue,
             },
         };
-        if faults.len() == TOLD {
+        if faults.len() == MAX_REPORTED {
             faults.push("more lines follow".to_owned());
-        } else if faults.len() < TOLD {
+        } else if faults.len() < MAX_REPORTED {
             faults.push(format!("line {number} {fault}"));
         }
     }
     NamesFile { names, problem: (!faults.is_empty()).then(|| faults.join("; ")) }
 }
 
-/// A comment, or what TOML, YAML, JSON and spreadsheets put around the entries.
-fn is_decoration(line: &str) -> bool {
+/// Whether a line is a comment, or TOML, YAML, JSON or spreadsheet framing.
+fn is_non_entry(line: &str) -> bool {
     let words: Vec<_> =
         line.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty()).collect();
     let is_title = |word: &&str| {
@@ -121,19 +121,19 @@ fn is_decoration(line: &str) -> bool {
     line.starts_with('#') || line.starts_with("//") || words.iter().all(is_title)
 }
 
-fn entry(line: &str) -> Option<(u64, String)> {
-    let (id, rest) = quoted(line).or_else(|| {
+fn parse_entry(line: &str) -> Option<(u64, String)> {
+    let (id, rest) = split_quoted(line).or_else(|| {
         let end = line.find(|letter: char| letter.is_whitespace() || SEPARATORS.contains(&letter))?;
         line.split_at_checked(end).map(|(id, rest)| (id.to_owned(), rest))
     })?;
     let rest = rest.trim_start();
     let rest = rest.strip_prefix(SEPARATORS).unwrap_or(rest).trim_start();
-    let name = clean(&quoted(rest).map_or_else(|| uncommented(rest).to_owned(), |(name, _)| name));
+    let name = sanitize(&split_quoted(rest).map_or_else(|| uncommented(rest).to_owned(), |(name, _)| name));
     (!name.is_empty()).then_some((id.trim().parse().ok()?, name))
 }
 
-/// The field in quotes that `text` begins with, and the rest. A quote within it is doubled, or follows a backslash.
-fn quoted(text: &str) -> Option<(String, &str)> {
+/// Splits off the quoted field that `text` begins with. A quote within it is doubled, or follows a backslash.
+fn split_quoted(text: &str) -> Option<(String, &str)> {
     let (mut rest, close) =
         QUOTES.iter().find_map(|(open, close)| Some((text.strip_prefix(*open)?, *close)))?;
     let mut field = String::new();
@@ -154,7 +154,8 @@ fn quoted(text: &str) -> Option<(String, &str)> {
     }
 }
 
-/// Without a comment at the end. Many operators have names such as `Acme #2`, so a comment's sign has a space on both sides.
+/// Strips a trailing comment. Many operators have names such as `Acme #2`, so a comment's `#` needs a space
+/// on both sides.
 fn uncommented(text: &str) -> &str {
     let is_comment = |(at, _): &(usize, &str)| {
         text.split_at_checked(*at).is_some_and(|(before, after)| {
@@ -167,8 +168,8 @@ fn uncommented(text: &str) -> &str {
     text.get(..end).unwrap_or(text).trim_end_matches([',', ';', ' ', '\t'])
 }
 
-/// One line that drives no terminal and turns no text around.
-fn clean(name: &str) -> String {
+/// Strips control and text-direction characters from a name.
+fn sanitize(name: &str) -> String {
     let is_hidden = |letter| matches!(letter, '\u{61c}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}');
     let visible = printable(&name.replace(is_hidden, ""), " ", usize::MAX);
     let words: Vec<_> = visible.split_whitespace().collect();
@@ -235,8 +236,8 @@ mod tests {
 
     #[test]
     fn a_file_that_cannot_be_read_leaves_the_names_as_they_were() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("names.txt");
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("names.txt");
         let utf16: Vec<u8> = "\u{feff}7\tKöln\r\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
         std::fs::write(&path, utf16).unwrap();
         let good = NamesFile::read(Some(&path), &NamesFile::default());
@@ -246,7 +247,7 @@ mod tests {
             let bad = NamesFile::read(Some(&path), &good);
             assert!(bad.names == good.names && bad.summary().starts_with("warning: api.operator_names_file"));
         }
-        for other in [folder.path(), &folder.path().join("lost")] {
+        for other in [dir.path(), &dir.path().join("lost")] {
             assert!(NamesFile::read(Some(other), &good).problem().is_some());
         }
         assert_eq!(NamesFile::read(None, &good), NamesFile::default());

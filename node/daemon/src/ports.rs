@@ -1,4 +1,5 @@
-//! The HTTP ports. They answer before any key or database is opened, so that a supervisor does not take a slow start for a dead node.
+//! The HTTP ports. They answer before any key or database is opened, so that a supervisor does not take a
+//! slow start for a dead node.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -10,7 +11,7 @@ use crate::config::NodeConfig;
 use crate::lifecycle::Tasks;
 use crate::view::View;
 
-/// The servers that wait for the node.
+/// Servers awaiting the node's state.
 #[derive(Default)]
 pub(crate) struct Ports {
     access: Option<ApiAccess>,
@@ -20,7 +21,7 @@ pub(crate) struct Ports {
 }
 
 impl Ports {
-    /// Serves those ports that are not served yet; none while the token or the certificate cannot be used.
+    /// Starts the servers that are not running yet; none while the token or certificate is unusable.
     pub(crate) async fn listen(&mut self, config: &NodeConfig, tasks: &mut Tasks) -> anyhow::Result<()> {
         let access = self.access.take().map_or_else(|| ApiAccess::read(&config.api), Ok)?;
         let ApiAccess { token, tls } = self.access.insert(access);
@@ -30,17 +31,17 @@ impl Ports {
             let server = Server::bind((config.api.listen, config.api.port).into()).await?;
             let (address, hosts) = (server.address(), config.api.allowed_hosts.clone());
             let server = with_token(server).with_allowed_hosts(hosts).with_tls(tls.clone());
-            self.api = Some((run("api", server, tasks), address));
+            self.api = Some((start_server("api", server, tasks), address));
             api_access::warnings(config).iter().for_each(|warning| tracing::warn!("{warning}"));
         }
         if let Some(address) = config.metrics.address().filter(|_| self.metrics.is_none()) {
             let server = with_token(Server::bind_for_metrics(address).await?);
-            self.metrics = Some(run("metrics", server, tasks));
+            self.metrics = Some(start_server("metrics", server, tasks));
         }
         Ok(())
     }
 
-    /// From now on they answer from `view`.
+    /// Makes the servers use `view`.
     pub(crate) fn open(self, view: &Arc<View>) {
         if let Some(metrics) = self.metrics {
             metrics.open(Arc::clone(view));
@@ -52,7 +53,7 @@ impl Ports {
     }
 }
 
-fn run(name: &'static str, server: Server, tasks: &mut Tasks) -> Opener {
+fn start_server(name: &'static str, server: Server, tasks: &mut Tasks) -> Opener {
     let opener = server.opener();
     tasks.start(name, |stop| async move { Ok(server.run(stop.cancelled_owned()).await?) });
     opener

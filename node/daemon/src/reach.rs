@@ -1,4 +1,4 @@
-//! Host names, trusted peers and UPnP as the operator sees them: before a start, and in the status.
+//! Checks of host names, trusted peers and UPnP, for use before startup and in the status.
 
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
@@ -14,12 +14,13 @@ use crate::config::P2pSection;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 /// Missing trusted peers that the note names.
-const NAMED: usize = 3;
+const MAX_NAMED: usize = 3;
 
-/// What was looked at, and what was found. A node starts in spite of any of these, and keeps trying.
+/// A check's name and result. The node starts despite any failure, and keeps trying.
 pub type Probed = (&'static str, Result<String, String>);
 
-/// Looks up the own names, knocks at the trusted peers other than `own`, and seeks the router. Nothing is changed.
+/// Resolves our host names, dials trusted peers other than `own`, and looks for a UPnP router. Changes
+/// nothing.
 pub async fn probe(p2p: &P2pSection, own: Option<PeerId>) -> Vec<Probed> {
     let hosts = [(&p2p.external_address, Family::of(p2p.listen)), (&p2p.external_address_ipv6, Family::V6)];
     let names = hosts.into_iter().filter_map(|(host, family)| Some((host.as_ref()?.name()?, family)));
@@ -31,8 +32,8 @@ pub async fn probe(p2p: &P2pSection, own: Option<PeerId>) -> Vec<Probed> {
         )
     });
     let others = p2p.trusted_peers.iter().filter(|one| Some(one.peer) != own);
-    let trusted = others.map(|one| async move { ("trusted peer", knock(one).await) });
-    let router = OptionFuture::from(p2p.upnp.then(|| Box::pin(router(p2p.listen))));
+    let trusted = others.map(|one| async move { ("trusted peer", probe_trusted_peer(one).await) });
+    let router = OptionFuture::from(p2p.upnp.then(|| Box::pin(probe_router(p2p.listen))));
     let (names, trusted, router) = tokio::join!(join_all(names), join_all(trusted), router);
     names.into_iter().chain(trusted).chain(router.map(|found| ("UPnP", found))).collect()
 }
@@ -44,8 +45,8 @@ async fn resolve(name: &str, family: Option<Family>) -> Result<Vec<IpAddr>, Stri
         .map_err(|error| error.to_string())?
 }
 
-/// The peer id is not tested: a handshake would need our own, which a running node has.
-async fn knock(trusted: &TrustedPeer) -> Result<String, String> {
+/// Tests only the port: a handshake would need our peer id, which a running node uses.
+async fn probe_trusted_peer(trusted: &TrustedPeer) -> Result<String, String> {
     let Some(Place { host, family, port }) = &trusted.place else {
         return Ok(format!("{trusted} has no address: it dials this node, or discovery finds it"));
     };
@@ -64,12 +65,12 @@ async fn knock(trusted: &TrustedPeer) -> Result<String, String> {
     Err(format!("{trusted}: {why}"))
 }
 
-async fn router(listen: IpAddr) -> Result<String, String> {
+async fn probe_router(listen: IpAddr) -> Result<String, String> {
     let outer = Upnp::LOCAL_NETWORK.probe(listen).await?;
     Ok(format!("found a router with external address {outer}"))
 }
 
-/// The part of the status.
+/// The peers, for the API.
 pub(crate) fn status(
     network: &network::NetworkHandle,
     troubled_subnets: Vec<api::TroubledSubnet>,
@@ -90,10 +91,11 @@ pub(crate) fn status(
     }
 }
 
-/// None of them keeps a node from being ready.
+/// Notes only: the node stays ready.
 pub(crate) fn reasons(reach: &Reach) -> Vec<Reason> {
     let missing = reach.trusted.iter().filter_map(|one| Some((one.peer, one.problem.as_ref()?)));
-    let named: Vec<_> = missing.clone().take(NAMED).map(|(peer, why)| format!("{peer} ({why})")).collect();
+    let named: Vec<_> =
+        missing.clone().take(MAX_NAMED).map(|(peer, why)| format!("{peer} ({why})")).collect();
     let (missing, trusted) = (missing.count(), reach.trusted.len());
     let missing = (missing > 0).then_some(Reason::TrustedPeersMissing { named, missing, trusted });
     reach
@@ -122,7 +124,7 @@ mod tests {
         reach.trusted.extend([Some("refused"); 9].map(one));
         reach.problems.push("UPnP".into());
         let notes: Vec<_> = reasons(&reach).iter().map(Reason::to_string).collect();
-        assert_eq!((notes.len(), notes[1].matches("(refused)").count()), (2, NAMED));
+        assert_eq!((notes.len(), notes[1].matches("(refused)").count()), (2, MAX_NAMED));
         assert!(notes[1].contains("9 of 10"), "{notes:?}");
     }
 }

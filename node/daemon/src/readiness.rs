@@ -1,5 +1,5 @@
-//! The states of the registry, beacon nodes, forks and validators as reasons. The crates that find them do not
-//! know [`health`].
+//! Converts the states of the registry, beacon nodes, forks and validators to reasons: their crates do not
+//! use [`health`].
 
 use std::collections::HashSet;
 
@@ -10,7 +10,7 @@ use health::Reason;
 use registry::Problem;
 
 /// Validators that are named in one note.
-const NAMED: usize = 3;
+const MAX_NAMED: usize = 3;
 
 /// What is known of our operator on the contract.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -19,31 +19,31 @@ pub(crate) enum Registration {
     Registered,
     /// It was registered once.
     Removed,
-    /// Nothing was seen of it.
+    /// No registration seen.
     Unseen,
 }
 
-/// What is known once the chain is: registry, registration and duties.
-pub(crate) fn of_duties(
+/// Reasons that need the chain: registry, registration and duties.
+pub(crate) fn duty_reasons(
     problem: Option<&Problem>,
     registration: Registration,
     conductor: Option<&operator::Status>,
     peers: usize,
 ) -> Vec<Reason> {
-    // At work, the registry's age tells whether a chain without blocks stops anything.
+    // Once duties run, the registry's age decides whether a lack of blocks matters.
     let problem =
         problem.filter(|problem| conductor.is_none() || !matches!(problem, Problem::HeadStale { .. }));
     let conducted = conductor.map(|conductor| conductor.readiness_problems(peers));
     match (problem, registration) {
-        // While the contract is not read to its head, nothing is known about a registration that is not seen yet.
-        (Some(problem), _) => [vec![of_registry(problem)], conducted.unwrap_or_default()].concat(),
+        // Until the contract is synced to the head, a missing registration means nothing.
+        (Some(problem), _) => [vec![registry_reason(problem)], conducted.unwrap_or_default()].concat(),
         (None, Registration::Removed) => vec![Reason::OperatorRemoved],
         (None, Registration::Unseen) => vec![Reason::OperatorUnregistered],
         (None, Registration::Registered) => conducted.unwrap_or_else(|| vec![Reason::Preparing]),
     }
 }
 
-fn of_registry(problem: &Problem) -> Reason {
+fn registry_reason(problem: &Problem) -> Reason {
     let detail = problem.to_string();
     match problem {
         Problem::Unreachable { .. } | Problem::NotUsable { .. } => Reason::ExecutionUnavailable { detail },
@@ -56,7 +56,7 @@ fn of_registry(problem: &Problem) -> Reason {
     }
 }
 
-/// What a fork means now.
+/// A fork as a reason.
 #[must_use]
 pub fn fork_reason(fork: &ForkNotice) -> Reason {
     let has_begun = unix_seconds() >= fork.begins_at && fork.forbids(fork.epoch);
@@ -73,9 +73,10 @@ pub fn fork_reason(fork: &ForkNotice) -> Reason {
     }
 }
 
-/// All of them notes: anybody can register a validator with a share that nobody can use, and an owner may let a cluster run dry.
-/// The shares of `blameless` wait for a proof or for the disk, which have their own reasons and are no owner's fault.
-pub(crate) fn of_validators(
+/// Only notes, no obstacles: anybody can register an unusable share, and an owner may let a cluster run out
+/// of funds. The shares of `blameless` wait for a proof or the disk, which have their own reasons and are no
+/// owner's fault.
+pub(crate) fn validator_reasons(
     validators: &[Validator],
     blameless: &HashSet<String>,
     is_at_work: bool,
@@ -84,9 +85,12 @@ pub(crate) fn of_validators(
     let first_slashed = slashed.next().map(|one| one.public_key.clone());
     let found = [
         first_slashed.map(|first| Reason::ValidatorSlashed { first, more: slashed.count() }),
-        in_state(validators.iter().filter(|one| !blameless.contains(&one.public_key)), "share_unusable")
-            .map(|(named, more, first_because)| Reason::ShareUnusable { named, more, first_because }),
-        in_state(validators.iter(), "liquidated")
+        summarize_state(
+            validators.iter().filter(|one| !blameless.contains(&one.public_key)),
+            "share_unusable",
+        )
+        .map(|(named, more, first_because)| Reason::ShareUnusable { named, more, first_because }),
+        summarize_state(validators.iter(), "liquidated")
             .map(|(named, more, first_because)| Reason::ClusterLiquidated { named, more, first_because }),
         (is_at_work && validators.iter().all(|one| one.state == "removed")).then_some(Reason::NoValidators),
     ];
@@ -94,27 +98,28 @@ pub(crate) fn of_validators(
 }
 
 /// The first keys, how many more there are, and why the first is in this state.
-fn in_state<'a>(
+fn summarize_state<'a>(
     validators: impl Iterator<Item = &'a Validator>,
     state: &str,
 ) -> Option<(Vec<String>, usize, String)> {
     let mut all = validators.filter(|one| one.state == state).peekable();
     let because = all.peek()?.because.clone();
-    let named = all.by_ref().take(NAMED).map(|one| one.public_key.clone()).collect();
+    let named = all.by_ref().take(MAX_NAMED).map(|one| one.public_key.clone()).collect();
     Some((named, all.count(), because))
 }
 
-/// That too few beacon nodes can serve duties, or else what is wrong with single ones.
-pub(crate) fn of_beacon_nodes(all: &beacon::Status) -> Vec<Reason> {
-    let mut reasons: Vec<_> = all.notes().into_iter().map(noted).collect();
-    // A node whose calls time out answers the probe a moment later: it fails duties, and is not gone again in every slot.
+/// One obstacle if too few beacon nodes can serve duties, plus notes on single nodes.
+pub(crate) fn beacon_node_reasons(all: &beacon::Status) -> Vec<Reason> {
+    let mut reasons: Vec<_> = all.notes().into_iter().map(note_reason).collect();
+    // A node whose calls time out answers the probe a moment later: it fails duties, but is not reported down
+    // every slot.
     let is_down = |node: &&beacon::NodeStatus| node.not_ready_because.is_some() && !node.is_doubted;
     let up = all.nodes.iter().filter(|node| !is_down(node)).count();
     if let Some(obstacle) = beacon_obstacle(all).filter(|_| up < all.agreement) {
         reasons.push(obstacle);
         return reasons;
     }
-    // Those that are outdated, optimistic or on another branch have their note.
+    // Outdated, optimistic and other-branch nodes already have a note.
     let spares = all
         .nodes
         .iter()
@@ -130,7 +135,7 @@ pub(crate) fn of_beacon_nodes(all: &beacon::Status) -> Vec<Reason> {
     reasons
 }
 
-fn noted(Note { trouble, text: detail }: Note) -> Reason {
+fn note_reason(Note { trouble, text: detail }: Note) -> Reason {
     match trouble {
         Trouble::Outdated => Reason::BeaconNodeOutdated { detail },
         Trouble::Optimistic => Reason::BeaconNodeOptimistic { detail },
@@ -201,7 +206,7 @@ mod tests {
     fn a_node_is_ready_if_it_can_do_its_duties() {
         use Registration::{Registered, Removed, Unseen};
         let why = |registration, conductor: Option<&operator::Status>, peers| {
-            codes(&of_duties(None, registration, conductor, peers))
+            codes(&duty_reasons(None, registration, conductor, peers))
         };
         assert_eq!(why(Registered, Some(&ready()), 3), []);
         assert_eq!(why(Unseen, None, 0), [Code::OperatorUnregistered]);
@@ -213,14 +218,14 @@ mod tests {
 
     #[test]
     fn nothing_is_said_of_a_registration_before_the_contract_was_read() {
-        let why = of_duties(Some(&Problem::Syncing), Registration::Unseen, None, 0);
+        let why = duty_reasons(Some(&Problem::Syncing), Registration::Unseen, None, 0);
         assert_eq!(why, [Reason::RegistrySyncing { detail: "syncing registry history".to_owned() }]);
     }
 
     #[test]
     fn a_client_without_new_blocks_counts_only_until_the_registry_has_an_age() {
         let stale = Problem::HeadStale { url: "http://el".to_owned(), age_seconds: 99 };
-        let why = |conductor| codes(&of_duties(Some(&stale), Registration::Registered, conductor, 3));
+        let why = |conductor| codes(&duty_reasons(Some(&stale), Registration::Registered, conductor, 3));
         let at_work = ready();
         assert_eq!((why(None), why(Some(&at_work))), (vec![Code::NoNewBlocks], vec![]));
     }
@@ -251,7 +256,7 @@ mod tests {
     }
 
     fn notes(validators: &[Validator], is_at_work: bool) -> Vec<String> {
-        of_validators(validators, &HashSet::new(), is_at_work).iter().map(Reason::to_string).collect()
+        validator_reasons(validators, &HashSet::new(), is_at_work).iter().map(Reason::to_string).collect()
     }
 
     fn validator(number: usize, state: &str) -> Validator {
@@ -265,11 +270,14 @@ mod tests {
 
     #[test]
     fn notes_name_what_an_owner_must_mend() {
-        assert_eq!(of_validators(&[], &HashSet::new(), true), [Reason::NoValidators]);
-        assert_eq!(of_validators(&[validator(1, "removed")], &HashSet::new(), true), [Reason::NoValidators]);
-        assert_eq!(of_validators(&[], &HashSet::new(), false), []);
+        assert_eq!(validator_reasons(&[], &HashSet::new(), true), [Reason::NoValidators]);
         assert_eq!(
-            of_validators(&[validator(1, "ready"), validator(2, "exiting")], &HashSet::new(), true),
+            validator_reasons(&[validator(1, "removed")], &HashSet::new(), true),
+            [Reason::NoValidators]
+        );
+        assert_eq!(validator_reasons(&[], &HashSet::new(), false), []);
+        assert_eq!(
+            validator_reasons(&[validator(1, "ready"), validator(2, "exiting")], &HashSet::new(), true),
             []
         );
         let all: Vec<_> = (1..=5).map(|number| validator(number, "liquidated")).collect();
@@ -285,9 +293,9 @@ mod tests {
     fn a_share_that_the_disk_has_stopped_is_not_its_owners_fault() {
         let all = [validator(1, "share_unusable"), validator(2, "share_unusable")];
         let stopped = HashSet::from(["0x01".to_owned()]);
-        assert_eq!(of_validators(&all[..1], &stopped, true), []);
+        assert_eq!(validator_reasons(&all[..1], &stopped, true), []);
         assert_eq!(
-            of_validators(&all, &stopped, true)[0].to_string(),
+            validator_reasons(&all, &stopped, true)[0].to_string(),
             "share_unusable: 0x02 (the first: cause 2)"
         );
     }
@@ -297,7 +305,7 @@ mod tests {
         let slashed = |number, state| Validator { slashed: true, ..validator(number, state) };
         let all =
             [slashed(1, "removed"), validator(2, "exiting"), slashed(3, "exiting"), slashed(4, "liquidated")];
-        assert_eq!(of_validators(&all[..2], &HashSet::new(), true), []);
+        assert_eq!(validator_reasons(&all[..2], &HashSet::new(), true), []);
         assert!(notes(&all, true)[0].starts_with("slashed: 0x03 and 1 more;"));
     }
 

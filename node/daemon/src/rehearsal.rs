@@ -1,4 +1,5 @@
-//! What a first start would make of the configured checkpoint, for the commands that warn beforehand. The data folder is not touched.
+//! A dry run of a first start from the configured checkpoint, for commands that warn in advance. The data
+//! directory is untouched.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,32 +23,33 @@ pub struct Operator {
     pub opener: Option<Arc<dyn ShareOpener>>,
 }
 
-/// A checkpoint that a start would take.
+/// Result of a checkpoint dry run.
 #[derive(Debug)]
 pub struct Rehearsal {
     /// The checkpoint, and our shares.
     pub taken: Rehearsed,
-    /// How many sources name it.
+    /// Sources that offer it.
     pub sources: usize,
-    /// What is wrong with the others.
+    /// Problems with other sources.
     pub warnings: Vec<String>,
-    /// The longest time from now to the epoch in which all of `taken.signing` attest, without the doppelganger check.
+    /// The longest time from now to the epoch in which all of `taken.signing` attest, without the
+    /// doppelganger check.
     pub wait: Duration,
 }
 
-/// A share attests from the next epoch on, and not before the second after the block that gave it to us. Where epochs begin, only a beacon
-/// node knows.
+/// A share attests from the next epoch, and no earlier than the second epoch after its registration. Only a
+/// beacon node knows where epochs begin.
 fn longest_wait(epoch: Duration, since_block: Duration) -> Duration {
     epoch.saturating_mul(2).saturating_sub(since_block).max(epoch)
 }
 
-fn parsed(urls: &[String]) -> Result<Vec<Url>, NotTaken> {
+fn parse_urls(urls: &[String]) -> Result<Vec<Url>, NotTaken> {
     let urls: Result<_, url::ParseError> = urls.iter().map(|url| url.parse()).collect();
     urls.map_err(|error| NotTaken::Unconfirmed(format!("invalid URL of an execution client: {error}")))
 }
 
-/// Does all that a first start does with a checkpoint, in a temporary directory; `None` without `checkpoint.sources`. On a public network
-/// this takes minutes.
+/// Does all that a first start does with a checkpoint, in a temporary directory; `None` without
+/// `checkpoint.sources`. On a public network this takes minutes.
 pub async fn rehearse(
     config: &NodeConfig,
     rules: &NetworkRules,
@@ -68,10 +70,10 @@ async fn run(
         folder: std::env::temp_dir(),
         timing: Timing::of(&rules),
         rules,
-        urls: parsed(&config.execution.urls)?,
+        urls: parse_urls(&config.execution.urls)?,
         operator_key_text: key_text(operator.as_ref().map(|operator| &operator.key)),
     };
-    let (history, opener) = (parsed(&config.execution.history_urls)?, operator.and_then(|it| it.opener));
+    let (history, opener) = (parse_urls(&config.execution.history_urls)?, operator.and_then(|it| it.opener));
     let source = Arc::<Fetcher>::clone(&fetcher);
     let taken =
         Box::pin(registry::rehearse(registry, &history, opener, source, unproven_shares(config))).await?;

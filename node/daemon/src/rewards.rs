@@ -1,4 +1,4 @@
-//! The node as the [`Host`] of its books.
+//! The [`Host`] for reward accounting.
 
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ use url::Url;
 use crate::config::NodeConfig;
 use crate::node::{Known, RunningNode};
 
-/// The books in a node's data directory.
+/// The data directory's reward records.
 pub(crate) fn books(config: &NodeConfig, rules: &ChainRules) -> Books {
     Books::new(&config.data_dir, config.beacon.read_rewards, times(rules))
 }
@@ -31,7 +31,7 @@ fn times(rules: &ChainRules) -> Times {
     }
 }
 
-/// Keeps the books until the node stops.
+/// Records rewards until the node stops.
 pub(crate) async fn run(
     node: Arc<RunningNode>,
     execution_urls: watch::Receiver<Vec<Url>>,
@@ -95,10 +95,10 @@ impl Host for BooksHost {
 
     fn history(&self) -> anyhow::Result<History> {
         let registry = &self.known.registry;
-        // Against the order in which they are published, so that the events are no older than the set.
+        // Read in reverse order of publication, so that the events are no older than the set.
         let (status, set) = (registry.status(), registry.set());
         let activity = registry.activity().borrow().clone();
-        // A registry from a snapshot publishes none until it has been read again.
+        // A registry from a snapshot has no events until it is synced again.
         let none = || Activity { first_block: u64::MAX, ..Activity::default() };
         let activity = activity.or_else(|| (status.problem == Some(Problem::FromSnapshot)).then(none));
         let activity =

@@ -1,7 +1,8 @@
 //! An estimate of the operator's score in SSV's Explorer, from the duty ledger (`deploy/manual/SCORE.md`).
 //!
-//! When an epoch is over, [`points`] counts its records, [`files`] adds that to the sums of its hour and its day, and [`estimate`] weighs the
-//! sums. The files are all the state there is, so a restart goes on where they end, and finds the duties that it missed. No duty waits for this.
+//! When an epoch is over, [`points`] counts its records, [`files`] adds that to the sums of its hour and its
+//! day, and [`estimate`] weighs the sums. The files are all the state there is, so a restart goes on where
+//! they end, and finds the duties that it missed. No duty waits for this.
 
 mod estimate;
 mod files;
@@ -27,7 +28,7 @@ use crate::tasks::accounting::operator_ids;
 
 /// Slots after an epoch's end in which its last messages still count.
 const SETTLING_SLOTS: u64 = 4;
-/// Between two requests for the proposers of the slots that the node missed.
+/// Pause between requests for the proposers of slots that the node missed.
 const REQUEST_PAUSE: Duration = Duration::from_millis(100);
 
 struct Scorer {
@@ -36,7 +37,7 @@ struct Scorer {
     files: Files,
     /// The first epoch that the files lack.
     next: Epoch,
-    /// The validators that were counted in the epoch before it. If one of them has no record, this node was absent.
+    /// Validators counted in the previous epoch. If one of them has no duty record, this node was absent.
     counted: BTreeSet<u64>,
 }
 
@@ -69,18 +70,19 @@ impl Scorer {
     }
 
     /// When an epoch began, in Unix seconds.
-    fn time(&self, epoch: Epoch) -> u64 {
+    fn epoch_start_time(&self, epoch: Epoch) -> u64 {
         self.known.clock.slot_start_ms(self.known.clock.rules().network.first_slot(epoch)) / 1_000
     }
 
-    /// By the chain too: a clock that is ahead must not count the epochs to come as missed.
+    /// Checks the chain too: a fast clock must not count future epochs as missed.
     fn is_settled(&self, epoch: Epoch) -> bool {
         let head = self.node.beacon.status().nodes.iter().filter_map(|node| node.head_slot).max();
         let end = self.slots(epoch).last().unwrap_or_default();
         head >= Some(end) && self.known.clock.slot() > end.saturating_add(SETTLING_SLOTS)
     }
 
-    /// Counts the epochs that have settled, and shows the estimate. Returns `false` while the validators are not known.
+    /// Counts the settled epochs, and publishes the estimate. Returns `false` while the validators are not
+    /// known.
     async fn update(&mut self) -> anyhow::Result<bool> {
         let overview = self.node.overview.load_full().filter(|overview| overview.status().duties_known);
         let Some((overview, own)) = overview.zip(self.known.operator()) else { return Ok(false) };
@@ -89,14 +91,14 @@ impl Scorer {
             self.node.score.store(None);
             return Ok(false);
         }
-        while self.time(self.next).saturating_add(DAYS.span()) < self.time(now) {
+        while self.epoch_start_time(self.next).saturating_add(DAYS.span()) < self.epoch_start_time(now) {
             self.next = self.next.saturating_add(1);
         }
         while self.is_settled(self.next) {
             // After a long stop, an hour of epochs is one write.
-            let (time, mut epoch) = (self.time(self.next), self.next);
+            let (time, mut epoch) = (self.epoch_start_time(self.next), self.next);
             let (mut sheet, mut counted) = (Sheet::of(epoch), self.counted.clone());
-            while self.is_settled(epoch) && HOURS.number(self.time(epoch)) == HOURS.number(time) {
+            while self.is_settled(epoch) && HOURS.number(self.epoch_start_time(epoch)) == HOURS.number(time) {
                 counted.retain(|index| roster.contains_key(index));
                 let more = self.count(&overview, own, epoch, &counted).await?;
                 counted = more.attesters().collect();
@@ -110,7 +112,7 @@ impl Scorer {
             spawn_blocking(move || files.add(time, &sheet)).await??;
             (self.next, self.counted) = (epoch, counted);
         }
-        let (files, time) = (self.files.clone(), self.time(self.next.saturating_sub(1)));
+        let (files, time) = (self.files.clone(), self.epoch_start_time(self.next.saturating_sub(1)));
         let score = spawn_blocking(move || estimate::score(&files, time, &roster)).await?;
         self.node.score.store(score.map(Arc::new));
         Ok(true)
@@ -127,7 +129,8 @@ impl Scorer {
         active.collect()
     }
 
-    /// The points of one epoch, in which the `expected` validators had duties whether or not the ledger has them.
+    /// The points of one epoch, in which the `expected` validators had duties whether or not the ledger has
+    /// them.
     async fn count(
         &self,
         overview: &Arc<Overview>,
@@ -153,10 +156,11 @@ impl Scorer {
             return Ok(sheet);
         }
         expected.iter().for_each(|index| sheet.expect_attestation(*index));
-        let is_recent = self.time(epoch).saturating_add(HOURS.span()) >= self.time(self.known.clock.epoch());
+        let is_recent = self.epoch_start_time(epoch).saturating_add(HOURS.span())
+            >= self.epoch_start_time(self.known.clock.epoch());
         for slot in without_block {
             let proposer = match overview.proposer(slot) {
-                None if is_recent => self.ask_for_proposer(slot).await,
+                None if is_recent => self.fetch_proposer(slot).await,
                 known => known,
             };
             proposer
@@ -167,8 +171,8 @@ impl Scorer {
         Ok(sheet)
     }
 
-    /// By the block's header: past duties would have a beacon node replay old states.
-    async fn ask_for_proposer(&self, slot: Slot) -> Option<ValidatorIndex> {
+    /// Uses the block header: past duties would make a beacon node replay old states.
+    async fn fetch_proposer(&self, slot: Slot) -> Option<ValidatorIndex> {
         tokio::time::sleep(REQUEST_PAUSE).await;
         let source = self.node.beacon.reward_sources().ok()?.into_iter().next()?;
         let header = source.header(slot.to_string()).await.ok()??;

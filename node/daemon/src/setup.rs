@@ -1,4 +1,4 @@
-//! What a node is started with: the configuration and what it points to, read and opened once.
+//! A node's startup inputs: the configuration and the files it names, read and opened once.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -19,9 +19,10 @@ use crate::keys::network_key;
 use crate::keys::operator_key;
 use crate::trial::Trial;
 
-/// The peers that are kept for the next start, in the data folder.
+/// File in the data directory with peers for the next start.
 const PEERS_FILE: &str = "peers.txt";
-/// The part of a slot by which a block can be delayed and still be in time after a second round: 700 ms of 12 s.
+/// The part of a slot by which a block can be delayed and still be in time after a second round: 700 ms of 12
+/// s.
 const SAFE_DELAY: (u64, u64) = (7, 120);
 
 /// Everything `crate::wire` needs.
@@ -32,13 +33,13 @@ pub struct Setup {
     pub rules: Arc<NetworkRules>,
     /// The operator's identity; an observer has none.
     pub public_key: Option<OperatorPublicKey>,
-    /// Its secret, unless a remote signer has that.
+    /// Private key, unless a remote signer has it.
     pub operator_key: Option<Arc<OperatorPrivateKey>>,
-    /// The node's name among peers.
+    /// The node's libp2p identity.
     pub network_key: NetworkKey,
-    /// Cancelled when the node is to stop. Whatever is waited for at the start is waited for until then only.
+    /// Cancelled when the node is to stop. That also ends every wait during startup.
     pub stop: CancellationToken,
-    /// What makes an observer a trial.
+    /// Set if this is a trial.
     pub(crate) trial: Option<Arc<Trial>>,
 }
 
@@ -46,7 +47,7 @@ impl Setup {
     /// Reads the network and opens the keys; makes the network key at the first start.
     ///
     /// # Errors
-    /// A file cannot be read, or a password does not fit.
+    /// A file cannot be read, or a password is wrong.
     pub fn open(
         config: NodeConfig,
         stop: CancellationToken,
@@ -77,13 +78,13 @@ impl Setup {
         beacon::Settings { watches_relays, ..beacon_settings(&self.config, &self.rules) }
     }
 
-    /// What a beacon node must say; `genesis` is what an earlier start has stored.
+    /// The chain that beacon nodes must be on; `genesis` is from an earlier start.
     #[must_use]
     pub fn expectations(&self, genesis: Option<Root>) -> beacon::Expectations {
         beacon::Expectations::of(&self.rules, genesis)
     }
 
-    /// What protects the validators beside the signing history.
+    /// Safety settings besides slashing protection.
     #[must_use]
     pub const fn safety(&self) -> operator::SafetyConfig {
         let SafetySection { doppelganger, second_copy, registry_max_age_s, .. } = self.config.safety;
@@ -94,7 +95,7 @@ impl Setup {
         operator::SafetyConfig { doppelganger, second_copy, registry_max_age }
     }
 
-    /// What own blocks are like.
+    /// Block proposal settings.
     #[must_use]
     pub fn proposals(&self) -> operator::ProposalConfig {
         let section = &self.config.proposals;
@@ -113,7 +114,7 @@ impl Setup {
         }
     }
 
-    /// How the network is started; `fork` is the one in force.
+    /// The P2P settings; `fork` is the current fork.
     ///
     /// # Errors
     /// Never with a key that was opened.
@@ -143,9 +144,9 @@ impl Setup {
         })
     }
 
-    /// How to search the network for another copy of this operator. `None` if the guard is off or there is no bootnode: a node that only
-    /// others dial is reached under its own peer id alone. Trusted peers do not change that: searches meet only through discovery, so a committee
-    /// that starts at once would search for ever.
+    /// Network settings for the duplicate instance search. `None` if that is off or there is no bootnode: a
+    /// node that is only dialled is reached under its own peer id alone. Trusted peers do not help: searches
+    /// meet only through discovery, so a committee that starts all at once would search forever.
     #[must_use]
     pub fn stranger(&self, network: &network::NetworkConfig) -> Option<network::NetworkConfig> {
         let knows_somebody = !self.config.p2p.bootnodes.is_empty() || !self.rules.bootnodes.is_empty();
@@ -171,7 +172,7 @@ pub fn rules(config: &NodeConfig) -> anyhow::Result<NetworkRules> {
 pub fn check_registry_max_age(limit: Option<u64>, rules: &NetworkRules) -> anyhow::Result<Option<String>> {
     let Some(limit) = limit else { return Ok(None) };
     let seconds = |slots: u64| slots.saturating_mul(rules.slot_millis()).div_ceil(1_000);
-    // The newest block that is read, the one after it that is under way, and a slot without a block.
+    // The newest synced block, the next one in progress, and one empty slot.
     let least = seconds(rules.follow_distance.saturating_add(3));
     if limit < least {
         return Err(usage(format!(
@@ -195,7 +196,8 @@ pub fn beacon_settings(config: &NodeConfig, rules: &NetworkRules) -> beacon::Set
     beacon::Settings { agreement: usize::from(config.beacon.agreement), ..settings }
 }
 
-/// Whether a running node asks for the state of relays. An observer, and so a trial, sends no registration, not even an empty one.
+/// Whether a running node asks for the state of relays. An observer, and so a trial, sends no registration,
+/// not even an empty one.
 pub(crate) fn watches_relays(config: &NodeConfig) -> bool {
     config.proposals.builder && !config.observer.selection().is_observer()
 }
@@ -210,13 +212,14 @@ pub fn execution_urls(config: &NodeConfig) -> anyhow::Result<Vec<Url>> {
     config.execution.urls.iter().enumerate().map(parse).collect()
 }
 
-/// What binds a data folder to its node: the operator's public key as it is registered, or a word for an observer.
+/// The text that binds a data directory to its node: the operator's public key as registered, or `observer`.
 #[must_use]
 pub fn key_text(key: Option<&OperatorPublicKey>) -> String {
     key.map_or_else(|| "observer".to_owned(), OperatorPublicKey::to_base64)
 }
 
-/// Opens the operator key, if the node has one; asks for the password when the file is encrypted and no password file is configured.
+/// Opens the operator key, if the node has one; asks for the password when the file is encrypted and no
+/// password file is configured.
 ///
 /// # Errors
 /// The file cannot be read or opened.
@@ -229,7 +232,7 @@ pub(crate) fn open_operator_key(
     operator_key::open_or_ask(path, config.operator.password_file.as_deref(), setting, out).map(Some)
 }
 
-/// `operator.public_key`, which a node has whose key is at its signer.
+/// Parses `operator.public_key`, set if a signer has the private key.
 pub(crate) fn stated_public_key(config: &NodeConfig) -> anyhow::Result<Option<OperatorPublicKey>> {
     let unreadable = |error| {
         usage(format!(
@@ -255,7 +258,7 @@ fn open_network_key(path: &Path, out: impl Reporter + Copy) -> anyhow::Result<Ne
         network_key::close_to_others(path);
         return network_key::read(path, out);
     }
-    // It is often in the data folder, which is not there yet.
+    // It is often in the data directory, not yet created.
     let key = files::create_folder(&files::folder_of(path))
         .map_err(anyhow::Error::from)
         .and_then(|()| network_key::create(path))

@@ -1,7 +1,7 @@
 //! Slashings of this node's validators, and the brake that they engage (`decisions/0146-slashing-brake.md`).
 //!
-//! [`watch`] hears them and decides what is believed, by [`proof`]. The vault keeps the brakes, and the operator's signer obeys them. Here is what
-//! the status and the commands see of it.
+//! [`watch`] receives slashings and accepts those that [`proof`] verifies. The vault stores the brakes, and
+//! the operator's signer obeys them. This module serves the status and commands.
 //!
 //! **Bound**: entries for this node's validators only.
 
@@ -38,9 +38,9 @@ pub struct Slashings {
 
 #[derive(Default)]
 struct Found {
-    /// Proven since the start, with whether that slashing is recent enough to brake.
+    /// Slashings proven since startup; `true` if recent enough to engage the brake.
     proven: HashMap<PublicKeyBytes, bool>,
-    /// Called slashed by a beacon node, and neither proven nor refuted.
+    /// Reported slashed by a beacon node; neither proven nor refuted.
     unconfirmed: BTreeSet<PublicKeyBytes>,
 }
 
@@ -53,7 +53,7 @@ impl Slashings {
         self.vault.get_or_init(|| Arc::clone(vault));
     }
 
-    /// Engaged and released ones.
+    /// All brakes, even released.
     pub(crate) fn brakes(&self) -> Vec<SlashingPause> {
         self.vault.get().map(|vault| vault.slashing_pauses()).unwrap_or_default()
     }
@@ -65,7 +65,7 @@ impl Slashings {
     /// The node's validators, with the slashings that their status does not show yet.
     pub(crate) fn validators(&self, overview: &Overview) -> Vec<AssignedValidator> {
         let (mut all, found) = (overview.validators(), self.found.lock());
-        // Once it has left, its status tells, also that its stake is free again.
+        // Once a validator has left, use its status, which shows a freed stake.
         for one in all.iter_mut().filter(|one| !matches!(one.cause, ConditionCause::Left { .. })) {
             one.slashed |= found.proven.contains_key(&one.public_key);
         }

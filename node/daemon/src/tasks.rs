@@ -1,4 +1,5 @@
-//! The long-running parts of a node that [`crate::wire`] starts, each between the configuration and the crate that does its work.
+//! The long-running tasks that [`crate::wire`] starts. Each connects the configuration to the crate that does
+//! its work.
 
 pub mod accounting;
 pub mod ceremonies;

@@ -1,6 +1,7 @@
 //! Each duty that ends becomes an OpenTelemetry trace (`deploy/manual/MONITORING.md`).
 //!
-//! Traces are made from the journal's records once those are written, on a thread of their own. No duty knows of them.
+//! Traces are made from the journal's records once those are written, on a thread of their own. No duty knows
+//! of them.
 //!
 //! **Bound**: [`QUEUE`] records wait, and [`BATCH`] are being sent. Further ones are dropped and counted.
 
@@ -26,22 +27,23 @@ use self::receiver::Failure;
 pub use self::receiver::Receivers;
 pub(crate) use self::spans::Origin;
 
-/// Eight minutes of 3,000 validators.
+/// Eight minutes at 3,000 validators.
 const QUEUE: usize = 4_096;
 /// Duties in one request: about 1 MB with committees of 13. Receivers take 4 MB.
 const BATCH: usize = 256;
 const RETRY: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(30));
-/// Retries after which a batch is given up, about ten minutes: some receivers answer 429 to what they will never take.
-const MOST_RETRIES: u32 = 24;
-/// How long a node that stops tries to send what is left.
-const LAST_EXPORT: Duration = Duration::from_secs(1);
+/// Retries (about ten minutes) before a batch is dropped: some receivers answer 429 to data they will never
+/// accept.
+const MAX_RETRIES: u32 = 24;
+/// Time allowed at shutdown to send remaining traces.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How many traces were dropped: the queue was full, or a receiver refused them.
 #[derive(Debug, Clone, Default)]
 pub struct Dropped(Arc<AtomicU64>);
 
 impl Dropped {
-    /// Since the start.
+    /// Since startup.
     #[must_use]
     pub fn count(&self) -> u64 {
         self.0.load(Ordering::Relaxed)
@@ -56,13 +58,13 @@ impl Dropped {
 pub(crate) struct Exporter {
     receivers: Receivers,
     ended: mpsc::Receiver<DutyRecord>,
-    /// What is being sent. It stays here until a receiver has answered, so that a stop does not lose it.
+    /// The batch being sent. It stays here until a receiver responds, so that a stop does not lose it.
     batch: Vec<DutyRecord>,
     dropped: Dropped,
 }
 
 impl Exporter {
-    /// Returns `log` so that the duties which end in it come to the exporter.
+    /// Returns an exporter, and `log` set up to send it finished duties.
     pub(crate) fn of(log: DutyLog, receivers: Receivers, dropped: &Dropped) -> (DutyLog, Self) {
         let ((queue, ended), overflow) = (mpsc::channel(QUEUE), dropped.clone());
         let has_warned = AtomicBool::new(false);
@@ -70,7 +72,7 @@ impl Exporter {
             if record.outcome == Outcome::NotSelected {
                 return;
             }
-            // Once for each time that the queue fills.
+            // Warn once each time the queue fills.
             has_warned.fetch_and(queue.capacity() < QUEUE, Ordering::Relaxed);
             if let Ok(place) = queue.try_reserve() {
                 return place.send(record.clone());
@@ -93,7 +95,7 @@ impl Exporter {
             runtime.block_on(async {
                 Box::pin(stop.run_until_cancelled(self.export(&origin))).await;
                 self.ended.close();
-                let _too_slow = Box::pin(timeout(LAST_EXPORT, self.export(&origin))).await;
+                let _too_slow = Box::pin(timeout(SHUTDOWN_TIMEOUT, self.export(&origin))).await;
             });
             // A name lookup may hang.
             runtime.shutdown_background();
@@ -116,7 +118,7 @@ impl Exporter {
             }
             is_failing = outcome.is_err();
             match outcome {
-                Err(Failure::Unavailable(_)) if retry.failures() < MOST_RETRIES => {
+                Err(Failure::Unavailable(_)) if retry.failures() < MAX_RETRIES => {
                     sleep(retry.failed()).await;
                     continue;
                 }

@@ -1,7 +1,8 @@
-//! A trial: an observer in the place of an operator whose own node goes on working (`decisions/0141-trial.md`).
+//! A trial: an observer in the place of an operator whose own node goes on working
+//! (`decisions/0141-trial.md`).
 //!
-//! [`RunningNode`] reads that node's configuration, [`folder`] keeps the trial's files apart from its, and [`run`] starts the observer and watches
-//! it for some epochs.
+//! [`RunningNode`] reads that node's configuration, [`folder`] keeps the trial's files separate, and [`run`]
+//! starts the observer and watches it for some epochs.
 
 mod anchor;
 pub mod folder;
@@ -30,12 +31,12 @@ use crate::setup::Setup;
 use crate::view::View;
 use crate::{logging, wire};
 
-/// What is tried.
+/// Trial options.
 #[derive(Debug, Clone)]
 pub struct Order {
-    /// Whose node runs.
+    /// The operator id.
     pub operator: OperatorId,
-    /// That node.
+    /// Its node.
     pub node: RunningNode,
     /// For how many epochs duties are judged.
     pub epochs: u64,
@@ -43,7 +44,7 @@ pub struct Order {
     pub asks_block: bool,
 }
 
-/// What the wiring of a node has to know of a trial.
+/// The trial state that the node's wiring needs.
 pub(crate) struct Trial {
     pub dry_run: Arc<DryRun>,
     view: OnceLock<Arc<View>>,
@@ -51,7 +52,7 @@ pub(crate) struct Trial {
 
 impl Trial {
     /// Lets the trial see the node.
-    pub(crate) fn show(&self, view: &Arc<View>) {
+    pub(crate) fn set_view(&self, view: &Arc<View>) {
         self.view.get_or_init(|| Arc::clone(view));
     }
 }
@@ -59,10 +60,10 @@ impl Trial {
 /// Runs the observer of this configuration until the epochs are over, it fails, or a signal comes.
 ///
 /// # Errors
-/// It cannot even begin. A later failure is in [`Seen::failure`].
+/// It cannot start. Later failures are in [`Seen::failure`].
 pub async fn run(order: &Order, layers: Layers, loaded: Loaded, out: impl Reporter + Copy) -> Result<Seen> {
     let filter = logging::start(&loaded.config.log)?;
-    // A signal ends the watch first, which has last questions for the node.
+    // A signal stops the watch first, as it still has to query the node.
     let (interrupt, stop) = (stop_on_signals()?, CancellationToken::new());
     let hangups = signal(SignalKind::hangup()).context("cannot install signal handlers")?;
     let starting = wire::begin(&loaded.config, stop.clone()).await;

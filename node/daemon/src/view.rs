@@ -1,7 +1,8 @@
-//! The node's implementation of [`NodeView`]: it reads the state of each part and converts it to the API's types.
+//! The node's implementation of [`NodeView`]: it reads the state of each part and converts it to the API's
+//! types.
 //!
-//! Until a beacon node has reported its chain, the answers that need it are empty, the slot is 0, and the status
-//! says what the node is waiting for.
+//! Until a beacon node has reported its chain, the answers that need it are empty, the slot is 0, and the
+//! status says what the node is waiting for.
 
 mod beacon_nodes;
 mod contract;
@@ -41,13 +42,13 @@ pub use crate::readiness::fork_reason;
 use crate::tasks::accounting::operator_ids;
 use crate::{checkpoints, disks, reach, readiness, slashings};
 
-/// A running node, with what only its API needs.
+/// A running node, with its API-only state.
 pub struct View {
     /// The state that is shown.
     pub node: Arc<RunningNode>,
     /// Name of the configured network.
     pub network_name: String,
-    /// The beacon nodes, for questions about stakes. All clones share one reading of the queues.
+    /// The beacon nodes, for stake queries. All clones share one read of the queues.
     pub stakes: Beacon,
     /// The runtime of the node's own tasks; the API has others.
     pub runtime: tokio::runtime::Handle,
@@ -91,12 +92,12 @@ impl Known {
 
 impl View {
     /// The validators, explained with what the conductor knows of their shares.
-    fn described(&self, conductor: &operator::Status) -> Vec<Validator> {
-        self.described_with_blameless(conductor).0
+    fn describe_validators(&self, conductor: &operator::Status) -> Vec<Validator> {
+        self.describe_with_blameless(conductor).0
     }
 
-    /// With the causes of those whose share is unusable through no fault of their owner, by key.
-    fn described_with_blameless(
+    /// Also returns, by key, the causes of shares unusable through no fault of their owner.
+    fn describe_with_blameless(
         &self,
         conductor: &operator::Status,
     ) -> (Vec<Validator>, HashMap<String, operator::ConditionCause>) {
@@ -134,7 +135,7 @@ impl View {
     }
 
     /// Every count of something dropped, by component and reason; zeros are left out.
-    fn dropped(&self, known: Option<&Known>, conductor: &operator::Status) -> BTreeMap<String, u64> {
+    fn drop_counts(&self, known: Option<&Known>, conductor: &operator::Status) -> BTreeMap<String, u64> {
         let mut all: Vec<(String, u64)> =
             conductor.drops.iter().map(|(reason, count)| (format!("operator_{reason}"), *count)).collect();
         all.push(("journal_writes".to_owned(), conductor.journal_writes_left_out));
@@ -157,20 +158,20 @@ impl NodeView for View {
             (self.node.known.load_full(), self.node.conductor(), self.node.beacon.status());
         let known = known.as_deref();
         let (validators, blameless) =
-            conductor.as_ref().map(|conductor| self.described_with_blameless(conductor)).unwrap_or_default();
+            conductor.as_ref().map(|conductor| self.describe_with_blameless(conductor)).unwrap_or_default();
         let is_at_work = conductor.is_some() && known.is_some_and(|known| known.operator().is_some());
         let brake = self.node.slashings.status(&validators);
         let mut reasons = self.node.reasons(known, conductor.as_ref());
-        reasons.extend(readiness::of_validators(
+        reasons.extend(readiness::validator_reasons(
             &validators,
             &blameless.keys().cloned().collect(),
             is_at_work,
         ));
         reasons.extend(slashings::reasons(&brake));
-        // Only here, on the API's threads: it asks the file system.
+        // Only checked on the API's threads: it accesses the disk.
         reasons
             .extend(self.node.key_lock.conflict().map(|detail| health::Reason::NetworkKeyShared { detail }));
-        let report = self.node.judged(reasons);
+        let report = self.node.judge_reasons(reasons);
         let troubled = known.map(|known| known.deafness.troubled()).unwrap_or_default();
         let (status, registry) =
             (conductor.unwrap_or_default(), known.map(Known::registry).unwrap_or_default());
@@ -194,7 +195,7 @@ impl NodeView for View {
                 known: status.known_validators,
                 mine: status.own_validators,
                 ready: status.ready_shares,
-                by_state: by_state(&validators),
+                by_state: count_by_state(&validators),
                 waiting_shares: status.waiting_shares,
                 blocked_shares: status.blocked_shares,
                 awaiting_proof: blameless.values().filter(|cause| cause.awaits_proof()).count(),
@@ -223,7 +224,7 @@ impl NodeView for View {
             journal_failure: self.node.log.failure(),
             disks: self.node.disks.latest().into_iter().map(disks::status).collect(),
             refused: status.refusals.iter().map(|(rule, count)| ((*rule).to_owned(), *count)).collect(),
-            dropped: self.dropped(known, &status),
+            dropped: self.drop_counts(known, &status),
             safety: safety(&status, self.node.overview.load().as_deref(), brake),
             signer: known.and_then(Known::signer_status),
             standby: self.node.standby.as_deref().map(standby_group::status),
@@ -238,7 +239,8 @@ impl NodeView for View {
     }
 
     fn validators(&self) -> Vec<Validator> {
-        let mut all = self.node.conductor().map(|conductor| self.described(&conductor)).unwrap_or_default();
+        let mut all =
+            self.node.conductor().map(|conductor| self.describe_validators(&conductor)).unwrap_or_default();
         if let Some(known) = self.node.known.load_full() {
             known.add_stakes_and_exits(&mut all);
         }
@@ -417,7 +419,7 @@ fn snapshot(origin: &registry::Origin) -> api::Snapshot {
     }
 }
 
-/// `active` replaces the usual words for an active validator.
+/// `active` replaces the usual text for an active validator.
 fn validator(one: AssignedValidator, set: &ValidatorSet, active: Option<&str>) -> Validator {
     let row = set.validator(&one.public_key).filter(|_| one.cause.condition() != ValidatorCondition::Removed);
     Validator {
@@ -438,7 +440,7 @@ fn validator(one: AssignedValidator, set: &ValidatorSet, active: Option<&str>) -
     }
 }
 
-fn by_state(validators: &[Validator]) -> BTreeMap<String, usize> {
+fn count_by_state(validators: &[Validator]) -> BTreeMap<String, usize> {
     let mut counts: BTreeMap<_, _> = VALIDATOR_STATES.map(|state| (state.to_owned(), 0)).into();
     for one in validators {
         let count: &mut usize = counts.entry(one.state.clone()).or_default();
@@ -510,7 +512,7 @@ fn peer(record: PeerRecord) -> Peer {
     }
 }
 
-/// How a peer stands with us.
+/// A peer's state as text.
 fn state(state: PeerState) -> String {
     match state {
         PeerState::Connecting => "connecting".to_owned(),

@@ -1,7 +1,7 @@
 //! The tasks of the node, wired in the order in which they need each other.
 //!
-//! The API opens first, so that a node which waits for a beacon node says so; it closes last, and so also reports the shutdown.
-//! What blocks (databases, arming, parsing keys) runs on threads of its own.
+//! The API opens first, so that a node which waits for a beacon node says so; it closes last, and so also
+//! reports the shutdown. Blocking work (databases, arming, parsing keys) runs on separate threads.
 
 mod opening;
 mod parts;
@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 use self::parts::{Reloadable, Wiring};
 use crate::config::NodeConfig;
 use crate::control::reload::Reloader;
-use crate::control::server::{Controlled, ExitCodeOf};
+use crate::control::server::{ControlServer, ExitCodeOf};
 use crate::lifecycle::Tasks;
 use crate::ports::Ports;
 use crate::setup::Setup;
@@ -28,12 +28,12 @@ pub struct Starting {
     ports: Ports,
 }
 
-/// The first step of a start, before [`Setup::open`]: says so in the log and at the HTTP ports.
+/// The first startup step, before [`Setup::open`]: logs the start and opens the HTTP ports.
 pub async fn begin(config: &NodeConfig, stop: CancellationToken) -> Starting {
     tracing::info!(version = env!("CARGO_PKG_VERSION"), "starting");
     let (mut tasks, mut ports) = (Tasks::new(stop), Ports::default());
-    // A port that is taken is tried again after the databases: if two nodes share a data directory, that is the
-    // error to report.
+    // A port that is taken is tried again after the databases: if two nodes share a data directory, that is
+    // the error to report.
     let _taken = ports.listen(config, &mut tasks).await;
     Starting { tasks, ports }
 }
@@ -41,7 +41,8 @@ pub async fn begin(config: &NodeConfig, stop: CancellationToken) -> Starting {
 /// Starts the tasks one after the other and waits until the node is stopped.
 ///
 /// # Errors
-/// A task cannot be started, or ended by itself; see [`crate::errors`] for those that a new start does not mend.
+/// A task cannot be started, or ended by itself; see [`crate::errors`] for errors that a restart does not
+/// fix.
 pub async fn run(
     Starting { mut tasks, ports }: Starting,
     setup: Setup,
@@ -65,13 +66,13 @@ async fn start_tasks(
     exit_code: ExitCodeOf,
     tasks: &mut Tasks,
 ) -> anyhow::Result<()> {
-    // What works without a beacon node.
+    // Tasks that need no beacon node.
     let opened = opening::open(&setup, ports, tasks).await?;
     let node = &opened.node;
     tasks.start("events", |stop| events::run(Arc::clone(node), stop));
     tasks.start_cancellable("status log", status_log::run(Arc::clone(node)));
     let reloadable = Reloadable::of(&reloader);
-    let control = Arc::new(Controlled {
+    let control = Arc::new(ControlServer {
         node: Arc::clone(node),
         reloader: reloader.into(),
         vault: OnceLock::new(),
@@ -80,7 +81,7 @@ async fn start_tasks(
     });
     tasks.start("control", |stop| Arc::clone(&control).run(opened.socket, hangups, stop));
 
-    // What signs, once the chain is known.
+    // Signing, once the chain is known.
     let Some(spec) = setup.stop.run_until_cancelled(node.beacon.wait_for_chain()).await else {
         return Ok(());
     };
@@ -94,7 +95,7 @@ async fn start_tasks(
     };
     let signing = signing?;
 
-    // What duties need.
+    // Duties' inputs.
     let (registry, follower) = wiring.open_registry(keys.remote.clone(), signing.as_ref()).await?;
     let (checkpoints, follower) = wiring.start_checkpoints(&registry, follower)?;
     let journal = wiring.start_journal(&registry, opened.receivers);
@@ -104,7 +105,7 @@ async fn start_tasks(
     wiring.tasks.start_cancellable("registry", follower.run().err_into());
     wiring.start_bookkeeping(&known, opened.stakes);
     if let Some(signing) = &signing {
-        wiring.start_armory(signing);
+        wiring.start_justified_epoch_loop(signing);
     }
     wiring.shut_down_at_stop(p2p.network.clone());
 

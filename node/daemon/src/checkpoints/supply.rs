@@ -1,4 +1,4 @@
-//! Checkpoints and their receipt proofs for others: served on the API, written to a file, shown.
+//! Serves checkpoints and their receipt proofs on the API, exports them, and lists them.
 
 use std::fmt::Arguments;
 use std::fs::File;
@@ -25,35 +25,41 @@ use url::Url;
 use crate::config::NodeConfig;
 use crate::errors::usage;
 
-/// Requests a second for proofs, two for each block: of a node, which has duties, and of a command that somebody waits for.
+/// Proof requests per second, two per block: for a node, which has duties, and for an interactive command.
 const NODE_PACE: Option<NonZeroU32> = NonZeroU32::new(10);
 const COMMAND_PACE: Option<NonZeroU32> = NonZeroU32::new(50);
-/// Between two looks for a new checkpoint.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
-/// After a run that a client or the disk has cut short.
-const PAUSES: Backoff = Backoff::new(Duration::from_secs(10), Duration::from_secs(3_600));
-/// Blocks that no client had are asked for again after so long.
-const ASK_AGAIN: Duration = Duration::from_secs(24 * 3_600);
+/// Poll interval for new checkpoints.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// Backoff after a client or disk error ends a run.
+const BACKOFF: Backoff = Backoff::new(Duration::from_secs(10), Duration::from_secs(3_600));
+/// Retry interval for blocks that no client had.
+const RETRY_INTERVAL: Duration = Duration::from_secs(24 * 3_600);
 
-fn parsed(setting: &str, urls: &[String]) -> anyhow::Result<Vec<Url>> {
+fn parse_urls(setting: &str, urls: &[String]) -> anyhow::Result<Vec<Url>> {
     let urls: Result<_, url::ParseError> = urls.iter().map(|url| url.parse()).collect();
     urls.map_err(|error| usage(format!("{setting}: {error}")))
 }
 
-fn guests(urls: &[Url], history: &[Url], rules: &NetworkRules, pacer: Pacer, is_asked: bool) -> Clients {
+fn background_clients(
+    urls: &[Url],
+    history: &[Url],
+    rules: &NetworkRules,
+    pacer: Pacer,
+    is_asked: bool,
+) -> Clients {
     Clients::new(urls, Timing::of(rules).request).with_history(history).for_guest(pacer, is_asked)
 }
 
-/// Makes the proofs that clients can make, and gets older ones from the checkpoint files of the configuration.
-struct Gatherer {
+/// Builds receipt proofs from execution clients, and takes older ones from the configured checkpoint files.
+struct ProofGatherer {
     store: ProofStore,
-    /// Until they are asked: each may be a large download.
+    /// Used only once: each may be a large download.
     files: Mutex<Option<Sources>>,
-    /// Where their proofs are put first.
+    /// Staging file for fetched proofs.
     fetched: PathBuf,
 }
 
-impl Gatherer {
+impl ProofGatherer {
     fn of(config: &NodeConfig, rules: &NetworkRules) -> Self {
         let (store, fetched) =
             (ProofStore::open(&config.data_dir, rules), config.data_dir.join("proofs.new"));
@@ -73,7 +79,7 @@ impl Gatherer {
         let sources = self.files.lock().take_if(|_| is_pruned(&outcome.1));
         let Some(sources) = sources else { return outcome };
         for source in sources.all() {
-            // A node gives one operator's at a time, and a file all, whichever is named.
+            // A node serves one operator's proofs at a time; a file has all, for any id.
             if is_pruned(&outcome.1)
                 && !matches!(source, Source::Node(_))
                 && sources.proofs(source, head.block, 0, &self.fetched).await.is_ok()
@@ -86,12 +92,12 @@ impl Gatherer {
     }
 }
 
-/// What a node that serves checkpoints has besides its registry.
+/// The state for serving checkpoints, besides the registry.
 pub(crate) struct Supply {
     pace: NonZeroU64,
     rules: Arc<NetworkRules>,
     history: Vec<Url>,
-    gatherer: Gatherer,
+    gatherer: ProofGatherer,
     /// The checkpoint that proofs were last collected for, and how many it has.
     counted: Mutex<Option<(Head, Proofs)>>,
 }
@@ -100,8 +106,8 @@ impl Supply {
     /// `None` unless the node serves.
     pub(super) fn of(config: &NodeConfig, rules: &Arc<NetworkRules>) -> anyhow::Result<Option<Arc<Self>>> {
         let Some(pace) = config.checkpoint.pace() else { return Ok(None) };
-        let history = parsed("execution.history_urls", &config.execution.history_urls)?;
-        let gatherer = Gatherer::of(config, rules);
+        let history = parse_urls("execution.history_urls", &config.execution.history_urls)?;
+        let gatherer = ProofGatherer::of(config, rules);
         Ok(Some(Arc::new(Self {
             pace,
             rules: Arc::clone(rules),
@@ -111,7 +117,8 @@ impl Supply {
         })))
     }
 
-    /// Collects the proofs of each new checkpoint, for ever. No duty depends on them, so the audit's setting says whom that may ask.
+    /// Collects proofs for each new checkpoint, forever. No duty needs them, so the audit's setting limits
+    /// which clients are asked.
     pub(crate) async fn collect(
         self: Arc<Self>,
         archive: Archive,
@@ -122,8 +129,13 @@ impl Supply {
         loop {
             let (setting, pacer) =
                 (*audit_pace.borrow_and_update(), Pacer::new(NODE_PACE, Arc::clone(&is_busy)));
-            let clients =
-                guests(&urls.borrow_and_update(), &self.history, &self.rules, pacer, setting.is_some());
+            let clients = background_clients(
+                &urls.borrow_and_update(),
+                &self.history,
+                &self.rules,
+                pacer,
+                setting.is_some(),
+            );
             let may_ask = setting != Some(0) && clients.count() > 0;
             if !may_ask {
                 tracing::warn!(
@@ -140,10 +152,10 @@ impl Supply {
     }
 
     async fn collect_with(&self, archive: &Archive, clients: &Clients) {
-        // The newest checkpoint whose blocks were all tried, and when they are due again.
-        let (mut tried, mut pauses) = (None::<(Head, Instant)>, PAUSES);
+        // The newest checkpoint whose blocks were all tried, and when to retry them.
+        let (mut tried, mut pauses) = (None::<(Head, Instant)>, BACKOFF);
         loop {
-            sleep(LOOK_EVERY).await;
+            sleep(POLL_INTERVAL).await;
             let Some(block) = archive.offered().first().copied() else { continue };
             tried = tried.filter(|(_, due)| Instant::now() < *due);
             if tried.is_some_and(|(head, _)| head.block == block) {
@@ -153,7 +165,8 @@ impl Supply {
             match self.collect_for(archive.clone(), block, before, clients).await {
                 Ok(head) => {
                     pauses.reset();
-                    tried = Some((head, tried.map_or_else(|| Instant::now() + ASK_AGAIN, |(_, due)| due)));
+                    tried =
+                        Some((head, tried.map_or_else(|| Instant::now() + RETRY_INTERVAL, |(_, due)| due)));
                 }
                 Err(why) => {
                     tracing::warn!(block, "cannot collect receipt proofs for the served checkpoint: {why:#}");
@@ -163,7 +176,7 @@ impl Supply {
         }
     }
 
-    /// One run, over the blocks after the checkpoint that was tried `before`.
+    /// Collects proofs for the blocks after the checkpoint tried `before`.
     async fn collect_for(
         &self,
         archive: Archive,
@@ -173,13 +186,14 @@ impl Supply {
     ) -> anyhow::Result<Head> {
         let read = spawn_blocking(move || {
             let head = archive.head(block)?;
-            // After a reorg or an audit its blocks may be others.
+            // A reorg or an audit may have changed its blocks.
             let before = before.filter(|old| archive.head(old.block).is_ok_and(|now| now == *old));
             Ok::<_, CheckpointError>((head, before, Wanted::of(&archive, &head)?))
         });
         let (head, before, wanted) = read.await??;
         let first = before.map_or(self.rules.deploy_block, |old| old.block.saturating_add(1));
-        let (coverage, missing) = Box::pin(self.gatherer.gather((head, &wanted), first, clients, &Log)).await;
+        let (coverage, missing) =
+            Box::pin(self.gatherer.gather((head, &wanted), first, clients, &LogReporter)).await;
         let proofs = Proofs::from(coverage);
         *self.counted.lock() = Some((head, proofs));
         match missing {
@@ -193,10 +207,10 @@ impl Supply {
     }
 }
 
-/// Tells the log of long work.
-struct Log;
+/// Logs the progress.
+struct LogReporter;
 
-impl Reporter for Log {
+impl Reporter for LogReporter {
     fn note(&self, text: Arguments<'_>) {
         tracing::info!("{text}");
     }
@@ -251,11 +265,12 @@ impl api::Checkpoints for Served {
     }
 }
 
-/// Writes a checkpoint of a node that runs or does not: of this block, or the newest that all nodes offer, or on a young chain of the last
-/// block that was read. It has all proofs that the data folder has or the execution clients give; `reporter` is warned if some are missing.
+/// Exports a checkpoint of a running or stopped node: for `block`, else the newest that all nodes offer, or
+/// on a young chain the last synced block. It has all proofs found in the data directory or at the execution
+/// clients; `reporter` is warned if some are missing.
 ///
 /// # Errors
-/// The file exists or cannot be written, or the data folder has no such checkpoint.
+/// The file exists or cannot be written, or the node has no such checkpoint.
 pub async fn write(
     config: &NodeConfig,
     block: Option<u64>,
@@ -270,20 +285,21 @@ pub async fn write(
     let head = archive
         .head(block)
         .with_context(|| format!("this node only serves checkpoints for blocks {offered:?}"))?;
-    let urls = parsed("execution.urls", &config.execution.urls)?;
-    let history = parsed("execution.history_urls", &config.execution.history_urls)?;
-    // Whoever runs the command has asked for this, also of a hosted client.
-    let clients = guests(&urls, &history, &rules, Pacer::new(COMMAND_PACE, Arc::new(|| false)), true);
-    let (gatherer, draft) = (Gatherer::of(config, &rules), path.with_added_extension("part"));
+    let urls = parse_urls("execution.urls", &config.execution.urls)?;
+    let history = parse_urls("execution.history_urls", &config.execution.history_urls)?;
+    // The user asked for this, so hosted clients may be queried too.
+    let clients =
+        background_clients(&urls, &history, &rules, Pacer::new(COMMAND_PACE, Arc::new(|| false)), true);
+    let (gatherer, draft) = (ProofGatherer::of(config, &rules), path.with_added_extension("part"));
     let write = async {
-        // The rows first: collecting can take longer than a running node keeps this block.
+        // Write the rows first: a running node may drop this block before collection ends.
         let mut file = BufWriter::new(File::create(&draft)?);
         archive.write(block, &mut file)?;
         let mut wanted = Wanted::of(&archive, &head)?;
         let (_, missing) = gatherer.gather((head, &wanted), rules.deploy_block, &clients, reporter).await;
         gatherer.store.give(&mut wanted, &mut file)?;
         let file = file.into_inner()?;
-        // Without any proof, earlier versions can read it.
+        // A file without proofs suits earlier versions.
         if file.metadata()?.len() > head.length {
             file.write_all_at(&head.to_bytes_with_proofs(), 0)?;
         }
@@ -305,7 +321,7 @@ pub async fn write(
 /// The checkpoints of one source, newest first.
 ///
 /// # Errors
-/// It is no source, or has none.
+/// Invalid or empty source.
 pub async fn show(source: &str) -> anyhow::Result<Vec<Offer>> {
     let source: Source = source.parse().map_err(usage)?;
     source.offers().await.map_err(|why| anyhow::anyhow!("{source}: {why}"))

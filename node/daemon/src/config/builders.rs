@@ -1,4 +1,4 @@
-//! `proposals.builders`: each entry is an address, or a table with an address and terms.
+//! `proposals.builders`: each entry is a URL, or a table with a URL and its settings.
 
 use common::urls;
 use config::{Map, Value, ValueKind};
@@ -18,7 +18,7 @@ const MAX_KEYS: usize = 64;
 #[serde(try_from = "Value")]
 pub struct BuilderSection(pub DirectBuilder);
 
-/// An error repeats no value: address and `auth_data` may be secrets.
+/// Errors quote no value: the URL and `auth_data` may be secrets.
 impl TryFrom<Value> for BuilderSection {
     type Error = &'static str;
 
@@ -73,7 +73,8 @@ impl TryFrom<Value> for BuilderSection {
     }
 }
 
-/// Without any that is given it is the host in lower case, as builders and the other clients take it (builder-specs).
+/// Parses `auth_data`. The default is the lower-case host, as builders and other clients expect
+/// (builder-specs).
 fn auth_data(given: Option<String>, text: &str, url: &Url) -> Result<AuthData, &'static str> {
     let bytes = match given {
         Some(given) => hex::decode(given.trim().trim_start_matches("0x")).ok(),
@@ -96,7 +97,7 @@ fn public_keys(given: Value) -> Result<Vec<types::PublicKeyBytes>, &'static str>
         .ok_or("public_keys must list at most 64 keys, each 0x and 96 hex digits")
 }
 
-/// The list as it is shown, and as it is read.
+/// Returns the display text and parsed list.
 pub(super) fn read(value: &Value) -> Result<(String, ValueKind), Fault> {
     let entries = value.clone().into_array().unwrap_or_else(|_| vec![value.clone()]);
     let apart = |entry: Value| {

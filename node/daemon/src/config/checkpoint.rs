@@ -1,4 +1,4 @@
-//! `[checkpoint]`: where the node gets one, and whether it serves its own.
+//! `[checkpoint]`: where to fetch one, and whether to serve our own.
 
 use std::num::NonZeroU64;
 
@@ -32,7 +32,7 @@ impl CheckpointSection {
         self.checked().ok().flatten()
     }
 
-    /// The bytes a second that downloads share, if checkpoints are served.
+    /// Total download limit in bytes per second, if serving.
     pub(crate) fn pace(&self) -> Option<NonZeroU64> {
         NonZeroU64::new(self.serve_mb_per_s.saturating_mul(1_000_000)).filter(|_| self.serve)
     }

@@ -1,16 +1,17 @@
-//! Values that can be used, but were hardly meant. They are warned of: a node that has run with one must start again.
+//! Valid values that are probably mistakes. They only cause warnings: a node that ran with one must still
+//! start.
 
 use super::NodeConfig;
 use super::relations::url_lists;
 use super::spelling::{has_placeholder, is_stray};
 
-/// Gas limits outside it have lost or gained digits.
+/// Plausible gas limits; others are likely typos.
 const GAS_LIMITS: std::ops::Range<u64> = 10_000_000..10_000_000_000;
-/// 1,000 ETH. In wei it would be a millionth of one.
-const MOST_GWEI: u64 = 1_000_000_000_000;
+/// 1,000 ETH in gwei; a millionth of an ETH in wei.
+const MAX_BID_GWEI: u64 = 1_000_000_000_000;
 const PLACEHOLDER: &str = "seems to hold an unexpanded variable: replace it with its value";
 
-/// A line for each, which repeats no value.
+/// Warnings, which never quote a value.
 pub(super) fn of(config: &NodeConfig) -> Vec<String> {
     let proposals = &config.proposals;
     let builders = || proposals.builders.iter().map(|builder| &builder.0);
@@ -18,14 +19,19 @@ pub(super) fn of(config: &NodeConfig) -> Vec<String> {
     let mut doubt = |key: &str, why: Option<&str>| lines.extend(why.map(|why| format!("{key} {why}")));
     let builder_urls: Vec<String> = builders().map(|builder| builder.url.clone()).collect();
     for (key, urls) in url_lists(config).into_iter().chain([("proposals.builders", &builder_urls)]) {
-        urls.iter().enumerate().for_each(|(position, url)| doubt(&format!("{key}[{position}]"), of_url(url)));
+        urls.iter()
+            .enumerate()
+            .for_each(|(position, url)| doubt(&format!("{key}[{position}]"), url_warning(url)));
     }
     doubt(
         "proposals.graffiti",
-        of_text(&proposals.graffiti, |text| text.contains("${") || text.contains("$(")),
+        text_warning(&proposals.graffiti, |text| text.contains("${") || text.contains("$(")),
     );
-    doubt("standby.name", config.standby.name.as_deref().and_then(|name| of_text(name, has_placeholder)));
-    doubt("traces.service_name", of_text(&config.traces.service_name, has_placeholder));
+    doubt(
+        "standby.name",
+        config.standby.name.as_deref().and_then(|name| text_warning(name, has_placeholder)),
+    );
+    doubt("traces.service_name", text_warning(&config.traces.service_name, has_placeholder));
 
     let odd_limit = |limit: u64| {
         (!GAS_LIMITS.contains(&limit))
@@ -33,7 +39,7 @@ pub(super) fn of(config: &NodeConfig) -> Vec<String> {
     };
     doubt("proposals.gas_limit", proposals.gas_limit.and_then(odd_limit));
     let in_wei = |gwei: u64| {
-        (MOST_GWEI..u64::MAX)
+        (MAX_BID_GWEI..u64::MAX)
             .contains(&gwei)
             .then_some("has a minimum bid of 1,000 ETH or more: give it in gwei, not in wei")
     };
@@ -56,7 +62,7 @@ pub(super) fn of(config: &NodeConfig) -> Vec<String> {
     lines
 }
 
-fn of_url(url: &str) -> Option<&'static str> {
+fn url_warning(url: &str) -> Option<&'static str> {
     let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
     let (login, place) = rest.rsplit_once('@').unwrap_or(("", rest));
     // A password may hold a `$`, but hardly begins with one.
@@ -77,7 +83,7 @@ fn of_url(url: &str) -> Option<&'static str> {
     }
 }
 
-fn of_text(text: &str, is_unfilled: fn(&str) -> bool) -> Option<&'static str> {
+fn text_warning(text: &str, is_unfilled: fn(&str) -> bool) -> Option<&'static str> {
     if is_unfilled(text) {
         Some(PLACEHOLDER)
     } else if text.starts_with("# ") || text.contains(" # ") || text.ends_with(['\r', '\n']) {

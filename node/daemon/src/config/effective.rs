@@ -1,4 +1,4 @@
-//! The values as they came out of the layers: known keys only, each of its kind, each with its source.
+//! The effective values after merging the layers: known keys only, type-checked, each with its source.
 
 use std::net::IpAddr;
 use std::path::Path;
@@ -19,7 +19,7 @@ use super::problem::{Fault, Problem, port_hint, record_hint, url_hint};
 use super::signer::WITHOUT_KEY_FILE;
 use super::{go_node, spelling};
 
-/// One value as it is shown.
+/// A setting, for display.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Row {
     /// The key.
@@ -31,7 +31,7 @@ pub struct Row {
 }
 
 impl Row {
-    /// Whether a flag or a variable sets it.
+    /// Whether a flag or variable set it.
     pub(crate) fn overrides_file(&self) -> bool {
         self.source.starts_with("--") || self.source.starts_with(PREFIX)
     }
@@ -40,8 +40,8 @@ impl Row {
 /// Values by key.
 type Values = Vec<(String, Value)>;
 
-/// Checks every value by itself and makes paths absolute where they are relative to the file. Gives back the rows to show, and
-/// the values to read the configuration from. With `is_partial`, no key is required.
+/// Validates each value on its own, and resolves paths that are relative to the file. Returns the rows to
+/// display, and the values to deserialize. With `is_partial`, no key is required.
 ///
 /// # Errors
 /// Every problem.
@@ -53,11 +53,11 @@ pub(super) fn check(
     let mut leaves = Vec::new();
     flatten(String::new(), merged, &mut leaves);
     leaves.sort_by(|a, b| a.0.cmp(&b.0));
-    keep_the_higher(&mut leaves, "network.name", "network.file");
+    keep_higher_layer(&mut leaves, "network.name", "network.file");
     let (mut rows, mut values, mut problems) = (Vec::new(), Vec::new(), Vec::new());
     for (path, value) in leaves.iter().filter(|(path, _)| Key::find(path).is_none()) {
         let (path, source_name) = (path.clone(), source(value));
-        problems.push(Problem::UnknownKey { nearest: nearest(&path), path, source_name });
+        problems.push(Problem::UnknownKey { nearest: nearest_key(&path), path, source_name });
     }
     let observes = |(path, value): &(String, Value)| {
         let is_empty =
@@ -78,7 +78,7 @@ pub(super) fn check(
         match read(key, value, base) {
             Ok((shown, _)) if is_required && shown.is_empty() => problems.push(Problem::Missing(key)),
             Ok((shown, kind)) => {
-                // The first key, so the files that follow can be found among that node's credentials.
+                // This key is read first, so later files can be found among that node's credentials.
                 if key.path == "data_dir" {
                     credentials::recall(Path::new(&shown));
                 }
@@ -109,8 +109,8 @@ fn layer(value: &Value) -> Layer {
     }
 }
 
-/// Of two keys that exclude each other, the one from the higher layer; both when they come from the same.
-fn keep_the_higher(leaves: &mut Values, a: &str, b: &str) {
+/// Of two mutually exclusive keys, keeps the one from the higher layer, or both if the layer is the same.
+fn keep_higher_layer(leaves: &mut Values, a: &str, b: &str) {
     let layer_of = |key: &str| leaves.iter().find(|(path, _)| path == key).map(|(_, value)| layer(value));
     let (Some(first), Some(second)) = (layer_of(a), layer_of(b)) else { return };
     let lower = match first.cmp(&second) {
@@ -138,11 +138,11 @@ fn flatten(path: String, value: Value, out: &mut Values) {
     }
 }
 
-/// A value of its kind: as it is shown, and as it is read.
+/// Returns a value's display text and parsed form.
 fn read(key: &Key, value: &Value, base: &Path) -> Result<(String, ValueKind), Fault> {
     let items = || items(key.kind, value);
     match key.kind {
-        Kind::Urls(_) if are_unfilled(&items()?) => Err(Fault::Placeholder),
+        Kind::Urls(_) if all_have_placeholders(&items()?) => Err(Fault::Placeholder),
         Kind::Urls(schemes) => read_list(&items()?, |position, item| {
             let address = urls::with_scheme(item);
             let shown = show_url(&address, schemes).ok_or_else(|| Fault::Url {
@@ -189,7 +189,7 @@ fn read(key: &Key, value: &Value, base: &Path) -> Result<(String, ValueKind), Fa
             Err(why) => Err(Fault::Peer { position, why }),
         }),
         Kind::Text | Kind::Word(_) | Kind::Path | Kind::Number(..) | Kind::Ip | Kind::Host => {
-            let text = read_one(key, value, base)?;
+            let text = read_scalar(key, value, base)?;
             // These are printed in the table of settings and in errors.
             let takes_no_url = key.kind == Kind::Path
                 || matches!(key.path, "network.name" | "log.level" | "checkpoint.digest");
@@ -207,13 +207,14 @@ fn read(key: &Key, value: &Value, base: &Path) -> Result<(String, ValueKind), Fa
     }
 }
 
-/// Whether each address has `${NAME}` in it. A spare that has does not stop the start: it shows as one that fails.
-fn are_unfilled(addresses: &[String]) -> bool {
+/// Whether every URL contains `${NAME}`. One in a fallback URL does not stop startup: that URL shows as
+/// failing.
+fn all_have_placeholders(addresses: &[String]) -> bool {
     let is_unfilled = |text: &String| text.split_once("${").is_some_and(|(_, rest)| rest.contains('}'));
     !addresses.is_empty() && addresses.iter().all(is_unfilled)
 }
 
-fn read_one(key: &Key, value: &Value, base: &Path) -> Result<String, Fault> {
+fn read_scalar(key: &Key, value: &Value, base: &Path) -> Result<String, Fault> {
     let text = value.clone().into_string().map_err(|_| Fault::NotSingle)?;
     if key.path.ends_with("file")
         && let Some(path) = credentials::resolve(Path::new(&text))
@@ -233,7 +234,7 @@ fn read_one(key: &Key, value: &Value, base: &Path) -> Result<String, Fault> {
         | Kind::Builders
         | Kind::OwnerRules => Ok(text),
         Kind::Word(words) => {
-            // A word of the key itself comes before another's name for one.
+            // The key's own words win over other programs' aliases.
             let spellings = [text.trim().to_lowercase(), spelling::word(&text)];
             spellings
                 .into_iter()
@@ -260,14 +261,15 @@ fn read_one(key: &Key, value: &Value, base: &Path) -> Result<String, Fault> {
     }
 }
 
-/// The items of a list. One text may stand in its place, and any text may hold several items, as the Go node's settings do.
+/// Returns a list's items. A single string is accepted too, and any string may hold several items, as in the
+/// Go node.
 fn items(kind: Kind, value: &Value) -> Result<Vec<String>, Fault> {
     let given = value.clone().into_array().unwrap_or_else(|_| vec![value.clone()]);
     let texts: Result<Vec<_>, _> = given.into_iter().map(Value::into_string).collect();
     let parts = |text: &String| {
         let separators: &[char] = match kind {
             Kind::Urls(_) => return urls::split(text).into_iter().map(str::to_owned).collect(),
-            // The name of a file may hold any letter.
+            // File names may hold any character.
             Kind::Sources if text.contains("://") => {
                 return urls::split(text).into_iter().map(str::to_owned).collect();
             }
@@ -288,7 +290,7 @@ fn items(kind: Kind, value: &Value) -> Result<Vec<String>, Fault> {
     Ok(texts.map_err(|_| Fault::NotAList)?.iter().flat_map(parts).collect())
 }
 
-/// A list: every item as it is shown and as it is used.
+/// Parses a list into display text and values.
 fn read_list(
     items: &[String],
     read: impl Fn(usize, &str) -> Result<(String, String), Fault>,
@@ -299,7 +301,7 @@ fn read_list(
     Ok((shown.join(", "), ValueKind::Array(list)))
 }
 
-/// Scheme, host and port; the rest may be an access token. `None` for what is no address of these schemes.
+/// Formats scheme, host and port; the rest may be an access token. `None` if no URL with one of `schemes`.
 fn show_url(text: &str, schemes: &[&str]) -> Option<String> {
     let url = Url::parse(text).ok()?;
     url.host_str().filter(|host| !host.is_empty() && schemes.contains(&url.scheme()))?;
@@ -308,16 +310,18 @@ fn show_url(text: &str, schemes: &[&str]) -> Option<String> {
 }
 
 /// The key that was probably meant.
-fn nearest(path: &str) -> Option<&'static str> {
-    let key = KEYS.iter().min_by_key(|key| edits(path, key.path))?;
+fn nearest_key(path: &str) -> Option<&'static str> {
+    let key = KEYS.iter().min_by_key(|key| edit_distance(path, key.path))?;
     // A line that is added at the end of the file lands in its last section.
     let mut namesakes = KEYS.iter().filter(|key| key.path.rsplit('.').next() == path.rsplit('.').next());
     let misplaced = namesakes.next().filter(|_| namesakes.next().is_none()).map(|key| key.path);
-    go_node::key_named(path).or_else(|| (edits(path, key.path) <= 3).then_some(key.path)).or(misplaced)
+    go_node::key_named(path)
+        .or_else(|| (edit_distance(path, key.path) <= 3).then_some(key.path))
+        .or(misplaced)
 }
 
-/// Letters to insert, drop or change to get from one word to the other (Levenshtein).
-fn edits(a: &str, b: &str) -> usize {
+/// The Levenshtein edit distance between two words.
+fn edit_distance(a: &str, b: &str) -> usize {
     let mut row: Vec<usize> = (0..=b.chars().count()).collect();
     for (i, x) in a.chars().enumerate() {
         let mut diagonal = i;
@@ -340,10 +344,10 @@ mod tests {
 
     #[test]
     fn edits_are_counted() {
-        assert_eq!(edits("api.prt", "api.port"), 1);
-        assert_eq!(edits("kitten", "sitting"), 3);
-        assert_eq!(edits("", "abc"), 3);
-        assert_eq!(edits("abc", "abc"), 0);
+        assert_eq!(edit_distance("api.prt", "api.port"), 1);
+        assert_eq!(edit_distance("kitten", "sitting"), 3);
+        assert_eq!(edit_distance("", "abc"), 3);
+        assert_eq!(edit_distance("abc", "abc"), 0);
     }
 
     #[test]

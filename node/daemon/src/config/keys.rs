@@ -1,8 +1,8 @@
-//! Every key there is, in the order of the file: its kind, default, flag and meaning.
+//! All configuration keys, in file order: their type, default, flag and meaning.
 
 use super::observer::Observed;
 
-/// What a value must be.
+/// A value's type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
     /// Any text.
@@ -11,7 +11,7 @@ pub enum Kind {
     Word(&'static [&'static str]),
     /// A path.
     Path,
-    /// A whole number from the first to the second.
+    /// An integer in this inclusive range.
     Number(u64, u64),
     /// An IP address.
     Ip,
@@ -58,15 +58,15 @@ impl Kind {
 pub struct Key {
     /// Section and name, as in `api.port`.
     pub path: &'static str,
-    /// What its value must be.
+    /// The type of its value.
     pub kind: Kind,
-    /// Its value when nobody says anything.
+    /// Its default value.
     pub default: Option<&'static str>,
     /// Whether the node cannot run without it.
     pub required: bool,
     /// The flag of `capstan run` that sets it, without the dashes.
     pub flag: Option<&'static str>,
-    /// Whether any text is a value, the empty one and quotes too.
+    /// Whether text is taken literally, even if empty or quoted.
     pub free_text: bool,
 }
 
@@ -108,12 +108,12 @@ impl Key {
     }
 }
 
-/// What environment variables of the configuration begin with.
+/// The prefix of configuration environment variables.
 pub const PREFIX: &str = "CAPSTAN__";
 
 const YES_NO: Kind = Kind::Word(&["true", "false"]);
-/// Longest wait before a block is asked for: half of what lies between a slot's start and its votes on the public networks. Shorter slots
-/// bound it further.
+/// Longest delay before a block is requested: half the time from slot start to attestations on the public
+/// networks. Shorter slots limit it further.
 const MAX_DELAY_MS: u64 = 2_000;
 
 /// A week: for private chains that stand still for days.

@@ -1,4 +1,4 @@
-//! The layers, each a source of the `config` crate whose values remember where they came from.
+//! The configuration layers: `config` crate sources whose values record their origin.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -14,13 +14,13 @@ use super::go_node;
 use super::keys::{KEYS, Key, Kind, PREFIX};
 use super::problem::Problem;
 use super::relations;
-use super::spelling::{of_eth_docker, uncommented, unquoted};
+use super::spelling::{translate_eth_docker, uncommented, unquoted};
 use super::{doubts, observer, paths};
 use crate::errors::usage;
 
-/// No configuration file is longer, in bytes.
+/// Maximum configuration file size, in bytes.
 const MAX_FILE: u64 = 1024 * 1024;
-/// Stands for the bytes of a variable that are not UTF-8. No variable can hold it itself.
+/// Replaces non-UTF-8 bytes in an environment variable. No real variable can contain it.
 const NOT_UTF8: &str = "\0";
 
 /// A value given by a flag.
@@ -32,19 +32,19 @@ pub struct Flag {
     pub values: Vec<String>,
 }
 
-/// Where values may come from, besides the defaults.
+/// The configuration sources, besides the defaults.
 #[derive(Debug, Clone, Default)]
 pub struct Layers {
     /// The file of `--config`.
     pub file: Option<PathBuf>,
-    /// The environment; what does not begin with `CAPSTAN__` is left alone.
+    /// Environment variables; only those prefixed `CAPSTAN__` are read.
     pub environment: Vec<(String, String)>,
     /// The flags.
     pub flags: Vec<Flag>,
 }
 
 impl Layers {
-    /// The file and the flags, and the environment of this process between them.
+    /// Combines the file and flags with this process's environment variables.
     #[must_use]
     pub fn of_process(file: Option<PathBuf>, flags: Vec<Flag>) -> Self {
         let marked = |value: OsString| value.to_string_lossy().replace(char::REPLACEMENT_CHARACTER, NOT_UTF8);
@@ -57,15 +57,15 @@ impl Layers {
     /// Returns `true` if the environment gives `key` a value, and not only quotes or blanks.
     #[must_use]
     pub fn has_variable(&self, key: &str) -> bool {
-        Given::environment(&self.environment).0.iter().any(|(path, _)| path == key)
+        ValueLayer::environment(&self.environment).0.iter().any(|(path, _)| path == key)
     }
 
-    /// A warning for each variable that is not read, but looks like a setting for which nothing else was given, and for each
-    /// value that was hardly meant.
+    /// Warnings for ignored environment variables that look like a setting that is otherwise unset, and for
+    /// values that are probably mistakes.
     #[must_use]
     pub fn warnings(&self, loaded: &Loaded) -> Vec<String> {
-        let unread =
-            self.unread(|key| loaded.rows.iter().all(|row| row.key != key || row.source == "default"));
+        let unread = self
+            .ignored_variables(|key| loaded.rows.iter().all(|row| row.key != key || row.source == "default"));
         let garbled = self.environment.iter().filter(|(name, text)| {
             name.starts_with(PREFIX)
                 && text.contains(NOT_UTF8)
@@ -79,8 +79,9 @@ impl Layers {
         [unread, garbled.collect(), doubts::of(&loaded.config)].concat()
     }
 
-    /// What to say of the Go node's variables, and of ours with single underscores or small letters, whose keys `is_unset` names.
-    fn unread(&self, is_unset: impl Fn(&str) -> bool) -> Vec<String> {
+    /// Warns of Go node variables, and of ours with single underscores or in lower case, if their key
+    /// `is_unset`.
+    fn ignored_variables(&self, is_unset: impl Fn(&str) -> bool) -> Vec<String> {
         let single = |name: &str| name.replace("__", "_").to_uppercase();
         let line = |(name, text): &(String, String)| {
             let key = match go_node::counterpart(name) {
@@ -106,7 +107,7 @@ pub struct Loaded {
     pub rows: Vec<Row>,
 }
 
-/// Puts the layers together and checks the result.
+/// Merges the layers and validates the result.
 ///
 /// # Errors
 /// Exit code 2, with every problem and where it is.
@@ -114,7 +115,8 @@ pub fn load(layers: &Layers) -> anyhow::Result<Loaded> {
     merge(layers, false)
 }
 
-/// Enough to find a node and its API. Clients, network and role may be missing, since the node may have them from its flags.
+/// Loads enough to find a node and its API. Clients, network and role may be missing: the node may have them
+/// from its flags.
 ///
 /// # Errors
 /// Exit code 2, for values that are wrong by themselves.
@@ -123,19 +125,22 @@ pub fn load_partial(layers: &Layers) -> anyhow::Result<Loaded> {
 }
 
 fn merge(layers: &Layers, is_partial: bool) -> anyhow::Result<Loaded> {
-    let mut builder = config::Config::builder().add_source(Given::defaults());
+    let mut builder = config::Config::builder().add_source(ValueLayer::defaults());
     if let Some(file) = &layers.file {
-        builder = builder.add_source(Given::file(file)?);
+        builder = builder.add_source(ValueLayer::file(file)?);
     }
-    let builder =
-        builder.add_source(Given::environment(&layers.environment)).add_source(Given::flags(&layers.flags));
-    let merged = builder.build().map_err(|error| unreadable(&error))?;
+    let builder = builder
+        .add_source(ValueLayer::environment(&layers.environment))
+        .add_source(ValueLayer::flags(&layers.flags));
+    let merged = builder.build().map_err(|error| read_error(&error))?;
     let base = layers.file.as_deref().and_then(Path::parent).unwrap_or_else(|| Path::new("")).to_owned();
     let refused = |problems: Vec<Problem>| refused(&problems, layers);
     let (mut rows, values) = effective::check(merged.cache, &base, is_partial).map_err(refused)?;
-    let merged =
-        config::Config::builder().add_source(Given(values)).build().map_err(|error| unreadable(&error))?;
-    let mut config: NodeConfig = merged.try_deserialize().map_err(|error| unreadable(&error))?;
+    let merged = config::Config::builder()
+        .add_source(ValueLayer(values))
+        .build()
+        .map_err(|error| read_error(&error))?;
+    let mut config: NodeConfig = merged.try_deserialize().map_err(|error| read_error(&error))?;
     if !is_partial {
         relations::check(&config, &rows).map_err(refused)?;
     }
@@ -149,24 +154,24 @@ fn merge(layers: &Layers, is_partial: bool) -> anyhow::Result<Loaded> {
     Ok(Loaded { config, rows })
 }
 
-fn unreadable(error: &ConfigError) -> anyhow::Error {
+fn read_error(error: &ConfigError) -> anyhow::Error {
     usage(format!("the configuration cannot be read: {error}"))
 }
 
 fn refused(problems: &[Problem], layers: &Layers) -> anyhow::Error {
-    let unread = layers.unread(|key| problems.iter().any(|problem| problem.is_lack_of(key)));
-    let lacks_role = problems.iter().any(|problem| problem.is_lack_of("operator.key_file"));
+    let unread = layers.ignored_variables(|key| problems.iter().any(|problem| problem.is_missing(key)));
+    let lacks_role = problems.iter().any(|problem| problem.is_missing("operator.key_file"));
     let role = lacks_role
         .then(|| "for an observer, set owners, operators or clusters in [observer] instead".to_owned());
     let lines: Vec<String> = problems.iter().map(ToString::to_string).chain(role).chain(unread).collect();
     usage(format!("the configuration cannot be used:\n  {}", lines.join("\n  ")))
 }
 
-/// A layer whose values are at hand.
+/// A layer of parsed values.
 #[derive(Debug, Clone)]
-struct Given(Vec<(String, Value)>);
+struct ValueLayer(Vec<(String, Value)>);
 
-impl Given {
+impl ValueLayer {
     fn defaults() -> Self {
         let value =
             |key: &Key| key.default.map(|text| (key.path.to_owned(), from_text(key, text, "default")));
@@ -205,14 +210,14 @@ impl Given {
         Ok(Self(values.into_iter().collect()))
     }
 
-    /// An empty variable is as good as none: compose files make them of settings that nobody gave. A variable of a key that does not
-    /// exist is kept under its path, to be refused with the others.
+    /// Empty variables are ignored: compose files produce them for unset settings. A variable for an unknown
+    /// key is kept, to be rejected with the other errors.
     fn environment(variables: &[(String, String)]) -> Self {
         let value = |(name, text): &(String, String)| {
             let path = name.strip_prefix(PREFIX)?.to_lowercase().replace("__", ".");
             let value = match Key::find(&path) {
                 Some(key) if key.free_text => from_text(key, text, name),
-                Some(key) => match of_eth_docker(
+                Some(key) => match translate_eth_docker(
                     key.path,
                     unquoted(if may_hold_hash(key) { text } else { uncommented(text) }),
                 ) {
@@ -234,7 +239,8 @@ impl Given {
             let origin = format!("--{}", key.flag.unwrap_or(key.path));
             let value = match flag.values.as_slice() {
                 [one] if !key.kind.is_list() => {
-                    // Quotes or blanks may have become a part of a folder's name, and the signing history is in that folder.
+                    // Quotes or blanks may be part of an existing directory's name, and it may hold the
+                    // signing history.
                     let is_in_use = key.kind == Kind::Path && paths::with_home(one).exists();
                     let text = if is_in_use { one } else { unquoted(one) };
                     Value::new(Some(&origin), ValueKind::String(text.to_owned()))
@@ -247,7 +253,7 @@ impl Given {
     }
 }
 
-impl Source for Given {
+impl Source for ValueLayer {
     fn clone_into_box(&self) -> Box<dyn Source + Send + Sync> {
         Box::new(self.clone())
     }
@@ -257,14 +263,15 @@ impl Source for Given {
     }
 }
 
-/// A graffiti such as `0xCAFE` or `1.10` as it was typed, where TOML has made a number of it.
+/// Returns a graffiti such as `0xCAFE` or `1.10` as typed, if TOML parsed it as a number.
 fn unquoted_graffiti(file: &str) -> Option<&str> {
     let table = toml::de::DeTable::parse(file).ok()?;
     let value = table.get_ref().get("proposals")?.get_ref().get("graffiti")?;
     file.get(value.span()).filter(|_| value.get_ref().is_integer() || value.get_ref().is_float())
 }
 
-/// Whether ` #` is a part of the value. A path that is in use must not change: one with a comment is refused if it leads nowhere.
+/// Whether ` #` is part of the value. A path in use must not change: one with a comment is rejected only if
+/// it does not exist.
 fn may_hold_hash(key: &Key) -> bool {
     key.kind == Kind::Path || key.path == "standby.name"
 }
@@ -277,9 +284,9 @@ fn from_text(key: &Key, text: &str, origin: &str) -> Value {
         return value;
     }
     if key.kind.is_list() {
-        // People also write the list as it stands in the file.
+        // Also accept the file's list syntax, with brackets.
         let inner = text.trim().strip_prefix('[').and_then(|text| text.strip_suffix(']')).unwrap_or(text);
-        // A password or a query may hold a comma, so addresses are told apart later.
+        // A password or query may contain a comma, so URLs are split later.
         let has_quotes = inner.split(',').any(|item| unquoted(item) != item.trim());
         if matches!(key.kind, Kind::Urls(_) | Kind::Builders) && !has_quotes {
             return list(origin, std::iter::once(unquoted(inner)));

@@ -1,9 +1,11 @@
-//! The configuration of a node: one documented struct per component, read from a file, the environment and flags.
+//! The configuration of a node: one documented struct per component, read from a file, the environment and
+//! flags.
 //!
-//! Later layers win: built-in defaults, the TOML file of `--config`, variables `CAPSTAN__SECTION__KEY`, flags. Every value
-//! remembers where it came from, so that an error can name the place and `run --check` can show it. Relative paths in the file
-//! (and in the defaults) start at the file's folder, those in variables and flags at the working folder. Each value is held
-//! against its kind and all against each other once, here; every problem is told at once.
+//! Later layers win: built-in defaults, the TOML file of `--config`, variables `CAPSTAN__SECTION__KEY`,
+//! flags. Every value records its source, so that an error can name it and `run --check` can show it.
+//! Relative paths in the file (and in the defaults) start at the file's directory, those in variables and
+//! flags at the working directory. Values are validated once, here, alone and against each other; all
+//! problems are reported together.
 
 mod builders;
 mod checkpoint;
@@ -42,7 +44,7 @@ pub use observer::{Observed, ObserverSection};
 pub use paths::path_argument;
 pub use relations::MAX_GRAFFITI;
 
-/// Everything `capstan run` can be told.
+/// All settings of `capstan run`.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NodeConfig {
@@ -55,31 +57,31 @@ pub struct NodeConfig {
     pub network: NetworkSection,
     /// Execution clients.
     pub execution: ExecutionSection,
-    /// What stands in for history that they have dropped.
+    /// Registry checkpoints, for pruned history.
     pub checkpoint: CheckpointSection,
     /// Beacon nodes.
     pub beacon: BeaconSection,
-    /// Who the operator is.
+    /// Operator identity.
     #[serde(default)]
     pub operator: OperatorSection,
-    /// Whose validators a node without an operator follows.
+    /// The validators that an observer node follows.
     #[serde(default)]
     pub observer: ObserverSection,
-    /// What the operator knows of its committees.
+    /// Committees acknowledged as dead.
     #[serde(default)]
     pub committees: CommitteesSection,
-    /// What own blocks are like.
+    /// Block proposals.
     pub proposals: ProposalsSection,
-    /// How the operators of a committee come to agree.
+    /// QBFT consensus settings.
     pub consensus: ConsensusSection,
-    /// What protects the validators beside the signing history.
+    /// Safety checks besides slashing protection.
     pub safety: SafetySection,
-    /// The other machines of this operator.
+    /// This operator's standby group.
     #[serde(default)]
     pub standby: StandbySection,
-    /// Where the shares are, if not in this process.
+    /// The remote signer, if one holds the shares.
     pub signer: SignerSection,
-    /// How other operators are reached.
+    /// Peer-to-peer networking.
     pub p2p: P2pSection,
     /// The HTTP interface.
     pub api: ApiSection,
@@ -163,7 +165,7 @@ pub struct CommitteesSection {
 }
 
 impl CommitteesSection {
-    /// Those that are acknowledged. The entries were checked when the configuration was loaded.
+    /// The acknowledged committees. Entries were validated when the configuration was loaded.
     #[must_use]
     pub fn acknowledged(&self) -> BTreeSet<CommitteeId> {
         self.acknowledged.iter().flat_map(|text| observer::committee(text)).collect()
@@ -195,7 +197,7 @@ pub struct ProposalsSection {
 }
 
 impl ProposalsSection {
-    /// The builder settings of single owners.
+    /// Per-owner builder settings.
     #[must_use]
     pub fn by_owner(&self) -> BTreeMap<Address, operator::OwnerRules> {
         self.owners.iter().map(|entry| (entry.owner, entry.rules.clone())).collect()
@@ -220,7 +222,8 @@ pub struct ConsensusSection {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SafetySection {
-    /// After a start, sign nothing slashable until the validator was silent for two epochs or its committee is seen active.
+    /// After a start, sign nothing slashable until the validator was silent for two epochs or its committee
+    /// is seen active.
     pub doppelganger: bool,
     /// Exit with code 3 on detecting a duplicate instance of this operator.
     pub second_copy: bool,
@@ -228,14 +231,15 @@ pub struct SafetySection {
     pub slashing_brake: bool,
     /// Stop attesting and proposing while the registry is older; one epoch if unset.
     pub registry_max_age_s: Option<u64>,
-    /// Sign with Capstan's faster, unaudited arithmetic instead of `blst` alone, if it passes a self-test at the start.
+    /// Sign with Capstan's faster, unaudited arithmetic instead of `blst` alone, if it passes a self-test at
+    /// the start.
     pub fast_arithmetic: bool,
     /// Sign with `blst` alone, even if `fast_arithmetic` is set.
     pub plain_blst: bool,
 }
 
 impl SafetySection {
-    /// The arithmetic that is asked for.
+    /// The configured BLS arithmetic.
     #[must_use]
     pub const fn arithmetic(&self) -> crate::arithmetic::Choice {
         crate::arithmetic::Choice { fast_arithmetic: self.fast_arithmetic, plain_blst: self.plain_blst }
@@ -307,7 +311,7 @@ pub struct MetricsSection {
 }
 
 impl MetricsSection {
-    /// Where to listen, if anywhere.
+    /// The listen address, if set.
     #[must_use]
     pub fn address(&self) -> Option<SocketAddr> {
         Some((self.listen, self.port?).into())
@@ -372,7 +376,7 @@ pub struct LogSection {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum LogFormat {
-    /// For people.
+    /// Plain text.
     Text,
     /// One JSON object a line.
     Json,

@@ -20,7 +20,7 @@ pub struct ObserverSection {
     pub clusters: Vec<String>,
 }
 
-/// What the entries of one of its lists are.
+/// The type of a list setting's entries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Observed {
     /// Addresses.
@@ -34,7 +34,7 @@ pub enum Observed {
 }
 
 impl Observed {
-    /// What is wrong with an entry.
+    /// Validates one list entry.
     pub(super) fn check(self, text: &str) -> Result<(), String> {
         match self {
             Self::Owners => owner(text).map(drop),
@@ -46,7 +46,7 @@ impl Observed {
 }
 
 impl ObserverSection {
-    /// The validators that the node looks after. The entries were checked when the configuration was loaded.
+    /// The validators that the node tracks. The entries were validated when the configuration was loaded.
     #[must_use]
     pub fn selection(&self) -> ValidatorSelection {
         if *self == Self::default() {
@@ -60,8 +60,9 @@ impl ObserverSection {
     }
 }
 
-/// Where an observer has its network key unless it is told: in its data folder, since `usual`, an operator's default, may be that of an
-/// operator in the same folder. An observer that has its key at `usual` already keeps it, unless an operator's data lie beside it.
+/// An observer's default network key path: in its data directory, since `usual`, an operator's default, may
+/// belong to an operator in the same directory. An observer whose key is already at `usual` keeps it, unless
+/// an operator's data is next to it.
 pub(super) fn key_file(data_dir: &Path, usual: &Path) -> PathBuf {
     let (own, usual_data) = (data_dir.join("network.key"), usual.with_file_name("data"));
     let has_run = data_dir.join(DatabaseFile::Journal.name()).exists();

@@ -19,7 +19,7 @@ const MAX_OWNERS: usize = 1_000;
 pub struct OwnerSection {
     /// The account that has registered the validators.
     pub owner: Address,
-    /// What differs for them.
+    /// Builder overrides.
     pub rules: OwnerRules,
 }
 
@@ -67,7 +67,8 @@ impl TryFrom<Value> for OwnerSection {
 }
 
 impl OwnerSection {
-    /// For the status and the table of settings. Builders have only their names, as an address may hold a secret.
+    /// Formats the rules for the status and settings table. Builders appear by name only, as a URL may be
+    /// secret.
     pub(crate) fn shown(owner: Address, rules: &OwnerRules) -> api::OwnerRules {
         api::OwnerRules {
             owner: format!("{owner:#x}"),
@@ -80,7 +81,7 @@ impl OwnerSection {
     }
 }
 
-/// The list as it is shown, and as it is read.
+/// Returns the display text and parsed list.
 pub(super) fn read(value: &Value) -> Result<(String, ValueKind), Fault> {
     let entries = value.clone().into_array().unwrap_or_else(|_| vec![value.clone()]);
     if entries.len() > MAX_OWNERS {

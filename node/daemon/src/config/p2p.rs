@@ -1,11 +1,12 @@
-//! `[p2p]`: what its addresses must be among each other.
+//! `[p2p]`: consistency checks of its addresses.
 
 use network::{Host, MAX_TRUSTED};
 
 use super::P2pSection;
 use super::problem::Fault;
 
-/// What does not go together. An external address of another family than `listen` is not among it: a proxy may translate.
+/// Returns conflicting settings. An external address of another IP family than `listen` is fine: a proxy may
+/// translate.
 pub(super) fn faults(p2p: &P2pSection) -> Vec<(&'static str, Fault)> {
     const SECOND: &str = "p2p.listen_ipv6";
     const FIRST_OUTER: &str = "p2p.external_address";

@@ -1,12 +1,12 @@
-//! Paths as people type them. A directory of an odd name would be made without a word, and the node would begin a new history in it.
-//! One that exists is always taken, since the history may be in it already.
+//! Validates typed paths. A mistyped directory would be created silently, and the node would start a new
+//! signing history in it. An existing one is always accepted: it may hold the history.
 
 use std::path::{Path, PathBuf};
 
 use super::problem::Fault;
 use super::spelling;
 
-/// A path with the home folder for its `~`, which only a shell knows.
+/// Expands a leading `~` to the home directory, as a shell would.
 pub(super) fn with_home(text: &str) -> PathBuf {
     let home = || std::env::home_dir().filter(|home| !home.as_os_str().is_empty());
     match text.strip_prefix('~') {
@@ -29,21 +29,21 @@ pub(super) fn read_path(text: &str, base: &Path) -> Result<String, Fault> {
         return Err(Fault::KeyItself);
     }
     let mut missing = typed.ancestors().take_while(|part| !base.join(part).exists());
-    let fault = missing.find_map(|part| fault_of(part.file_name()?.to_str()?));
+    let fault = missing.find_map(|part| name_fault(part.file_name()?.to_str()?));
     fault.map_or_else(|| Ok(path.display().to_string()), Err)
 }
 
-/// A directory that a command's flag names, read as the setting is.
+/// Parses a directory given by a flag, like a path setting.
 ///
 /// # Errors
-/// What is odd about it.
+/// It looks mistyped.
 pub fn path_argument(path: PathBuf) -> Result<PathBuf, String> {
     let Some(text) = path.to_str().filter(|_| !path.exists()) else { return Ok(path) };
     let path = read_path(spelling::unquoted(text), Path::new(""));
     path.map(PathBuf::from).map_err(|fault| format!("it {fault}"))
 }
 
-fn fault_of(name: &str) -> Option<Fault> {
+fn name_fault(name: &str) -> Option<Fault> {
     if name.starts_with('#') || spelling::uncommented(name) != name.trim() {
         Some(Fault::Comment)
     } else if name.starts_with(['$', '%', '~']) || name.contains("${") || spelling::has_placeholder(name) {

@@ -1,4 +1,4 @@
-//! What can be wrong with a configuration. Every problem is told with its key, where the value is from, and what belongs there.
+//! Configuration errors. Each is reported with its key, the source of the value, and what was expected.
 
 use common::redact::{plain, quoted};
 use url::{ParseError, Url};
@@ -6,7 +6,7 @@ use url::{ParseError, Url};
 use super::keys::{KEYS, Key};
 use super::spelling;
 
-/// One thing that is wrong.
+/// A configuration error.
 #[derive(Debug, Clone, thiserror::Error)]
 pub(super) enum Problem {
     #[error("{} ({source_name}) is not a known setting{}", plain(.path), .nearest.map(|key| format!("; did you mean {key}?")).unwrap_or_default())]
@@ -26,8 +26,8 @@ pub(super) enum Problem {
 }
 
 impl Problem {
-    /// Whether it is that this key has no value.
-    pub(super) fn is_lack_of(&self, path: &str) -> bool {
+    /// Whether the key `path` is missing.
+    pub(super) fn is_missing(&self, path: &str) -> bool {
         matches!(self, Self::Missing(key) if key.path == path)
             || matches!(self, Self::NoNetwork) && path == "network.name"
     }
@@ -64,7 +64,7 @@ pub(super) enum Fault {
     NotIpv6,
     #[error("[{position}] cannot be used: {why}")]
     Peer { position: usize, why: network::AddressError },
-    /// The text itself is not repeated: it may hold a password.
+    /// The URL is not quoted: it may hold a password.
     #[error("[{position}] must be a URL that starts with {}://{hint}", .schemes.join(":// or "))]
     Url { position: usize, schemes: &'static [&'static str], hint: &'static str },
     #[error("[{position}] cannot be used: {why}")]
@@ -111,7 +111,7 @@ pub(super) enum Fault {
     Level { text: String, word: String },
 }
 
-/// What is wrong with an address, where that is not its scheme. It repeats nothing of it.
+/// A hint at what is wrong with a URL, other than its scheme. It never quotes the URL.
 pub(super) fn url_hint(text: &str) -> &'static str {
     let place = text.rsplit('@').next().and_then(|rest| rest.rsplit("://").next()).unwrap_or_default();
     match Url::parse(text) {
@@ -128,7 +128,7 @@ pub(super) fn url_hint(text: &str) -> &'static str {
     }
 }
 
-/// For the other forms in which programs print a peer.
+/// A hint for a peer address that is not an ENR.
 pub(super) fn record_hint(text: &str) -> &'static str {
     if text.starts_with('/') {
         " (a multiaddress belongs in p2p.trusted_peers)"
@@ -139,7 +139,7 @@ pub(super) fn record_hint(text: &str) -> &'static str {
     }
 }
 
-/// For a listen address with a port, as Go's programs take it.
+/// A hint for a listen address that includes a port, as in Go.
 pub(super) fn port_hint(listen: &Key, text: &str) -> String {
     let is_its_port = |key: &&Key| {
         key.path.ends_with("port") && key.path.split('.').next() == listen.path.split('.').next()

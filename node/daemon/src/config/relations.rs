@@ -1,4 +1,4 @@
-//! What the values must be among each other.
+//! Checks settings against each other.
 
 use tracing::level_filters::LevelFilter;
 use tracing_subscriber::EnvFilter;
@@ -6,12 +6,12 @@ use tracing_subscriber::EnvFilter;
 use super::problem::{Fault, Problem};
 use super::{NodeConfig, Row};
 
-/// Bytes of text that a block carries.
+/// Maximum graffiti size in bytes.
 pub const MAX_GRAFFITI: usize = 32;
-/// Most addresses of one kind.
+/// Maximum URLs per setting.
 const MAX_URLS: usize = 16;
 
-/// Parts of the node, as log lines name them.
+/// The node's crates, as named in the log.
 pub(super) const PARTS: [&str; 28] = [
     "api",
     "api-client",
@@ -43,14 +43,15 @@ pub(super) const PARTS: [&str; 28] = [
     "vault",
 ];
 
-/// Names that parts had once, and that people have in their filters.
+/// Former crate names, which users may still have in log filters.
 const FORMER_PARTS: [&str; 1] = ["outbox"];
 
-/// The word that was meant for a level and is none. A filter takes it for the name of a part, and the node then logs only warnings.
-fn mistaken_level(filter: &str) -> Option<&str> {
+/// Finds a misspelled log level. The filter would treat it as a crate name, and the node would then log only
+/// warnings.
+fn misspelled_level(filter: &str) -> Option<&str> {
     let words = || filter.split(',').map(str::trim).filter(|word| !word.is_empty());
     let is_level = |word: &str| word.parse::<LevelFilter>().is_ok();
-    // Names of parts have none of these letters; a filter of spans has them all.
+    // Crate names have no other characters; span filters do.
     let is_name =
         |word: &str| word.chars().all(|letter| letter.is_ascii_alphanumeric() || "_:-".contains(letter));
     let part = |word: &str| word.split('=').next().unwrap_or_default().trim().to_owned();
@@ -67,7 +68,7 @@ fn mistaken_level(filter: &str) -> Option<&str> {
 }
 
 /// # Errors
-/// Every relation that does not hold.
+/// Every conflict that was found.
 pub(super) fn check(config: &NodeConfig, rows: &[Row]) -> Result<(), Vec<Problem>> {
     let source =
         |key: &str| rows.iter().find(|row| row.key == key).map_or_else(String::new, |row| row.source.clone());
@@ -150,7 +151,7 @@ pub(super) fn check(config: &NodeConfig, rows: &[Row]) -> Result<(), Vec<Problem
     }
     if let Err(error) = EnvFilter::try_new(&config.log.level) {
         problems.push(value("log.level", Fault::Filter { why: error.to_string() }));
-    } else if let Some(word) = mistaken_level(&config.log.level) {
+    } else if let Some(word) = misspelled_level(&config.log.level) {
         let text = config.log.level.clone();
         problems.push(value("log.level", Fault::Level { text, word: word.to_owned() }));
     }

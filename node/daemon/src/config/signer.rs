@@ -31,7 +31,8 @@ pub struct SignerSection {
 /// With one of these the operator key is meant to be at the signer, so the node needs no key file.
 pub(super) const WITHOUT_KEY_FILE: [&str; 3] = ["signer.address", "signer.socket", "operator.public_key"];
 
-/// What does not go together with the signer, or lacks one. A node that is meant to hold no key must never hold one for want of a line.
+/// Returns settings that conflict with the remote signer, or need one. A missing line must never make a
+/// keyless node hold a key.
 pub(super) fn faults(config: &NodeConfig) -> Vec<(&'static str, Fault)> {
     const URL: &str = "signer.web3signer_url";
     let NodeConfig { signer, operator, .. } = config;
@@ -47,7 +48,7 @@ pub(super) fn faults(config: &NodeConfig) -> Vec<(&'static str, Fault)> {
     }
     let place = first.unwrap_or_default();
     let has_key = first.is_some_and(|key| key != URL);
-    let url = signer.web3signer_url.as_deref().and_then(|url| Url::parse(url).ok()).filter(is_private);
+    let url = signer.web3signer_url.as_deref().and_then(|url| Url::parse(url).ok()).filter(is_safe_url);
     let has_tls = signer.address.is_some() || url.as_ref().is_some_and(|url| url.scheme() == "https");
     let conflict = |remedy| Fault::Conflict { other: place, remedy };
     let keeps_key = conflict(
@@ -96,7 +97,7 @@ pub(super) fn faults(config: &NodeConfig) -> Vec<(&'static str, Fault)> {
 }
 
 /// Shares are sent to web3signer with their passwords, and the address is shown in the status.
-fn is_private(url: &Url) -> bool {
+fn is_safe_url(url: &Url) -> bool {
     let is_plain = url.username().is_empty() && url.password().is_none() && url.query().is_none();
     is_plain && (url.scheme() == "https" || (url.scheme() == "http" && common::http::is_local(url)))
 }
@@ -113,7 +114,7 @@ mod tests {
             "http://192.0.2.1",
         ];
         assert_eq!(
-            urls.map(|url| super::is_private(&url.parse().unwrap())),
+            urls.map(|url| super::is_safe_url(&url.parse().unwrap())),
             [true, true, true, false, false]
         );
     }

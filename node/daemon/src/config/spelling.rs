@@ -1,9 +1,10 @@
-//! Values as the users of other programs spell them.
+//! Accepts values in other programs' spellings.
 
 /// Units of time in milliseconds, `ms` before `m`.
 const UNITS: [(&str, u64); 5] = [("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3_600_000), ("d", 86_400_000)];
 
-/// `true` or `false` for their other names in YAML and Go, `text` for the Go node's `console`, and any word in lower case.
+/// Lower-cases a word; maps YAML's and Go's boolean aliases to `true` or `false`, and the Go node's `console`
+/// to `text`.
 pub(super) fn word(text: &str) -> String {
     match text.trim().to_lowercase().as_str() {
         "t" | "1" | "y" | "yes" | "on" => "true",
@@ -14,8 +15,9 @@ pub(super) fn word(text: &str) -> String {
     .to_owned()
 }
 
-/// What a value of eth-docker's `.env` means for `key`; empty if it leaves the key unset. A compose file cannot translate values.
-pub(super) fn of_eth_docker<'a>(key: &str, text: &'a str) -> &'a str {
+/// What a value of eth-docker's `.env` means for `key`; empty if it leaves the key unset. A compose file
+/// cannot translate values.
+pub(super) fn translate_eth_docker<'a>(key: &str, text: &'a str) -> &'a str {
     match (key, text.strip_prefix("eth-docker:")) {
         ("proposals.builder_boost_factor", Some("100")) => "18446744073709551615",
         ("p2p.listen_ipv6", Some(is_on)) if word(is_on) == "true" => "::",
@@ -31,7 +33,8 @@ pub(super) fn log_level(text: &str) -> &str {
     if is_above { "error" } else { text }
 }
 
-/// The value of a key. Where its name ends with a unit of time, that may be a duration which is a whole number of that unit.
+/// Parses a number. If the key ends with a time unit, also accepts a duration that is a whole number of that
+/// unit.
 pub(super) fn number(key: &str, text: &str) -> Option<u64> {
     let text = text.trim().replace('_', "");
     text.parse().ok().or_else(|| scientific(&text)).or_else(|| {
@@ -45,13 +48,14 @@ pub(super) fn number(key: &str, text: &str) -> Option<u64> {
     })
 }
 
-/// A whole number as Helm and YAML libraries print it: `3.6e+07`. From 2^53 on they have rounded it.
+/// Parses an integer as Helm and YAML libraries print it: `3.6e+07`. They round from 2^53 on.
 pub(super) fn scientific(text: &str) -> Option<u64> {
     let number: f64 = text.parse().ok().filter(|_| text.contains(['e', 'E']))?;
     number.to_string().parse().ok().filter(|number: &u64| *number < 1 << 53)
 }
 
-/// Whether it holds what a shell, Kubernetes or a template was to fill in: `$NAME`, `${NAME}`, `$(NAME)`, `{{ name }}` or `<NAME>`.
+/// Whether `text` has a shell, Kubernetes or template placeholder: `$NAME`, `${NAME}`, `$(NAME)`,
+/// `{{ name }}` or `<NAME>`.
 pub(super) fn has_placeholder(text: &str) -> bool {
     let begins_name = |letter: char| "{(_".contains(letter) || letter.is_ascii_alphabetic();
     let encloses =
@@ -60,12 +64,12 @@ pub(super) fn has_placeholder(text: &str) -> bool {
         || [("{{", "}}"), ("<", ">"), ("`", "`")].into_iter().any(encloses)
 }
 
-/// Whether a letter comes along unseen or by mistake when a value is copied from a page or a chat.
+/// Whether a character is a quote or invisible, as is often pasted by mistake from a web page.
 pub(super) fn is_stray(letter: char) -> bool {
     letter.is_control() || "\"“”‘\u{a0}\u{200b}\u{200e}\u{2060}\u{feff}".contains(letter)
 }
 
-/// A duration such as `300ms`, `0.5s` or `1m30s`.
+/// Parses `300ms`, `0.5s` or `1m30s` into ms.
 pub(super) fn millis(text: &str) -> Option<u64> {
     let (mut rest, mut sum) = (text.trim(), 0_u64);
     loop {
@@ -82,15 +86,15 @@ pub(super) fn millis(text: &str) -> Option<u64> {
     }
 }
 
-/// Without the quotes that stand around the whole text: `docker run --env-file` takes them for a part of the value.
+/// Strips quotes around the whole text: `docker run --env-file` keeps them as part of the value.
 pub(crate) fn unquoted(text: &str) -> &str {
     let text = text.trim();
     let inside = |quote| text.strip_prefix(quote)?.strip_suffix(quote).filter(|inner| !inner.contains(quote));
     inside('"').or_else(|| inside('\'')).unwrap_or(text)
 }
 
-/// Without the comment that follows it in a file of variables, which Docker and systemd hand on too.
+/// Strips a trailing comment from an environment file's value: Docker and systemd pass it on.
 pub(crate) fn uncommented(text: &str) -> &str {
-    let mut marks = text.match_indices('#').map(|(at, _)| &text[..at]);
-    marks.find(|before| before.ends_with([' ', '\t'])).unwrap_or(text).trim()
+    let mut prefixes = text.match_indices('#').map(|(at, _)| &text[..at]);
+    prefixes.find(|before| before.ends_with([' ', '\t'])).unwrap_or(text).trim()
 }

@@ -29,7 +29,8 @@ impl StandbySection {
         !self.etcd_urls.is_empty()
     }
 
-    /// Each key that is set, with what it needs and lacks. A machine that is meant as a standby must never run alone for want of a line.
+    /// Returns each set key with the setting that it lacks. A missing line must never make a standby machine
+    /// run alone.
     pub(super) fn unmet(&self) -> impl Iterator<Item = (&'static str, &'static str)> {
         const URLS: &str = "standby.etcd_urls";
         const HTTPS: &str = "https addresses in standby.etcd_urls";

@@ -22,8 +22,8 @@ password_file = "/etc/capstan/operator.pass"
 tcp_port = 14001
 "#;
 
-fn layers(folder: &Path, text: &str) -> Layers {
-    let file = folder.join("config.toml");
+fn layers(dir: &Path, text: &str) -> Layers {
+    let file = dir.join("config.toml");
     fs::write(&file, text).unwrap();
     Layers { file: Some(file), ..Layers::default() }
 }
@@ -40,8 +40,8 @@ fn problems(layers: &Layers) -> String {
 
 #[test]
 fn flags_win_over_variables_over_the_file_over_defaults() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut layers = layers(folder.path(), FILE);
+    let dir = tempfile::tempdir().unwrap();
+    let mut layers = layers(dir.path(), FILE);
     layers.environment = vec![
         variable("CAPSTAN__P2P__UDP_PORT", "15001"),
         variable("CAPSTAN__API__PORT", "15002"),
@@ -62,10 +62,9 @@ fn flags_win_over_variables_over_the_file_over_defaults() {
 
 #[test]
 fn wishes_of_own_blocks_have_bounds() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let proposals = |text: &str| {
-        load(&layers(folder.path(), &format!("{FILE}[proposals]\n{text}")))
-            .map(|loaded| loaded.config.proposals)
+        load(&layers(dir.path(), &format!("{FILE}[proposals]\n{text}"))).map(|loaded| loaded.config.proposals)
     };
     let section = proposals("").unwrap();
     assert_eq!((section.graffiti.as_str(), section.gas_limit, section.builder), ("capstan", None, true));
@@ -85,9 +84,9 @@ fn wishes_of_own_blocks_have_bounds() {
 
 #[test]
 fn the_protections_are_switched_by_true_and_false() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let safety = |text: &str, variables: Vec<(String, String)>| {
-        let mut layers = layers(folder.path(), &format!("{FILE}[safety]\n{text}"));
+        let mut layers = layers(dir.path(), &format!("{FILE}[safety]\n{text}"));
         layers.environment = variables;
         load(&layers).map(|loaded| loaded.config.safety)
     };
@@ -114,29 +113,29 @@ fn the_protections_are_switched_by_true_and_false() {
 
 #[test]
 fn a_network_given_higher_up_replaces_the_other_kind() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut layers = layers(folder.path(), FILE);
+    let dir = tempfile::tempdir().unwrap();
+    let mut layers = layers(dir.path(), FILE);
     layers.flags = vec![Flag { key: "network.file", values: vec!["local.toml".into()] }];
     let network = load(&layers).unwrap().config.network;
     assert_eq!(network, NetworkSection { name: None, file: Some("local.toml".into()) });
 }
 
 #[test]
-fn relative_paths_start_at_the_file_or_at_the_working_folder() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut layers = layers(folder.path(), FILE);
+fn relative_paths_start_at_the_file_or_at_the_working_directory() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut layers = layers(dir.path(), FILE);
     layers.flags = vec![Flag { key: "data_dir", values: vec!["here".into()] }];
     let config = load(&layers).unwrap().config;
-    assert_eq!(config.operator.key_file.clone().unwrap(), folder.path().join("operator.json"));
+    assert_eq!(config.operator.key_file.clone().unwrap(), dir.path().join("operator.json"));
     assert_eq!(config.operator.password_file, Some("/etc/capstan/operator.pass".into()));
-    assert_eq!(config.p2p.key_file, folder.path().join("network.key"));
+    assert_eq!(config.p2p.key_file, dir.path().join("network.key"));
     assert_eq!(config.data_dir, Path::new("here"));
 }
 
 #[test]
 fn shown_addresses_hold_no_secrets() {
-    let folder = tempfile::tempdir().unwrap();
-    let rows = load(&layers(folder.path(), FILE)).unwrap().rows;
+    let dir = tempfile::tempdir().unwrap();
+    let rows = load(&layers(dir.path(), FILE)).unwrap().rows;
     let beacon = rows.iter().find(|row| row.key == "beacon.urls").unwrap();
     assert_eq!(beacon.value, "http://127.0.0.1:5052/..., https://other.example");
     assert!(rows.iter().all(|row| !row.value.contains("secret")));
@@ -144,9 +143,9 @@ fn shown_addresses_hold_no_secrets() {
 
 #[test]
 fn every_problem_is_told_with_its_place() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let text = FILE.replace("tcp_port = 14001", "tcp_prt = 14001\nmax_peers = \"many\"");
-    let mut layers = layers(folder.path(), &text);
+    let mut layers = layers(dir.path(), &text);
     layers.environment = vec![variable("CAPSTAN__API__PORT", "99999"), variable("CAPSTAN__API__HOST", "x")];
     let text = problems(&layers);
     for expected in [
@@ -168,17 +167,17 @@ fn what_is_needed_is_named_with_every_way_to_set_it() {
         "beacon.urls is required: set it in the config file, or with CAPSTAN__BEACON__URLS, --beacon-url"
     ));
     assert!(text.contains("operator.key_file is required"));
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let empty = FILE.replace("[\"http://127.0.0.1:8545\"]", "[]");
-    assert!(problems(&layers(folder.path(), &empty)).contains("execution.urls is required"));
+    assert!(problems(&layers(dir.path(), &empty)).contains("execution.urls is required"));
 }
 
 #[test]
 fn relations_between_values_are_checked() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let check = |from: &str, to: &str| {
         assert!(FILE.contains(from));
-        problems(&layers(folder.path(), &FILE.replace(from, to)))
+        problems(&layers(dir.path(), &FILE.replace(from, to)))
     };
     assert!(check("name = \"mainnet\"", "").contains("network.name or network.file is required"));
     assert!(check("name = \"mainnet\"", "name = \"mainnet\"\nfile = \"x.toml\"").contains("keep one"));
@@ -197,19 +196,19 @@ fn relations_between_values_are_checked() {
 
 #[test]
 fn key_ceremonies_are_off_and_need_a_certificate_and_a_port() {
-    let folder = tempfile::tempdir().unwrap();
-    let section = |text: &str| load(&layers(folder.path(), &format!("{FILE}[dkg]\n{text}")));
+    let dir = tempfile::tempdir().unwrap();
+    let section = |text: &str| load(&layers(dir.path(), &format!("{FILE}[dkg]\n{text}")));
     assert!(!section("").unwrap().config.dkg.enabled);
     let told = section("enabled = true\nport = 14001").unwrap_err().to_string();
     assert!(told.contains("dkg.tls_cert_file and dkg.tls_key_file"), "{told}");
     assert!(told.contains("dkg.port") && told.contains("as p2p.tcp_port"), "{told}");
     let files = "enabled = true\ntls_cert_file = \"tls.crt\"\ntls_key_file = \"tls.key\"";
-    assert_eq!(section(files).unwrap().config.dkg.tls_key_file, Some(folder.path().join("tls.key")));
+    assert_eq!(section(files).unwrap().config.dkg.tls_key_file, Some(dir.path().join("tls.key")));
 }
 
 #[test]
 fn a_broken_or_misplaced_url_is_not_quoted() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     for (sound, broken, named) in [
         ("/token\",", "/token\"", "at line 8"),
         ("/token", "/\ntoken", "at line "),
@@ -222,7 +221,7 @@ fn a_broken_or_misplaced_url_is_not_quoted() {
         ("mainnet", "http://127.0.0.1/token", "network.name"),
         ("name = \"mainnet", "file = \"http://127.0.0.1/token", "network.file"),
     ] {
-        let error = problems(&layers(folder.path(), &FILE.replace(sound, broken)));
+        let error = problems(&layers(dir.path(), &FILE.replace(sound, broken)));
         assert!(error.contains(named), "{error}");
         assert!(
             !error.contains("secret") && !error.contains("/token") && !error.contains("token\""),
@@ -233,16 +232,16 @@ fn a_broken_or_misplaced_url_is_not_quoted() {
 
 #[test]
 fn a_file_that_is_no_toml_or_is_not_there_is_named() {
-    let folder = tempfile::tempdir().unwrap();
-    assert!(problems(&layers(folder.path(), "data_dir = ")).contains("config.toml"));
-    let missing = Layers { file: Some(folder.path().join("none.toml")), ..Layers::default() };
+    let dir = tempfile::tempdir().unwrap();
+    assert!(problems(&layers(dir.path(), "data_dir = ")).contains("config.toml"));
+    let missing = Layers { file: Some(dir.path().join("none.toml")), ..Layers::default() };
     assert!(problems(&missing).contains("configuration file not found"));
 }
 
 #[test]
 fn the_table_of_keys_and_the_structs_are_the_same() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut layers = layers(folder.path(), FILE);
+    let dir = tempfile::tempdir().unwrap();
+    let mut layers = layers(dir.path(), FILE);
     layers.environment = vec![
         variable("CAPSTAN__P2P__EXTERNAL_ADDRESS", "10.0.0.1"),
         variable("CAPSTAN__P2P__LISTEN_IPV6", "::"),
@@ -280,10 +279,11 @@ fn the_table_of_keys_and_the_structs_are_the_same() {
         (without_key.as_str(), "socket = 'signer.sock'"),
         (without_key.as_str(), "address = 'localhost:1'\nca_file = 'a'\ncert_file = 'b'\nkey_file = 'c'"),
     ] {
-        let layers = self::layers(folder.path(), &format!("{rest}[signer]\n{signer}\n"));
+        let layers = self::layers(dir.path(), &format!("{rest}[signer]\n{signer}\n"));
         loaded.rows.extend(load(&layers).unwrap().rows);
     }
-    // Only network.file is not set, as it excludes network.name. A key that no struct has would have been refused.
+    // Only network.file is not set, as it excludes network.name. A key that no struct has would have been
+    // refused.
     let missing: Vec<_> =
         KEYS.iter().filter(|key| loaded.rows.iter().all(|row| row.key != key.path)).collect();
     assert_eq!(missing.iter().map(|key| key.path).collect::<Vec<_>>(), ["network.file"]);
@@ -291,9 +291,9 @@ fn the_table_of_keys_and_the_structs_are_the_same() {
 
 #[test]
 fn a_file_counts_the_same_however_it_was_saved() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let text = format!("{FILE}[proposals]\ngraffiti = \"Köln Nr. 7\"\n");
-    let path = folder.path().join("config.toml");
+    let path = dir.path().join("config.toml");
     let load_bytes = |bytes: &[u8]| {
         fs::write(&path, bytes).unwrap();
         load(&Layers { file: Some(path.clone()), ..Layers::default() }).map(|loaded| loaded.config)
@@ -308,14 +308,14 @@ fn a_file_counts_the_same_however_it_was_saved() {
     let ansi: Vec<u8> = text.chars().map(|c| u8::try_from(c).unwrap()).collect();
     let told = load_bytes(&ansi).unwrap_err().to_string();
     assert!(told.contains("save the file as UTF-8"), "{told}");
-    let inside = Layers { file: Some(folder.path().to_owned()), ..Layers::default() };
+    let inside = Layers { file: Some(dir.path().to_owned()), ..Layers::default() };
     assert!(problems(&inside).contains("give the path of the configuration file"));
 }
 
 #[test]
 fn variables_are_read_as_env_files_and_compose_files_write_them() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut layers = layers(folder.path(), FILE);
+    let dir = tempfile::tempdir().unwrap();
+    let mut layers = layers(dir.path(), FILE);
     let empty = KEYS.iter().filter(|key| !key.free_text).map(|key| variable(&key.variable(), ""));
     layers.environment = empty.collect();
     let plain = load(&Layers { environment: Vec::new(), ..layers.clone() }).unwrap().config;
@@ -341,18 +341,18 @@ fn variables_are_read_as_env_files_and_compose_files_write_them() {
 }
 
 #[test]
-fn a_tilde_is_the_home_folder() {
-    let folder = tempfile::tempdir().unwrap();
+fn a_tilde_is_the_home_directory() {
+    let dir = tempfile::tempdir().unwrap();
     let text = FILE.replace("\"operator.json\"", "\"~/operator.json\"");
-    let config = load(&layers(folder.path(), &text)).unwrap().config;
+    let config = load(&layers(dir.path(), &text)).unwrap().config;
     assert_eq!(config.operator.key_file.unwrap(), std::env::home_dir().unwrap().join("operator.json"));
 }
 
 #[test]
 fn a_level_that_does_not_exist_is_refused() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let level = |level: &str| {
-        let mut layers = layers(folder.path(), FILE);
+        let mut layers = layers(dir.path(), FILE);
         layers.flags = vec![Flag { key: "log.level", values: vec![level.into()] }];
         load(&layers).map(|loaded| loaded.config.log.level)
     };
@@ -425,10 +425,10 @@ fn an_observer_needs_no_operator_key_and_takes_none() {
 
 #[test]
 fn owners_are_served_last_however_their_addresses_are_written() {
-    let (folder, owner) = (tempfile::tempdir().unwrap(), types::Address::repeat_byte(0xab));
+    let (dir, owner) = (tempfile::tempdir().unwrap(), types::Address::repeat_byte(0xab));
     let served_last = |text: String| {
         let environment = [("CAPSTAN__OPERATOR__SERVE_LAST".to_owned(), text)].into();
-        let loaded = load(&Layers { environment, ..layers(folder.path(), FILE) });
+        let loaded = load(&Layers { environment, ..layers(dir.path(), FILE) });
         loaded.map(|loaded| loaded.config.operator.served_last()).map_err(|error| error.to_string())
     };
     let lower = owner.to_string().to_lowercase();
@@ -438,10 +438,10 @@ fn owners_are_served_last_however_their_addresses_are_written() {
 
 #[test]
 fn committees_are_acknowledged_by_their_operators_in_any_order() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let acknowledged = |text: &str| {
         let environment = [("CAPSTAN__COMMITTEES__ACKNOWLEDGED".to_owned(), text.to_owned())].into();
-        let loaded = load(&Layers { environment, ..layers(folder.path(), FILE) });
+        let loaded = load(&Layers { environment, ..layers(dir.path(), FILE) });
         loaded.map(|loaded| loaded.config.committees.acknowledged()).map_err(|error| error.to_string())
     };
     let id = types::CommitteeId::of(&[1, 5, 6, 17].map(types::OperatorId));
@@ -452,7 +452,7 @@ fn committees_are_acknowledged_by_their_operators_in_any_order() {
 }
 
 #[test]
-fn an_observer_has_its_network_key_in_its_data_folder_unless_it_has_one_already() {
+fn an_observer_has_its_network_key_in_its_data_directory_unless_it_has_one_already() {
     let (operator, _) = FILE.split_once("[operator]").unwrap();
     let observer = format!("{operator}[observer]\noperators = ['7']\n");
     let apart = observer.replace("\"data\"", "'own'");
@@ -466,13 +466,13 @@ fn an_observer_has_its_network_key_in_its_data_folder_unless_it_has_one_already(
         (&apart, &["network.key", "own/journal", "data-1/history.redb"], "own/network.key"),
         (&format!("{apart}[p2p]\nkey_file = 'network.key'"), &[], "network.key"),
     ] {
-        let folder = tempfile::tempdir().unwrap();
-        for file in there.iter().map(|name| folder.path().join(name)) {
+        let dir = tempfile::tempdir().unwrap();
+        for file in there.iter().map(|name| dir.path().join(name)) {
             fs::create_dir_all(file.parent().unwrap()).unwrap();
             fs::write(file, "").unwrap();
         }
-        let Loaded { config, rows } = load(&layers(folder.path(), text)).unwrap();
-        assert_eq!(config.p2p.key_file, folder.path().join(expected), "{there:?}");
+        let Loaded { config, rows } = load(&layers(dir.path(), text)).unwrap();
+        assert_eq!(config.p2p.key_file, dir.path().join(expected), "{there:?}");
         let shown = rows.iter().find(|row| row.key == "p2p.key_file").unwrap();
         assert_eq!(Path::new(&shown.value), config.p2p.key_file);
     }
@@ -480,8 +480,8 @@ fn an_observer_has_its_network_key_in_its_data_folder_unless_it_has_one_already(
 
 #[test]
 fn sources_of_checkpoints_must_be_enough_and_show_no_secret() {
-    let folder = tempfile::tempdir().unwrap();
-    let with = |lines: &str| layers(folder.path(), &format!("{FILE}[checkpoint]\n{lines}"));
+    let dir = tempfile::tempdir().unwrap();
+    let with = |lines: &str| layers(dir.path(), &format!("{FILE}[checkpoint]\n{lines}"));
     let digest = format!("digest = \"0x{}\"", "07".repeat(32));
     for (lines, words) in [
         ("sources = [\"https://a.example/secret\"]", "2 distinct sources must agree, found 1"),
@@ -501,6 +501,6 @@ fn sources_of_checkpoints_must_be_enough_and_show_no_secret() {
     );
     let Loaded { config, rows } = load(&with("sources = [\"one\", \"https://a.example/secret\"]")).unwrap();
     let shown = &rows.iter().find(|row| row.key == "checkpoint.sources").unwrap().value;
-    assert_eq!(*shown, format!("{}, https://a.example/...", folder.path().join("one").display()));
+    assert_eq!(*shown, format!("{}, https://a.example/...", dir.path().join("one").display()));
     assert!(config.checkpoint.sources().is_some() && config.checkpoint.pace().is_none());
 }

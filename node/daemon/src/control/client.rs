@@ -1,4 +1,4 @@
-//! The commands' end of the control socket.
+//! The client side of the control socket.
 
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::os::unix::net::UnixStream;
@@ -8,21 +8,21 @@ use std::time::Duration;
 use anyhow::{Context, anyhow, ensure};
 use serde::de::DeserializeOwned;
 
-use super::{Answer, Request, at_socket};
+use super::{Answer, Request, with_socket_path};
 use crate::errors::{decide, usage};
 
 /// The watermarks of several hundred thousand shares fit.
-const MAX_ANSWER: u64 = 256 * 1024 * 1024;
-/// How long a node may take, besides the time that a drain is given.
-const ANSWER_TIMEOUT_S: u64 = 60;
+const MAX_RESPONSE_BYTES: u64 = 256 * 1024 * 1024;
+/// Response timeout, in addition to a drain's own timeout.
+const RESPONSE_TIMEOUT_S: u64 = 60;
 
 /// A connection for one request.
 pub struct Control(UnixStream);
 
 impl Control {
-    /// `None` if no node listens in this data folder.
-    pub fn find(folder: &Path) -> anyhow::Result<Option<Self>> {
-        match at_socket(folder, |path| UnixStream::connect(path)) {
+    /// Connects; `None` if no node listens in `dir`.
+    pub fn find(dir: &Path) -> anyhow::Result<Option<Self>> {
+        match with_socket_path(dir, |path| UnixStream::connect(path)) {
             Ok(stream) => Ok(Some(Self(stream))),
             Err(error)
                 if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::ConnectionRefused) =>
@@ -30,26 +30,26 @@ impl Control {
                 Ok(None)
             }
             Err(error) => Err(error).with_context(|| {
-                format!("cannot reach the node in {}: run this as the node's user", folder.display())
+                format!("cannot reach the node in {}: run this as the node's user", dir.display())
             }),
         }
     }
 
     /// As [`Self::find`], for commands that need a running node.
-    pub fn connect(folder: &Path) -> anyhow::Result<Self> {
-        Self::find(folder)?.with_context(|| {
-            format!("cannot reach a node in {}: the node is stopped, uses a different data directory, or is too old for this command", folder.display())
+    pub fn connect(dir: &Path) -> anyhow::Result<Self> {
+        Self::find(dir)?.with_context(|| {
+            format!("cannot reach a node in {}: the node is stopped, uses a different data directory, or is too old for this command", dir.display())
         })
     }
 
-    /// Sends the request and reads its answer. A refusal keeps its exit code.
+    /// Sends the request and reads the response. Errors keep their exit code.
     pub fn ask<T: DeserializeOwned>(&mut self, request: &Request) -> anyhow::Result<T> {
         let wait = if let Request::Drain { timeout_s, .. } = request { *timeout_s } else { 0 };
-        self.0.set_read_timeout(Some(Duration::from_secs(wait.saturating_add(ANSWER_TIMEOUT_S))))?;
+        self.0.set_read_timeout(Some(Duration::from_secs(wait.saturating_add(RESPONSE_TIMEOUT_S))))?;
         writeln!(self.0, "{}", serde_json::to_string(request)?)?;
         let mut line = String::new();
         BufReader::new(&self.0)
-            .take(MAX_ANSWER)
+            .take(MAX_RESPONSE_BYTES)
             .read_line(&mut line)
             .context("the node is not responding: see its log")?;
         ensure!(!line.is_empty(), "the node stopped before it answered: see its log");

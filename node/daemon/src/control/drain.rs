@@ -1,4 +1,4 @@
-//! Finds the moment in which a stop costs least: this slot's duties are done, and no proposal is near.
+//! Finds the cheapest moment to stop: this slot's duties are done, and no proposal is near.
 
 use std::time::{Duration, Instant};
 
@@ -9,11 +9,12 @@ use types::Slot;
 use super::Drained;
 use crate::node::RunningNode;
 
-/// How often the duties are looked at in a slot.
+/// Checks of the running duties per slot.
 const CHECKS_PER_SLOT: u64 = 48;
 /// Percent of a slot after which aggregates, the last duties to need consensus, have begun.
 const DUTIES_BEGUN: u64 = 70;
-/// Percent of a slot after which duties are not waited for: those of a committee without a quorum run for an epoch.
+/// Percent of a slot after which duties are not waited for: those of a committee without a quorum run for an
+/// epoch.
 const DUTIES_OVERDUE: u64 = 90;
 /// Slots without a ready beacon node after which unknown proposers are no longer waited for.
 const OUTAGE_SLOTS: u64 = 2;
@@ -28,26 +29,26 @@ enum Obstacle {
     Duties,
 }
 
-/// Tells an outage of the beacon nodes from a single failed call.
+/// Tells a beacon node outage from a single failed call.
 #[derive(Default)]
 struct Outage {
     since: Option<Slot>,
 }
 
 impl Outage {
-    /// Notes their state; true once none has been ready for [`OUTAGE_SLOTS`].
-    fn lasts(&mut self, is_ready: bool, now: Slot) -> bool {
+    /// Records beacon readiness; true after [`OUTAGE_SLOTS`] without any.
+    fn is_lasting(&mut self, is_ready: bool, now: Slot) -> bool {
         self.since = (!is_ready).then(|| self.since.unwrap_or(now));
         self.since.is_some_and(|since| now >= since.saturating_add(OUTAGE_SLOTS))
     }
 }
 
-/// Returns when the node can be away for the next `slots` slots.
+/// Waits until the node can be down for the next `slots` slots.
 pub(super) async fn wait(node: &RunningNode, slots: u64, timeout: Duration) -> anyhow::Result<Drained> {
     tracing::info!(slots, "draining: waiting for a gap with no proposal duty");
     let (began, mut outage) = (Instant::now(), Outage::default());
     loop {
-        // A node that searches for a duplicate instance has no duty to lose.
+        // A node in its duplicate instance check has no duty to lose.
         let signing = node
             .overview
             .load_full()
@@ -63,9 +64,9 @@ pub(super) async fn wait(node: &RunningNode, slots: u64, timeout: Duration) -> a
         let running: Vec<_> =
             duties.iter().filter(|duty| duty.outcome == Outcome::Running).map(|duty| duty.role).collect();
         // Known proposals count in an outage too: a beacon node may be back in time for them.
-        let is_cut_off = outage.lasts(node.beacon.status().is_ready(), now);
+        let is_cut_off = outage.is_lasting(node.beacon.status().is_ready(), now);
         let proposes = |slot| overview.has_own_proposal(slot).or_else(|| is_cut_off.then_some(false));
-        match obstacle(now, percent, &running, slots, proposes) {
+        match find_obstacle(now, percent, &running, slots, proposes) {
             None => return Ok(Drained { last_slot: Some(now.get()) }),
             Some(why) if began.elapsed() >= timeout => anyhow::bail!(
                 "the node keeps running: no safe time to stop within {} s ({why}). Try fewer --slots or a longer --timeout",
@@ -76,8 +77,8 @@ pub(super) async fn wait(node: &RunningNode, slots: u64, timeout: Duration) -> a
     }
 }
 
-/// What speaks against a stop `percent` into the slot `now`.
-fn obstacle(
+/// Why not to stop at `percent` into the slot `now`, if so.
+fn find_obstacle(
     now: Slot,
     percent: u64,
     running: &[DutyRole],
@@ -105,14 +106,14 @@ mod tests {
     fn only_an_unbroken_outage_lasts() {
         let mut outage = Outage::default();
         let looks = [(false, 1), (false, 2), (true, 2), (false, 3), (false, 4), (false, 5), (true, 5)];
-        let lasts = looks.map(|(is_ready, slot)| outage.lasts(is_ready, Slot(slot)));
+        let lasts = looks.map(|(is_ready, slot)| outage.is_lasting(is_ready, Slot(slot)));
         assert_eq!(lasts, [false, false, false, false, false, true, false]);
     }
 
     #[test]
     fn a_stop_waits_for_this_slots_duties_and_keeps_clear_of_proposals() {
         let proposes = |slot: Slot| (slot < Slot(32)).then_some(slot == Slot(20));
-        let at = |now, percent, running: &[DutyRole]| obstacle(Slot(now), percent, running, 4, proposes);
+        let at = |now, percent, running: &[DutyRole]| find_obstacle(Slot(now), percent, running, 4, proposes);
         assert_eq!([at(15, 80, &[]), at(20, 80, &[]), at(27, 80, &[])], [None, None, None]);
         assert_eq!(at(16, 80, &[]), Some(Obstacle::Proposal(Slot(20))));
         assert_eq!(at(20, 99, &[DutyRole::Proposer]), Some(Obstacle::Proposal(Slot(20))));

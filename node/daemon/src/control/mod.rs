@@ -1,6 +1,7 @@
-//! Commands to a running node, over a Unix socket in its data folder: one line of JSON each way.
+//! Commands to a running node, over a Unix socket in its data directory: one JSON line each way.
 //!
-//! Only the node's user and root can connect, so no token is needed and nothing of this is reachable over the HTTP API.
+//! Only the node's user and root can connect, so no token is needed and nothing of this is reachable over the
+//! HTTP API.
 
 pub mod client;
 mod drain;
@@ -18,7 +19,7 @@ use types::{Address, PublicKeyBytes};
 
 const SOCKET: &str = "control.sock";
 
-/// What a node can be asked for.
+/// A command to a running node.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Request {
@@ -26,9 +27,9 @@ pub enum Request {
     Reload,
     /// Answered with [`Drained`]; the connection then stays open until the process ends.
     Drain {
-        /// For how many slots the node will be away.
+        /// How many slots the node will be down.
         slots: u64,
-        /// How long to wait for such a moment.
+        /// Longest wait for a safe moment.
         timeout_s: u64,
     },
     /// Answered with a [`vault::HistoryBackup`]; `null` by an observer.
@@ -37,12 +38,12 @@ pub enum Request {
     Process,
     /// Answered with a [`crate::describe::Description`].
     Describe {
-        /// How long each client may take to tell its version.
+        /// Timeout for each client's version request.
         timeout_ms: u64,
     },
     /// Answered with [`Released`].
     ReleaseBrake {
-        /// Whose validators are to sign again.
+        /// The owner whose brake to release.
         owner: Address,
     },
 }
@@ -64,23 +65,23 @@ pub struct Drained {
 /// The slashing brake that was released.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Released {
-    /// Whose validators sign again.
+    /// The brake's owner.
     pub owner: Address,
-    /// The validators whose slashing had engaged it, and never will again.
+    /// The slashed validators that had engaged it; they never will again.
     pub slashed: Vec<PublicKeyBytes>,
 }
 
-/// Open files of a process, where the system tells.
+/// A process's open file counts, if available.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Process {
-    /// How many it has.
+    /// Files open now.
     pub open_files: Option<usize>,
-    /// How many it may have.
+    /// The open file limit.
     pub max_open_files: Option<usize>,
 }
 
 impl Process {
-    /// Those of this process.
+    /// Reads our own counts.
     pub fn own() -> Self {
         let limits = std::fs::read_to_string("/proc/self/limits").unwrap_or_default();
         let limit = |line: &str| line.strip_prefix("Max open files")?.split_whitespace().next()?.parse().ok();
@@ -91,12 +92,13 @@ impl Process {
     }
 }
 
-/// Binds or connects. A socket's path has about 100 bytes at most, so a deep folder is reached through its descriptor.
-fn at_socket<T>(folder: &Path, open: impl Fn(&Path) -> io::Result<T>) -> io::Result<T> {
-    match open(&folder.join(SOCKET)) {
+/// Binds or connects. A socket path has at most about 100 bytes, so a deep directory is reached via its
+/// descriptor.
+fn with_socket_path<T>(dir: &Path, open: impl Fn(&Path) -> io::Result<T>) -> io::Result<T> {
+    match open(&dir.join(SOCKET)) {
         Err(error) if error.kind() == io::ErrorKind::InvalidInput => {
-            let folder = File::open(folder)?;
-            open(Path::new(&format!("/proc/self/fd/{}/{SOCKET}", folder.as_raw_fd())))
+            let dir = File::open(dir)?;
+            open(Path::new(&format!("/proc/self/fd/{}/{SOCKET}", dir.as_raw_fd())))
         }
         other => other,
     }

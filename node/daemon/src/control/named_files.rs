@@ -1,4 +1,4 @@
-//! The files that settings name and only a start reads, so that a reload can tell which of them have changed.
+//! Tracks configured files that are read only at startup, so that a reload can tell which have changed.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -9,15 +9,15 @@ use zeroize::Zeroizing;
 
 use crate::config::{Key, Kind, NodeConfig, Row};
 
-/// The node follows these files by itself.
-const FOLLOWED: [&str; 4] =
+/// Files that the node reloads by itself.
+const AUTO_RELOADED: [&str; 4] =
     ["api.tls_cert_file", "api.tls_key_file", "dkg.tls_cert_file", "dkg.tls_key_file"];
 
-/// Each file by its setting, with the digest that it had at the start.
+/// Each file's setting, path, and digest at startup.
 #[derive(Debug, Clone)]
 pub(super) struct NamedFiles(Vec<(&'static str, PathBuf, [u8; 32])>);
 
-/// What has become of the files.
+/// File changes since startup.
 #[derive(Debug, Default)]
 pub(super) struct Changes {
     /// The settings whose files differ.
@@ -27,19 +27,19 @@ pub(super) struct Changes {
 }
 
 impl NamedFiles {
-    /// Reads the files of all settings but the `reloadable` ones. Blocks.
+    /// Hashes the files of all but the `reloadable` settings. Blocks.
     pub(super) fn read(rows: &[Row], reloadable: &[&str]) -> Self {
         let is_meant = |row: &&Row| {
             Key::find(row.key).is_some_and(|key| key.kind == Kind::Path)
                 && !reloadable.contains(&row.key)
-                && !FOLLOWED.contains(&row.key)
+                && !AUTO_RELOADED.contains(&row.key)
         };
         let read =
             |row: &Row| Some((row.key, PathBuf::from(&row.value), digest(Path::new(&row.value)).ok()?));
         Self(rows.iter().filter(is_meant).filter_map(read).collect())
     }
 
-    /// Compares them with the start, at which the node had `config`. Blocks.
+    /// Compares the files with their state at startup. Blocks.
     pub(super) fn changes(&self, NodeConfig { api, dkg, .. }: &NodeConfig) -> Changes {
         let mut changes = Changes::default();
         for (key, path, at_start) in &self.0 {

@@ -1,4 +1,4 @@
-//! Takes over a changed configuration while duties go on. Everything is tested before anything is changed.
+//! Applies a changed configuration while duties go on. Everything is validated before anything changes.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -49,9 +49,9 @@ pub struct Reloader {
     layers: Layers,
     at_start: Arc<Loaded>,
     files: NamedFiles,
-    /// As at the start, but for what reloads have changed.
+    /// The startup settings, plus what reloads changed.
     in_force: Loaded,
-    /// As at the start: `proposals.builder` needs a restart.
+    /// Set at startup: `proposals.builder` needs a restart.
     watches_relays: bool,
     config: NodeConfig,
     rules: Arc<NetworkRules>,
@@ -66,13 +66,13 @@ pub struct Reloader {
 pub struct Reloaded {
     /// Changed settings that are in force now.
     changed: Vec<String>,
-    /// Changed settings that are not, and those whose file has changed.
+    /// Changed settings or files that only a restart puts in force.
     needs_restart: Vec<String>,
     /// Settings that the file cannot change, with the flag or variable that sets them.
     overridden: Vec<String>,
     /// Webhooks and NATS streams that are served now.
     subscribers: usize,
-    /// What is wrong with a file that duties do not need.
+    /// Problems with files that duties do not need.
     #[serde(default)]
     warnings: Vec<String>,
 }
@@ -96,17 +96,17 @@ impl Reloader {
         })
     }
 
-    /// The execution clients in force, and their changes.
+    /// Subscribes to the execution client URLs.
     pub fn execution_urls(&self) -> watch::Receiver<Vec<Url>> {
         self.execution.subscribe()
     }
 
-    /// The pace of the registry's background proof, and its changes.
+    /// Subscribes to the registry audit's requests per second.
     pub fn audit_pace(&self) -> watch::Receiver<Option<u32>> {
         self.audit_pace.subscribe()
     }
 
-    /// The owners that are served last, and their changes.
+    /// Subscribes to the owners that are served last.
     pub fn serve_last(&self) -> watch::Receiver<BTreeSet<Address>> {
         self.serve_last.subscribe()
     }
@@ -153,7 +153,9 @@ impl Reloader {
             beacon::Settings { watches_relays: self.watches_relays, ..beacon_settings(&new, &self.rules) };
         let beacon_nodes = match new.beacon == old.beacon {
             true => None,
-            false => Some(node.beacon.try_others(&settings, PROBE_TIMEOUT).await.map_err(unusable)?),
+            false => {
+                Some(node.beacon.try_others(&settings, PROBE_TIMEOUT).await.map_err(beacon_replace_error)?)
+            }
         };
 
         let (path, old_names) = (new.api.operator_names_file.clone(), node.operator_names.load_full());
@@ -179,7 +181,7 @@ impl Reloader {
         node.acknowledged.store(Arc::new(new.committees.acknowledged()));
         node.owner_rules.replace(new.proposals.by_owner());
 
-        // Rows hide the paths and passwords of addresses, so the values themselves are compared.
+        // Rows hide the paths and passwords of URLs, so the values themselves are compared.
         let differs = [
             new.execution.urls != old.execution.urls,
             pace != old.execution.audit_requests_per_s,
@@ -233,11 +235,11 @@ impl Reloader {
     }
 }
 
-fn unusable(error: beacon::ReplaceError) -> anyhow::Error {
+fn beacon_replace_error(error: beacon::ReplaceError) -> anyhow::Error {
     if matches!(error, beacon::ReplaceError::NotReady(_)) { error.into() } else { usage(error.to_string()) }
 }
 
-/// None may be on another chain, and one must be synced.
+/// Fails if any is on another chain, or none is synced.
 async fn test_execution_clients(urls: &[Url], rules: &NetworkRules) -> Result<()> {
     let oldest = unix_seconds().saturating_sub(Timing::of(rules).stale_after.as_secs());
     let mut problems = Vec::new();

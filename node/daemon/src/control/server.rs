@@ -18,26 +18,26 @@ use tokio_util::sync::CancellationToken;
 use vault::{HistoryBackup, Vault};
 
 use super::reload::Reloader;
-use super::{Answer, Process, Request, SOCKET, at_socket, drain};
+use super::{Answer, Process, Request, SOCKET, drain, with_socket_path};
 use crate::describe::Description;
 use crate::node::RunningNode;
 
 /// Further connections wait in the system's backlog.
 const MAX_CONNECTIONS: usize = 8;
 const MAX_REQUEST: u64 = 1024;
-/// For a request to arrive, and for an answer to be read.
+/// Timeout for reading a request or writing a response.
 const IO_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The exit code for a command whose request has failed like this.
+/// Maps a failed request's error to the command's exit code.
 pub type ExitCodeOf = fn(&anyhow::Error) -> u8;
 
-/// What commands act on.
-pub(crate) struct Controlled {
+/// Command server state.
+pub(crate) struct ControlServer {
     pub node: Arc<RunningNode>,
     pub reloader: Mutex<Reloader>,
     /// Set once the chain is known.
     pub vault: OnceLock<Arc<Vault>>,
-    /// The history as long as there is no vault; an observer has none.
+    /// History backup, used until the vault exists; not for observers.
     pub history_at_start: Option<HistoryBackup>,
     pub exit_code: ExitCodeOf,
 }
@@ -50,19 +50,19 @@ pub(crate) struct Socket {
 }
 
 impl Socket {
-    /// Call with the databases locked: a socket file that is there is then left from a crash. Duties do not depend on the socket, so a file
-    /// system without sockets costs a warning.
-    pub(crate) fn bind(folder: &Path) -> Option<Self> {
-        let path = folder.join(SOCKET);
+    /// Call with the databases locked, so any existing socket file is left from a crash. Duties do not need
+    /// the socket, so a failure to bind only logs a warning.
+    pub(crate) fn bind(dir: &Path) -> Option<Self> {
+        let path = dir.join(SOCKET);
         let _absent = fs::remove_file(&path);
-        let bound = at_socket(folder, |path| UnixListener::bind(path)).and_then(|listener| {
+        let bound = with_socket_path(dir, |path| UnixListener::bind(path)).and_then(|listener| {
             fs::set_permissions(&path, fs::Permissions::from_mode(0o600))?;
             Ok(Self { listener, owner: fs::metadata(&path)?.uid(), path })
         });
         bound.inspect_err(|error| tracing::warn!(%error, "cannot create the control socket in the data directory: reload, drain and backup cannot reach this node, nor can release-brake")).ok()
     }
 
-    async fn serve(self, controlled: &Arc<Controlled>) {
+    async fn serve(self, controlled: &Arc<ControlServer>) {
         let mut connections = JoinSet::new();
         loop {
             if connections.len() >= MAX_CONNECTIONS {
@@ -90,7 +90,7 @@ impl Drop for Socket {
     }
 }
 
-impl Controlled {
+impl ControlServer {
     /// Serves commands and signals until `stop`.
     pub(crate) async fn run(
         self: Arc<Self>,
@@ -100,7 +100,7 @@ impl Controlled {
     ) -> anyhow::Result<()> {
         let signals = async {
             while hangups.recv().await.is_some() {
-                let _logged = self.answer(&Request::Reload).await;
+                let _logged = self.handle_request(&Request::Reload).await;
             }
         };
         let commands = futures::future::OptionFuture::from(socket.map(|socket| socket.serve(&self)));
@@ -115,8 +115,8 @@ impl Controlled {
             .context("command not supported by the running node's version: restart the node");
         let is_drain = matches!(request, Ok(Request::Drain { .. }));
         let outcome = tokio::select! {
-            outcome = async { self.answer(&request?).await } => outcome,
-            // Whoever interrupts `capstan drain` wants the node to go on.
+            outcome = async { self.handle_request(&request?).await } => outcome,
+            // Interrupting `capstan drain` keeps the node running.
             _ = stream.read_u8(), if is_drain => return Ok(()),
         };
         let stops = is_drain && outcome.is_ok();
@@ -125,7 +125,7 @@ impl Controlled {
         let answer = serde_json::to_string(&outcome.map_or_else(refused, Answer::Done))? + "\n";
         timeout(IO_TIMEOUT, stream.write_all(answer.as_bytes())).await??;
         if stops {
-            // The system closes it with the process. That tells the command that locks and ports are free.
+            // The socket closes at process exit, which tells the command that locks and ports are free.
             std::mem::forget(stream.into_std());
             tracing::info!("drained; stopping");
             self.node.stop.cancel();
@@ -133,7 +133,7 @@ impl Controlled {
         Ok(())
     }
 
-    async fn answer(&self, request: &Request) -> anyhow::Result<Value> {
+    async fn handle_request(&self, request: &Request) -> anyhow::Result<Value> {
         Ok(match *request {
             Request::Reload => to_value(Box::pin(self.reloader.lock().await.reload(&self.node)).await?)?,
             Request::Drain { slots, timeout_s } => {

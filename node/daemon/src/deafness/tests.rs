@@ -11,30 +11,30 @@ use super::*;
 
 const WELL_CONNECTED: TopicPeers = TopicPeers { serving: 8, meshed: 6 };
 
-fn watch() -> Watch {
-    Watch::new(Arc::new(test_support::rules::mainnet()))
+fn watch() -> SubnetMonitor {
+    SubnetMonitor::new(Arc::new(test_support::rules::mainnet()))
 }
 
 /// A subnet with a vote in every slot, whose fellows were last heard in slot `heard`.
-fn facts(now: u64, heard: u64, unheard: SubnetSilence) -> Facts {
+fn facts(now: u64, heard: u64, unheard: SubnetSilence) -> SubnetSample {
     let (due, heard) = (Some(Slot(now.saturating_sub(3))), Some(Slot(heard.min(now))));
     let (fellows, unheard) = ([2, 3, 4].map(OperatorId).into(), Some(unheard).filter(|_| heard < due));
     let topic = Topic { fork: SsvFork::Alan, subnet: SubnetId::new(7).unwrap() };
-    Facts { topic, hearing: SubnetActivity { fellows, due, heard, unheard }, peers: WELL_CONNECTED }
+    SubnetSample { topic, hearing: SubnetActivity { fellows, due, heard, unheard }, peers: WELL_CONNECTED }
 }
 
-fn alone(now: u64, heard: u64) -> Facts {
+fn alone(now: u64, heard: u64) -> SubnetSample {
     facts(now, heard, SubnetSilence::default())
 }
 
 /// The slots in which the problem changes, and those in which a search begins.
 fn run(
     slots: impl IntoIterator<Item = u64>,
-    facts: impl Fn(u64) -> Facts,
+    facts: impl Fn(u64) -> SubnetSample,
 ) -> (Vec<(u64, Option<SubnetProblem>)>, Vec<u64>) {
     let (mut watch, mut last, mut changes, mut searches) = (watch(), None, Vec::new(), Vec::new());
     for now in slots {
-        let look = watch.look(Slot(now), [facts(now)]);
+        let look = watch.check(Slot(now), [facts(now)]);
         let problem = look.troubles.first().map(Trouble::code);
         if std::mem::replace(&mut last, problem) != problem {
             changes.push((now, problem));
@@ -97,7 +97,7 @@ fn what_was_due_while_there_were_no_peers_or_no_looks_does_not_count() {
     let without_peers = |slots: Range<u64>| {
         move |now| {
             let peers = if slots.contains(&now) { TopicPeers::default() } else { WELL_CONNECTED };
-            Facts { peers, ..alone(now, 100) }
+            SubnetSample { peers, ..alone(now, 100) }
         }
     };
     assert_eq!(run(0..200, without_peers(100..150)).0, [(158, Some(Silent))]);
@@ -109,7 +109,7 @@ fn what_was_due_while_there_were_no_peers_or_no_looks_does_not_count() {
     assert_eq!(run((0..100).chain(150..200), |now| alone(now, 100)).0, [(158, Some(Silent))]);
     let long_ago = |now| {
         let facts = alone(now, 0);
-        Facts { hearing: SubnetActivity { due: Some(Slot(40)), ..facts.hearing }, ..facts }
+        SubnetSample { hearing: SubnetActivity { due: Some(Slot(40)), ..facts.hearing }, ..facts }
     };
     assert_eq!(run(50..200, long_ago), (vec![], vec![]));
 }
@@ -118,7 +118,11 @@ fn what_was_due_while_there_were_no_peers_or_no_looks_does_not_count() {
 fn a_mesh_may_be_empty_for_two_backoffs_and_a_fork_begins_anew() {
     let meshless = |now, fork| {
         let (facts, meshed) = (alone(now, now), usize::from(now == 30));
-        Facts { topic: Topic { fork, ..facts.topic }, peers: TopicPeers { serving: 3, meshed }, ..facts }
+        SubnetSample {
+            topic: Topic { fork, ..facts.topic },
+            peers: TopicPeers { serving: 3, meshed },
+            ..facts
+        }
     };
     let (changes, searches) = run(0..45, |now| meshless(now, SsvFork::Alan));
     assert_eq!(
@@ -142,15 +146,15 @@ fn dead_committees_on_every_subnet_cost_few_searches_and_notes_and_a_deaf_one_co
                     ..SubnetSilence::default()
                 },
             );
-            Facts { topic: Topic { subnet: SubnetId::new(subnet).unwrap(), ..facts.topic }, ..facts }
+            SubnetSample { topic: Topic { subnet: SubnetId::new(subnet).unwrap(), ..facts.topic }, ..facts }
         })
     };
     (0..24).for_each(|now| {
-        sought.extend(watch.look(Slot(now), all(now)).seek.iter().map(|topic| topic.subnet.get()));
+        sought.extend(watch.check(Slot(now), all(now)).seek.iter().map(|topic| topic.subnet.get()));
     });
     assert_eq!(sought, [99, 0, 1, 2, 99, 3, 4, 5]);
     let deafness = Deafness::default();
-    deafness.replace(watch.look(Slot(24), all(24)).troubles);
+    deafness.replace(watch.check(Slot(24), all(24)).troubles);
     let report = health::judge(deafness.reasons(), health::Role::Operator);
     let notes: Vec<_> = report.notes().map(|note| &note.sentence).collect();
     let begins = [

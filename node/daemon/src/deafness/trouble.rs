@@ -1,4 +1,4 @@
-//! What can be wrong with a subnet, each with its code and its sentence.
+//! The kinds of subnet problem, each with its code and its message.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -9,8 +9,8 @@ use health::Reason;
 use network::{Topic, TopicPeers};
 use types::{OperatorId, Slot};
 
-/// Operators that a sentence names: the others of the largest committee.
-const NAMED: usize = 12;
+/// Operators named per message: the largest committee's other members.
+const MAX_NAMED: usize = 12;
 
 /// A subnet with a problem.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,19 +23,19 @@ pub(super) struct Trouble {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Problem {
-    /// Nobody is heard, and that the fellows are down does not explain it.
+    /// No messages arrive, and operators being down does not explain it.
     Deaf(Evidence),
-    /// Nobody is heard, and these fellows may all be down.
+    /// No messages; these operators may all be down.
     Silent(BTreeSet<OperatorId>),
     NoMesh,
 }
 
-/// Why messages are thought to be sent.
+/// Evidence that messages are sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Evidence {
-    /// A fellow that was heard here is still heard on another subnet.
+    /// A committee member once heard here is still heard elsewhere.
     FellowElsewhere,
-    /// So many committees of other operators were silent through a whole epoch too.
+    /// This many committees of other operators were silent for a whole epoch too.
     OtherCommittees(usize),
 }
 
@@ -94,8 +94,8 @@ impl fmt::Display for Trouble {
                 )
             }
             Problem::Silent(fellows) => {
-                let named: Vec<_> = fellows.iter().take(NAMED).map(ToString::to_string).collect();
-                let rest = if fellows.len() > NAMED { ", ..." } else { "" };
+                let named: Vec<_> = fellows.iter().take(MAX_NAMED).map(ToString::to_string).collect();
+                let rest = if fellows.len() > MAX_NAMED { ", ..." } else { "" };
                 write!(
                     f,
                     "silence on subnet {subnet}: {unheard}; either operators {}{rest} do not serve their committee, or no peer forwards \

@@ -1,4 +1,5 @@
-//! Settings as they may leave the machine. A value is shown if its kind leaves no room for a secret, or if it is listed here; all else is withheld.
+//! Settings redacted for sharing. A value is shown if its type leaves no room for a secret, or if it is
+//! listed here; all else is withheld.
 
 use std::path::Path;
 
@@ -7,7 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::config::{KEYS, Key, Kind, Row};
 
-/// The free texts that are published anyway, or that were checked to be what their names say. The row of the URL has only scheme, host and port.
+/// Free-text settings that are public anyway, or validated to be what their names say. The URL's row has only
+/// scheme, host and port.
 const SHOWN_TEXTS: [&str; 7] = [
     "checkpoint.digest",
     "proposals.graffiti",
@@ -18,7 +20,7 @@ const SHOWN_TEXTS: [&str; 7] = [
     "log.level",
 ];
 const WITHHELD: &str = "(not shown)";
-/// People put a password where the path of its file belongs.
+/// Users may put a password in place of its file's path.
 const NO_FILE: &str = "(not shown: no such file)";
 
 /// One setting.
@@ -32,19 +34,23 @@ pub struct Setting {
     pub source: String,
 }
 
-/// In the order of the file.
+/// Redacted, in file order.
 pub(super) fn of(rows: &[Row]) -> Vec<Setting> {
     let setting = |key: &Key| {
         let row = rows.iter().find(|row| row.key == key.path)?;
-        Some(Setting { key: key.path.to_owned(), value: shown(key, row), source: row.source.clone() })
+        Some(Setting {
+            key: key.path.to_owned(),
+            value: redacted_value(key, row),
+            source: row.source.clone(),
+        })
     };
     KEYS.iter().filter_map(setting).collect()
 }
 
-fn shown(key: &Key, row: &Row) -> String {
+fn redacted_value(key: &Key, row: &Row) -> String {
     let value = row.value.as_str();
     match key.kind {
-        // The rows of addresses have no login, path or query.
+        // URL rows have no login, path or query.
         Kind::Word(_)
         | Kind::Number(..)
         | Kind::Ip
@@ -57,11 +63,11 @@ fn shown(key: &Key, row: &Row) -> String {
         | Kind::Builders
         | Kind::OwnerRules => value.to_owned(),
         Kind::Path if row.source == "default" || key.path.ends_with("dir") => value.to_owned(),
-        Kind::Path => path(value).to_owned(),
+        Kind::Path => path_if_exists(value).to_owned(),
         Kind::Sources => {
             let sources = value.split(", ").filter(|one| !one.is_empty());
             sources
-                .map(|one| if one.contains("://") { one } else { path(one) })
+                .map(|one| if one.contains("://") { one } else { path_if_exists(one) })
                 .collect::<Vec<_>>()
                 .join(", ")
         }
@@ -76,7 +82,7 @@ fn shown(key: &Key, row: &Row) -> String {
     }
 }
 
-fn path(text: &str) -> &str {
+fn path_if_exists(text: &str) -> &str {
     if Path::new(text).exists() { text } else { NO_FILE }
 }
 

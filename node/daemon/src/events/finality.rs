@@ -1,4 +1,5 @@
-//! Makes events final when the execution client and a beacon node both say so, and looks up proposals in the finalized chain.
+//! Finalizes events when the execution client and a beacon node agree, and looks up proposals in the
+//! finalized chain.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -14,12 +15,13 @@ use crate::node::{Known, RunningNode};
 
 /// Slots between two attempts. Finality moves once an epoch.
 const PAUSE_SLOTS: u64 = 8;
-/// Failed attempts in a row after which the operator is warned, and a proposal that cannot be looked up stops holding back later events.
+/// Failed attempts in a row after which the operator is warned, and a proposal that cannot be looked up stops
+/// holding back later events.
 const MAX_FAILURES: u32 = 16;
 /// Slots that are searched for the block after an empty slot.
 const SEARCHED_SLOTS: u64 = 32;
 
-/// `claims` is what the execution client calls finalized.
+/// `claims`: the execution client's finalized block.
 pub(super) async fn run(node: &RunningNode, mut claims: watch::Receiver<Option<Finalized>>) {
     let (mut confirmed, mut failures, mut failed_lookups) = (None, 0_u32, 0);
     while claims.changed().await.is_ok() {
@@ -46,7 +48,7 @@ async fn confirm(
     failed_lookups: &mut u32,
 ) -> anyhow::Result<()> {
     let (log, chain) = (node.events.log(), known.clock.rules());
-    // A client that stands still on a dead branch would be confirmed by the mere passing of time.
+    // A client stuck on a dead branch would be confirmed by the mere passing of time.
     if let Some(problem) = known.registry.status().problem {
         bail!("{problem}");
     }
@@ -69,7 +71,7 @@ async fn confirm(
             }
         }
     }
-    // The ledger has told of the others. It misses those that a restart or a deep reorganisation took from it.
+    // The ledger reports other lost blocks, but misses those that it forgot in a restart or a deep reorg.
     for lost in log.blocking(move |log| log.report_finality(claim, &verdicts)).await? {
         node.lost_at_finality.fetch_add(1, Ordering::Relaxed);
         tracing::error!(
@@ -87,9 +89,10 @@ async fn block_at(node: &RunningNode, id: BlockId) -> Result<Option<BlockVotes>,
     }
 }
 
-/// Whose block the chain has in a slot; `None` if the slot is empty.
+/// The proposer of the block in `slot`; `None` if it is empty.
 ///
-/// A beacon node that started from a checkpoint also answers 404 for blocks that exist. So a slot is empty only if a later block's parent is older.
+/// A beacon node that started from a checkpoint also answers 404 for blocks that exist. So a slot is empty
+/// only if a later block's parent is older.
 async fn proposer_of<F: Future<Output = Result<Option<BlockVotes>, BeaconError>>>(
     slot: Slot,
     block: impl Fn(BlockId) -> F,

@@ -28,10 +28,10 @@ use crate::errors::usage;
 use crate::node::RunningNode;
 
 const MIN_TOKEN: usize = 16;
-/// How long subscribers are served after the node has said that it stops.
+/// How long delivery goes on after the node announces that it stops.
 const LAST_DELIVERY: Duration = Duration::from_secs(1);
 
-/// What the configuration says about events, with its files read.
+/// The event settings, with the files that they name read.
 pub struct EventSettings {
     retention: Retention,
     subscribers: Vec<Subscriber>,
@@ -108,7 +108,7 @@ pub fn token(path: &Path) -> anyhow::Result<Zeroizing<String>> {
     Ok(text)
 }
 
-/// The log of duties for whoever writes to it: its commits carry their events.
+/// Returns a duty log whose commits also write the duties' events.
 pub(crate) fn duty_log(node: &RunningNode, registry: &Registry) -> DutyLog {
     let lost = [Warning::NotIncluded, Warning::NotCanonical].map(Warning::name).into();
     let harmless = node.fingerprint.is_none().then_some(FailureReason::NodeStopped.name());
@@ -116,7 +116,8 @@ pub(crate) fn duty_log(node: &RunningNode, registry: &Registry) -> DutyLog {
     node.log.clone().committed_by(Arc::new(events))
 }
 
-/// Watches and delivers until `stop`, in a runtime of its own: name lookups, TLS and retries never queue with duties.
+/// Watches and delivers until `stop`, in a runtime of its own: name lookups, TLS and retries never queue with
+/// duties.
 pub async fn run(node: Arc<RunningNode>, stop: CancellationToken) -> anyhow::Result<()> {
     let thread = spawn_blocking(move || {
         let runtime =
@@ -135,7 +136,7 @@ pub async fn run(node: Arc<RunningNode>, stop: CancellationToken) -> anyhow::Res
     thread.await?
 }
 
-/// Reports that the node stops, and waits until the subscribers that work have that.
+/// Reports the shutdown, and waits until healthy subscribers have received it.
 async fn report_shutdown(node: &RunningNode, readiness: &ReadinessEvents) {
     let is_due =
         || node.events.status().subscribers.iter().any(|one| one.backlog > 0 && one.problem.is_none());

@@ -19,7 +19,7 @@ use crate::errors::usage;
 
 const MAX_FILE: u64 = 1024 * 1024;
 const MAX_SUBSCRIBERS: usize = 16;
-/// About as long as the schedule of Standard Webhooks.
+/// About as long as Standard Webhooks' retry schedule.
 const RETRY_HOURS: u16 = 72;
 
 #[derive(Default, Deserialize)]
@@ -59,7 +59,8 @@ struct Entry {
     ca_file: Option<PathBuf>,
 }
 
-/// Reads the file and the secrets that it names. Fails with exit code 2 and the first problem of each subscriber.
+/// Reads the file and the secrets that it names. Fails with exit code 2 and the first problem of each
+/// subscriber.
 pub(super) fn read(path: &Path) -> anyhow::Result<Vec<Subscriber>> {
     let refused = |why: String| usage(format!("events.subscribers_file {}: {why}", path.display()));
     let text = text::read(path, MAX_FILE).map_err(|error| refused(error.to_string()))?;
@@ -75,10 +76,10 @@ pub(super) fn read(path: &Path) -> anyhow::Result<Vec<Subscriber>> {
     if file.webhook.iter().chain(&file.nats).count() > MAX_SUBSCRIBERS {
         return Err(refused(format!("too many subscribers: the limit is {MAX_SUBSCRIBERS}")));
     }
-    let folder = path.parent().unwrap_or(path);
-    let webhooks = file.webhook.iter().map(|entry| (entry, entry.webhook(folder)));
+    let dir = path.parent().unwrap_or(path);
+    let webhooks = file.webhook.iter().map(|entry| (entry, entry.webhook(dir)));
     let (mut subscribers, mut problems, mut names) = (Vec::new(), Vec::new(), BTreeSet::new());
-    for (entry, target) in webhooks.chain(file.nats.iter().map(|entry| (entry, entry.nats(folder)))) {
+    for (entry, target) in webhooks.chain(file.nats.iter().map(|entry| (entry, entry.nats(dir)))) {
         match target.and_then(|target| entry.subscriber(target)) {
             Ok(subscriber) if names.insert(&entry.name) => subscribers.push(subscriber),
             Ok(_) => problems.push(format!("duplicate subscriber name {:?}", entry.name)),
@@ -95,11 +96,11 @@ pub fn named_files(path: &Path) -> BTreeSet<PathBuf> {
     let entries = file.webhook.into_iter().chain(file.nats);
     let names =
         entries.flat_map(|entry| [entry.secret_file, entry.token_file, entry.password_file, entry.ca_file]);
-    names.flatten().map(|name| locate(path.parent().unwrap_or(path), &name)).collect()
+    names.flatten().map(|name| resolve_path(path.parent().unwrap_or(path), &name)).collect()
 }
 
-fn locate(folder: &Path, file: &Path) -> PathBuf {
-    common::credentials::resolve(file).unwrap_or_else(|| folder.join(file))
+fn resolve_path(dir: &Path, file: &Path) -> PathBuf {
+    common::credentials::resolve(file).unwrap_or_else(|| dir.join(file))
 }
 
 fn is_name(text: &str) -> bool {
@@ -116,7 +117,9 @@ impl Entry {
     fn subscriber(&self, target: Target) -> anyhow::Result<Subscriber> {
         ensure!(is_name(&self.name), "invalid name: use 1 to 64 ASCII letters, digits, '-' or '_'");
         ensure!(self.attempts != Some(0), "attempts must be at least 1");
-        for owner in self.owners.iter().flat_map(|text| text.split(',')).filter(|owner| is_mistyped(owner)) {
+        for owner in
+            self.owners.iter().flat_map(|text| text.split(',')).filter(|owner| has_bad_checksum(owner))
+        {
             tracing::warn!(
                 subscriber = self.name,
                 owner,
@@ -130,7 +133,7 @@ impl Entry {
             owners: self.owners.join(","),
             final_only: self.final_only,
         };
-        // Whoever names a number of attempts means that number.
+        // An explicit `attempts` turns off the default hours.
         let hours = self.retry_hours.unwrap_or(if self.attempts.is_some() { 0 } else { RETRY_HOURS });
         Ok(Subscriber {
             name: self.name.clone(),
@@ -147,12 +150,12 @@ impl Entry {
         millis("timeout_ms", self.timeout_ms.unwrap_or(10_000))
     }
 
-    /// Messages do not repeat it: its path may hold a token.
+    /// Errors omit the URL: its path may hold a token.
     fn url(&self) -> anyhow::Result<Url> {
         Url::parse(&urls::with_scheme(&self.url)).context("invalid url: expected SCHEME://HOST")
     }
 
-    /// The tools of NATS take a server without a scheme, too.
+    /// Like the NATS tools, accepts a URL without a scheme.
     fn nats_url(&self) -> anyhow::Result<Url> {
         let scheme = if self.url.contains("://") { "" } else { "nats://" };
         let Ok(url) = urls::only(&format!("{scheme}{}", self.url.trim())) else {
@@ -166,7 +169,7 @@ impl Entry {
         Ok(url)
     }
 
-    fn webhook(&self, folder: &Path) -> anyhow::Result<Target> {
+    fn webhook(&self, dir: &Path) -> anyhow::Result<Target> {
         ensure!(
             [&self.stream, &self.subject, &self.user] == [&None; 3]
                 && [&self.token_file, &self.password_file, &self.ca_file] == [&None; 3]
@@ -176,7 +179,7 @@ impl Entry {
         let file = self.secret_file.as_ref().context(
             "secret_file is missing: set it to a file with the output of `openssl rand -base64 32`",
         )?;
-        let text = secret(&locate(folder, file))?;
+        let text = secret(&resolve_path(dir, file))?;
         let keys = text
             .split_whitespace()
             .map(SigningKey::parse)
@@ -187,7 +190,7 @@ impl Entry {
         Ok(Target::Webhook(webhook.with_content_type(self.content_type)))
     }
 
-    fn nats(&self, folder: &Path) -> anyhow::Result<Target> {
+    fn nats(&self, dir: &Path) -> anyhow::Result<Target> {
         ensure!(
             self.secret_file.is_none()
                 && self.allow_private.is_empty()
@@ -208,9 +211,9 @@ impl Entry {
         );
         let login = match (&self.token_file, &self.user, &self.password_file) {
             (None, None, None) => None,
-            (Some(file), None, None) => Some(NatsLogin::Token(secret(&locate(folder, file))?)),
+            (Some(file), None, None) => Some(NatsLogin::Token(secret(&resolve_path(dir, file))?)),
             (None, Some(user), Some(file)) => {
-                Some(NatsLogin::Password(user.clone(), secret(&locate(folder, file))?))
+                Some(NatsLogin::Password(user.clone(), secret(&resolve_path(dir, file))?))
             }
             _ => bail!("give either token_file, or user and password_file"),
         };
@@ -218,7 +221,7 @@ impl Entry {
             !matches!(&login, Some(NatsLogin::Token(token)) if token.contains("-----BEGIN")),
             "token_file is a .creds file, which is not supported: use a token, or user and password_file"
         );
-        let ca_file = self.ca_file.as_ref().map(|file| locate(folder, file));
+        let ca_file = self.ca_file.as_ref().map(|file| resolve_path(dir, file));
         if let Some(file) = &ca_file {
             ensure!(file.is_file(), "ca_file not found: {}", file.display());
         }
@@ -238,8 +241,8 @@ impl Entry {
     }
 }
 
-/// Whether only the checksum of an address is wrong. The filter refuses what is no address at all.
-fn is_mistyped(owner: &str) -> bool {
+/// Whether only the checksum of an address is wrong. The filter rejects malformed addresses.
+fn has_bad_checksum(owner: &str) -> bool {
     address::parse(&owner.to_lowercase()).is_ok() && address::parse(owner).is_err()
 }
 
@@ -252,15 +255,14 @@ mod tests {
         let _already = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let page = include_str!("../../../../deploy/manual/WEBHOOKS.md");
         let printed = page.split("# subscribers.toml").nth(1).unwrap().split("```").next().unwrap();
-        let folder = tempfile::tempdir().unwrap();
+        let dir = tempfile::tempdir().unwrap();
         for (name, text) in [
             ("webhook.secret", format!("{0}\nwhsec_{0}\n", "abcd".repeat(8))),
             ("file", printed.replacen(from, to, 1)),
         ] {
-            std::fs::write(folder.path().join(name), format!("\u{feff}{}", text.replace('\n', "\r\n")))
-                .unwrap();
+            std::fs::write(dir.path().join(name), format!("\u{feff}{}", text.replace('\n', "\r\n"))).unwrap();
         }
-        read(&folder.path().join("file"))
+        read(&dir.path().join("file"))
     }
 
     #[test]
@@ -295,7 +297,11 @@ mod tests {
     fn a_mistyped_owner_is_noticed_and_stops_no_start() {
         let owner = "0x5aAeb6053F3E94C9b9A09f33669435E7Ef1BeAed";
         let mistyped = owner.replace("Aed", "Aeb");
-        assert!(is_mistyped(&mistyped) && !is_mistyped(owner) && !is_mistyped(&mistyped.to_lowercase()));
+        assert!(
+            has_bad_checksum(&mistyped)
+                && !has_bad_checksum(owner)
+                && !has_bad_checksum(&mistyped.to_lowercase())
+        );
         assert!(changed("start", &format!("owners = ['{mistyped}'] #")).is_ok());
     }
 

@@ -1,6 +1,8 @@
-//! Polls the node's state for the event log, which reports what has changed. A failure never ends the node: the next poll catches up.
+//! Polls the node's state for the event log, which reports what has changed. A failure never ends the node:
+//! the next poll catches up.
 //!
-//! The contract is read when it changes, clusters once an epoch, and the rest once a slot. A slot without changes writes nothing.
+//! The contract is read when it changes, clusters once an epoch, and the rest once a slot. A slot without
+//! changes writes nothing.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,7 +23,7 @@ use super::finality;
 use crate::node::clusters::ClusterState;
 use crate::node::{Known, RunningNode};
 
-/// Between two polls while the registry is not open.
+/// Poll interval until the registry is open.
 const PAUSE_AT_START: Duration = Duration::from_millis(250);
 
 #[derive(Default)]
@@ -30,25 +32,25 @@ struct Watcher {
     reported: Option<Activity>,
     /// The slot of the last poll of the validators.
     polled: Option<Slot>,
-    /// The slot of the committees' verdicts that were reported last.
+    /// The slot of the last reported committee health.
     judged: Slot,
-    surveyed: Option<Survey>,
+    surveyed: Option<ValidatorSnapshot>,
     runways_of: Option<Epoch>,
     brakes: Vec<Brake>,
     /// A slashing or a release does not wait for the next slot.
     is_urgent: bool,
 }
 
-/// What the events of validators follow from.
-struct Survey {
+/// The inputs of validator events.
+struct ValidatorSnapshot {
     validators: Vec<AssignedValidator>,
     set: Arc<ValidatorSet>,
     activity: Activity,
-    /// Some share is not armed yet, so nobody is newly called ready.
+    /// A share is not armed yet, so no validator is newly ready.
     has_waiting: bool,
 }
 
-impl Survey {
+impl ValidatorSnapshot {
     fn is_same(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.set, &other.set)
             && Arc::ptr_eq(&self.activity.entries, &other.activity.entries)
@@ -83,7 +85,7 @@ async fn keep_polling(
             let slot = known.map(|known| Duration::from_millis(known.clock.rules().network.slot_millis()));
             due = now.checked_add(slot.unwrap_or(PAUSE_AT_START)).unwrap_or(now);
         }
-        // A journal that has stopped says so itself.
+        // A failed journal logs its own error.
         if let (Err(error), false, None) = (&done, has_failed, node.log.failure()) {
             tracing::error!(%error, "cannot write events; duties continue");
         }
@@ -112,7 +114,7 @@ impl Watcher {
     fn poll(&mut self, node: &RunningNode) -> anyhow::Result<()> {
         let Some(known) = node.known.load_full() else { return Ok(()) };
         let (log, now) = (node.events.log(), known.clock.slot());
-        // Before the contract's events are read: a validator is then never ready before it is assigned.
+        // Read before the contract's events, so a validator is never ready before it is assigned.
         let is_due = std::mem::take(&mut self.is_urgent) || self.polled != Some(now);
         let overview = node.overview.load_full().filter(|_| is_due);
         let has_waiting = overview.as_ref().is_some_and(|overview| overview.waiting_share_count() > 0);
@@ -126,7 +128,7 @@ impl Watcher {
         self.report_committees(node, log)?;
         let Some(validators) = validators else { return Ok(()) };
         let operator = set.own_operator;
-        self.report_validators(log, Survey { validators, set, activity, has_waiting })?;
+        self.report_validators(log, ValidatorSnapshot { validators, set, activity, has_waiting })?;
         operator.map_or(Ok(()), |operator| self.report_brakes(node, log, operator))?;
         // Finding the clusters takes a pass over all validators of the network.
         let epoch = Some(known.clock.rules().network.epoch_of(now));
@@ -145,11 +147,11 @@ impl Watcher {
         Ok(())
     }
 
-    fn report_validators(&mut self, log: &EventLog, survey: Survey) -> Result<(), EventsError> {
+    fn report_validators(&mut self, log: &EventLog, survey: ValidatorSnapshot) -> Result<(), EventsError> {
         if self.surveyed.as_ref().is_some_and(|last| last.is_same(&survey)) {
             return Ok(());
         }
-        let Survey { validators, set, activity, has_waiting } = &survey;
+        let ValidatorSnapshot { validators, set, activity, has_waiting } = &survey;
         let own: Vec<_> = validators.iter().filter_map(|one| own_validator(one, set, *has_waiting)).collect();
         log.report_validators(set.own_operator, &own, activity)?;
         self.surveyed = Some(survey);
@@ -174,7 +176,7 @@ impl Watcher {
 
     fn report_committees(&mut self, node: &RunningNode, log: &EventLog) -> Result<(), EventsError> {
         let judged = node.overview.load().as_ref().map(|overview| overview.committee_health());
-        // Before the first look the slot is 0 and there are none: what was reported of them would be forgotten.
+        // Before the first check, the slot is 0 and the list empty: reporting it would erase earlier reports.
         if let Some((slot, committees)) = judged.filter(|(slot, _)| *slot != self.judged) {
             log.report_committees(slot, &committees)?;
             self.judged = slot;
@@ -218,7 +220,8 @@ fn outlook(cluster: ClusterState) -> Option<ClusterOutlook> {
         until: declared.until,
     });
     let expected_effective_balance = outlook.and_then(|outlook| outlook.expected);
-    // After a start the contract's runway alone would look like a deposit, and the true one be reported again.
+    // Until stakes are read, the contract's runway would look like a deposit, and the true one be
+    // re-reported.
     let is_asked = expected_effective_balance.is_some() || cluster.stake_problem.is_some();
     (!cluster.membership.liquidated).then_some(ClusterOutlook {
         owner: cluster.owner,

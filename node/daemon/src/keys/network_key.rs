@@ -14,17 +14,17 @@ use zeroize::Zeroizing;
 
 use crate::errors::decide;
 
-/// What helps where the configuration's folder is read-only, as a config map of Kubernetes is.
+/// Advice for a read-only configuration directory, such as a Kubernetes config map.
 pub const ELSEWHERE: &str = "set p2p.key_file to a path in a writable directory, such as the data directory";
 
-/// A node that ends may close its databases a moment before this file.
+/// An exiting node may close its databases just before this file.
 const LOCK_TRIES: u32 = 10;
 const LOCK_PAUSE: Duration = Duration::from_millis(300);
 
 /// Makes a key and writes it to a new file.
 ///
 /// # Errors
-/// The name is taken, or the file cannot be written.
+/// The file exists, or cannot be written.
 pub fn create(path: &Path) -> anyhow::Result<NetworkKey> {
     let key = NetworkKey::generate();
     let text = Zeroizing::new(format!("{}\n", hex::encode(key.to_bytes().as_slice())));
@@ -32,7 +32,7 @@ pub fn create(path: &Path) -> anyhow::Result<NetworkKey> {
     Ok(key)
 }
 
-/// Takes everybody's access away, as a copy leaves it. The group keeps its own, which Kubernetes gives it at each start of a pod.
+/// Removes the world access that copying leaves. Group access stays: Kubernetes grants it at each pod start.
 /// A mounted secret cannot be changed: [`read`] warns of it.
 pub(crate) fn close_to_others(path: &Path) {
     let mode =
@@ -58,8 +58,8 @@ pub fn read(path: &Path, out: impl Reporter + Copy) -> anyhow::Result<NetworkKey
     NetworkKey::from_bytes(*bytes).with_context(|| format!("network key file {}", path.display()))
 }
 
-/// Tells other nodes that a key file is in use: two with one peer id push each other off their peers. The file is only read, so it may be a
-/// read-only secret. Where the file system has no locks, the node runs without.
+/// A lock that marks a key file as in use: two nodes with one peer id push each other off their peers. The
+/// file is only read, so it may be a read-only secret. Without file locks, the node runs unlocked.
 pub struct KeyLock {
     path: PathBuf,
     /// `None` if it cannot be opened.
@@ -71,13 +71,14 @@ impl KeyLock {
         Self { path: path.to_owned(), file: File::open(path).ok() }
     }
 
-    /// What a start would say if another node has the key now.
+    /// The startup message if another node is using the key.
     #[must_use]
     pub fn in_use(path: &Path) -> Option<String> {
         Self::of(path).conflict()
     }
 
-    /// An observer is refused a key that is in use. An operator is only told: having few peers is better than doing no duties.
+    /// Locks the key. If it is in use, an observer fails; an operator only logs an error: few peers are
+    /// better than no duties.
     pub(crate) async fn take(path: &Path, is_observer: bool) -> anyhow::Result<Self> {
         let lock = Self::of(path);
         for _ in 0..LOCK_TRIES {
@@ -94,7 +95,7 @@ impl KeyLock {
         Ok(lock)
     }
 
-    /// Takes the lock if it is free, or says that another process has it.
+    /// Takes the lock if it is free, or else returns an error message.
     pub(crate) fn conflict(&self) -> Option<String> {
         matches!(self.file.as_ref()?.try_lock(), Err(TryLockError::WouldBlock)).then(|| {
             format!(

@@ -33,7 +33,8 @@ pub fn open(
     })
 }
 
-/// As [`open`], but without a password file it asks at the terminal. `setting` names where such a file would be given.
+/// As [`open`], but without a password file it asks at the terminal. `setting` names where such a file would
+/// be given.
 ///
 /// # Errors
 /// As [`open`].
@@ -81,7 +82,7 @@ pub fn parse(path: &Path) -> anyhow::Result<OperatorKeyFile> {
     file.with_context(|| format!("{} is not an operator key file, or is damaged", path.display()))
 }
 
-/// Why a keystore or operator key file cannot be taken, with what to do about one that is not in its format.
+/// Converts a keystore or operator key error, adding advice if the file is in the wrong format.
 #[must_use]
 pub fn unreadable(text: &str, error: KeystoreError) -> anyhow::Error {
     if let KeystoreError::Json(error) = &error {

@@ -12,9 +12,9 @@ use zeroize::Zeroizing;
 use crate::errors::usage;
 
 /// The shortest password that a new key file is written with, in characters.
-const SHORTEST: usize = 8;
+const MIN_LENGTH: usize = 8;
 
-/// The password in a file. What else reads the file, or would read it differently, is said as a note.
+/// Reads a password file. Warns if others can read it, or other programs may parse it differently.
 ///
 /// # Errors
 /// The file cannot be read, or holds no password.
@@ -25,7 +25,7 @@ pub fn from_file(path: &Path, out: impl Reporter + Copy) -> Result<Password> {
     }
     let password =
         Password::from_file_text(&file.text).with_context(|| format!("password file {}", path.display()))?;
-    if let Some(what) = surprise(&file.text, &password) {
+    if let Some(what) = describe_pitfall(&file.text, &password) {
         out.note(format_args!(
             "warning: the password in {} {what}. If that is unintended, rewrite the file",
             path.display()
@@ -34,8 +34,8 @@ pub fn from_file(path: &Path, out: impl Reporter + Copy) -> Result<Password> {
     Ok(password)
 }
 
-/// What belongs to a password although whoever looks at the file may not think so.
-fn surprise(text: &str, password: &Password) -> Option<&'static str> {
+/// Describes characters that count as part of the password, perhaps unexpectedly.
+fn describe_pitfall(text: &str, password: &Password) -> Option<&'static str> {
     let text = text.trim();
     if password.is_padded() {
         return Some(
@@ -60,7 +60,7 @@ fn surprise(text: &str, password: &Password) -> Option<&'static str> {
 pub fn existing(file: Option<&Path>, what: &str, flag: &str, out: impl Reporter + Copy) -> Result<Password> {
     match file {
         Some(path) => from_file(path, out),
-        None => Ok(Password::new(&ask(&format!("Password for {what}: "), flag)?)?),
+        None => Ok(Password::new(&prompt_at_terminal(&format!("Password for {what}: "), flag)?)?),
     }
 }
 
@@ -72,18 +72,18 @@ pub fn fresh(file: Option<&Path>, what: &str, flag: &str, out: impl Reporter + C
     if let Some(path) = file {
         return from_file(path, out);
     }
-    let first = ask(&format!("New password for {what}: "), flag)?;
-    if first.chars().count() < SHORTEST {
-        return Err(usage(format!("the password must have at least {SHORTEST} characters")));
+    let first = prompt_at_terminal(&format!("New password for {what}: "), flag)?;
+    if first.chars().count() < MIN_LENGTH {
+        return Err(usage(format!("the password must have at least {MIN_LENGTH} characters")));
     }
-    let second = ask("Repeat the password: ", flag)?;
+    let second = prompt_at_terminal("Repeat the password: ", flag)?;
     if *first != *second {
         return Err(usage("the passwords do not match; nothing was written"));
     }
     Ok(Password::new(&first)?)
 }
 
-fn ask(prompt: &str, flag: &str) -> Result<Zeroizing<String>> {
+fn prompt_at_terminal(prompt: &str, flag: &str) -> Result<Zeroizing<String>> {
     if !io::stdin().is_terminal() {
         return Err(usage(format!("cannot prompt for the password without a terminal: pass {flag} FILE")));
     }
@@ -107,9 +107,9 @@ mod tests {
             ("\"secret\"\n", Some("quotes")),
             ("\"\n", None),
         ] {
-            // The mark at the beginning is gone when a file has been read.
+            // The BOM at the beginning is gone when a file has been read.
             let text = text.trim_start_matches('\u{feff}');
-            let told = surprise(text, &Password::from_file_text(text).unwrap());
+            let told = describe_pitfall(text, &Password::from_file_text(text).unwrap());
             assert_eq!(told.is_some(), expected.is_some(), "{text:?}: {told:?}");
             assert!(expected.is_none_or(|word| told.unwrap().contains(word)), "{text:?}: {told:?}");
         }

@@ -1,4 +1,5 @@
-//! Logs a repeated warning once, and then as a count. Errors are never counted away: each may be about another block or slashing.
+//! Logs a repeated warning once, and then as a count. Errors are always logged: each may be about another
+//! block or slashing.
 //!
 //! **Bound**: [`MAX_KINDS`] different warnings are counted. Further ones are logged as they come.
 
@@ -14,11 +15,11 @@ use tracing::{Event, Level, Subscriber};
 use tracing_subscriber::layer::{Context, Layer};
 
 const MAX_KINDS: usize = 256;
-/// The time until the first count. It doubles while the warning goes on.
+/// Delay before the first count; it doubles while the warning repeats.
 const FIRST_PERIOD: Duration = Duration::from_secs(60);
 const LONGEST_PERIOD: Duration = Duration::from_secs(16 * 60);
-/// Fields that say when or for whom it happened. Warnings that differ only in these are the same.
-const OCCASION: [&str; 15] = [
+/// Fields that say when or for whom. Warnings that differ only in these count as repeats.
+const VARYING_FIELDS: [&str; 15] = [
     "slot",
     "epoch",
     "block",
@@ -48,25 +49,26 @@ struct Repeat {
     last: String,
 }
 
-/// A warning as text: what makes it the same as another, and the rest.
+/// A warning as text: the part that identifies repeats, and the rest.
 #[derive(Default)]
-struct Parts {
+struct WarningText {
     kind: String,
     occasion: String,
 }
 
-impl Visit for Parts {
+impl Visit for WarningText {
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
         let _infallible = match field.name() {
             "message" => write!(self.kind, "{value:?}"),
-            name if OCCASION.contains(&name) => write!(self.occasion, " {name}={value:?}"),
+            name if VARYING_FIELDS.contains(&name) => write!(self.occasion, " {name}={value:?}"),
             name => write!(self.kind, " {name}={value:?}"),
         };
     }
 }
 
 impl Repeats {
-    /// Logs the counts that are due at `now`, or all of them without a time. A warning that has not come again is forgotten.
+    /// Logs the counts that are due at `now`, or all of them for `None`. A warning that has not recurred is
+    /// forgotten.
     pub(super) fn log_counts(&self, now: Option<Instant>) {
         let mut due = Vec::new();
         self.0.lock().retain(|kind, repeat| {
@@ -92,7 +94,7 @@ impl<S: Subscriber> Layer<S> for Repeats {
         if *about.level() != Level::WARN || about.target() == module_path!() || about.name() == NEVER_FOLDED {
             return true;
         }
-        let mut parts = Parts::default();
+        let mut parts = WarningText::default();
         event.record(&mut parts);
         let mut all = self.0.lock();
         if let Some(repeat) = all.get_mut(&parts.kind) {

@@ -15,7 +15,7 @@ pub(crate) struct ClusterState {
     pub operators: Vec<OperatorId>,
     pub membership: Membership,
     pub account: ClusterAccount,
-    /// The runway at what the contract charges now.
+    /// The runway at the contract's current rate.
     pub contract_runway_days: Option<u64>,
     /// The runway at the effective balance that the contract or the beacon chain has, whichever is larger.
     pub runway_days: Option<u64>,
@@ -35,7 +35,7 @@ impl Known {
             let account = self.accounting.cluster(&key);
             let (block, funds) = account.funds.unzip();
             let outlook = account.outlook.as_ref();
-            // A runway goes on shrinking while the funds cannot be read.
+            // The runway keeps shrinking while the funds cannot be read.
             let passed = block.map_or(0, |block| head.saturating_sub(block));
             let days = |funds: Option<Funds>| {
                 let blocks =

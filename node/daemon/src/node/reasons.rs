@@ -1,4 +1,4 @@
-//! Collects the reasons of all parts. Which of them are obstacles, and which comes first, is for [`health`] to say.
+//! Collects the health reasons of all components. [`health`] decides which are obstacles, and their order.
 
 use health::{Code, Disk, Moment, Reason, Report, Role, judge};
 
@@ -11,7 +11,7 @@ impl Known {
         let (registry, is_observer) = (self.registry.status(), self.selection.is_observer());
         let registration = if is_observer { Registration::Registered } else { self.registration() };
         let peers = *self.network.connected().borrow();
-        let mut reasons = readiness::of_duties(registry.problem.as_ref(), registration, conductor, peers);
+        let mut reasons = readiness::duty_reasons(registry.problem.as_ref(), registration, conductor, peers);
         if !is_observer {
             reasons.extend(checkpoints::obstacle(&self.registry));
         } else if conductor.is_some_and(|observer| observer.own_validators == 0) {
@@ -46,25 +46,26 @@ impl Known {
 }
 
 impl RunningNode {
-    /// What a standby group's election judges this machine by, beside its own reasons.
+    /// The node's reasons for the standby election, which adds its own.
     pub(crate) fn own_reasons(&self) -> Vec<Reason> {
         self.reasons(self.known.load_full().as_deref(), self.conductor().as_ref())
     }
 
-    /// The health of the status but for the notes on single validators, which take a pass over all of them, and that on the network key.
+    /// The health report without notes on single validators, which need a pass over all of them, or on the
+    /// network key.
     pub(crate) fn report(&self) -> Report {
-        self.judged(self.own_reasons())
+        self.judge_reasons(self.own_reasons())
     }
 
     /// The reasons of every part but the election and single validators.
     pub(crate) fn reasons(&self, known: Option<&Known>, conductor: Option<&operator::Status>) -> Vec<Reason> {
-        // The parts stop one after the other, which is no trouble of theirs.
+        // Components stop one by one, which is not a fault.
         if self.stop.is_cancelled() {
             return vec![Reason::Stopping];
         }
-        let mut reasons = readiness::of_beacon_nodes(&self.beacon.status());
+        let mut reasons = readiness::beacon_node_reasons(&self.beacon.status());
         let forks = self.beacon.fork_notices();
-        // Each node that is left out has its note already.
+        // Each outdated beacon node already has a note.
         reasons.extend(
             forks.iter().map(readiness::fork_reason).filter(|fork| fork.code() != Code::BeaconNodeOutdated),
         );
@@ -76,7 +77,7 @@ impl RunningNode {
     }
 
     /// Adds the election's reasons to `reasons`, and judges them all.
-    pub(crate) fn judged(&self, mut reasons: Vec<Reason>) -> Report {
+    pub(crate) fn judge_reasons(&self, mut reasons: Vec<Reason>) -> Report {
         reasons.extend(self.standby.iter().flat_map(|member| member.status().reasons));
         let role = if self.fingerprint.is_some() { Role::Operator } else { Role::Observer };
         let Some(known) = self.known.load_full().filter(|_| !self.stop.is_cancelled()) else {

@@ -1,4 +1,4 @@
-//! From points to the score, by SSV's formula, and to what each step, committee and period cost of it.
+//! Computes the score from points by SSV's formula, and the loss by step, committee and period.
 
 use std::collections::BTreeMap;
 
@@ -7,17 +7,18 @@ use api::{CommitteeLoss, Percent, PeriodLoss, Score, ScoreWindow, StepLoss};
 use super::files::{DAYS, Files, HOURS, Periods};
 use super::points::{Sheet, Step, Tally};
 
-/// The weight of its blocks in the score of a validator that had any.
+/// Weight of proposals in the score of a validator that had any.
 const BLOCKS_WEIGHT: f64 = 3.0 / 8.0;
 /// Half a point above what a verified operator needs.
 const LOW_PERCENT: f64 = 98.5;
 /// The length of each list of losses.
-const LISTED: usize = 5;
+const MAX_LISTED: usize = 5;
 
 /// The validators that count, by index, each with its operators.
 pub(super) type Roster = BTreeMap<u64, Vec<u64>>;
 
-/// The score of the windows that end at a Unix time; `None` if no validator had a duty in the last day. Blocks.
+/// The score of the windows that end at a Unix time; `None` if no validator had a duty in the last day.
+/// Blocks.
 pub(super) fn score(files: &Files, time: u64, roster: &Roster) -> Option<Score> {
     Some(Score { day: window(files, HOURS, time, roster)?, month: window(files, DAYS, time, roster)? })
 }
@@ -50,15 +51,18 @@ fn window(files: &Files, periods: Periods, time: u64, roster: &Roster) -> Option
         validators: validators.into(),
         first_epoch: all.first_epoch,
         last_epoch: all.last_epoch,
-        steps: costliest(steps).map(|(step, lost)| StepLoss { step: step.name().to_owned(), lost }).collect(),
-        committees: costliest(committees)
+        steps: largest_losses(steps)
+            .map(|(step, lost)| StepLoss { step: step.name().to_owned(), lost })
+            .collect(),
+        committees: largest_losses(committees)
             .map(|(operators, lost)| CommitteeLoss { operators: operators.clone(), lost })
             .collect(),
-        periods: costliest(times).map(|(time, lost)| PeriodLoss { time, lost }).collect(),
+        periods: largest_losses(times).map(|(time, lost)| PeriodLoss { time, lost }).collect(),
     })
 }
 
-/// The share of a validator's score that each step cost in `part` of its `whole` tally. An absence costs as much as an average epoch gave.
+/// The share of a validator's score that each step cost in `part` of its `whole` tally. An absence costs as
+/// much as an average epoch gave.
 fn losses(part: &Tally, whole: &Tally) -> impl Iterator<Item = (Step, f64)> {
     let share = |some: u32, all: u32| f64::from(some) / f64::from(all.max(1));
     let has_standard = whole.standard.0 > 0 || whole.attestations > 0;
@@ -81,8 +85,8 @@ fn rounded(percent: f64) -> Percent {
     Percent((percent * 1_000.0).round().abs() / 1_000.0)
 }
 
-fn costliest<K>(losses: BTreeMap<K, f64>) -> impl Iterator<Item = (K, Percent)> {
+fn largest_losses<K>(losses: BTreeMap<K, f64>) -> impl Iterator<Item = (K, Percent)> {
     let mut all = Vec::from_iter(losses);
     all.sort_by(|(_, one), (_, other)| other.total_cmp(one));
-    all.into_iter().map(|(key, lost)| (key, rounded(lost))).filter(|(_, lost)| lost.0 > 0.0).take(LISTED)
+    all.into_iter().map(|(key, lost)| (key, rounded(lost))).filter(|(_, lost)| lost.0 > 0.0).take(MAX_LISTED)
 }

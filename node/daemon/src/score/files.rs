@@ -1,6 +1,7 @@
 //! The sums of points on disk: a file for each hour of the last day, and one for each day of the last 30.
 //!
-//! A file names its last epoch and is replaced in one step, so a crash counts no epoch twice. One that cannot be read counts as empty.
+//! A file names its last epoch and is replaced in one step, so a crash counts no epoch twice. One that cannot
+//! be read counts as empty.
 //!
 //! **Bound**: 54 files, with about 50 bytes for each validator.
 
@@ -67,7 +68,7 @@ impl Files {
         sheet.ok()
     }
 
-    /// The last day that is counted.
+    /// The last counted day's sheet.
     pub(super) fn newest(&self) -> Option<Sheet> {
         self.read(DAYS, self.numbers(DAYS).into_iter().max()?)
     }
@@ -75,7 +76,7 @@ impl Files {
     /// Adds epochs that began in the hour of a Unix time, and removes the files that have left their windows.
     pub(super) fn add(&self, time: u64, more: &Sheet) -> anyhow::Result<()> {
         files::create_folder(&self.0)?;
-        // The day last: a start goes on after its last epoch.
+        // Write the day last: startup resumes from it.
         for periods in [HOURS, DAYS] {
             let (number, mut sheet) = (periods.number(time), more.clone());
             match self.read(periods, number) {

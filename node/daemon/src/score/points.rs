@@ -8,7 +8,7 @@ use types::{Epoch, OperatorId};
 
 /// For proposing in a round that the operator leads. Every other step gives one point.
 const LEAD_POINTS: u32 = 4;
-/// The RANDAO reveal, prepare, commit and the block's signature; and in one round of four the lead.
+/// One each for RANDAO, prepare, commit and block signature, plus leading one round in four.
 const BLOCK_POINTS: u32 = 5;
 
 types::named_enum! {
@@ -63,20 +63,21 @@ impl Points {
     }
 }
 
-/// What is counted for one validator.
+/// One validator's score counters.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "StoredTally", into = "StoredTally")]
 pub(super) struct Tally {
-    /// Of attestations, aggregates and sync committee duties in which the node took part.
+    /// Points for attestations, aggregates and sync committee duties we took part in.
     pub standard: Points,
     pub blocks: Points,
     /// The attestations that were due.
     pub attestations: u32,
-    /// Those of them in which the node took no part. It cannot know their rounds, nor which aggregates it missed with them.
+    /// Attestations that the node took no part in. It cannot know their rounds, nor which aggregates it also
+    /// missed.
     pub absences: u32,
 }
 
-/// Without the names of fields: a file has one for each validator.
+/// A tuple, to save space: a file has one for each validator.
 type StoredTally = (Points, Points, u32, u32);
 
 impl From<StoredTally> for Tally {

@@ -1,7 +1,8 @@
 //! Whether validators have signed both messages of a slashing.
 //!
-//! An aggregate signature proves nothing under keys that its sender chooses: with the key `x - ours` for a co-signer, whoever knows `x` signs for
-//! both. So our validators' keys come from the registry, whatever their index is said to be, and all others from beacon nodes that agree.
+//! An aggregate signature proves nothing if its sender chooses the keys: with `x - ours` as a co-signer's
+//! key, whoever knows `x` signs for both. So our validators' keys come from the registry, whatever index is
+//! claimed, and all others from beacon nodes that agree.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -26,7 +27,7 @@ pub(super) enum Verdict {
     Open,
 }
 
-/// `ours` tells the key of a validator of this node.
+/// `ours` looks up our own validators' keys.
 pub(super) async fn judge(
     slashing: Arc<Slashing>,
     ours: impl Fn(ValidatorIndex) -> Option<PublicKeyBytes>,
@@ -56,7 +57,7 @@ pub(super) async fn judge(
     }
 }
 
-/// `None` if a key is missing, or a key or the signature is no point.
+/// `None` if a key is missing, or a key or the signature is invalid.
 fn is_signed(signed: &SignedMessage, keys: &Keys, chain: &ChainRules) -> Option<bool> {
     let signature = Signature::from_bytes(&signed.signature).ok()?;
     let signers = signed.signers.iter().map(|index| PublicKey::from_bytes(keys.get(index)?).ok());

@@ -1,5 +1,5 @@
-//! From mock beacon nodes to the vault's brakes, with real signatures. Validator `n` has the index `n`: 0 and 1 are the owner's, 2 is the
-//! neighbour's, and the others are strangers.
+//! From mock beacon nodes to the vault's brakes, with real signatures. Validator `n` has the index `n`: 0 and
+//! 1 are the owner's, 2 is the neighbour's, and the others are strangers.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -19,7 +19,9 @@ use types::{ChainRules, Checkpoint, CommitteeIndex, Epoch, NetworkRules, Root, S
 use vault::Message;
 
 use super::proof::Verdict;
-use super::watch::{ASKED_AT_ONCE, Asked, LEAST_COST, Ours, Own, RECENT_EPOCHS, Watch, by_index};
+use super::watch::{
+    MIN_COST, OwnByIndex, OwnValidator, PollState, RECENT_EPOCHS, VALIDATORS_PER_REQUEST, Watch, by_index,
+};
 use super::*;
 
 const OWNER: Address = Address::repeat_byte(0xaa);
@@ -43,8 +45,8 @@ fn key(index: u64) -> PublicKeyBytes {
     secret(number(index)).public_key().to_bytes()
 }
 
-fn ours(said_slashed: &[u64]) -> Vec<Own> {
-    let own = |(index, owner)| Own {
+fn ours(said_slashed: &[u64]) -> Vec<OwnValidator> {
+    let own = |(index, owner)| OwnValidator {
         key: key(index),
         index: Some(ValidatorIndex(index)),
         owner,
@@ -60,9 +62,9 @@ struct World {
     slashings: Arc<Slashings>,
     watch: Arc<Watch>,
     /// The validators, by the statuses that this node has.
-    ours: Arc<Mutex<Vec<Own>>>,
+    ours: Arc<Mutex<Vec<OwnValidator>>>,
     is_active: Arc<AtomicBool>,
-    _folder: tempfile::TempDir,
+    _dir: tempfile::TempDir,
 }
 
 impl World {
@@ -83,8 +85,8 @@ impl World {
         let (beacon, spec) = BeaconNodes::connect(&settings, Expectations::default()).await.unwrap();
         let network = NetworkRules::from_toml(&network_file(5, SECONDS_PER_SLOT)).unwrap();
         let rules = Arc::new(ChainRules::new(Arc::new(network), spec).unwrap());
-        let (folder, slashings) = (tempfile::tempdir().unwrap(), Arc::new(Slashings::new(is_on)));
-        let vault = Vault::open(HistoryDb::open(folder.path()).unwrap(), Arc::clone(&rules)).unwrap();
+        let (dir, slashings) = (tempfile::tempdir().unwrap(), Arc::new(Slashings::new(is_on)));
+        let vault = Vault::open(HistoryDb::open(dir.path()).unwrap(), Arc::clone(&rules)).unwrap();
         slashings.keep_brakes_in(&Arc::new(vault));
         let ours = Arc::new(Mutex::new(ours(&[])));
         let listed = Arc::clone(&ours);
@@ -94,7 +96,7 @@ impl World {
         let may_write = move || active.load(Ordering::Relaxed);
         let clock = SlotClock::new(Arc::clone(&rules));
         let watch = Arc::new(Watch::new(beacon.clone(), clock, Arc::clone(&slashings), list, may_write));
-        Self { chains, beacon, rules, slashings, watch, ours, is_active, _folder: folder }
+        Self { chains, beacon, rules, slashings, watch, ours, is_active, _dir: dir }
     }
 
     /// Leaves only these in `beacon.urls`.
@@ -106,7 +108,7 @@ impl World {
 
     async fn listen(&self) {
         let watch = Arc::clone(&self.watch);
-        tokio::spawn(async move { watch.hear().await });
+        tokio::spawn(async move { watch.receive().await });
         for chain in &self.chains {
             chain.node.wait_for(PATH_EVENTS, 1).await;
         }
@@ -156,7 +158,7 @@ impl World {
     }
 
     /// `None` if it accuses none of ours anew.
-    async fn judge_with(&self, pair: [SignedMessage; 2], ours: &Ours) -> Option<Verdict> {
+    async fn judge_with(&self, pair: [SignedMessage; 2], ours: &OwnByIndex) -> Option<Verdict> {
         let heard = HeardSlashing { node: None, slashing: Arc::new(Slashing::new(pair).unwrap()) };
         let accused = self.watch.accuse(&heard, ours);
         if accused.is_empty() { None } else { Some(self.watch.check(heard, ours, &accused).await) }
@@ -175,7 +177,7 @@ impl World {
     }
 
     async fn ask(&self) {
-        self.watch.ask(&mut Asked::default()).await;
+        self.watch.poll(&mut PollState::default()).await;
     }
 
     /// Whether the owner and the neighbour are stopped.
@@ -233,7 +235,7 @@ async fn wrong_signatures_and_a_wrong_index_stop_nobody() {
         assert_eq!(world.judge([forged, honest()]).await, Some(verdict));
     }
     // The beacon node has given our validator the index of a stranger that is truly slashed.
-    let misled = Ours::from([(ValidatorIndex(STRANGER), ours(&[])[0])]);
+    let misled = OwnByIndex::from([(ValidatorIndex(STRANGER), ours(&[])[0])]);
     let pair = world.double_vote(&[STRANGER], &[STRANGER], NOW);
     assert_eq!(world.judge_with(pair, &misled).await, Some(Verdict::Forged));
     world.ask().await;
@@ -334,14 +336,14 @@ async fn a_flood_of_forgeries_silences_its_node_and_no_other() {
     let world = World::start(2, true).await;
     world.listen().await;
     let forged = world.double_block(0, STRANGER);
-    (0..(1 << 18) / LEAST_COST).for_each(|_| world.tell(0, &forged));
+    (0..(1 << 18) / MIN_COST).for_each(|_| world.tell(0, &forged));
     // True, but no longer checked: the nodes are asked about it.
     world.tell(0, &world.double_block(2, 2));
-    let mut rounds = Asked::default();
+    let mut rounds = PollState::default();
     // The first round of an epoch asks about all.
-    world.watch.ask(&mut rounds).await;
+    world.watch.poll(&mut rounds).await;
     until("the neighbour's validator is asked about", async || {
-        world.watch.ask(&mut rounds).await;
+        world.watch.poll(&mut rounds).await;
         let asked = world.chains[1].node.seen(PATH_VALIDATORS).split_off(1);
         asked.iter().any(|seen| String::from_utf8_lossy(&seen.body).contains(&key(2).to_string()))
     })
@@ -365,7 +367,7 @@ async fn slashings_that_want_a_second_node_hide_none_that_proves_itself() {
         json!({ "attesting_indices": signers, "data": data, "signature": one.signature })
     });
     let pair = json!({ "attestation_1": first, "attestation_2": second });
-    for _ in 0..(1 << 18) / LEAST_COST {
+    for _ in 0..(1 << 18) / MIN_COST {
         world.chains[0].node.send_event(&format!("event: attester_slashing\ndata: {pair}\n\n"));
     }
     until("they are heard", async || world.notes().contains("not confirmed")).await;
@@ -376,15 +378,15 @@ async fn slashings_that_want_a_second_node_hide_none_that_proves_itself() {
 #[tokio::test]
 async fn the_node_that_gives_indices_and_statuses_hides_no_slashing_from_two_others() {
     for index in [Some(ValidatorIndex(0)), Some(ValidatorIndex(STRANGER)), None] {
-        let (world, mut rounds) = (World::start(3, true).await, Asked::default());
+        let (world, mut rounds) = (World::start(3, true).await, PollState::default());
         world.ours.lock().clear();
-        world.watch.ask(&mut rounds).await;
+        world.watch.poll(&mut rounds).await;
         // The second of the two is a round behind.
         for (node, is_braked) in [(1, false), (2, true)] {
             world.slash(node, NOW);
             *world.ours.lock() = ours(&[]);
             world.ours.lock()[0].index = index;
-            world.watch.ask(&mut rounds).await;
+            world.watch.poll(&mut rounds).await;
             assert_eq!(world.braked(), [is_braked, false], "{index:?}");
         }
     }
@@ -395,10 +397,10 @@ async fn a_node_that_leaves_out_some_of_many_validators_is_a_witness_for_the_oth
     let world = World::start(3, true).await;
     world.slash(1, NOW);
     // These are asked about first.
-    let more = (0..ASKED_AT_ONCE).map(|n| {
+    let more = (0..VALIDATORS_PER_REQUEST).map(|n| {
         let mut key = PublicKeyBytes([0; 48]);
         key.0[40..].copy_from_slice(&u64::try_from(n).unwrap().to_be_bytes());
-        Own { key, index: None, owner: NEIGHBOUR, is_said_slashed: false }
+        OwnValidator { key, index: None, owner: NEIGHBOUR, is_said_slashed: false }
     });
     *world.ours.lock() = ours(&[]).into_iter().chain(more).collect();
     let slashed = json!({ "pubkey": key(0), "slashed": true, "withdrawable_epoch": (NOW + 64).to_string() });
@@ -411,9 +413,9 @@ async fn a_node_that_leaves_out_some_of_many_validators_is_a_witness_for_the_oth
 #[tokio::test]
 async fn without_a_doubt_only_the_brake_asks_once_an_epoch_and_never_the_only_node() {
     for (nodes, is_on, questions) in [(2, true, 1), (2, false, 0), (1, true, 0)] {
-        let (world, mut rounds) = (World::start(nodes, is_on).await, Asked::default());
+        let (world, mut rounds) = (World::start(nodes, is_on).await, PollState::default());
         for _ in 0..2 {
-            world.watch.ask(&mut rounds).await;
+            world.watch.poll(&mut rounds).await;
         }
         assert_eq!(world.chains[0].node.seen(PATH_VALIDATORS).len(), questions);
     }
@@ -433,7 +435,7 @@ async fn proven_slashings_use_up_no_budget() {
     let world = World::start(1, false).await;
     world.listen().await;
     let pair = world.double_block(0, 0);
-    for _ in 0..=(1 << 18) / LEAST_COST {
+    for _ in 0..=(1 << 18) / MIN_COST {
         world.tell(0, &pair);
         until("it is proven", async || world.slashings.found.lock().proven.remove(&key(0)).is_some()).await;
     }

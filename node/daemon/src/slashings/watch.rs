@@ -1,7 +1,9 @@
-//! The task that hears slashings and believes them as far as they are proven: by their signatures, or by two beacon nodes.
+//! The task that receives slashings and accepts them once proven: by their signatures, or by two beacon
+//! nodes.
 //!
-//! Two loops run side by side. One checks the slashings that events and blocks bring. The other asks every beacon node about the validators that
-//! were accused or whose status is slashed, and once an epoch about all. It reads past blocks for what was missed.
+//! Two loops run concurrently. One verifies slashings from events and blocks. The other polls every beacon
+//! node for validators that were accused or have a slashed status, and once an epoch for all. It reads past
+//! blocks for missed slashings.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
@@ -26,35 +28,37 @@ use crate::node::RunningNode;
 
 /// An older slashing engages no brake: it does not show that keys sign in two places now. About 27 hours.
 pub(super) const RECENT_EPOCHS: u64 = 256;
-/// For so long the beacon nodes are asked about an accused validator, and so far back blocks are read: a status is that old at most.
-const OPEN_EPOCHS: u64 = 2;
-/// The signers of one source's slashings that may be under way or unproven in an epoch: those of the largest slashing.
-/// Beyond that its accusations are only asked about, so a flood of forgeries delays no other source.
-/// Slashings without co-signers have as much again: they can be proven while the others fail for want of a second beacon node.
+/// Epochs for which an accused validator is polled, and past blocks are searched: a status is at most that
+/// old.
+const SUSPECT_EPOCHS: u64 = 2;
+/// Limit per source and epoch on the signers in pending or unproven slashings: as many as in the largest
+/// slashing. Beyond it, the accused are only polled, so a flood of forgeries delays no other source.
+/// Slashings without co-signers have their own budget: they can be proven while others lack a second beacon
+/// node.
 const BUDGET: usize = 1 << 18;
-/// What the smallest slashing counts for.
-pub(super) const LEAST_COST: usize = BUDGET / 64;
-/// The part of a slot for which the list of validators is reused. Making it takes a pass over all of them.
-const REUSED: u32 = 12;
-/// Slots that one search of blocks may take.
+/// Minimum budget cost of one slashing.
+pub(super) const MIN_COST: usize = BUDGET / 64;
+/// The validator list is cached for a slot divided by this. Building it takes a pass over all of them.
+const CACHE_SLOT_DIVISOR: u32 = 12;
+/// Timeout of one block search, in slots.
 const SEARCH_SLOTS: u32 = 4;
-/// Validators in one question. With one for all, a large operator would never hear a slow node.
-pub(super) const ASKED_AT_ONCE: usize = 512;
+/// Validators per request. With all in one, a large operator would time out on a slow node.
+pub(super) const VALIDATORS_PER_REQUEST: usize = 512;
 
 /// A validator of this node.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Own {
+pub(super) struct OwnValidator {
     pub key: PublicKeyBytes,
-    /// On the word of one beacon node, which may also deny that there is one.
+    /// As reported by one beacon node, which may also deny that there is one.
     pub index: Option<ValidatorIndex>,
-    /// By the registry, in which the validator's key has signed for it.
+    /// From the registry, where the validator's key has signed for it.
     pub owner: Address,
-    /// By its status, on the word of one beacon node.
+    /// Slashed, by one beacon node's status.
     pub is_said_slashed: bool,
 }
 
-/// Those that have an index.
-pub(super) type Ours = HashMap<ValidatorIndex, Own>;
+/// Our validators, by index.
+pub(super) type OwnByIndex = HashMap<ValidatorIndex, OwnValidator>;
 
 /// An accused validator.
 struct Suspect {
@@ -63,14 +67,14 @@ struct Suspect {
     is_open: bool,
 }
 
-/// What the questions remember.
+/// State kept between polls.
 #[derive(Default)]
-pub(super) struct Asked {
+pub(super) struct PollState {
     /// Slashed long ago.
     old: HashSet<PublicKeyBytes>,
-    /// Called slashed in the last round, by too few.
+    /// Reported slashed, but by too few nodes.
     unproven: HashSet<PublicKeyBytes>,
-    /// When all validators were last asked about.
+    /// When all validators were last polled.
     polled: Option<Epoch>,
     searched: Option<Epoch>,
     rechecked: Option<Epoch>,
@@ -81,7 +85,7 @@ pub(super) struct Watch {
     beacon: BeaconNodes,
     clock: SlotClock,
     slashings: Arc<Slashings>,
-    ours: Box<dyn Fn() -> Vec<Own> + Send + Sync>,
+    ours: Box<dyn Fn() -> Vec<OwnValidator> + Send + Sync>,
     /// False while another machine of the standby group is active.
     may_write: Box<dyn Fn() -> bool + Send + Sync>,
     /// Locked before [`Slashings::found`] where both are needed.
@@ -98,26 +102,26 @@ pub(crate) async fn run(node: Arc<RunningNode>, clock: SlotClock, stop: Cancella
             return Vec::new();
         };
         let set = known.registry.set();
-        overview.validators().iter().filter_map(|one| own(one, &set)).collect()
+        overview.validators().iter().filter_map(|one| own_validator(one, &set)).collect()
     };
     let may_write = move || member.as_deref().is_none_or(operator::Lease::is_held);
     let watch = Watch::new(beacon, clock, slashings, ours, may_write);
     let ask = async {
-        let mut asked = Asked::default();
+        let mut asked = PollState::default();
         loop {
-            watch.ask(&mut asked).await;
+            watch.poll(&mut asked).await;
             sleep(watch.slot()).await;
         }
     };
     tokio::select! {
         () = stop.cancelled() => Ok(()),
         () = ask => Ok(()),
-        () = watch.hear() => anyhow::bail!("slashings are not heard any more: restart the node, and report this with the log"),
+        () = watch.receive() => anyhow::bail!("slashings are not heard any more: restart the node, and report this with the log"),
     }
 }
 
-fn own(one: &AssignedValidator, set: &ValidatorSet) -> Option<Own> {
-    // Only a checkpoint says whose these are.
+fn own_validator(one: &AssignedValidator, set: &ValidatorSet) -> Option<OwnValidator> {
+    // The owner is known by checkpoint only.
     let is_in_doubt = matches!(
         one.cause,
         ConditionCause::Unusable(UnusableShare::Share(
@@ -127,15 +131,20 @@ fn own(one: &AssignedValidator, set: &ValidatorSet) -> Option<Own> {
     let row = set
         .validator(&one.public_key)
         .filter(|_| !is_in_doubt && one.cause.condition() != ValidatorCondition::Removed)?;
-    Some(Own { key: one.public_key, index: one.index, owner: row.owner, is_said_slashed: one.slashed })
+    Some(OwnValidator {
+        key: one.public_key,
+        index: one.index,
+        owner: row.owner,
+        is_said_slashed: one.slashed,
+    })
 }
 
-pub(super) fn by_index(all: Vec<Own>) -> Ours {
+pub(super) fn by_index(all: Vec<OwnValidator>) -> OwnByIndex {
     all.into_iter().filter_map(|one| Some((one.index?, one))).collect()
 }
 
-/// Whether the proof needs keys that only beacon nodes can tell.
-fn has_co_signers(slashing: &Slashing, ours: &Ours) -> bool {
+/// Whether the proof needs keys that only beacon nodes have.
+fn has_co_signers(slashing: &Slashing, ours: &OwnByIndex) -> bool {
     slashing.messages().iter().flat_map(|one| &one.signers).any(|index| !ours.contains_key(index))
 }
 
@@ -144,7 +153,7 @@ impl Watch {
         beacon: BeaconNodes,
         clock: SlotClock,
         slashings: Arc<Slashings>,
-        ours: impl Fn() -> Vec<Own> + Send + Sync + 'static,
+        ours: impl Fn() -> Vec<OwnValidator> + Send + Sync + 'static,
         may_write: impl Fn() -> bool + Send + Sync + 'static,
     ) -> Self {
         let (ours, may_write) = (Box::new(ours), Box::new(may_write));
@@ -167,8 +176,8 @@ impl Watch {
         epoch.saturating_add(RECENT_EPOCHS) >= self.clock.epoch()
     }
 
-    /// Checks what events and blocks bring, until the beacon nodes are given up.
-    pub(super) async fn hear(&self) {
+    /// Verifies slashings from events and blocks until their stream ends.
+    pub(super) async fn receive(&self) {
         let (mut slashings, mut checks) = (self.beacon.slashings(), FuturesUnordered::new());
         let (mut spent, mut epoch) = (HashMap::<_, usize>::new(), self.clock.epoch());
         let (mut ours, mut listed) = (Arc::new(by_index((self.ours)())), Instant::now());
@@ -182,7 +191,7 @@ impl Watch {
                 heard = slashings.next() => heard,
             };
             let Some(heard) = heard else { return };
-            if listed.elapsed() >= self.slot() / REUSED {
+            if listed.elapsed() >= self.slot() / CACHE_SLOT_DIVISOR {
                 (ours, listed) = (Arc::new(by_index((self.ours)())), Instant::now());
             }
             let accused = self.accuse(&heard, &ours);
@@ -195,7 +204,7 @@ impl Watch {
                 continue;
             }
             let cost =
-                heard.slashing.messages().iter().map(|one| one.signers.len()).sum::<usize>().max(LEAST_COST);
+                heard.slashing.messages().iter().map(|one| one.signers.len()).sum::<usize>().max(MIN_COST);
             *spent = spent.saturating_add(cost);
             let ours = Arc::clone(&ours);
             checks.push(async move {
@@ -205,27 +214,32 @@ impl Watch {
         }
     }
 
-    /// Our validators of which a slashing would be news. They are asked about from now on.
-    pub(super) fn accuse(&self, heard: &HeardSlashing, ours: &Ours) -> Vec<Own> {
+    /// Returns our validators that this slashing newly accuses, and starts polling them.
+    pub(super) fn accuse(&self, heard: &HeardSlashing, ours: &OwnByIndex) -> Vec<OwnValidator> {
         let is_recent = self.is_recent(proof::epoch_of(&heard.slashing, self.clock.rules()));
         let mut accused: Vec<_> =
             heard.slashing.offenders().filter_map(|index| ours.get(&index)).copied().collect();
         let found = self.slashings.found.lock();
         accused.retain(|one| found.proven.get(&one.key).is_none_or(|was_recent| is_recent && !was_recent));
         drop(found);
-        let (until, mut suspects) = (self.clock.epoch().saturating_add(OPEN_EPOCHS), self.suspects.lock());
+        let (until, mut suspects) = (self.clock.epoch().saturating_add(SUSPECT_EPOCHS), self.suspects.lock());
         for one in &accused {
             suspects.entry(one.key).or_insert(Suspect { until, is_open: false }).until = until;
         }
         accused
     }
 
-    pub(super) async fn check(&self, heard: HeardSlashing, ours: &Ours, accused: &[Own]) -> Verdict {
+    pub(super) async fn check(
+        &self,
+        heard: HeardSlashing,
+        ours: &OwnByIndex,
+        accused: &[OwnValidator],
+    ) -> Verdict {
         let chain = Arc::clone(self.clock.rules());
         let is_recent = self.is_recent(proof::epoch_of(&heard.slashing, &chain));
         let epoch = self.slot().saturating_mul(u32::try_from(chain.network.slots_per_epoch()).unwrap_or(1));
         let key = |index| ours.get(&index).map(|one| one.key);
-        // The person who is called must know that one beacon node could have made this up.
+        // Whoever is alerted must know that a single beacon node could have forged this.
         let is_one_word = self.beacon.witnesses_needed() == 1 && has_co_signers(&heard.slashing, ours);
         let proof = if is_one_word { "signatures, under the only beacon node's keys" } else { "signatures" };
         let verdict =
@@ -242,8 +256,8 @@ impl Watch {
                     let keys = accused.iter().map(|one| one.key).filter(|key| !earlier.contains(key));
                     self.second_opinion.keep(heard.slashing, ours, keys.collect(), &self.beacon);
                 }
-                accused.iter().for_each(|one| self.believe(one, is_recent, proof));
-                // `ask` tries again, and tells of a failure.
+                accused.iter().for_each(|one| self.accept_slashing(one, is_recent, proof));
+                // `poll` retries, and logs a failure.
                 let _unsaved = self.save().await;
             }
             Verdict::Forged | Verdict::UnknownSigner => {
@@ -275,8 +289,8 @@ impl Watch {
         verdict
     }
 
-    /// Reports a slashing, and engages the brake if that is asked for.
-    fn believe(&self, Own { key, owner, .. }: &Own, is_recent: bool, proof: &str) {
+    /// Reports a slashing, and engages the brake if that is enabled.
+    fn accept_slashing(&self, OwnValidator { key, owner, .. }: &OwnValidator, is_recent: bool, proof: &str) {
         let vault = self.slashings.vault.get().filter(|_| is_recent && self.slashings.is_on);
         let has_engaged = vault.is_some_and(|vault| vault.pause_owner(*owner, *key));
         let mut found = self.slashings.found.lock();
@@ -302,7 +316,7 @@ impl Watch {
         self.slashings.news.notify_one();
     }
 
-    /// Stores the brakes. A machine that stands by reads those of its group instead, and keeps its own until it is active.
+    /// Saves the brakes. A standby machine loads its group's instead, and keeps its own until it is active.
     async fn save(&self) -> Result<()> {
         let Some(vault) = self.slashings.vault.get().cloned() else { return Ok(()) };
         let may_write = (self.may_write)();
@@ -310,12 +324,12 @@ impl Watch {
             .await??)
     }
 
-    /// One round of questions about the validators that are in doubt. As a rule there are none.
-    pub(super) async fn ask(&self, asked: &mut Asked) {
-        let (doubted, now) = (self.doubted(asked), self.clock.epoch());
+    /// Polls the beacon nodes once for the validators in doubt. Usually there are none.
+    pub(super) async fn poll(&self, asked: &mut PollState) {
+        let (doubted, now) = (self.validators_to_poll(asked), self.clock.epoch());
         let (mut keys, mut said) = (Vec::from_iter(doubted.keys().copied()), Vec::new());
         keys.sort_unstable();
-        for keys in keys.chunks(ASKED_AT_ONCE) {
+        for keys in keys.chunks(VALIDATORS_PER_REQUEST) {
             // Without an answer, a status that says slashed is not known to be wrong.
             let by_status =
                 keys.iter().filter(|key| doubted.get(*key).is_some_and(|own| own.is_said_slashed));
@@ -329,13 +343,13 @@ impl Watch {
             let (Some(own), is_recent) = (doubted.get(&one.public_key), self.is_recent(one.epoch)) else {
                 continue;
             };
-            // The record says `slashed` for ever, also when the stake has long been withdrawn.
+            // The `slashed` flag stays forever, even long after the stake was withdrawn.
             if !is_recent && !own.is_said_slashed && !self.suspects.lock().contains_key(&own.key) {
                 continue;
             }
-            // A status has no signature, so that of the only node is not enough to brake.
+            // A status is unsigned, so a single beacon node's cannot engage the brake.
             if one.witnesses >= if is_recent { needed.max(2) } else { needed } {
-                self.believe(own, is_recent, "beacon nodes");
+                self.accept_slashing(own, is_recent, "beacon nodes");
                 asked.old.extend((!is_recent).then_some(own.key));
             } else if is_recent {
                 unproven.push(one);
@@ -349,17 +363,19 @@ impl Watch {
         asked.unproven = unproven.iter().map(|one| one.public_key).collect();
         self.note_unconfirmed(&unproven);
         if asked.rechecked.replace(now) != Some(now) {
-            self.second_opinion.ask(&self.beacon, self.clock.rules(), &self.slashings).await;
+            self.second_opinion.recheck(&self.beacon, self.clock.rules(), &self.slashings).await;
         }
         if !unproven.is_empty() && asked.searched.replace(now) != Some(now) {
             let _next_epoch = timeout(self.slot() * SEARCH_SLOTS, self.search(&unproven)).await;
         }
     }
 
-    /// Those that were accused lately, and with the brake on those that a beacon node calls slashed; unless there is nothing more to learn of them.
+    /// Returns recently accused validators and, with the brake on, those that a beacon node reports slashed,
+    /// except settled cases.
     ///
-    /// Indices and statuses come from one beacon node, which could hide a slashing from the others' events. So once an epoch the brake doubts all.
-    fn doubted(&self, asked: &mut Asked) -> HashMap<PublicKeyBytes, Own> {
+    /// Indices and statuses come from one beacon node, which could hide a slashing from the others' events.
+    /// So with the brake on, all are polled once an epoch.
+    fn validators_to_poll(&self, asked: &mut PollState) -> HashMap<PublicKeyBytes, OwnValidator> {
         let mut ours: HashMap<_, _> = (self.ours)().into_iter().map(|one| (one.key, one)).collect();
         let braked: HashSet<_> =
             self.slashings.brakes().iter().map(|brake| (brake.owner, brake.validator)).collect();
@@ -387,11 +403,11 @@ impl Watch {
         found.unconfirmed = all.filter(|key| !found.proven.contains_key(key)).collect();
     }
 
-    /// Reads the blocks in which these slashings may be, the newest first; [`Self::hear`] gets what is in them.
+    /// Reads the blocks that may hold these slashings, newest first; [`Self::receive`] gets their contents.
     async fn search(&self, unproven: &[SaidSlashed]) {
         let (network, now) = (&self.clock.rules().network, self.clock.slot());
         let epoch = network.epoch_of(now);
-        let latest = (0..=OPEN_EPOCHS).map(|back| epoch.saturating_sub(back));
+        let latest = (0..=SUSPECT_EPOCHS).map(|back| epoch.saturating_sub(back));
         let epochs: BTreeSet<_> =
             unproven.iter().map(|one| one.epoch).filter(|named| *named <= epoch).chain(latest).collect();
         for epoch in epochs.into_iter().rev() {

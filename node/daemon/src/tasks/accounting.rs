@@ -1,11 +1,14 @@
-//! What the contract's views say of this node's clusters and of all operators: funds, fees, privacy; and what the clusters will pay once
-//! the oracles have reported their [stakes](weights) and declared fees apply. No duty depends on it.
+//! Reads the contract's views for this node's clusters and all operators: funds, fees, privacy; and what the
+//! clusters will pay once the oracles have reported their [stakes](weights) and declared fees apply. No duty
+//! depends on it.
 //!
-//! The contract keeps only a hash of a cluster's tuple, and its views refuse any other than the latest. So a tuple is taken from the node's checkpoints or from the logs, searching
-//! back from the head, and used until it is refused: a wrong answer of a client cannot become a wrong balance.
+//! The contract keeps only a hash of a cluster's tuple, and its views reject all but the latest. So a tuple
+//! is taken from the node's checkpoints or from the logs, searching back from the head, and used until it is
+//! rejected: a client's wrong response cannot become a wrong balance.
 //!
-//! **Bounds**: one entry for each cluster of this node and each operator. In a slot, [`NEW_AT_ONCE`] that were never read are asked about, and one that
-//! was, if that is an epoch ago. One whose stake or fees have changed counts as never read.
+//! **Bounds**: one entry for each cluster of this node and each operator. Each slot reads [`NEW_PER_SLOT`]
+//! entries that were never read, and one that was read an epoch ago. An entry whose stake or fees have
+//! changed counts as never read.
 
 #[cfg(test)]
 mod chain_tests;
@@ -27,11 +30,11 @@ use staking::chain::{self, ChainError, Funds, OperatorTerms};
 use types::{Address, NetworkRules, OperatorId};
 
 pub use self::outlook::Outlook;
+use self::weights::ClusterBalances;
 pub use self::weights::Members;
-use self::weights::Weights;
 
-const NEW_AT_ONCE: usize = 64;
-/// Contract events that are searched for new fees. What a burst hides is read when its turn comes.
+const NEW_PER_SLOT: usize = 64;
+/// Newest contract events scanned for fee changes. Any that are missed show at the regular read.
 const NEWEST_EVENTS: usize = 1_000;
 /// Blocks of the first step back from the head; each further step is four times as long.
 const FIRST_STEP: u64 = 1_000;
@@ -52,18 +55,18 @@ pub(crate) fn operator_ids(row: &ValidatorRow) -> Vec<u64> {
     row.committee.iter().map(|member| member.operator.get()).collect()
 }
 
-/// What was read of a cluster.
+/// A cluster's cached state.
 #[derive(Debug, Clone, Default)]
 pub struct ClusterAccount {
     membership: Membership,
     tuple: Option<ClusterRef>,
-    /// The round in which it is read again; 0 if it never was.
+    /// The round of its next read; 0 if never read.
     due: u64,
     /// Attempts in a row that failed.
     misses: u32,
-    /// With the block at which they were read.
+    /// Its funds, with the block of the read.
     pub funds: Option<(u64, Funds)>,
-    /// What will become of them.
+    /// Its projected funds.
     pub outlook: Option<Outlook>,
     /// Why the last attempt failed.
     pub problem: Option<String>,
@@ -80,10 +83,10 @@ struct OperatorAccount {
 struct Accounts {
     clusters: BTreeMap<ClusterKey, ClusterAccount>,
     operators: BTreeMap<OperatorId, OperatorAccount>,
-    weights: Weights,
+    weights: ClusterBalances,
 }
 
-/// What was read so far. Cheap to clone.
+/// Cached accounts. Cheap to clone.
 #[derive(Clone, Default)]
 pub struct Accounting {
     accounts: Arc<Mutex<Accounts>>,
@@ -91,7 +94,7 @@ pub struct Accounting {
 }
 
 impl Accounting {
-    /// A node's validators, found without a look at all the others.
+    /// The node's validators, found without scanning all others.
     pub(crate) fn rows(&self, set: &ValidatorSet, selection: &ValidatorSelection) -> Vec<Arc<ValidatorRow>> {
         self.selected.lock().update_and_get(selection, set).cloned().collect()
     }
@@ -111,17 +114,18 @@ impl Accounting {
         clusters
     }
 
-    /// What was read of a cluster.
+    /// A cluster's cached state.
     pub fn cluster(&self, key: &ClusterKey) -> ClusterAccount {
         self.accounts.lock().clusters.get(key).cloned().unwrap_or_default()
     }
 
-    /// With the block at which they were read.
+    /// The terms, with the block of the read.
     pub fn terms(&self, id: OperatorId) -> Option<(u64, OperatorTerms)> {
         self.accounts.lock().operators.get(&id).and_then(|account| account.terms.to_owned())
     }
 
-    /// Reads a round in each slot, for ever. After a failure the next execution client is asked, after a pause that grows to an epoch.
+    /// Reads due accounts in each slot, forever. After a failure it tries the next execution client, with a
+    /// backoff of up to an epoch.
     pub(crate) async fn follow(
         self,
         mut configured: tokio::sync::watch::Receiver<Vec<url::Url>>,
@@ -138,7 +142,7 @@ impl Accounting {
             if configured.has_changed().unwrap_or(false) {
                 (urls, client) = (configured.borrow_and_update().clone().into_iter().cycle(), None);
             }
-            // Clients that are busy with the contract's history are left to that.
+            // Add no load to clients that are still syncing the contract.
             if round < resume || registry.status().block_time.is_none() {
                 continue;
             }
@@ -147,9 +151,12 @@ impl Accounting {
                 self.keep(self.clusters_of(&set, &selection), set.operators().keys().copied());
             }
             if activity.has_changed().unwrap_or(false) {
-                activity.borrow_and_update().iter().for_each(|activity| self.notice_fees(activity));
+                activity
+                    .borrow_and_update()
+                    .iter()
+                    .for_each(|activity| self.invalidate_changed_fees(activity));
             }
-            self.recall_tuples(registry.checkpoints(), round).await;
+            self.load_checkpoint_tuples(registry.checkpoints(), round).await;
             let read = async {
                 let open = match client.take() {
                     Some(open) => open,
@@ -175,7 +182,7 @@ impl Accounting {
         }
     }
 
-    /// Keeps accounts of these and no others.
+    /// Tracks only these accounts.
     pub fn keep(
         &self,
         clusters: BTreeMap<ClusterKey, Membership>,
@@ -193,8 +200,8 @@ impl Accounting {
             operators.map(|id| (id, before.operators.remove(&id).unwrap_or_default())).collect();
     }
 
-    /// Has those operators read again that have declared or changed a fee since they were read.
-    fn notice_fees(&self, activity: &Activity) {
+    /// Schedules a new read of operators that declared or changed a fee since their last read.
+    fn invalidate_changed_fees(&self, activity: &Activity) {
         let mut accounts = self.accounts.lock();
         for (place, entry) in activity.entries.iter().rev().take(NEWEST_EVENTS) {
             if let Action::OperatorFeeDeclared { operator, .. } | Action::OperatorFeeExecuted { operator, .. } =
@@ -207,8 +214,9 @@ impl Accounting {
         }
     }
 
-    /// Gives clusters without a tuple that of the node's checkpoints: the client may have dropped the logs of their last change.
-    async fn recall_tuples(&self, archive: checkpoint::Archive, round: u64) {
+    /// Fills in missing cluster tuples from the node's checkpoints: the client may have pruned the logs of
+    /// their last change.
+    async fn load_checkpoint_tuples(&self, archive: checkpoint::Archive, round: u64) {
         if !self
             .accounts
             .lock()
@@ -227,15 +235,16 @@ impl Accounting {
         }
     }
 
-    /// Reads what is due in this round; false if some of it could not be read. What fails waits its turn again, and holds nothing else up.
+    /// Reads the accounts due in this round; `false` if any read failed. A failed account is retried later,
+    /// and blocks no other.
     pub async fn read(
         &self,
         client: &chain::Registry,
         rules: &NetworkRules,
         round: u64,
     ) -> Result<bool, ChainError> {
-        let operators = due(&self.accounts.lock().operators, round, |account| account.due);
-        let clusters = due(&self.accounts.lock().clusters, round, |account| account.due);
+        let operators = due_accounts(&self.accounts.lock().operators, round, |account| account.due);
+        let clusters = due_accounts(&self.accounts.lock().clusters, round, |account| account.due);
         if operators.is_empty() && clusters.is_empty() {
             return Ok(true);
         }
@@ -251,7 +260,7 @@ impl Accounting {
                 .clusters
                 .get_mut(key)
                 .into_iter()
-                .for_each(|account| account.miss(round, &problem));
+                .for_each(|account| account.record_failure(round, &problem));
         }
         for id in operators {
             self.accounts.lock().operators.entry(id).or_default().due = next;
@@ -262,7 +271,8 @@ impl Accounting {
         Ok(unread.is_empty())
     }
 
-    /// Reads the funds of these clusters, and takes those that were read off the list. They are due again in round `due`.
+    /// Reads the funds of the `unread` clusters, and removes the successful ones. They are due again in round
+    /// `due`.
     async fn read_clusters(
         &self,
         client: &chain::Registry,
@@ -281,7 +291,7 @@ impl Accounting {
                     answer => answer?,
                 };
                 let key = (owner, tuple.operator_ids.clone());
-                let (expected, raises) = self.accounts.lock().prospects(&key);
+                let (expected, raises) = self.accounts.lock().projection_inputs(&key);
                 let outlook = Some(Outlook::read(client, (owner, &tuple), funds, expected, raises).await?);
                 unread.retain(|other| *other != key);
                 let (membership, funds) = (self.cluster(&key).membership, Some((head, funds)));
@@ -306,7 +316,8 @@ impl Accounting {
             let first = end.saturating_sub(step).max(deployed);
             let owners: Vec<_> = wanted.iter().map(|(owner, _)| *owner).collect();
             tuples = client.cluster_changes(&owners, first..=end.saturating_sub(1)).await?;
-            // A cluster that was found is not searched for further back, whatever the contract says of its tuple.
+            // A cluster that was found is not searched for further back, whatever the contract says of its
+            // tuple.
             tuples.retain(|(owner, tuple)| {
                 wanted.extract_if(.., |key| key.0 == *owner && key.1 == tuple.operator_ids).count() > 0
             });
@@ -316,19 +327,20 @@ impl Accounting {
 }
 
 impl Accounts {
-    /// Notes what was read of an operator. Its clusters are read again if it changes what they pay, or will.
+    /// Records an operator's terms. Its clusters are read again if their current or future fees change.
     fn note_terms(&mut self, terms: (u64, OperatorTerms), declared: Option<DeclaredFee>) {
         let (id, fee) = (terms.1.id, terms.1.fee);
         let account = self.operators.entry(id).or_default();
         let is_other_fee = account.terms.replace(terms).is_some_and(|(_, before)| before.fee != fee);
         if std::mem::replace(&mut account.declared, declared) != declared || is_other_fee {
             let own = self.clusters.iter_mut().filter(|((_, operators), _)| operators.contains(&id.get()));
-            own.for_each(|(_, account)| account.outdate());
+            own.for_each(|(_, account)| account.invalidate());
         }
     }
 
-    /// A cluster's effective balance by the beacon chain, and the increases that its operators can still execute.
-    fn prospects(&self, key: &ClusterKey) -> (Option<u64>, Vec<(OperatorTerms, DeclaredFee)>) {
+    /// A cluster's effective balance by the beacon chain, and the increases that its operators can still
+    /// execute.
+    fn projection_inputs(&self, key: &ClusterKey) -> (Option<u64>, Vec<(OperatorTerms, DeclaredFee)>) {
         let now = unix_seconds();
         let raise = |id: &u64| {
             let account = self.operators.get(&OperatorId(*id))?;
@@ -340,26 +352,26 @@ impl Accounts {
 }
 
 impl ClusterAccount {
-    /// Has it read in the next round, unless it waits after a miss.
-    const fn outdate(&mut self) {
+    /// Schedules a read next round, unless it is backing off.
+    const fn invalidate(&mut self) {
         if self.misses == 0 {
             self.due = 0;
         }
     }
 
-    /// A search may cover the whole chain, so the pause grows to 4,096 slots.
-    fn miss(&mut self, round: u64, problem: &str) {
+    /// Backs off, up to 4,096 slots: a search may cover the whole chain.
+    fn record_failure(&mut self, round: u64, problem: &str) {
         self.due = round.saturating_add(4_u64.pow(self.misses.min(6)));
-        // Not every client words a refusal so that it can be told from another error.
+        // With some clients, a rejected tuple looks like any other error.
         self.tuple = None;
         self.misses = self.misses.saturating_add(1);
         self.problem = Some(problem.to_owned());
     }
 }
 
-/// Those that were never read, and the one that has been due the longest.
-fn due<K: Clone, A>(accounts: &BTreeMap<K, A>, round: u64, due: impl Fn(&A) -> u64) -> Vec<K> {
-    let new = accounts.iter().filter(|(_, account)| due(account) == 0).take(NEW_AT_ONCE);
+/// The accounts that were never read, and the most overdue one.
+fn due_accounts<K: Clone, A>(accounts: &BTreeMap<K, A>, round: u64, due: impl Fn(&A) -> u64) -> Vec<K> {
+    let new = accounts.iter().filter(|(_, account)| due(account) == 0).take(NEW_PER_SLOT);
     let old = accounts.iter().filter(|(_, account)| (1..=round).contains(&due(account)));
     new.chain(old.min_by_key(|(_, account)| due(account))).map(|(key, _)| key.clone()).collect()
 }
@@ -372,7 +384,7 @@ mod tests {
     fn a_round_asks_about_a_bounded_number_and_the_most_overdue() {
         let accounts: BTreeMap<u64, u64> =
             (0..1_000).map(|id| (id, 0)).chain([(2_000, 7), (2_001, 5), (2_002, 9)]).collect();
-        assert_eq!(due(&accounts, 4, |due| *due).len(), NEW_AT_ONCE);
-        assert_eq!(due(&accounts, 8, |due| *due)[NEW_AT_ONCE..], [2_001]);
+        assert_eq!(due_accounts(&accounts, 4, |due| *due).len(), NEW_PER_SLOT);
+        assert_eq!(due_accounts(&accounts, 8, |due| *due)[NEW_PER_SLOT..], [2_001]);
     }
 }

@@ -17,11 +17,11 @@ use types::ChainRules;
 
 use crate::config::{DkgSection, NodeConfig};
 use crate::errors::usage;
-use crate::tasks::operator_task::registered;
+use crate::tasks::operator_task::wait_for_registration;
 
-/// Whoever reaches the port can ask for ceremonies, and the node has duties to do meanwhile.
+/// Anyone who reaches the port can request ceremonies, and duties need the other cores.
 const CORES: usize = 1;
-/// When a port that is taken is tried again.
+/// Retry interval if the port is in use.
 const BIND_RETRY: Duration = Duration::from_secs(30);
 
 /// The certificate for the server, or `None` when there are no ceremonies.
@@ -36,12 +36,12 @@ pub fn certificate(section: &DkgSection) -> anyhow::Result<Option<Arc<ServerConf
     }
 }
 
-/// Takes part in ceremonies from the moment on that this operator is registered, until the node stops.
+/// Takes part in ceremonies from this operator's registration until the node stops.
 ///
-/// A port that is taken is tried again and again: the node has duties to do, with ceremonies or without.
+/// A port in use is retried forever: the node has duties to do, with or without ceremonies.
 ///
 /// # Errors
-/// The version is none.
+/// The configured protocol version is invalid.
 pub async fn run(
     config: NodeConfig,
     tls: Arc<ServerConfig>,
@@ -57,7 +57,7 @@ pub async fn run(
         return Ok(());
     };
     let mut sets = registry.sets();
-    let Some(Some(id)) = stop.run_until_cancelled(registered(&mut sets)).await else {
+    let Some(Some(id)) = stop.run_until_cancelled(wait_for_registration(&mut sets)).await else {
         // When the registry ended, its task says why.
         stop.cancelled().await;
         return Ok(());

@@ -1,4 +1,5 @@
-//! Tidies the journal once a slot, when its duties are done. A failure never ends the node: the next round tries again.
+//! Tidies the journal once a slot, when its duties are done. A failure never ends the node: the next round
+//! tries again.
 
 use std::time::Duration;
 
@@ -9,10 +10,10 @@ use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-/// More steps at once than a running node needs: the journal is of an older version.
+/// This many cleanup steps at once mean that the journal is from an older version.
 const MANY_STEPS: u64 = 16;
-/// After a step it rests this many times as long, and so leaves processor and disk to duties.
-const REST: u32 = 3;
+/// Each step is followed by a pause this many times as long, to leave CPU and disk to duties.
+const PAUSE_FACTOR: u32 = 3;
 
 pub(crate) async fn run(log: DutyLog, clock: SlotClock, stop: CancellationToken) -> anyhow::Result<()> {
     let mut has_failed = false;
@@ -23,7 +24,7 @@ pub(crate) async fn run(log: DutyLog, clock: SlotClock, stop: CancellationToken)
             let wait = at.saturating_sub(unix_millis()).min(slot_millis.saturating_mul(2));
             sleep(Duration::from_millis(wait)).await;
             let done = tidy(&log, &clock).await;
-            // A journal that has stopped says so itself.
+            // A failed journal logs its own error.
             if let (Err(error), false, None) = (&done, has_failed, log.failure()) {
                 tracing::error!(%error, "journal cleanup failed: the journal will grow and slow down startup; duties continue");
             }
@@ -45,7 +46,7 @@ async fn tidy(log: &DutyLog, clock: &SlotClock) -> anyhow::Result<()> {
         if steps == MANY_STEPS {
             tracing::info!("archiving older journal records; duties continue");
         }
-        sleep(began.elapsed().saturating_mul(REST)).await;
+        sleep(began.elapsed().saturating_mul(PAUSE_FACTOR)).await;
     }
     if steps >= MANY_STEPS {
         tracing::info!(files = steps, "older journal records archived");

@@ -1,4 +1,4 @@
-//! The task of an observer: it waits until the contract was read to its head, and hands on every change of the registry.
+//! The observer's task: waits until the contract is synced to the head, then forwards every registry change.
 
 use std::sync::Arc;
 
@@ -14,11 +14,11 @@ use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 use types::{ChainRules, OperatorId};
 
-use crate::tasks::operator_task::{build_directory, ended, is_read, until_closed};
+use crate::tasks::operator_task::{build_directory, task_exit_error, task_result, wait_for_sync};
 use crate::tasks::schedule_change;
 
 /// What an observer needs of the rest of the node.
-pub(crate) struct Observing {
+pub(crate) struct ObserverParts {
     pub chain: Arc<ChainRules>,
     pub selection: ValidatorSelection,
     pub beacon: BeaconNodes,
@@ -29,7 +29,7 @@ pub(crate) struct Observing {
     pub dry_run: Option<Arc<DryRun>>,
 }
 
-impl Observing {
+impl ObserverParts {
     /// Runs until the node stops. Meanwhile the observer's overview is in `place`.
     pub(crate) async fn run(
         self,
@@ -42,7 +42,7 @@ impl Observing {
         if let Some(observer) = running {
             observer.close().await;
         }
-        until_closed(outcome, &stop).await
+        task_result(outcome, &stop).await
     }
 
     /// Ends when the registry does.
@@ -53,7 +53,7 @@ impl Observing {
     ) -> anyhow::Result<()> {
         let Self { chain, selection, beacon, network, events, registry, log, dry_run } = self;
         let (mut sets, mut registry) = (registry.sets(), registry.statuses());
-        if !is_read(&mut registry).await {
+        if !wait_for_sync(&mut registry).await {
             return Ok(());
         }
         let set = sets.borrow_and_update().clone();
@@ -78,10 +78,10 @@ impl Observing {
         };
         let observer = running.insert(spawn_blocking(|| Observer::start(parts)).await??);
         place.store(Some(observer.overview()));
-        let mut fork = std::pin::pin!(schedule_change::changed(&beacon, &chain, OperatorId(0)));
+        let mut fork = std::pin::pin!(schedule_change::wait_for_restart(&beacon, &chain, OperatorId(0)));
         loop {
             tokio::select! {
-                task = observer.wait_for_task_exit() => return ended(task),
+                task = observer.wait_for_task_exit() => return task_exit_error(task),
                 error = &mut fork => return Err(error),
                 changed = sets.changed() => if changed.is_err() { return Ok(()) },
             }

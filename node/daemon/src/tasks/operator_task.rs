@@ -1,5 +1,5 @@
-//! The task of the operator: it waits until the contract was read to its head and this operator is registered, and hands on every change
-//! of the registry.
+//! The operator's task: waits until the contract is synced to the head and this operator is registered, then
+//! forwards every registry change.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ use crate::errors::decide;
 use crate::tasks::schedule_change;
 use crate::tasks::takeover::Takeover;
 
-/// What the conductor needs of the rest of the node.
+/// Inputs of the operator service (the conductor).
 pub(crate) struct OperatorParts {
     pub chain: Arc<ChainRules>,
     pub key: OperatorKey,
@@ -45,8 +45,8 @@ pub(crate) struct OperatorParts {
     pub serve_last: watch::Receiver<BTreeSet<Address>>,
 }
 
-/// Starts the conductor when this operator is registered, and tells it of every change of the registry until the node stops. While
-/// it runs its overview is in `place`.
+/// Starts the conductor when this operator is registered, and tells it of every change of the registry until
+/// the node stops. While it runs its overview is in `place`.
 pub(crate) async fn run_operator(
     parts: OperatorParts,
     place: Arc<ArcSwapOption<Overview>>,
@@ -59,11 +59,12 @@ pub(crate) async fn run_operator(
     if let Some(conductor) = running {
         conductor.close().await;
     }
-    until_closed(outcome, &stop).await
+    task_result(outcome, &stop).await
 }
 
-/// How this task ends. When the registry ended, its task says why: this one must not end first, or that reason would be lost.
-pub(crate) async fn until_closed(outcome: Option<Result<()>>, stop: &CancellationToken) -> Result<()> {
+/// Returns this task's result. If the registry ended, waits for `stop`, so that the error of the registry's
+/// task is not lost.
+pub(crate) async fn task_result(outcome: Option<Result<()>>, stop: &CancellationToken) -> Result<()> {
     match outcome {
         None => Ok(()),
         Some(Err(error)) => Err(error),
@@ -81,17 +82,18 @@ async fn follow_registry(
     place: &ArcSwapOption<Overview>,
     running: &mut Option<OperatorService>,
 ) -> Result<()> {
-    // From before the blocks are read that were made while the node was away.
+    // Subscribe before the blocks from the node's downtime are synced.
     let (exits, recipient_changes) = (parts.registry.exits(), parts.registry.recipient_changes());
     let mut statuses = parts.registry.statuses();
-    if !is_read(&mut statuses).await {
+    if !wait_for_sync(&mut statuses).await {
         return Ok(());
     }
-    let Some(id) = registered(sets).await else { return Ok(()) };
+    let Some(id) = wait_for_registration(sets).await else { return Ok(()) };
     tracing::info!(operator = %id, "this operator is registered");
     let takeover = match parts.lease {
         None => Takeover::begin(Arc::clone(&parts.vault), parts.armer, &parts.chain).await?,
-        // The shared history is complete. A standby does not search, so it must not declare a restored history complete by itself.
+        // The shared history is complete. A standby runs no duplicate search, so it must not declare a
+        // restored history complete.
         Some(_) => None,
     };
     let set = sets.borrow_and_update().clone();
@@ -117,7 +119,7 @@ async fn follow_registry(
         exits,
         recipient_changes,
     };
-    let mut fork = std::pin::pin!(schedule_change::changed(&beacon, &chain, id));
+    let mut fork = std::pin::pin!(schedule_change::wait_for_restart(&beacon, &chain, id));
     let conductor = running.insert(start(parts).await?);
     let mut copies = conductor.duplicate_instance();
     let overview = conductor.overview();
@@ -131,32 +133,32 @@ async fn follow_registry(
     loop {
         tokio::select! {
             biased;
-            copy = heard(&mut copies) => {
+            copy = wait_for_duplicate(&mut copies) => {
                 if let Some(takeover) = takeover.clone() {
                     takeover.abandon().await;
                 }
                 return Err(decide(copy.to_string()));
             }
-            task = conductor.wait_for_task_exit() => return ended(task),
+            task = conductor.wait_for_task_exit() => return task_exit_error(task),
             failed = &mut taking_over => return failed,
             error = &mut fork => return Err(error),
             changed = sets.changed() => if changed.is_err() { return Ok(()) },
         }
         let set = sets.borrow_and_update().clone();
-        same_operator(id, set.own_operator)?;
+        ensure_same_operator(id, set.own_operator)?;
         let directory;
         (builder, directory) = build_directory(builder, set).await?;
         directories.send_replace(directory);
     }
 }
 
-/// A node that lacks one of these would look well and do nothing.
-pub(crate) fn ended(task: &'static str) -> Result<()> {
+/// A node missing a task would look healthy but do nothing.
+pub(crate) fn task_exit_error(task: &'static str) -> Result<()> {
     Err(anyhow!("task {task} exited unexpectedly: restart the node, and report this with the log"))
 }
 
-/// Waits for another live copy of this operator, for ever if there is none.
-async fn heard(copies: &mut watch::Receiver<Option<DuplicateInstance>>) -> DuplicateInstance {
+/// Waits for a duplicate instance, forever if there is none.
+async fn wait_for_duplicate(copies: &mut watch::Receiver<Option<DuplicateInstance>>) -> DuplicateInstance {
     if let Ok(copy) = copies.wait_for(Option::is_some).await
         && let Some(copy) = copy.clone()
     {
@@ -165,19 +167,22 @@ async fn heard(copies: &mut watch::Receiver<Option<DuplicateInstance>>) -> Dupli
     std::future::pending().await
 }
 
-/// Waits until the contract was read to its head in this process: what is on disk may be long past, and our validators others' by now.
-/// False if the registry ends first.
-pub(crate) async fn is_read(statuses: &mut watch::Receiver<RegistryStatus>) -> bool {
+/// Waits until this process has synced the contract to the head: data on disk may be stale, and our
+/// validators may have moved. False if the registry ends first.
+pub(crate) async fn wait_for_sync(statuses: &mut watch::Receiver<RegistryStatus>) -> bool {
     statuses.wait_for(|status| status.block_time.is_some()).await.is_ok()
 }
 
 /// Waits until the contract knows this operator's key; `None` if the registry ends first.
-pub(crate) async fn registered(sets: &mut watch::Receiver<Arc<ValidatorSet>>) -> Option<OperatorId> {
+pub(crate) async fn wait_for_registration(
+    sets: &mut watch::Receiver<Arc<ValidatorSet>>,
+) -> Option<OperatorId> {
     sets.wait_for(|set| set.own_operator.is_some()).await.ok()?.own_operator
 }
 
-/// The conductor keeps one operator id. A removal is no error: a removed operator has no validators, and so sends nothing.
-fn same_operator(running: OperatorId, now: Option<OperatorId>) -> Result<()> {
+/// The conductor keeps one operator id. A removal is no error: a removed operator has no validators, and so
+/// sends nothing.
+fn ensure_same_operator(running: OperatorId, now: Option<OperatorId>) -> Result<()> {
     match now {
         Some(now) if now != running => Err(anyhow!(
             "operator id changed: the contract now lists this key as operator {now}, previously {running}; restart the node"
@@ -219,16 +224,16 @@ mod tests {
     #[tokio::test]
     async fn the_task_does_not_end_before_the_registry_said_why_it_ended() {
         let stop = CancellationToken::new();
-        assert!(until_closed(Some(Ok(())), &stop).now_or_never().is_none());
+        assert!(task_result(Some(Ok(())), &stop).now_or_never().is_none());
         stop.cancel();
-        until_closed(Some(Ok(())), &stop).await.unwrap();
-        assert!(until_closed(Some(Err(anyhow!("full"))), &CancellationToken::new()).await.is_err());
+        task_result(Some(Ok(())), &stop).await.unwrap();
+        assert!(task_result(Some(Err(anyhow!("full"))), &CancellationToken::new()).await.is_err());
     }
 
     #[tokio::test]
     async fn another_live_copy_is_waited_for_without_end_and_asks_for_a_decision() {
         let (tell, mut copies) = watch::channel(None);
-        assert!(heard(&mut copies).now_or_never().is_none());
+        assert!(wait_for_duplicate(&mut copies).now_or_never().is_none());
         let copy = DuplicateInstance {
             operator: OperatorId(5),
             slot: types::Slot(9),
@@ -236,7 +241,7 @@ mod tests {
             from: "peer".to_owned(),
         };
         tell.send_replace(Some(copy.clone()));
-        assert_eq!(heard(&mut copies).await, copy);
+        assert_eq!(wait_for_duplicate(&mut copies).await, copy);
         // The task ends with it, the node stops, and the process has the code of a decision.
         let mut tasks = Tasks::new(CancellationToken::new());
         tasks.open("conductor", Duration::from_secs(5), |_| async move { Err(decide(copy.to_string())) });
@@ -245,14 +250,17 @@ mod tests {
         assert!(format!("{error:#}").contains("stop the other one"), "{error:#}");
         let (tell, mut copies) = watch::channel(None);
         drop(tell);
-        assert!(heard(&mut copies).now_or_never().is_none(), "a conductor that is gone heard nobody");
+        assert!(
+            wait_for_duplicate(&mut copies).now_or_never().is_none(),
+            "a conductor that is gone heard nobody"
+        );
     }
 
     #[test]
     fn another_number_for_our_key_ends_the_task() {
         let one = OperatorId(1);
-        assert!(same_operator(one, Some(one)).is_ok() && same_operator(one, None).is_ok());
-        let error = same_operator(one, Some(OperatorId(2))).unwrap_err().to_string();
+        assert!(ensure_same_operator(one, Some(one)).is_ok() && ensure_same_operator(one, None).is_ok());
+        let error = ensure_same_operator(one, Some(OperatorId(2))).unwrap_err().to_string();
         assert!(error.contains("operator 2, previously 1"), "{error}");
     }
 }

@@ -1,4 +1,4 @@
-//! From `[signer]` to the node's running signer.
+//! Starts the remote signer of `[signer]`.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -18,10 +18,10 @@ use crate::config::NodeConfig;
 use crate::errors::{decide, usage};
 use crate::setup::stated_public_key;
 
-/// Between two checks of the signer: an outage lasts this much longer for the node.
+/// Signer check interval; an outage lasts this much longer for the node.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Reads authority, certificate and key, each given with the setting that names it.
+/// Reads the CA, certificate and key, each given with the setting that names it.
 pub fn tls<T>(files: [(&str, &Path); 3], build: impl Fn(&Tls<'_>) -> Result<T, TlsError>) -> Result<T> {
     let unusable = |(name, path): (&str, &Path), why: &dyn std::fmt::Display| {
         usage(format!("{name} {}: {why}", path.display()))
@@ -73,7 +73,7 @@ impl ConfiguredSigner {
         Ok(Some(Self::Capstan(Target { endpoint, operator, network: Arc::new(rules.clone()), timeout })))
     }
 
-    /// Asks once and changes nothing: what it is, and the time of a round trip.
+    /// Probes the signer read-only; returns a description and round-trip time.
     pub async fn probe(self) -> Result<(String, Duration)> {
         let address = self.address();
         let found = match self {
@@ -89,7 +89,7 @@ impl ConfiguredSigner {
         Ok((format!("{address}: {what}"), round_trip))
     }
 
-    /// Where it is, without credentials.
+    /// Its address, without credentials.
     #[must_use]
     pub fn address(&self) -> String {
         match self {
@@ -98,7 +98,8 @@ impl ConfiguredSigner {
         }
     }
 
-    /// Makes the first contact. A signer that is down is waited for later, while the node runs; one that can never fit is refused now.
+    /// Connects to the signer. If it is down, the node waits for it later, while running; a mismatched signer
+    /// is rejected now.
     pub async fn start(
         self,
         key: Option<Arc<OperatorPrivateKey>>,

@@ -1,5 +1,6 @@
-//! A beacon fork that got another date or version while the node runs. This process has its rules from the start and would sign nothing from the fork on,
-//! so it ends before, for the service manager to start it again with the new ones.
+//! Handles a beacon fork whose date or version changes while the node runs. With its startup rules, this
+//! process would sign nothing from the fork on, so it exits beforehand, for the service manager to restart it
+//! with the new ones.
 
 use std::time::Duration;
 
@@ -13,8 +14,13 @@ const MIN_EPOCHS_AHEAD: u64 = 2;
 /// Restarts are spread over this many epochs, so that a committee keeps its quorum.
 const SPREAD_EPOCHS: u64 = 16;
 
-/// Waits until it is time to restart, and returns the error that the node ends with. Waits for ever if no fork is changed.
-pub(crate) async fn changed(beacon: &BeaconNodes, rules: &ChainRules, own: OperatorId) -> anyhow::Error {
+/// Waits until it is time to restart, and returns the error that the node ends with. Waits for ever if no
+/// fork is changed.
+pub(crate) async fn wait_for_restart(
+    beacon: &BeaconNodes,
+    rules: &ChainRules,
+    own: OperatorId,
+) -> anyhow::Error {
     let slot = Duration::from_millis(rules.network.slot_millis());
     let epoch_seconds = rules.network.slot_millis().saturating_mul(rules.network.slots_per_epoch()) / 1_000;
     loop {

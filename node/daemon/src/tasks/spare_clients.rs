@@ -1,5 +1,5 @@
-//! Whether the execution clients that are not in use could take over. The registry asks them nothing until it needs one, and then it is too late
-//! to learn that they are down.
+//! Checks whether the unused execution clients could take over. The registry does not call them until it
+//! needs one, and then it is too late to learn that they are down.
 //!
 //! **Bound**: one entry for each of `execution.urls`, and two small calls to each spare in [`PAUSE_SLOTS`].
 
@@ -20,17 +20,17 @@ const PAUSE_SLOTS: u64 = 5;
 /// For one call.
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// Blocks that a spare may be behind the client in use.
-const TOLERATED_BEHIND: u64 = 32;
+const MAX_BLOCKS_BEHIND: u64 = 32;
 
-/// Names of clients, each with what is wrong.
-type Flaws = Vec<(Arc<str>, String)>;
+/// Client names, each with its problem.
+type ClientProblems = Vec<(Arc<str>, String)>;
 
-/// What the last look has found.
+/// The latest check's results.
 #[derive(Clone, Default)]
-pub struct SpareClients(Arc<ArcSwap<Flaws>>);
+pub struct SpareClients(Arc<ArcSwap<ClientProblems>>);
 
 impl SpareClients {
-    /// One for each that could not take over.
+    /// A reason per unusable spare client.
     pub(crate) fn reasons(&self, registry: &RegistryStatus) -> Vec<Reason> {
         let found = self.0.load();
         let spares = found.iter().filter(|(name, _)| registry.endpoint.as_deref() != Some(&**name));
@@ -39,7 +39,7 @@ impl SpareClients {
             .collect()
     }
 
-    /// Looks for ever.
+    /// Checks forever.
     pub(crate) async fn watch(
         self,
         mut urls: watch::Receiver<Vec<Url>>,
@@ -52,30 +52,35 @@ impl SpareClients {
             tokio::time::sleep(Duration::from_millis(rules.slot_millis().saturating_mul(PAUSE_SLOTS))).await;
             clients.update();
             let status = registry.status();
-            self.0.store(Arc::new(look(&clients, rules.chain_id, &status).await));
+            self.0.store(Arc::new(check_spares(&clients, rules.chain_id, &status).await));
         }
     }
 }
 
-async fn look(clients: &Clients, chain: u64, registry: &RegistryStatus) -> Flaws {
-    // While none is in use, the registry tries them all, and tells why.
+async fn check_spares(clients: &Clients, chain: u64, registry: &RegistryStatus) -> ClientProblems {
+    // While no client is in use, the registry tries and reports each.
     let Some(in_use) = registry.endpoint.as_deref() else { return Vec::new() };
     let spares = (0..clients.count()).filter(|place| clients.count() > 1 && *clients.name(*place) != *in_use);
     let flaws = spares.map(|place| async move {
-        let flaw = flaw(clients, place, chain, registry.head_block.unwrap_or_default()).await;
+        let flaw = check_client(clients, place, chain, registry.head_block.unwrap_or_default()).await;
         Some((clients.name(place), flaw.unwrap_or_else(|error| Some(error.to_string()))?))
     });
     join_all(flaws).await.into_iter().flatten().collect()
 }
 
-async fn flaw(clients: &Clients, place: usize, ours: u64, head: u64) -> Result<Option<String>, CallError> {
+async fn check_client(
+    clients: &Clients,
+    place: usize,
+    ours: u64,
+    head: u64,
+) -> Result<Option<String>, CallError> {
     let client = clients.connect(place).await?;
     let chain = client.chain_id().await?;
     if chain != ours {
         return Ok(Some(format!("it serves chain {chain}, not {ours}")));
     }
     let behind = head.saturating_sub(client.head().await?.number());
-    Ok((behind > TOLERATED_BEHIND).then(|| format!("it is {behind} blocks behind")))
+    Ok((behind > MAX_BLOCKS_BEHIND).then(|| format!("it is {behind} blocks behind")))
 }
 
 #[cfg(test)]
@@ -103,13 +108,13 @@ mod tests {
             head_block: Some(100),
             ..RegistryStatus::default()
         };
-        let found = look(&clients, chain, &using(0)).await;
+        let found = check_spares(&clients, chain, &using(0)).await;
         assert_eq!(
             found.iter().map(|(name, _)| Arc::clone(name)).collect::<Vec<_>>(),
             [clients.name(2), clients.name(3)]
         );
         assert!(found[0].1.ends_with("blocks behind"), "{found:?}");
-        assert!(look(&clients, chain + 1, &using(0)).await[0].1.starts_with("it serves chain"));
+        assert!(check_spares(&clients, chain + 1, &using(0)).await[0].1.starts_with("it serves chain"));
 
         let spares = SpareClients(Arc::new(ArcSwap::from_pointee(found)));
         assert_eq!([0, 3].map(|place| spares.reasons(&using(place)).len()), [2, 1]);

@@ -1,4 +1,4 @@
-//! From `[standby]` to the operator's group in etcd.
+//! Sets up the etcd standby group from `[standby]`.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -48,7 +48,7 @@ fn lease_length(section: &StandbySection, rules: &NetworkRules) -> Duration {
     Duration::from_secs(section.lease_s.unwrap_or(rules.slot_millis() / 2_000).max(SHORTEST_LEASE_S))
 }
 
-fn pem(key: &str, path: Option<&Path>) -> Result<Option<Zeroizing<String>>> {
+fn read_optional_pem(key: &str, path: Option<&Path>) -> Result<Option<Zeroizing<String>>> {
     path.map(|path| {
         text::read_pem(path).map_err(|error| usage(format!("standby.{key} {}: {error}", path.display())))
     })
@@ -63,9 +63,9 @@ pub fn group(section: &StandbySection, rules: &NetworkRules, key: &OperatorPubli
             "standby.etcd_urls must not contain a user or password: use standby.cert_file and standby.key_file",
         ));
     }
-    let authorities = pem("ca_file", section.ca_file.as_deref())?;
-    let own =
-        pem("cert_file", section.cert_file.as_deref())?.zip(pem("key_file", section.key_file.as_deref())?);
+    let authorities = read_optional_pem("ca_file", section.ca_file.as_deref())?;
+    let own = read_optional_pem("cert_file", section.cert_file.as_deref())?
+        .zip(read_optional_pem("key_file", section.key_file.as_deref())?);
     if let Some((file, (certificate, _))) = section.cert_file.as_deref().zip(own.as_ref()) {
         common::tls::expiry::record(file, certificate);
     }
@@ -75,7 +75,7 @@ pub fn group(section: &StandbySection, rules: &NetworkRules, key: &OperatorPubli
         authorities: authorities.as_deref().map(String::as_str),
         identity: identity.as_deref().map(String::as_str),
     };
-    // A member that hangs must leave time to renew the lease at another one.
+    // A hanging etcd member must leave time to renew the lease at another.
     let etcd = Etcd::new(urls, tls, lease_length(section, rules) / 3).map_err(with_exit_code)?;
     Ok(Group::new(etcd, &rules.name, key.fingerprint()))
 }
@@ -88,7 +88,7 @@ pub fn member(setup: &Setup) -> Result<Option<Arc<Member>>> {
     Ok(Some(Arc::new(Member::new(group(section, rules, key)?, name, lease_length(section, rules), slot))))
 }
 
-/// Reads the group once, and says how it stands.
+/// Reads the group once, and summarizes it.
 pub async fn probe(
     section: &StandbySection,
     rules: &NetworkRules,
@@ -99,7 +99,7 @@ pub async fn probe(
     Ok(format!("fencing token {term}, {} machines running", state.machines.len()))
 }
 
-/// Tells what the configuration can mend, and what needs a decision, from what may pass.
+/// Classifies an error: wrong configuration, needs a decision, or may be temporary.
 pub fn with_exit_code(error: StandbyError) -> anyhow::Error {
     use StandbyError as E;
     match error {

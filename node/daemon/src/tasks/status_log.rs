@@ -1,4 +1,5 @@
-//! The lines by which the log alone tells whether the node works: each change of readiness, and a summary of each slot or epoch.
+//! Log lines that show on their own whether the node works: each change of readiness, and a summary of each
+//! slot or epoch.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -14,9 +15,9 @@ use types::text::printable;
 
 use crate::node::{Known, RunningNode};
 
-/// Between two checks while the node is not ready, so that its start and its recovery show at once.
+/// Check interval while the node is not ready, so that startup and recovery are logged at once.
 const UNREADY_PAUSE: Duration = Duration::from_secs(1);
-/// When a slot is summed up, in twelfths of it: its attestations have had their rounds by then.
+/// When the summary is logged, in twelfths of a slot: after the attestations' rounds.
 const SUMMARY_TWELFTHS: u64 = 11;
 
 /// Readiness as it was logged last.
@@ -25,7 +26,7 @@ enum Readiness {
     #[default]
     Untold,
     Ready,
-    /// Not ready, and nobody has to act. The steps of a start share one line.
+    /// Not ready, but no action is needed. All startup steps share one line.
     Waiting,
     Failing(Code),
 }
@@ -155,7 +156,7 @@ fn status_word(node: &RunningNode, report: &Report) -> &'static str {
     }
 }
 
-/// The codes of the root causes that need somebody, without the one in the status.
+/// Codes of the root causes that need attention, except the one in the status.
 fn other_causes(report: &Report) -> Option<String> {
     let others = report.causes.iter().skip(usize::from(!report.is_ready()));
     let needy = others.filter(|one| one.explained_by.is_none() && one.code.urgency() > Urgency::None);

@@ -1,7 +1,8 @@
-//! A node with a restored, new or long unused signing history takes over from a copy of the operator that may still be signing.
+//! A node with a restored, new or long unused signing history takes over from another instance that may still
+//! be signing.
 //!
-//! The floor of the moment when the shares were armed is not enough: the other copy may have been stopped only after that. So the floor follows
-//! the present until the search for another copy has ended.
+//! The watermarks set when the shares were armed are not enough: the other instance may have been stopped
+//! later. So they follow the present until the duplicate instance search has ended.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +14,8 @@ use tokio::task::spawn_blocking;
 use types::ChainRules;
 use vault::{HistoryBackup, Vault, interchange};
 
-/// After a silence this long the operator may have worked elsewhere. A node with one validator speaks at least every 13 minutes.
+/// After this much silence, the operator may have run elsewhere. Even with one validator, it speaks at
+/// least every 13 minutes.
 const LONG_ABSENCE_MILLIS: u64 = 15 * 60 * 1_000;
 
 const PAUSED: &str =
@@ -25,7 +27,8 @@ pub(crate) async fn prepare(vault: &Arc<Vault>) -> anyhow::Result<()> {
     spawn_blocking(move || refuse_future_import(&vault)).await?
 }
 
-/// An import before the first start may not have known the chain's time. Importing the same watermarks again checks them and changes nothing.
+/// An import before the first start may not have known the chain's time. Importing the same watermarks again
+/// checks them and changes nothing.
 fn refuse_future_import(vault: &Vault) -> anyhow::Result<()> {
     let db = vault.slashing_db();
     if vault.last_consensus_slot()?.is_none()
@@ -46,14 +49,15 @@ pub(crate) struct Takeover {
 }
 
 impl Takeover {
-    /// Raises the watermarks of a provisional or long unused history to the present; `None` for any other. Call before any duty can begin.
+    /// Raises the watermarks of a provisional or long unused history to the present; `None` for any other.
+    /// Call before any duty can begin.
     pub(crate) async fn begin(
         vault: Arc<Vault>,
         armer: Arc<ShareLoader>,
         chain: &ChainRules,
     ) -> anyhow::Result<Option<Self>> {
         let asked = Arc::clone(&vault);
-        // A record that a clock far ahead has left says nothing of how long ago that was.
+        // Ignore records from a clock far ahead: their real age is unknown.
         let reach = chain.slot_at(unix_millis().saturating_add(LONG_ABSENCE_MILLIS)).unwrap_or_default();
         let (is_provisional, spoken) = spawn_blocking(move || {
             anyhow::Ok((asked.may_have_run_elsewhere()?, asked.last_consensus_slot_up_to(reach)?))
@@ -71,8 +75,9 @@ impl Takeover {
         Ok(Some(takeover))
     }
 
-    /// Keeps the watermarks at the present until the node knows that it is alone. While they cannot be raised, as without a beacon node,
-    /// the search does not end. After an error the node must not go on to its duties.
+    /// Keeps the watermarks at the present until the node knows that it is alone. While they cannot be
+    /// raised, as without a beacon node, the search does not end. After an error the node must not go on to
+    /// its duties.
     pub(crate) async fn finish(self, overview: &Overview) -> anyhow::Result<()> {
         let mut was_paused = false;
         while overview.status().searching.is_some() {
@@ -88,7 +93,8 @@ impl Takeover {
         Ok(spawn_blocking(move || self.vault.confirm_restore()).await??)
     }
 
-    /// Another copy was heard after all, as other clients do not answer the search. It goes on signing, so this history is marked as restored.
+    /// Called if a duplicate instance appears after all, as other clients ignore the search. It still signs,
+    /// so mark this history as restored.
     pub(crate) async fn abandon(self) {
         let reset =
             move || HistoryBackup::from_db(self.vault.slashing_db())?.restore(self.vault.slashing_db());
@@ -118,9 +124,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_long_silence_or_an_abandoned_takeover_makes_the_next_start_a_takeover() {
-        let (folder, chain) = (tempfile::tempdir().unwrap(), chain());
-        let vault =
-            Arc::new(Vault::open(HistoryDb::open(folder.path()).unwrap(), Arc::clone(&chain)).unwrap());
+        let (dir, chain) = (tempfile::tempdir().unwrap(), chain());
+        let vault = Arc::new(Vault::open(HistoryDb::open(dir.path()).unwrap(), Arc::clone(&chain)).unwrap());
         let clock = SlotClock::new(Arc::clone(&chain));
         let now = clock.slot();
         let armer = Arc::new(ShareLoader::new(

@@ -1,34 +1,35 @@
-//! The file of `traces.headers_file`, in the forms in which providers hand out their login.
+//! Parses `traces.headers_file`, in the forms in which providers hand out credentials.
 
 use common::urls;
 use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 
 use crate::config::spelling::{uncommented, unquoted};
 
-/// Lines of `Name: value`, or of OpenTelemetry's `name=value,name=value`, with or without its variable in front.
+/// Lines of `Name: value`, or of OpenTelemetry's `name=value,name=value`, with or without its variable in
+/// front.
 ///
 /// # Errors
 /// The number of a line, whose text may be a secret.
 pub fn parse_headers(text: &str) -> Result<HeaderMap, usize> {
     let lines =
         (1..).zip(text.lines().map(str::trim)).filter(|(_, line)| !line.is_empty() && !line.starts_with('#'));
-    let lines = lines.map(|(number, line)| of_line(line).ok_or(number));
+    let lines = lines.map(|(number, line)| parse_line(line).ok_or(number));
     Ok(lines.collect::<Result<Vec<_>, usize>>()?.into_iter().flatten().collect())
 }
 
-fn of_line(line: &str) -> Option<Vec<(HeaderName, HeaderValue)>> {
+fn parse_line(line: &str) -> Option<Vec<(HeaderName, HeaderValue)>> {
     let line = unquoted(uncommented(line).trim_start_matches("export "));
     let (name, value) = line.split_once([':', '='])?;
     match name.trim().to_uppercase().replace('.', "_").as_str() {
-        "OTEL_EXPORTER_OTLP_HEADERS" | "OTEL_EXPORTER_OTLP_TRACES_HEADERS" => of_list(unquoted(value)),
-        // They are copied along, and are no headers.
+        "OTEL_EXPORTER_OTLP_HEADERS" | "OTEL_EXPORTER_OTLP_TRACES_HEADERS" => parse_list(unquoted(value)),
+        // Skip other `OTEL_` variables: not headers.
         other if other.starts_with("OTEL_") => Some(Vec::new()),
-        _ => of_list(line).or_else(|| Some(vec![header(name, value)?])),
+        _ => parse_list(line).or_else(|| Some(vec![header(name, value)?])),
     }
 }
 
-/// Its values are percent-encoded.
-fn of_list(list: &str) -> Option<Vec<(HeaderName, HeaderValue)>> {
+/// Values are percent-encoded.
+fn parse_list(list: &str) -> Option<Vec<(HeaderName, HeaderValue)>> {
     let pair = |pair: &str| {
         let (name, value) = pair.split_once('=')?;
         header(name, urls::decoded(value).as_deref().unwrap_or(value))

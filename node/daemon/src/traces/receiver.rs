@@ -19,36 +19,36 @@ use crate::errors::usage;
 const PATH: &str = "/v1/traces";
 /// The default of OpenTelemetry's exporters.
 const TIMEOUT: Duration = Duration::from_secs(10);
-const MAX_ANSWER: usize = 64 * 1024;
+const MAX_RESPONSE_BYTES: usize = 64 * 1024;
 /// The port of OTLP over gRPC, which many setups name first.
 const GRPC_PORT: u16 = 4317;
 
-/// Why traces were not taken.
+/// Why a trace export failed.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Failure {
-    /// They may be sent again.
+    /// May be retried.
     #[error("{0}")]
     Unavailable(String),
-    /// OTLP forbids sending them again.
+    /// OTLP forbids a retry.
     #[error("{0}")]
     Refused(String),
-    /// The receiver has kept the others.
+    /// Only some spans were rejected.
     #[error("{why}")]
     Partly { spans: usize, why: String },
 }
 
 struct Receiver {
     url: SafeUrl,
-    /// The end of the last pause that it asked for.
+    /// When its `Retry-After` pause ends.
     paused_until: Mutex<Option<Instant>>,
 }
 
-/// Where traces go: to the first that takes them.
+/// Trace receivers, tried until one accepts.
 pub struct Receivers {
-    /// The one that took the last traces is first, so that one that hangs is not waited for each time.
+    /// The last receiver to accept traces is first, so that a hanging one is not waited for each time.
     all: Vec<Receiver>,
     client: reqwest::Client,
-    /// Those of the addresses and headers, which an answer may repeat.
+    /// Secrets of the URLs and headers, which a response may echo.
     secrets: Secrets,
 }
 
@@ -83,7 +83,7 @@ impl Receivers {
     /// Sends each receiver an export without spans, as a test.
     ///
     /// # Errors
-    /// One of them does not take it.
+    /// A receiver rejects it.
     pub async fn probe(&self) -> anyhow::Result<()> {
         futures::future::try_join_all(self.all.iter().map(|one| self.post(one, Vec::new()))).await?;
         Ok(())
@@ -138,7 +138,7 @@ impl Receivers {
         {
             return Err(Failure::Refused(format!("{url} answered with a web page")));
         }
-        let answer = http::body(response, MAX_ANSWER).await.unwrap_or_default();
+        let answer = http::body(response, MAX_RESPONSE_BYTES).await.unwrap_or_default();
         let partial =
             ExportTraceServiceResponse::decode(&answer[..]).ok().and_then(|answer| answer.partial_success);
         match partial.filter(|partial| partial.rejected_spans > 0) {
@@ -152,7 +152,7 @@ impl Receivers {
     }
 }
 
-/// People have the address with the path, without it, and with that of another signal.
+/// Sets the traces path, whether the URL has it, lacks it, or has another signal's.
 fn with_path(mut url: Url) -> SafeUrl {
     let base = url.path().trim_end_matches('/');
     let bare = [PATH, "/v1/metrics", "/v1/logs"].iter().find_map(|path| base.strip_suffix(path));

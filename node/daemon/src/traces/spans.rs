@@ -54,23 +54,24 @@ struct Trace<'a> {
 }
 
 impl<'a> Trace<'a> {
-    /// Every node gives a duty the same id, so a receiver that several operators share shows them in one trace.
+    /// Every node gives a duty the same id, so a receiver that several operators share shows them in one
+    /// trace.
     fn of(origin: &'a Origin, record: &'a DutyRecord) -> Self {
         let Origin { chain, peer_id, .. } = origin;
         let (slot, validator) = (record.slot.get().to_be_bytes(), record.validator_index.get().to_be_bytes());
         let root = chain.beacon.genesis.genesis_validators_root;
-        let id = id_of(16, &[root.as_slice(), &slot, &validator, record.role.name().as_bytes()]);
+        let id = hash_id(16, &[root.as_slice(), &slot, &validator, record.role.name().as_bytes()]);
         Self { record, peer_id, id, slot_start_millis: chain.slot_start_millis(record.slot) }
     }
 
     fn spans(&self) -> Vec<Span> {
         let DutyRecord { micros, heard, .. } = self.record;
-        let (start, end) = (micros.start.or(micros.scheduled).unwrap_or(0), self.last_moment());
+        let (start, end) = (micros.start.or(micros.scheduled).unwrap_or(0), self.end_micros());
         let mut root = self.span(self.record.role.name(), &[], (start, end));
         root.attributes = self.attributes();
         root.status = self.failure();
         let mut spans = Vec::new();
-        // Each phase begins where the last one that this duty had ended.
+        // Each phase begins where the duty's previous phase ended.
         let mut reached = start;
         for (phase, began, ended, operators) in [
             (
@@ -102,18 +103,19 @@ impl<'a> Trace<'a> {
             let Some(ended) = ended.or(has_failed.then_some(end)) else { continue };
             // The beacon node may answer when the duty is over.
             let ended = ended.min(end);
-            // The committee may decide before the own beacon node has answered.
+            // The committee may decide before our beacon node has answered.
             let began = began.or((reached <= ended).then_some(reached)).unwrap_or(start).min(ended);
             let mut span = self.span(phase.name(), &root.span_id, (began, ended));
             span.status = self.failure().filter(|_| has_failed);
             span.events = operators.into_iter().flat_map(|(name, times)| self.events(name, times)).collect();
             if phase == DutyPhase::Consensus {
-                // A round may begin on the checkpoints of an earlier slot, before the beacon node has answered.
+                // A round may begin on the checkpoints of an earlier slot, before the beacon node has
+                // answered.
                 let rounds = self.rounds(&span.span_id, ended);
-                rounds.iter().for_each(|round| enclose(&mut span, round));
+                rounds.iter().for_each(|round| extend_to_cover(&mut span, round));
                 spans.extend(rounds);
             }
-            enclose(&mut root, &span);
+            extend_to_cover(&mut root, &span);
             reached = reached.max(ended);
             spans.push(span);
         }
@@ -121,8 +123,8 @@ impl<'a> Trace<'a> {
         spans
     }
 
-    /// A duty that expires is shown until the last thing that happened in it.
-    fn last_moment(&self) -> u64 {
+    /// The duty's end; for an expired duty, the time of its last activity.
+    fn end_micros(&self) -> u64 {
         let DutyRecord { micros: m, heard: h, rounds, .. } = self.record;
         if let Some(answered) = m.submitted.or(m.failed) {
             return answered;
@@ -171,7 +173,7 @@ impl<'a> Trace<'a> {
         times.iter().map(event).collect()
     }
 
-    /// What beacon nodes answered stays out: it can hold their addresses and keys, and receivers are shared.
+    /// Beacon node responses are left out: they can hold URLs and keys, and receivers are shared.
     fn attributes(&self) -> Vec<KeyValue> {
         let record = self.record;
         let mut all = vec![
@@ -195,11 +197,11 @@ impl<'a> Trace<'a> {
         (self.record.outcome == Outcome::Failed).then(|| Status { message, code: StatusCode::Error.into() })
     }
 
-    /// It lasts a microsecond at least: receivers take one without length for an error.
+    /// A span lasts at least a microsecond: receivers treat an empty one as an error.
     fn span(&self, name: &str, parent: &[u8], (start, end): (u64, u64)) -> Span {
         Span {
             trace_id: self.id.clone(),
-            span_id: id_of(8, &[&self.id, self.peer_id.as_bytes(), name.as_bytes()]),
+            span_id: hash_id(8, &[&self.id, self.peer_id.as_bytes(), name.as_bytes()]),
             parent_span_id: parent.to_vec(),
             name: name.to_owned(),
             kind: SpanKind::Internal.into(),
@@ -214,12 +216,12 @@ impl<'a> Trace<'a> {
     }
 }
 
-fn enclose(parent: &mut Span, child: &Span) {
+fn extend_to_cover(parent: &mut Span, child: &Span) {
     parent.start_time_unix_nano = parent.start_time_unix_nano.min(child.start_time_unix_nano);
     parent.end_time_unix_nano = parent.end_time_unix_nano.max(child.end_time_unix_nano);
 }
 
-fn id_of(length: usize, parts: &[&[u8]]) -> Vec<u8> {
+fn hash_id(length: usize, parts: &[&[u8]]) -> Vec<u8> {
     let hash = parts.iter().fold(Sha256::new(), Digest::chain_update).finalize();
     hash.into_iter().take(length).collect()
 }

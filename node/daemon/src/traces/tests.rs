@@ -139,7 +139,8 @@ fn headers_are_read_in_both_spellings_and_a_bad_line_is_named_by_its_number() {
     assert_eq!(parse_headers("a: b\nsecret"), Err(2));
 }
 
-/// A receiver that answers with these codes, and then takes everything. It tells of each request how many traces it had.
+/// A receiver that answers with these codes, and then takes everything. It tells of each request how many
+/// traces it had.
 async fn receiver(codes: &[u16]) -> (String, mpsc::Receiver<usize>) {
     let (codes, (tell, told)) = (Arc::new(Mutex::new(VecDeque::from(codes.to_vec()))), mpsc::channel(16));
     let answer = move |headers: HeaderMap, body: Bytes| async move {
@@ -152,18 +153,18 @@ async fn receiver(codes: &[u16]) -> (String, mpsc::Receiver<usize>) {
     (serve(axum::Router::new().route("/v1/traces", axum::routing::post(answer))).await, told)
 }
 
-fn exporter(folder: &std::path::Path, urls: Vec<String>) -> (DutyLog, Exporter, Dropped) {
+fn exporter(dir: &std::path::Path, urls: Vec<String>) -> (DutyLog, Exporter, Dropped) {
     let section = TracesSection { urls, headers_file: None, service_name: "capstan".to_owned() };
     let (receivers, dropped) = (Receivers::read(&section).unwrap().unwrap(), Dropped::default());
-    let (log, exporter) = Exporter::of(DutyLog::open(folder).unwrap(), receivers, &dropped);
+    let (log, exporter) = Exporter::of(DutyLog::open(dir).unwrap(), receivers, &dropped);
     (log, exporter, dropped)
 }
 
 #[tokio::test]
 async fn traces_are_sent_again_only_where_otlp_allows() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let (url, mut requests) = receiver(&[503, 200, 400]).await;
-    let (log, exporter, dropped) = exporter(folder.path(), vec![format!("{url}/v1/traces/")]);
+    let (log, exporter, dropped) = exporter(dir.path(), vec![format!("{url}/v1/traces/")]);
     log.write(&[
         duty(1, Outcome::Submitted),
         duty(2, Outcome::Failed),
@@ -207,8 +208,8 @@ async fn the_receiver_that_takes_traces_is_kept_and_the_doctor_still_names_the_o
 
 #[tokio::test]
 async fn a_dead_receiver_holds_up_neither_the_journal_nor_the_stop() {
-    let (folder, (_socket, dead)) = (tempfile::tempdir().unwrap(), silent_port());
-    let (log, exporter, dropped) = exporter(folder.path(), vec![dead]);
+    let (dir, (_socket, dead)) = (tempfile::tempdir().unwrap(), silent_port());
+    let (log, exporter, dropped) = exporter(dir.path(), vec![dead]);
     let duties: Vec<_> = (0..).take(QUEUE + 5).map(|validator| duty(validator, Outcome::Submitted)).collect();
     log.write(&duties).unwrap();
     assert_eq!((log.of_slot(SLOT).unwrap().len(), dropped.count()), (QUEUE + 5, 5));

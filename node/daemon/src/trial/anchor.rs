@@ -1,5 +1,5 @@
-//! Anchor has no configuration file. Its flags are read from any text that holds its command line: a unit, a script, a compose file, or
-//! `/proc/PID/cmdline`.
+//! Anchor has no configuration file. Its flags are read from any text that holds its command line: a unit, a
+//! script, a compose file, or `/proc/PID/cmdline`.
 
 use std::path::{Path, PathBuf};
 
@@ -11,7 +11,7 @@ use crate::config::go_node::set;
 use crate::config::spelling::uncommented;
 use crate::errors::usage;
 
-/// Its flags, our keys, and its defaults.
+/// Anchor's flag, our key, its default.
 const SETTINGS: [(&str, &str, Option<&str>); 7] = [
     ("--beacon-nodes", "beacon.urls", Some("http://localhost:5052")),
     ("--execution-rpc", "execution.urls", Some("http://localhost:8545")),
@@ -23,7 +23,7 @@ const SETTINGS: [(&str, &str, Option<&str>); 7] = [
 ];
 const API_PORT: &str = "5062";
 
-/// Without comments, quotes, and the marks of lists and continued lines.
+/// Splits into words, dropping comments, quotes, list syntax and `\`.
 fn words(text: &str) -> Vec<&str> {
     let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
     let lines = lines.map(|line| if text.contains('\0') { line } else { uncommented(line) });
@@ -37,15 +37,16 @@ fn words(text: &str) -> Vec<&str> {
     apart.filter(|word| !matches!(*word, "" | "-")).collect()
 }
 
-pub(super) fn is_its_command(text: &str) -> bool {
+pub(super) fn is_anchor_command(text: &str) -> bool {
     let words = words(text);
     let starts = |pair: &[&str]| matches!(pair, [program, "node"] if program.ends_with("anchor"));
     words.contains(&"--execution-rpc") || words.contains(&"--beacon-nodes") || words.windows(2).any(starts)
 }
 
-/// The flags whose value is a variable that a shell, a unit or a compose file fills in, each with the beginning of the keys that replace it.
+/// The flags whose value is an unexpanded shell, unit or compose variable, each with the prefix of the keys
+/// that replace it.
 pub(super) fn variables(text: &str) -> Vec<(&'static str, &'static str)> {
-    // A process has none left, but a password may hold a `$`.
+    // From `/proc`: expanded, but a password may hold a `$`.
     if text.contains('\0') {
         return Vec::new();
     }
@@ -65,7 +66,7 @@ pub(super) fn variables(text: &str) -> Vec<(&'static str, &'static str)> {
     found
 }
 
-/// Its settings in our words, and its folders.
+/// Its settings as our keys, and its paths.
 ///
 /// # Errors
 /// A flag has two values: the text holds other programs too.
@@ -97,12 +98,12 @@ pub(super) fn settings(text: &str) -> anyhow::Result<(Table, Vec<PathBuf>)> {
     if words.contains(&"--http") {
         set(&mut settings, "api.port", value("--http-port")?.unwrap_or(API_PORT));
     }
-    let mut folders = Vec::from_iter(std::env::home_dir().map(|home| home.join(".anchor")));
+    let mut dirs = Vec::from_iter(std::env::home_dir().map(|home| home.join(".anchor")));
     for flag in ["--data-dir", "--datadir"] {
-        folders.extend(value(flag)?.map(PathBuf::from));
+        dirs.extend(value(flag)?.map(PathBuf::from));
     }
     for flag in ["--key-file", "--password-file"] {
-        folders.extend(value(flag)?.map(|file| files::folder_of(Path::new(file))));
+        dirs.extend(value(flag)?.map(|file| files::folder_of(Path::new(file))));
     }
-    Ok((settings, folders))
+    Ok((settings, dirs))
 }

@@ -1,4 +1,4 @@
-//! The one folder that a trial writes in.
+//! The only directory a trial writes in.
 
 use std::path::{Component, Path, PathBuf, absolute};
 
@@ -7,16 +7,16 @@ use common::files;
 
 use crate::errors::usage;
 
-/// Tells a trial's folder from a node's.
-const MARK: &str = "trial";
+/// Marker file of a trial's directory.
+const MARKER_FILE: &str = "trial";
 
-/// Makes `folder` a trial's, unless it is one.
+/// Claims `dir` for a trial, if not done yet.
 ///
 /// # Errors
-/// It is within one of `others`, holds something else, or cannot be made.
-pub fn claim(folder: &Path, others: &[PathBuf]) -> anyhow::Result<()> {
-    let (shown, own) = (folder.display(), resolved(folder));
-    // Paths of a container may lead to the root, which is everybody's.
+/// It is inside one of `others`, holds other files, or cannot be created.
+pub fn claim(dir: &Path, others: &[PathBuf]) -> anyhow::Result<()> {
+    let (shown, own) = (dir.display(), resolved(dir));
+    // Container paths may resolve to `/`, which contains everything.
     let mut others = others.iter().map(|other| resolved(other)).filter(|other| other.parent().is_some());
     if let Some(other) = others.find(|other| own.starts_with(other)) {
         return Err(usage(format!(
@@ -24,7 +24,7 @@ pub fn claim(folder: &Path, others: &[PathBuf]) -> anyhow::Result<()> {
             other.display()
         )));
     }
-    if own.join(MARK).is_file() {
+    if own.join(MARKER_FILE).is_file() {
         return Ok(());
     }
     if std::fs::read_dir(&own).is_ok_and(|mut entries| entries.next().is_some()) {
@@ -32,12 +32,15 @@ pub fn claim(folder: &Path, others: &[PathBuf]) -> anyhow::Result<()> {
             "{shown} contains files that are not from a trial: give an empty or new --data-dir"
         )));
     }
-    files::create_folder(folder)?;
-    files::replace(&own.join(MARK), b"The folder of `capstan trial`. It may be deleted when none runs.\n")
-        .with_context(|| format!("cannot write in {shown}"))
+    files::create_folder(dir)?;
+    files::replace(
+        &own.join(MARKER_FILE),
+        b"The folder of `capstan trial`. It may be deleted when none runs.\n",
+    )
+    .with_context(|| format!("cannot write in {shown}"))
 }
 
-/// Without links and dots, whether it exists or not.
+/// Canonicalizes a path, even if it does not exist.
 fn resolved(path: &Path) -> PathBuf {
     let mut found = PathBuf::new();
     for part in absolute(path).unwrap_or_else(|_| path.to_owned()).components() {
@@ -56,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_folder_of_its_own_is_taken() {
+    fn only_a_directory_of_its_own_is_taken() {
         let place = tempfile::tempdir().unwrap();
         let at = |name: &str| place.path().join(name);
         std::fs::create_dir_all(at("node/db")).unwrap();

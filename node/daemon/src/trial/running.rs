@@ -1,4 +1,5 @@
-//! The node that a trial runs beside, as its configuration describes it. No file that the configuration names is opened, but those of its network and its CA.
+//! The node that a trial runs beside, as its configuration describes it. No file that the configuration names
+//! is opened, but those of its network and its CA.
 
 use std::path::{Path, PathBuf};
 
@@ -14,8 +15,8 @@ use crate::errors::usage;
 
 const MAX_FILE: u64 = 1024 * 1024;
 
-/// All that a trial takes over. Keys, folders, ports, subscribers and signers are the running node's alone.
-const TAKEN: [&str; 16] = [
+/// The settings that a trial inherits. Keys, directories, ports, subscribers and signers are not shared.
+const INHERITED: [&str; 16] = [
     "ca_file",
     "network.name",
     "network.file",
@@ -34,8 +35,9 @@ const TAKEN: [&str; 16] = [
     "p2p.max_peers",
 ];
 
-/// Rewards and queues make a beacon node load old states and long lists, which the running node's duties would wait for.
-const OWN: [(&str, &str); 6] = [
+/// A trial's defaults. Rewards and queues make a beacon node load old states and long lists, which would
+/// delay duties.
+const TRIAL_DEFAULTS: [(&str, &str); 6] = [
     ("beacon.read_rewards", "false"),
     ("beacon.read_queues", "false"),
     ("p2p.tcp_port", "13101"),
@@ -45,7 +47,7 @@ const OWN: [(&str, &str); 6] = [
 ];
 
 types::named_enum! {
-    /// Which program it is.
+    /// An SSV node program.
     #[derive(Debug, Clone, Copy, PartialEq, Eq)]
     pub enum Client {
         /// The Go node `ssv`.
@@ -66,7 +68,7 @@ pub struct RunningNode {
     pub api: Option<Url>,
     /// Where its configuration, keys and databases are.
     pub folders: Vec<PathBuf>,
-    /// Its settings in our words.
+    /// Its settings, as our keys.
     settings: Table,
     /// See [`anchor::variables`].
     variables: Vec<(&'static str, &'static str)>,
@@ -98,10 +100,10 @@ impl RunningNode {
             }
             Err(_) => None,
         };
-        let (client, (mut settings, folders)) = match own {
-            Some(table) => (Client::Capstan, of_capstan(table, near)),
-            None if anchor::is_its_command(text) => (Client::Anchor, anchor::settings(text)?),
-            None => (Client::Go, of_go_node(text)?),
+        let (client, (mut settings, dirs)) = match own {
+            Some(table) => (Client::Capstan, parse_capstan_settings(table, near)),
+            None if anchor::is_anchor_command(text) => (Client::Anchor, anchor::settings(text)?),
+            None => (Client::Go, parse_go_settings(text)?),
         };
         for key in ["p2p.tcp_port", "p2p.udp_port"] {
             if values(&settings, key).is_empty() {
@@ -114,12 +116,13 @@ impl RunningNode {
         let port = values(&settings, "api.port").pop().and_then(|port| port.parse().ok());
         let api =
             port.and_then(|port| format!("http://{}", std::net::SocketAddr::new(host, port)).parse().ok());
-        let folders = folders.iter().map(|folder| near.join(folder)).chain([near.to_owned()]).collect();
+        let dirs = dirs.iter().map(|dir| near.join(dir)).chain([near.to_owned()]).collect();
         let variables = if client == Client::Anchor { anchor::variables(text) } else { Vec::new() };
-        Ok(Self { client, api, folders, settings, variables })
+        Ok(Self { client, api, folders: dirs, settings, variables })
     }
 
-    /// The configuration of a trial beside it: `flags`, then what is taken over. The environment is left out, since it may be the running node's.
+    /// The trial's configuration: `flags`, then the inherited settings. The environment is ignored, since it
+    /// may be the running node's.
     ///
     /// # Errors
     /// A setting is a variable, the network is not known, or a port is the running node's.
@@ -131,9 +134,9 @@ impl RunningNode {
             )));
         }
         let has_network = flags.iter().any(|flag| flag.key.starts_with("network."));
-        let taken = TAKEN.into_iter().filter(|key| !(has_network && key.starts_with("network.")));
+        let taken = INHERITED.into_iter().filter(|key| !(has_network && key.starts_with("network.")));
         let taken = taken.map(|key| Flag { key, values: values(&self.settings, key) });
-        let own = OWN.into_iter().map(|(key, value)| Flag { key, values: vec![value.to_owned()] });
+        let own = TRIAL_DEFAULTS.into_iter().map(|(key, value)| Flag { key, values: vec![value.to_owned()] });
         for flag in taken.chain(own).filter(|flag| !flag.values.is_empty()) {
             if flags.iter().all(|given| given.key != flag.key) {
                 flags.push(flag);
@@ -156,16 +159,16 @@ impl RunningNode {
                 flag.values.concat()
             )));
         }
-        // An observer's default may be a key in the working folder.
-        let folder = flags.iter().filter(|flag| flag.key == "data_dir").flat_map(|flag| &flag.values);
-        let values = folder.map(|folder| format!("{folder}/network.key")).collect();
+        // An observer's default key may be in the working dir.
+        let dir = flags.iter().filter(|flag| flag.key == "data_dir").flat_map(|flag| &flag.values);
+        let values = dir.map(|dir| format!("{dir}/network.key")).collect();
         flags.push(Flag { key: "p2p.key_file", values });
         flags.push(Flag { key: "observer.operators", values: vec![operator.to_string()] });
         Ok(Layers { flags, ..Layers::default() })
     }
 }
 
-/// Whether it has one of our sections, or a key of one, where neither a unit nor YAML nor a file of variables has.
+/// Whether `text` has one of our sections or keys, in a form that no unit, YAML or environment file has.
 fn is_meant_as_toml(text: &str) -> bool {
     let is_ours = |line: &str| {
         let name = line.strip_prefix('[').map_or_else(|| line.split_once('=').map(|(key, _)| key), Some);
@@ -175,7 +178,7 @@ fn is_meant_as_toml(text: &str) -> bool {
     text.lines().any(is_ours)
 }
 
-/// Without the line itself, which may hold a password.
+/// Omits the line's text, which may hold a password.
 fn toml_problem(text: &str, error: &toml::de::Error) -> String {
     let before = error.span().and_then(|span| text.get(..span.start));
     let line = before.map(|before| format!("line {}: ", before.split('\n').count()));
@@ -195,14 +198,14 @@ fn values(settings: &Table, key: &str) -> Vec<String> {
     }
 }
 
-/// Names a built-in network; another is left to `--network`.
+/// Sets `network.name` if built in; others need `--network`.
 pub(super) fn set_network(settings: &mut Table, name: &str) {
     if let Some(name) = networks::built_in(name) {
         set(settings, "network.name", name);
     }
 }
 
-fn of_go_node(text: &str) -> anyhow::Result<(Table, Vec<PathBuf>)> {
+fn parse_go_settings(text: &str) -> anyhow::Result<(Table, Vec<PathBuf>)> {
     let mut go = GoSettings::parse(text)?;
     let mut settings = go_node::settings(&mut go)?;
     if !settings.contains_key("beacon") {
@@ -222,13 +225,13 @@ fn of_go_node(text: &str) -> anyhow::Result<(Table, Vec<PathBuf>)> {
     Ok((settings, keys.into_iter().chain([path(("db.Path", "DB_PATH"))]).flatten().collect()))
 }
 
-fn of_capstan(mut settings: Table, near: &Path) -> (Table, Vec<PathBuf>) {
+fn parse_capstan_settings(mut settings: Table, near: &Path) -> (Table, Vec<PathBuf>) {
     for key in ["network.file", "ca_file"] {
         if let Some(file) = values(&settings, key).pop().filter(|file| !file.starts_with("~/")) {
             set(&mut settings, key, near.join(file).display().to_string());
         }
     }
-    // It may be a path in a container, or only for the node's user. A client that needs it then says so.
+    // The CA file may be in a container, or private to the node's user. A client that needs it says so.
     let is_unreadable =
         |file: &String| !path_argument(file.into()).is_ok_and(|path| std::fs::File::open(path).is_ok());
     if values(&settings, "ca_file").iter().any(is_unreadable) {
@@ -242,8 +245,8 @@ fn of_capstan(mut settings: Table, near: &Path) -> (Table, Vec<PathBuf>) {
         .into_iter()
         .flat_map(|key| values(&settings, key))
         .map(|file| files::folder_of(Path::new(&file)));
-    let folders = keys.chain(values(&settings, "data_dir").into_iter().map(PathBuf::from)).collect();
-    (settings, folders)
+    let dirs = keys.chain(values(&settings, "data_dir").into_iter().map(PathBuf::from)).collect();
+    (settings, dirs)
 }
 
 #[cfg(test)]
@@ -262,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn clients_and_network_are_the_go_nodes_and_keys_ports_and_folders_are_not() {
+    fn clients_and_network_are_the_go_nodes_and_keys_ports_and_directories_are_not() {
         let node = RunningNode::parse(GO, Path::new("/ssv")).unwrap();
         assert_eq!(
             (node.client, node.api.as_ref().map(Url::as_str)),

@@ -1,23 +1,23 @@
-//! What the process takes of processor, memory and bandwidth.
+//! The process's CPU, memory and bandwidth usage.
 
 use std::time::Instant;
 
 use network::Transferred;
 use serde::Serialize;
 
-/// Linux tells programs their times in hundredths of a second.
+/// Linux reports CPU times in hundredths of a second.
 const TICK_MILLIS: u64 = 10;
 
-/// The means while duties were judged. Signing is not in them.
+/// Averages while duties were judged; signing is excluded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Usage {
-    /// Over how many seconds.
+    /// Duration in seconds.
     pub seconds: u64,
     /// Thousandths of one core; none where the system does not tell.
     pub processor_millicores: Option<u64>,
     /// Memory in use at the end; likewise.
     pub memory_mib: Option<u64>,
-    /// The most since the start, with the reading of the contract.
+    /// Peak memory since startup, including the contract sync.
     pub peak_memory_mib: Option<u64>,
     /// From peers.
     pub download_kbit_per_s: u64,
@@ -32,7 +32,7 @@ pub(super) struct Reading {
     bytes: Transferred,
 }
 
-fn own(file: &str) -> String {
+fn read_proc_self(file: &str) -> String {
     std::fs::read_to_string(format!("/proc/self/{file}")).unwrap_or_default()
 }
 
@@ -40,14 +40,14 @@ impl Reading {
     pub(super) fn now() -> Self {
         Self {
             at: Instant::now(),
-            processor_millis: processor_millis(&own("stat")),
+            processor_millis: processor_millis(&read_proc_self("stat")),
             bytes: Transferred::so_far(),
         }
     }
 
-    /// From then until now.
+    /// Usage since then.
     pub(super) fn usage_since(&self) -> Usage {
-        let (now, status) = (Self::now(), own("status"));
+        let (now, status) = (Self::now(), read_proc_self("status"));
         let millis = u64::try_from(self.at.elapsed().as_millis()).unwrap_or(u64::MAX).max(1);
         let rate =
             |now: u64, then: u64, factor: u64| now.saturating_sub(then).saturating_mul(factor) / millis;
@@ -55,21 +55,21 @@ impl Reading {
         Usage {
             seconds: millis / 1_000,
             processor_millicores: processor.map(|(now, then)| rate(now, then, 1_000)),
-            memory_mib: mib(&status, "VmRSS:"),
-            peak_memory_mib: mib(&status, "VmHWM:"),
+            memory_mib: status_mib(&status, "VmRSS:"),
+            peak_memory_mib: status_mib(&status, "VmHWM:"),
             download_kbit_per_s: rate(now.bytes.received, self.bytes.received, 8),
             upload_kbit_per_s: rate(now.bytes.sent, self.bytes.sent, 8),
         }
     }
 }
 
-/// In user and kernel mode: the 12th and 13th field after the name, which may hold blanks.
+/// User plus kernel time: the 12th and 13th field after the name, which may hold blanks.
 fn processor_millis(stat: &str) -> Option<u64> {
     let mut fields = stat.rsplit_once(')')?.1.split_whitespace().skip(11).map(str::parse::<u64>);
     Some(fields.next()?.ok()?.saturating_add(fields.next()?.ok()?).saturating_mul(TICK_MILLIS))
 }
 
-fn mib(status: &str, name: &str) -> Option<u64> {
+fn status_mib(status: &str, name: &str) -> Option<u64> {
     let kib: u64 =
         status.lines().find_map(|line| line.strip_prefix(name))?.split_whitespace().next()?.parse().ok()?;
     Some(kib / 1024)
@@ -82,7 +82,7 @@ mod tests {
     #[test]
     fn the_systems_figures_are_read_and_its_silence_is_no_zero() {
         assert_eq!(processor_millis("7 (a) b) S 1 7 7 0 -1 4194304 90 0 0 0 120 30 5 5 20"), Some(1_500));
-        assert_eq!(mib("VmHWM:\t 4096 kB\nVmRSS:\t 2048 kB", "VmRSS:"), Some(2));
-        assert_eq!((processor_millis(""), mib("", "VmRSS:")), (None, None));
+        assert_eq!(status_mib("VmHWM:\t 4096 kB\nVmRSS:\t 2048 kB", "VmRSS:"), Some(2));
+        assert_eq!((processor_millis(""), status_mib("", "VmRSS:")), (None, None));
     }
 }

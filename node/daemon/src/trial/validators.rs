@@ -10,31 +10,31 @@ use types::text::printable;
 use super::{Client, RunningNode};
 
 /// Anchor lists the committees of the whole network.
-const MAX_ANSWER: usize = 64 << 20;
-/// Differences of each kind that are named.
-const NAMED: usize = 10;
-/// Characters of one.
+const MAX_RESPONSE_BYTES: usize = 64 << 20;
+/// Maximum differences listed per side.
+const MAX_LISTED: usize = 10;
+/// Chars per entry.
 const MAX_NAME: usize = 200;
 
 /// Two lists of validators, each with its operators and whether it is liquidated.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Comparison {
-    /// How many the trial has.
+    /// The trial's validators.
     pub here: usize,
-    /// How many the running node has.
+    /// The running node's validators.
     pub there: usize,
-    /// How many are the same in both.
+    /// Validators equal in both.
     pub equal: usize,
-    /// The first of those that only the trial has like this.
+    /// The first few entries that only the trial has.
     pub only_here: Vec<String>,
-    /// The first of those that only the running node has like this.
+    /// The first few entries that only the running node has.
     pub only_there: Vec<String>,
 }
 
 impl Comparison {
     fn of(here: &BTreeSet<String>, there: &BTreeSet<String>) -> Self {
         let only = |one: &BTreeSet<String>, other| {
-            one.difference(other).take(NAMED).map(|name| printable(name, "", MAX_NAME)).collect()
+            one.difference(other).take(MAX_LISTED).map(|name| printable(name, "", MAX_NAME)).collect()
         };
         Self {
             here: here.len(),
@@ -45,7 +45,7 @@ impl Comparison {
         }
     }
 
-    /// Whether both have the same.
+    /// Whether both lists match.
     #[must_use]
     pub const fn is_equal(&self) -> bool {
         self.equal == self.here && self.equal == self.there
@@ -72,14 +72,14 @@ struct AnchorCommittee {
 }
 
 /// # Errors
-/// Why the running node's are not known.
+/// Its list is unavailable.
 pub(super) async fn compare(
     node: &RunningNode,
     operator: OperatorId,
     ours: &[Validator],
 ) -> Result<Comparison, String> {
     let url = node.api.clone().ok_or("the API is not enabled in its configuration")?;
-    let client = api_client::Client::new(url, MAX_ANSWER).map_err(|error| error.to_string())?;
+    let client = api_client::Client::new(url, MAX_RESPONSE_BYTES).map_err(|error| error.to_string())?;
     let unanswered = |error: api_client::Error| {
         if let api_client::Error::Unreadable { node, .. } = &error {
             return format!("{node} did not return a list of validators");
@@ -88,15 +88,15 @@ pub(super) async fn compare(
     };
     Ok(if node.client == Client::Anchor {
         let listed: Listed<_> = client.get("/anchor/committees").await.map_err(unanswered)?;
-        by_index(ours, &listed.data, operator)
+        compare_by_index(ours, &listed.data, operator)
     } else {
         let path = format!("/v1/validators?operators={operator}");
         let listed: Listed<_> = client.get(&path).await.map_err(unanswered)?;
-        by_key(ours, &listed.data)
+        compare_by_key(ours, &listed.data)
     })
 }
 
-fn name(validator: &str, operators: &[u64], is_liquidated: bool) -> String {
+fn format_entry(validator: &str, operators: &[u64], is_liquidated: bool) -> String {
     let operators: BTreeSet<_> = operators.iter().collect();
     let operators: Vec<_> = operators.into_iter().map(u64::to_string).collect();
     format!(
@@ -110,19 +110,20 @@ fn registered(ours: &[Validator]) -> impl Iterator<Item = &Validator> {
     ours.iter().filter(|one| one.state != "removed")
 }
 
-fn by_key(ours: &[Validator], theirs: &[GoValidator]) -> Comparison {
+fn compare_by_key(ours: &[Validator], theirs: &[GoValidator]) -> Comparison {
     let key = |text: &str| format!("0x{}", text.trim_start_matches("0x").to_ascii_lowercase());
-    let here = registered(ours).map(|one| name(&key(&one.public_key), &one.operators, one.liquidated));
-    let there = theirs.iter().map(|one| name(&key(&one.public_key), &one.committee, one.liquidated));
+    let here =
+        registered(ours).map(|one| format_entry(&key(&one.public_key), &one.operators, one.liquidated));
+    let there = theirs.iter().map(|one| format_entry(&key(&one.public_key), &one.committee, one.liquidated));
     Comparison::of(&here.collect(), &there.collect())
 }
 
-/// Anchor tells neither of liquidations nor of validators without an index, so those are left out.
-fn by_index(ours: &[Validator], theirs: &[AnchorCommittee], operator: OperatorId) -> Comparison {
+/// Anchor reports neither liquidations nor validators without an index, so those are left out.
+fn compare_by_index(ours: &[Validator], theirs: &[AnchorCommittee], operator: OperatorId) -> Comparison {
     let liquidated: BTreeSet<_> =
         ours.iter().filter(|one| one.liquidated).filter_map(|one| one.index).collect();
     let named = |index: u64, operators: &[u64]| {
-        (!liquidated.contains(&index)).then(|| name(&format!("validator {index}"), operators, false))
+        (!liquidated.contains(&index)).then(|| format_entry(&format!("validator {index}"), operators, false))
     };
     let here = registered(ours).filter_map(|one| named(one.index?, &one.operators));
     let mut there = BTreeSet::new();
@@ -158,13 +159,13 @@ mod tests {
             let text = format!(
                 r#"[{{"public_key":"AA","committee":[4,3,2,1],"liquidated":false}},{{"public_key":"bb","committee":[1,2,3,4],"liquidated":{liquidated}}}]"#
             );
-            by_key(&ours(), &serde_json::from_str::<Vec<_>>(&text).unwrap())
+            compare_by_key(&ours(), &serde_json::from_str::<Vec<_>>(&text).unwrap())
         };
         assert!(compare(true).is_equal());
         let other = compare(false);
         assert!(!other.is_equal() && other.equal == 1);
         assert_eq!(other.only_here, ["0xbb of operators 1,2,3,4, liquidated"]);
-        assert!(!by_key(&ours(), &[]).is_equal());
+        assert!(!compare_by_key(&ours(), &[]).is_equal());
     }
 
     #[test]
@@ -173,7 +174,7 @@ mod tests {
             let own =
                 AnchorCommittee { committee_members: vec![1, 2, 3, 4], validator_indices: indices.to_vec() };
             let other = AnchorCommittee { committee_members: vec![5, 6, 7, 8], validator_indices: vec![9] };
-            by_index(&ours(), &[own, other], OperatorId(2))
+            compare_by_index(&ours(), &[own, other], OperatorId(2))
         };
         assert!(compare(&[1]).is_equal() && compare(&[1, 2]).is_equal());
         assert_eq!(compare(&[1, 3]).only_there, ["validator 3 of operators 1,2,3,4"]);

@@ -1,4 +1,4 @@
-//! The course of a trial: the contract is read, peers are found, and then the node is looked at in every slot.
+//! Runs a trial: syncs the contract, finds peers, and then checks the node in every slot.
 //!
 //! **Bound**: one [`Trip`] is kept for each code.
 
@@ -27,37 +27,37 @@ use crate::rehearsal::{NotTaken, Operator, Rehearsal, rehearse};
 use crate::view::View;
 
 const POLL: Duration = Duration::from_millis(500);
-/// How long the reading of the contract may stand still.
-const STANDSTILL: Duration = Duration::from_secs(600);
-/// How often its progress is told.
-const TELLING: Duration = Duration::from_secs(60);
+/// Timeout for a contract sync without progress.
+const SYNC_STALL_TIMEOUT: Duration = Duration::from_secs(600);
+/// Progress report interval.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(60);
 /// How long peers are sought before duties are judged without them.
-const MEETING_EPOCHS: u64 = 2;
-/// How often the validators are compared while they differ: one of the two nodes may be a block ahead.
+const PEER_SEARCH_EPOCHS: u64 = 2;
+/// Attempts to compare the validators while they differ: one of the two nodes may be a block ahead.
 const COMPARISONS: usize = 3;
-const DIALLING: Duration = Duration::from_secs(5);
+const DIAL_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Something that the node's status said while duties were judged.
+/// A health reason that was reported while duties were judged.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Trip {
     /// The reason's code.
     pub code: &'static str,
     /// The code of its cause, if it never occurred without one.
     pub explained_by: Option<&'static str>,
-    /// What it said at first.
+    /// Its first message.
     pub message: String,
-    /// Whether the node was not ready for it; otherwise it is a note.
+    /// Whether it made the node unready; otherwise it is a note.
     pub is_obstacle: bool,
-    /// When it was first said.
+    /// The first slot with it.
     pub first_slot: u64,
-    /// In how many slots.
+    /// Slots that had it.
     pub slots: u64,
 }
 
-/// What the operator's own first start would come to. The trial is an observer, for which no share waits.
+/// How the operator's own first start would go. The trial itself is an observer, with no shares to prove.
 #[derive(Debug)]
 pub enum Start {
-    /// It would read the logs, and find so many validators that are not liquidated.
+    /// It would sync from logs, and find this many unliquidated validators.
     Logs(usize),
     /// It would take a checkpoint.
     Checkpoint(Box<Rehearsal>),
@@ -65,7 +65,7 @@ pub enum Start {
     NotTaken(NotTaken),
 }
 
-/// All that a trial has seen.
+/// The results of a trial.
 #[derive(Debug, Default)]
 pub struct Seen {
     /// Why the node ended, or never came to its duties.
@@ -76,9 +76,9 @@ pub struct Seen {
     pub first_slot: Option<u64>,
     /// The duties.
     pub tally: DryRunResults,
-    /// The guards.
+    /// Its issues.
     pub trips: Vec<Trip>,
-    /// The slots in which any of them kept the node from being ready.
+    /// Number of slots in which the node was not ready.
     pub unready_slots: u64,
     /// The status at the end.
     pub status: Status,
@@ -88,9 +88,9 @@ pub struct Seen {
     pub peers: Vec<Peer>,
     /// The announced address, and whether its TCP port takes a connection from this machine.
     pub port: Option<(IpAddr, Result<(), String>)>,
-    /// The validators, or why the running node's are not known; none if the contract was not read.
+    /// The validator comparison, or why it failed; `None` if the contract was not synced.
     pub validators: Option<Result<Comparison, String>>,
-    /// What the process took.
+    /// Resource usage.
     pub usage: Option<Usage>,
 }
 
@@ -131,8 +131,8 @@ pub(super) async fn watch(
 }
 
 async fn dial(host: String, port: u16) -> Option<(IpAddr, Result<(), String>)> {
-    let address = timeout(DIALLING, lookup_host((host, port))).await.ok()?.ok()?.next()?;
-    let answer = match timeout(DIALLING, TcpStream::connect(address)).await {
+    let address = timeout(DIAL_TIMEOUT, lookup_host((host, port))).await.ok()?.ok()?.next()?;
+    let answer = match timeout(DIAL_TIMEOUT, TcpStream::connect(address)).await {
         Ok(connection) => connection.map(drop).map_err(|error| error.kind().to_string()),
         Err(_) => Err("no answer".to_owned()),
     };
@@ -166,9 +166,9 @@ impl Watch<'_> {
         if !config.checkpoint.sources.is_empty() {
             self.out.note(format_args!("proving the operator's shares as its start would"));
         }
-        self.seen.start = start_of(order.operator, config, &known).await;
+        self.seen.start = rehearse_start(order.operator, config, &known).await;
         self.out.note(format_args!("registry synced; looking for peers"));
-        meet_peers(view, &known).await;
+        wait_for_peers(view, &known).await;
         self.judge(view, &known, order.epochs).await;
     }
 
@@ -176,7 +176,7 @@ impl Watch<'_> {
         let (mut progress, mut moved, mut told) = (None, Instant::now(), Instant::now());
         while view.node.overview.load().is_none() {
             let Status { registry, not_ready_because, .. } = view.status().await;
-            // A node would try again for ever.
+            // A real node retries forever.
             if let Some(problem @ Problem::Checkpoint { .. }) =
                 view.node.known.load_full().and_then(|known| known.registry.status().problem)
             {
@@ -187,13 +187,13 @@ impl Watch<'_> {
                 (progress, moved) = (now, Instant::now());
             }
             let why = not_ready_because.join("; ");
-            if moved.elapsed() > STANDSTILL {
+            if moved.elapsed() > SYNC_STALL_TIMEOUT {
                 return Err(format!(
                     "registry sync made no progress for {} minutes: {why}",
-                    STANDSTILL.as_secs() / 60
+                    SYNC_STALL_TIMEOUT.as_secs() / 60
                 ));
             }
-            if told.elapsed() > TELLING {
+            if told.elapsed() > PROGRESS_INTERVAL {
                 told = Instant::now();
                 self.out.note(format_args!("{} blocks left to sync: {why}", registry.blocks_behind));
             }
@@ -213,7 +213,7 @@ impl Watch<'_> {
         (self.seen.first_slot, self.reading) = (Some(first.get()), Some(Reading::now()));
         let mut slot = first;
         while slot < end {
-            middle_of(known, slot).await;
+            sleep_to_mid_slot(known, slot).await;
             self.seen.note_health(slot, &view.node.report());
             slot = slot.max(clock.slot()).next();
             let done = slot.get().saturating_sub(first.get());
@@ -230,7 +230,7 @@ impl Watch<'_> {
 }
 
 /// The registry has the operator's public key, and that is all that proving its shares needs.
-async fn start_of(operator: OperatorId, config: &NodeConfig, known: &Known) -> Option<Start> {
+async fn rehearse_start(operator: OperatorId, config: &NodeConfig, known: &Known) -> Option<Start> {
     let set = known.registry.set();
     if config.checkpoint.sources.is_empty() {
         let own = set.validators().values().filter(|row| !row.liquidated && row.share_of(operator).is_some());
@@ -244,16 +244,17 @@ async fn start_of(operator: OperatorId, config: &NodeConfig, known: &Known) -> O
     })
 }
 
-async fn middle_of(Known { clock, .. }: &Known, slot: Slot) {
+async fn sleep_to_mid_slot(Known { clock, .. }: &Known, slot: Slot) {
     clock
         .sleep_until(clock.slot_start_ms(slot).saturating_add(clock.rules().network.slot_millis() / 2))
         .await;
 }
 
-/// Waits until the node is ready and has a mesh on each of its subnets: what any node misses in its first moments says nothing.
-async fn meet_peers(view: &View, known: &Known) {
-    for _ in 0..MEETING_EPOCHS.saturating_mul(known.clock.rules().network.slots_per_epoch()) {
-        middle_of(known, known.clock.slot().next()).await;
+/// Waits until the node is ready and has a mesh on each of its subnets: any node misses messages just after
+/// startup.
+async fn wait_for_peers(view: &View, known: &Known) {
+    for _ in 0..PEER_SEARCH_EPOCHS.saturating_mul(known.clock.rules().network.slots_per_epoch()) {
+        sleep_to_mid_slot(known, known.clock.slot().next()).await;
         let peers = known.network.peers().await.unwrap_or_default();
         let subnets = known.network.subnets();
         let has_meshes = subnets.iter().all(|subnet| peers.iter().any(|peer| peer.meshed.contains(subnet)));

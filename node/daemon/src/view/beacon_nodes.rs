@@ -1,4 +1,4 @@
-//! What the node shows of its beacon nodes.
+//! Beacon node status, in the API's form.
 
 use api::{BeaconNode, BeaconStatus, Relay, Standing};
 use beacon::RelayState;

@@ -37,7 +37,7 @@ impl Known {
         })
     }
 
-    /// Adds what the last reading of the beacon chain had of each, and the exits that it lacks.
+    /// Adds each validator's last read stake, and exits that are not on the beacon chain yet.
     pub(super) fn add_stakes_and_exits(&self, validators: &mut [Validator]) {
         let activity = self.registry.activity().borrow().clone();
         let (stakes, requests) =
@@ -123,8 +123,9 @@ impl Known {
     }
 }
 
-/// Blocks that should have been read at `now` (Unix seconds) and are not. A client that is away tells no head, so the time is counted then:
-/// from the newest block that was read, as the blocks before it may be many slots apart.
+/// Blocks that should be synced at `now` (Unix seconds) but are not. If the client is down, the head is
+/// unknown, so this goes by the time since the newest synced block, as earlier blocks may be many slots
+/// apart.
 pub(super) fn blocks_behind(status: &RegistryStatus, rules: &NetworkRules, now: u64) -> u64 {
     let read = status.block.map_or(rules.deploy_block, |block| block.number);
     let by_head = status.head_block.unwrap_or(0).saturating_sub(read);

@@ -1,5 +1,5 @@
-//! Exits that owners have asked for and that the beacon chain does not have. They are taken from the contract's newest events, so an observer
-//! knows them too.
+//! Exits that owners have asked for and that the beacon chain does not have. They are taken from the
+//! contract's newest events, so an observer knows them too.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use types::{Epoch, PublicKeyBytes};
 /// `SHARD_COMMITTEE_PERIOD` of the public networks.
 const EPOCHS_BEFORE_EXIT: u64 = 256;
 
-/// The block of the last request for each validator. A request ends with the registration that it was made under.
+/// The block of each validator's last exit request. A request lapses when the validator is removed.
 pub(super) fn requested(activity: &Activity) -> BTreeMap<PublicKeyBytes, u64> {
     let mut requests = BTreeMap::new();
     for (place, entry) in activity.entries.iter() {
@@ -23,7 +23,7 @@ pub(super) fn requested(activity: &Activity) -> BTreeMap<PublicKeyBytes, u64> {
     requests
 }
 
-/// Says of a validator that its exit was asked for in `block`, unless it leaves already.
+/// Adds to a validator that its exit was requested in `block`, unless already exiting.
 pub(super) fn note_request(one: &mut Validator, block: u64, stake: Option<&Stake>, now: Epoch) {
     let on_chain = stake.and_then(|stake| stake.validator.as_ref());
     if ["exiting", "removed"].contains(&one.state.as_str())

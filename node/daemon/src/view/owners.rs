@@ -1,4 +1,4 @@
-//! What each owner has with this operator and costs it, in the API's form.
+//! Each owner's validators and load on this operator, in the API's form.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,7 @@ use super::hex;
 use crate::node::Known;
 
 impl Known {
-    /// An observer serves nobody, and has none.
+    /// The owners; empty for an observer.
     pub(super) fn owners(&self, overview: &Overview) -> Vec<Owner> {
         let (set, now) = (self.registry.set(), self.clock.slot());
         let Some(own) = self.selection.operator(&set) else { return Vec::new() };
@@ -20,14 +20,17 @@ impl Known {
         let mut clusters = BTreeSet::new();
         for row in self.accounting.rows(&set, &self.selection) {
             let ((owner, subnets), members) = (owners.entry(row.owner).or_default(), row.operators());
-            count(&mut owner.validators, true);
-            count(&mut owner.unusable_shares, set.share_fault(&row.key).is_some_and(|fault| !fault.waits()));
+            count_if(&mut owner.validators, true);
+            count_if(
+                &mut owner.unusable_shares,
+                set.share_fault(&row.key).is_some_and(|fault| !fault.waits()),
+            );
             let committee = CommitteeId::of(&members);
             if clusters.insert((row.owner, committee)) {
                 let rank = overview.cluster_priority(committee, row.owner);
-                count(&mut owner.clusters, true);
-                count(&mut owner.established_clusters, rank == Some(PriorityTier::Established));
-                count(&mut owner.subnets, subnets.insert(SubnetId::of(fork, &members)));
+                count_if(&mut owner.clusters, true);
+                count_if(&mut owner.established_clusters, rank == Some(PriorityTier::Established));
+                count_if(&mut owner.subnets, subnets.insert(SubnetId::of(fork, &members)));
                 owner.is_served_last |= rank == Some(PriorityTier::Last);
             }
         }
@@ -53,11 +56,12 @@ impl Known {
     }
 }
 
-fn count(count: &mut u64, is_one: bool) {
+fn count_if(count: &mut u64, is_one: bool) {
     *count = count.saturating_add(u64::from(is_one));
 }
 
-/// The events since a Unix second that concern this operator, by owner. Who registers and removes in a loop may have no validator just now.
+/// Counts by owner this operator's events since a Unix time. An owner who registers and removes in a loop may
+/// have no validator just now.
 fn contract_events(
     activity: &Activity,
     since: u64,
@@ -80,7 +84,7 @@ fn contract_events(
             | Action::OperatorFeeExecuted { .. } => continue,
         };
         if is_ours {
-            count(events.entry(*owner).or_default(), true);
+            count_if(events.entry(*owner).or_default(), true);
         }
     }
     events

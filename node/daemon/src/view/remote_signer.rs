@@ -1,4 +1,4 @@
-//! What the node shows of its remote signer.
+//! Remote signer status, in the API's form.
 
 use crate::node::Known;
 

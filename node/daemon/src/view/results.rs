@@ -1,8 +1,8 @@
-//! What the node shows of its results and its shares.
+//! Duty results and share status, for the API.
 
 use common::words::plural;
 
-/// What to say of an active validator whose owner is stopped.
+/// Status text of an active validator under a slashing brake.
 pub(super) const BRAKED: &str = "the validator is active, but the slashing brake stops its attestations and blocks here: see `capstan status`";
 
 pub(super) fn status(results: &operator::DutyOutcomes) -> api::Results {
@@ -15,7 +15,8 @@ pub(super) fn status(results: &operator::DutyOutcomes) -> api::Results {
     }
 }
 
-/// What to say of an active validator, where this node cannot vouch for its share. The conductor only counts the shares that cannot sign.
+/// Status text of an active validator whose share may be unable to sign. The conductor only counts such
+/// shares, without naming them.
 pub(super) fn active(conductor: &operator::Status, is_observer: bool) -> Option<String> {
     let silent = conductor.waiting_shares.saturating_add(conductor.blocked_shares);
     if is_observer {

@@ -1,4 +1,4 @@
-//! What the node shows of its standby group.
+//! Standby group status, in the API's form.
 
 use api::{Standby, StandbyMachine};
 use standby::{Fitness, MachineReport, Member};

@@ -1,4 +1,4 @@
-//! What the node shows of the duties that lie ahead.
+//! Upcoming duties, in the API's form.
 
 use api::{SyncPeriod, Upcoming, UpcomingProposal};
 use operator::Overview;

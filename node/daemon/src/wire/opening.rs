@@ -1,4 +1,5 @@
-//! The first part of a start, which needs no beacon node: reads files, opens the databases, and opens the API.
+//! The first part of a start, which needs no beacon node: reads files, opens the databases, and opens the
+//! API.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -34,7 +35,7 @@ use crate::tasks::{ceremonies, standby_group};
 use crate::traces::Receivers;
 use crate::view::View;
 
-/// A node whose API answers, and what was read or opened for the parts that start later.
+/// A node whose API is up, and the resources opened for the components that start later.
 pub(super) struct Opened {
     pub node: Arc<RunningNode>,
     pub stakes: Beacon,
@@ -105,7 +106,7 @@ pub(super) async fn open(setup: &Setup, mut ports: Ports, tasks: &mut Tasks) -> 
         events,
     });
     ports.open(&view);
-    setup.trial.iter().for_each(|trial| trial.show(&view));
+    setup.trial.iter().for_each(|trial| trial.set_view(&view));
     Ok(Opened { node, stakes, socket, history, history_at_start, signer, receivers, ceremonies })
 }
 
@@ -123,20 +124,20 @@ struct Databases {
 }
 
 impl Databases {
-    async fn open(folder: PathBuf, signs: bool) -> anyhow::Result<Self> {
+    async fn open(dir: PathBuf, signs: bool) -> anyhow::Result<Self> {
         let open = move || {
-            files::create_folder(&folder)?;
+            files::create_folder(&dir)?;
             // The slashing protection database is irreplaceable, so its errors are reported first.
-            if signs && databases::has_registry(&folder) {
-                databases::refuse_lost_history(&folder, databases::LOST_HISTORY_REMEDY)?;
+            if signs && databases::has_registry(&dir) {
+                databases::refuse_lost_history(&dir, databases::LOST_HISTORY_REMEDY)?;
             }
-            let history = signs.then(|| databases::open_history(&folder)).transpose()?;
+            let history = signs.then(|| databases::open_history(&dir)).transpose()?;
             let chain = history.as_ref().map(interchange::stored_genesis_root).transpose()?.flatten();
             let history_at_start = history.as_ref().map(HistoryBackup::from_db).transpose()?;
             let is_in_group =
                 history.as_ref().map(vault::group::replication_position).transpose()?.flatten().is_some();
             Ok(Self {
-                journal: when_free(&folder, JournalDb::open_or_begin_anew)?,
+                journal: when_free(&dir, JournalDb::open_or_begin_anew)?,
                 history,
                 history_at_start,
                 chain,

@@ -29,7 +29,7 @@ use crate::lifecycle::{STOP_TIMEOUT, Tasks};
 use crate::node::{Known, RunningNode};
 use crate::setup::{Setup, key_text};
 use crate::tasks::accounting::Accounting;
-use crate::tasks::observer_task::Observing;
+use crate::tasks::observer_task::ObserverParts;
 use crate::tasks::operator_task::{OperatorParts, run_operator};
 use crate::tasks::remote_signer::{self, ConfiguredSigner};
 use crate::tasks::spare_clients::SpareClients;
@@ -41,7 +41,7 @@ use crate::{audit, events, rewards, score};
 /// The steps of a start are logged under one target.
 const LOG_TARGET: &str = "daemon::wire";
 
-/// What every part is started with.
+/// Inputs shared by all components.
 pub(super) struct Wiring<'a> {
     setup: &'a Setup,
     node: &'a Arc<RunningNode>,
@@ -74,7 +74,7 @@ pub(super) struct Keys {
     pub remote: Option<Arc<dyn RemoteSigner>>,
 }
 
-/// What an operator has and an observer lacks.
+/// Signing state, which an observer lacks.
 pub(super) struct Signing {
     key: OperatorKey,
     vault: Arc<Vault>,
@@ -147,7 +147,8 @@ impl<'a> Wiring<'a> {
         Ok(Keys { vault, remote })
     }
 
-    /// Waits for the justified checkpoint, and checks imported slashing protection data before a share is armed.
+    /// Waits for the justified checkpoint, and checks imported slashing protection data before a share is
+    /// armed.
     pub(super) async fn prepare_signing(
         &self,
         vault: Option<(OperatorKey, Arc<Vault>)>,
@@ -196,14 +197,15 @@ impl<'a> Wiring<'a> {
         Ok((registry, follower))
     }
 
-    /// Lets the follower begin from a checkpoint, and collects receipt proofs if this node serves checkpoints.
+    /// Lets the follower begin from a checkpoint, and collects receipt proofs if this node serves
+    /// checkpoints.
     pub(super) fn start_checkpoints(
         &mut self,
         registry: &Registry,
         follower: Follower,
     ) -> anyhow::Result<(Checkpoints, Follower)> {
         let (checkpoints, follower) =
-            Checkpoints::equip(&self.setup.config, &self.setup.rules, registry, follower)?;
+            Checkpoints::configure_follower(&self.setup.config, &self.setup.rules, registry, follower)?;
         if let Some(supply) = checkpoints.supply.clone() {
             let Reloadable { execution_urls, audit_pace, .. } = self.reloadable.clone();
             let collect =
@@ -239,7 +241,8 @@ impl<'a> Wiring<'a> {
         Ok(P2p { network, events, stranger })
     }
 
-    /// Starts the monitors of subnets and spare execution clients, and shows all parts to the API and the events.
+    /// Starts the monitors of subnets and spare execution clients, and shows all parts to the API and the
+    /// events.
     pub(super) fn start_monitors(
         &mut self,
         registry: &Registry,
@@ -301,10 +304,11 @@ impl<'a> Wiring<'a> {
         self.tasks.start_cancellable("accounting", futures::future::join(stakes, funds).map(|_| Ok(())));
     }
 
-    /// Keeps the armer's justified epoch up to date. The task ends the node if the slashing protection database fails.
-    pub(super) fn start_armory(&mut self, signing: &Signing) {
+    /// Keeps the armer's justified epoch up to date. The task ends the node if the slashing protection
+    /// database fails.
+    pub(super) fn start_justified_epoch_loop(&mut self, signing: &Signing) {
         let follow = Arc::clone(&signing.armer).run_justified_epoch_loop(self.node.beacon.clone());
-        // As text, for exit code 1: the next start verifies the file, and tells whether a person must choose.
+        // As text, for exit code 1: the next start verifies the file, and says if a decision is needed.
         let follow = follow.map(|error| Err(anyhow::anyhow!("{error}")));
         self.tasks.start_cancellable("slashing protection database", follow);
     }
@@ -319,7 +323,7 @@ impl<'a> Wiring<'a> {
     }
 
     pub(super) fn start_observer(self, registry: Registry, p2p: P2p, log: DutyLog) {
-        let observing = Observing {
+        let observing = ObserverParts {
             chain: self.chain(),
             selection: self.setup.config.observer.selection(),
             beacon: self.node.beacon.clone(),

@@ -1,4 +1,5 @@
-//! The Go node's settings: for `capstan import ssv`, and to recognise them where somebody gives them to Capstan.
+//! The Go node's settings: for `capstan import ssv`, and to recognise them where somebody gives them to
+//! Capstan.
 
 mod builders;
 mod source;
@@ -7,7 +8,7 @@ mod translate;
 pub use source::{GoSettings, Name};
 pub use translate::{instead, set, settings};
 
-/// The beacon nodes, which every configuration names.
+/// The beacon node URLs; always present.
 pub const BEACON: Name = ("eth2.BeaconNodeAddr", "BEACON_NODE_ADDR");
 /// A built-in network.
 pub const NETWORK: Name = ("ssv.Network", "NETWORK");
@@ -20,7 +21,7 @@ pub const OPERATOR_KEY: Name = ("OperatorPrivateKey", "OPERATOR_KEY");
 /// The network key itself.
 pub const NETWORK_KEY: Name = ("NetworkPrivateKey", "NETWORK_PRIVATE_KEY");
 
-/// Every setting that is taken over, and the key that stands in its place.
+/// Each imported Go node setting, with its Capstan key.
 fn counterparts() -> impl Iterator<Item = (Name, &'static str)> {
     let others = [
         (NETWORK, "network.name"),
@@ -39,7 +40,7 @@ pub(super) fn counterpart(name: &str) -> Option<&'static str> {
     found.map(|(_, key)| key)
 }
 
-/// The same for a name that somebody wrote into one of our sections, or behind our prefix.
+/// Our key for a Go node name that was used in one of our sections, or after our prefix.
 pub(super) fn key_named(path: &str) -> Option<&'static str> {
     let last = |path: &str| path.rsplit('.').next().unwrap_or_default().to_lowercase();
     let name = Some(last(path)).filter(|name| !name.is_empty())?;
@@ -48,7 +49,7 @@ pub(super) fn key_named(path: &str) -> Option<&'static str> {
         .map(|(_, key)| key)
 }
 
-/// Whether this is the Go node's YAML or its file of variables.
+/// Whether `text` is the Go node's YAML or environment file.
 #[must_use]
 pub fn is_its_file(text: &str) -> bool {
     text.lines().any(|line| {

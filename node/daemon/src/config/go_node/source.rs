@@ -1,4 +1,4 @@
-//! The settings of a Go node as text by name, from its YAML file or from a file of variables.
+//! Parses a Go node's settings into strings by name, from its YAML or environment file.
 
 use std::collections::BTreeMap;
 
@@ -15,23 +15,24 @@ pub type Name = (&'static str, &'static str);
 
 const MAX_DEPTH: usize = 16;
 
-/// Settings that nobody has taken yet. Lists are joined by `;`, as the Go node writes them; empty values count as absent.
+/// The settings not yet imported. Lists are joined by `;`, as in the Go node; empty values count as absent.
 #[derive(Default)]
 pub struct GoSettings {
     values: BTreeMap<String, Zeroizing<String>>,
-    /// What may not be read as it was meant. Of two values the last counts, as in Docker and the shell.
+    /// Warnings about possibly misread values. Of two values the last wins, as in Docker and the shell.
     pub warnings: Vec<String>,
 }
 
-/// Where the YAML parser is.
-enum Level {
+/// A YAML nesting level.
+enum YamlLevel {
     /// With the key whose value comes next.
     Mapping(Option<String>),
-    /// With the number of mappings in it so far, which is a part of the names within each.
+    /// With the count of its mappings so far, which becomes part of their settings' names.
     List(usize),
 }
 
-/// Web pages put no-break spaces into indentation and around colons, where YAML takes them for letters. Those inside values stay.
+/// Replaces no-break spaces, which web pages put in indentation and around colons, and YAML treats as text.
+/// Values keep theirs.
 fn with_plain_spaces(text: &str) -> Zeroizing<String> {
     let mut plain = Zeroizing::new(String::with_capacity(text.len()));
     for line in text.split_inclusive(['\n', '\r']) {
@@ -42,13 +43,13 @@ fn with_plain_spaces(text: &str) -> Zeroizing<String> {
     plain
 }
 
-/// The lines that say something, with their numbers.
+/// Numbered lines, without blanks and comments.
 fn lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
     let all = (1..).zip(text.lines().flat_map(|line| line.split('\r')).map(str::trim));
     all.filter(|(_, line)| !line.is_empty() && !line.starts_with('#'))
 }
 
-fn assignment(line: &str) -> Option<(&str, &str)> {
+fn parse_assignment(line: &str) -> Option<(&str, &str)> {
     let (name, value) = line.trim_start_matches("export ").split_once('=')?;
     is_name(name.trim()).then_some((name.trim(), value))
 }
@@ -61,34 +62,35 @@ impl GoSettings {
     /// Reads either kind of file.
     ///
     /// # Errors
-    /// It is neither, or a setting that would be taken over has no certain value. The line is named.
+    /// The format is unknown, or an imported setting's value is ambiguous. The line is named.
     pub fn parse(text: &str) -> anyhow::Result<Self> {
-        if lines(text).any(|(_, line)| assignment(line).is_some_and(|(name, _)| counterpart(name).is_some()))
+        if lines(text)
+            .any(|(_, line)| parse_assignment(line).is_some_and(|(name, _)| counterpart(name).is_some()))
         {
-            return Self::variables(text);
+            return Self::from_variables(text);
         }
-        Self::yaml(&with_plain_spaces(text))
+        Self::from_yaml(&with_plain_spaces(text))
     }
 
-    /// Takes a setting out.
+    /// Removes a setting.
     pub fn take(&mut self, (path, variable): Name) -> Option<Zeroizing<String>> {
         self.take_path(path).or_else(|| self.values.remove(variable))
     }
 
-    /// The same for one that only YAML can have, such as `Builders.Entries.1.URL`.
+    /// Removes a YAML-only setting, such as `Builders.Entries.1.URL`.
     pub(super) fn take_path(&mut self, path: &str) -> Option<Zeroizing<String>> {
         self.values.remove(path)
     }
 
-    /// Those that are left.
+    /// Remaining settings.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.values.keys().map(String::as_str)
     }
 
-    fn variables(text: &str) -> anyhow::Result<Self> {
+    fn from_variables(text: &str) -> anyhow::Result<Self> {
         let mut settings = Self::default();
         for (number, line) in lines(text) {
-            let Some((name, value)) = assignment(line) else {
+            let Some((name, value)) = parse_assignment(line) else {
                 if counterpart(line).is_some() {
                     return Err(usage(format!(
                         "line {number} has {line} without a value (Docker takes it from the host environment): add the value, or remove the line"
@@ -113,7 +115,7 @@ impl GoSettings {
             let quoted = |quote| around(quote).map(|(inner, _)| inner);
             let literal = quoted('\'');
             let value = literal.or_else(|| quoted('"')).unwrap_or_else(|| uncommented(value));
-            // Docker hands a `$` on, so passwords and graffiti may hold one.
+            // Docker keeps a `$`, so passwords and graffiti may hold one.
             let begins_name =
                 |letter: char| "{(".contains(letter) || letter.is_ascii_uppercase() && name != "GRAFFITI";
             let has_variable = value.split('$').skip(1).any(|rest| rest.starts_with(begins_name));
@@ -132,8 +134,8 @@ impl GoSettings {
         Ok(settings)
     }
 
-    /// Read as events: values stay the text that was written, also where they look like numbers.
-    fn yaml(text: &str) -> anyhow::Result<Self> {
+    /// Parses YAML as events, so values keep their text even where they look like numbers.
+    fn from_yaml(text: &str) -> anyhow::Result<Self> {
         let (mut settings, mut levels, mut parser) =
             (Self::default(), Vec::new(), Parser::new_from_str(text));
         loop {
@@ -154,15 +156,15 @@ impl GoSettings {
                     )));
                 }
                 Event::MappingStart(..) => {
-                    if let Some(Level::List(count)) = levels.last_mut() {
+                    if let Some(YamlLevel::List(count)) = levels.last_mut() {
                         *count += 1;
                     }
-                    levels.push(Level::Mapping(None));
+                    levels.push(YamlLevel::Mapping(None));
                 }
-                Event::SequenceStart(..) => levels.push(Level::List(0)),
+                Event::SequenceStart(..) => levels.push(YamlLevel::List(0)),
                 Event::MappingEnd | Event::SequenceEnd => drop(levels.pop()),
                 Event::Scalar(value, style, ..) => {
-                    if let Some(Level::Mapping(key @ None)) = levels.last_mut() {
+                    if let Some(YamlLevel::Mapping(key @ None)) = levels.last_mut() {
                         *key = Some(value);
                         continue;
                     }
@@ -171,19 +173,19 @@ impl GoSettings {
                         || !matches!(value.as_str(), "~" | "null" | "Null" | "NULL")
                     {
                         let keys = levels.iter().filter_map(|level| match level {
-                            Level::Mapping(key) => key.clone(),
-                            Level::List(count) => (*count > 0).then(|| count.to_string()),
+                            YamlLevel::Mapping(key) => key.clone(),
+                            YamlLevel::List(count) => (*count > 0).then(|| count.to_string()),
                         });
                         let name = keys.collect::<Vec<_>>().join(".");
                         match levels.last() {
-                            Some(Level::List(_)) => settings.add(name, &value),
-                            Some(Level::Mapping(_)) | None => settings.replace(&name, &value, at.line()),
+                            Some(YamlLevel::List(_)) => settings.add(name, &value),
+                            Some(YamlLevel::Mapping(_)) | None => settings.replace(&name, &value, at.line()),
                         }
                     }
                 }
                 Event::Nothing | Event::StreamStart | Event::DocumentStart | Event::DocumentEnd => {}
             }
-            if let Some(Level::Mapping(key)) = levels.last_mut() {
+            if let Some(YamlLevel::Mapping(key)) = levels.last_mut() {
                 *key = None;
             }
         }

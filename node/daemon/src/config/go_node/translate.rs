@@ -1,4 +1,4 @@
-//! The Go node's settings in our words.
+//! Translates the Go node's settings.
 
 use toml::{Table, Value};
 
@@ -7,7 +7,7 @@ use super::source::{GoSettings, Name};
 use crate::config::spelling;
 use crate::errors::usage;
 
-/// `None` for a value that the Go node would not take either.
+/// Converts a value; `None` if the Go node rejects it too.
 type Convert = fn(&str) -> Option<Value>;
 
 const GLOAS_DELAY: &str = "proposals.gloas_delay_ms";
@@ -32,13 +32,13 @@ pub(super) const SETTINGS: [(Name, &str, Convert); 19] = [
     (("ProposerDelay", "PROPOSER_DELAY"), "proposals.delay_ms", millis),
     (("ProposerDelayEPBS", "PROPOSER_DELAY_EPBS"), GLOAS_DELAY, millis),
     (("ssv.ValidatorOptions.ExperimentalGasLimit", "EXPERIMENTAL_GAS_LIMIT"), "proposals.gas_limit", number),
-    (("EnableDoppelgangerProtection", "ENABLE_DOPPELGANGER_PROTECTION"), "safety.doppelganger", switch),
+    (("EnableDoppelgangerProtection", "ENABLE_DOPPELGANGER_PROTECTION"), "safety.doppelganger", boolean),
     (("MetricsAPIPort", "METRICS_API_PORT"), "metrics.port", number),
     (("SSVAPIPort", "SSV_API_PORT"), "api.port", number),
 ];
 
-/// What stands in the place of settings that are not taken over, by how their names begin.
-const INSTEAD: [(&[&str], &str); 7] = [
+/// Advice for Go node settings that are not imported, by the prefix of their names.
+const ADVICE: [(&[&str], &str); 7] = [
     (&["db.", "DB_"], "the Go node's database is not read; the state is rebuilt from the chain"),
     (&["global.Log", "LOG_"], "logs go to standard error"),
     (&["ssv.Custom", "CUSTOM_"], "use a network file with --network instead"),
@@ -48,10 +48,10 @@ const INSTEAD: [(&[&str], &str); 7] = [
     (&["eth2.With", "WITH_WEIGHTED", "WITH_PARALLEL"], "always on"),
 ];
 
-/// Takes the settings that have a counterpart.
+/// Imports the settings with an equivalent.
 ///
 /// # Errors
-/// One has a value that the Go node would not take either.
+/// A value is invalid, for the Go node too.
 pub fn settings(go: &mut GoSettings) -> anyhow::Result<Table> {
     let mut config = Table::new();
     for (name, key, convert) in SETTINGS {
@@ -68,7 +68,7 @@ pub fn settings(go: &mut GoSettings) -> anyhow::Result<Table> {
         if value != Value::Integer(0) {
             set(&mut config, key, value);
             if key == "proposals.delay_ms" {
-                // The Go node's delay ends at Gloas, unless the next row has one.
+                // The Go node's delay ends at Gloas, unless the next row sets it.
                 set(&mut config, GLOAS_DELAY, 0);
             }
         }
@@ -90,10 +90,10 @@ pub fn set(table: &mut Table, key: &str, value: impl Into<Value>) {
     }
 }
 
-/// What stands in the place of a setting that is not taken over.
+/// Advice for a Go node setting that is not imported.
 #[must_use]
 pub fn instead(name: &str) -> &'static str {
-    let found = INSTEAD.iter().find(|(starts, _)| starts.iter().any(|start| name.starts_with(start)));
+    let found = ADVICE.iter().find(|(starts, _)| starts.iter().any(|start| name.starts_with(start)));
     let otherwise = match super::key_named(name) {
         Some(_) => "not read in this spelling or place: check its letter case and indentation",
         None => "no equivalent setting",
@@ -117,15 +117,15 @@ fn number(value: &str) -> Option<Value> {
     integer(value)?.try_into().ok().map(Value::Integer)
 }
 
-/// As the Go node reads it, to which a leading zero means octal.
+/// Parses like the Go node: a leading zero means octal.
 pub(super) fn integer(value: &str) -> Option<u64> {
     let text = value.trim().replace('_', "").to_lowercase();
-    let in_base = |(mark, base): (&str, u32)| u64::from_str_radix(text.strip_prefix(mark)?, base).ok();
+    let in_base = |(prefix, base): (&str, u32)| u64::from_str_radix(text.strip_prefix(prefix)?, base).ok();
     let whole = [("0x", 16), ("0o", 8), ("0", 8), ("", 10)].into_iter().find_map(in_base);
     whole.or_else(|| spelling::scientific(&text))
 }
 
-fn switch(value: &str) -> Option<Value> {
+fn boolean(value: &str) -> Option<Value> {
     spelling::word(value).parse().ok().map(Value::Boolean)
 }
 
@@ -133,7 +133,7 @@ fn log_level(value: &str) -> Option<Value> {
     text(&spelling::log_level(value).to_lowercase().replace("warning", "warn"))
 }
 
-/// A number alone would be nanoseconds there, and milliseconds here.
+/// Needs a unit: a bare number is nanoseconds in Go, not ms.
 fn millis(value: &str) -> Option<Value> {
     let millis = if value == "0" { 0 } else { spelling::millis(value)? };
     millis.try_into().ok().map(Value::Integer)

@@ -5,8 +5,8 @@ use operator::DirectBuilder;
 use super::*;
 
 fn with(proposals: &str) -> anyhow::Result<Loaded> {
-    let folder = tempfile::tempdir().unwrap();
-    load(&layers(folder.path(), &format!("{FILE}[proposals]\n{proposals}")))
+    let dir = tempfile::tempdir().unwrap();
+    load(&layers(dir.path(), &format!("{FILE}[proposals]\n{proposals}")))
 }
 
 fn builders(loaded: Loaded) -> Vec<DirectBuilder> {
@@ -29,8 +29,8 @@ fn without_auth_data_the_host_is_signed() {
 
 #[test]
 fn a_variable_lists_addresses_and_their_secrets_are_not_shown() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut layers = layers(folder.path(), FILE);
+    let dir = tempfile::tempdir().unwrap();
+    let mut layers = layers(dir.path(), FILE);
     layers.environment =
         vec![variable("CAPSTAN__PROPOSALS__BUILDERS", "https://u:hidden@a.example/hidden, http://b.example")];
     let loaded = load(&layers).unwrap();
@@ -89,10 +89,10 @@ fn an_owners_rules_are_the_same_from_a_file_and_from_a_variable() {
     let rules = "builder_boost_factor = 90, builders = ['https://user:hidden@a.example']";
     let tables =
         with(&format!("[[proposals.owners]]\nowner = '{POOL}'\n{}", rules.replace(", ", "\n"))).unwrap();
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let environment =
         vec![variable("CAPSTAN__PROPOSALS__OWNERS", &format!("[{{ owner = '{POOL}', {rules} }}]"))];
-    let inline = load(&Layers { environment, ..layers(folder.path(), FILE) }).unwrap();
+    let inline = load(&Layers { environment, ..layers(dir.path(), FILE) }).unwrap();
     assert_eq!(tables.config.proposals.owners, inline.config.proposals.owners);
     let row = inline.rows.iter().find(|row| row.key == "proposals.owners").unwrap();
     assert_eq!(row.value, format!("{POOL} builder_boost_factor=90 builders=[https://a.example]"));

@@ -4,17 +4,17 @@ use super::*;
 
 /// The configuration with one setting given in each of the three ways; they must agree.
 fn with(key: &'static str, text: &str) -> Result<NodeConfig, String> {
-    let folder = tempfile::tempdir().unwrap();
-    let plain = layers(folder.path(), FILE);
+    let dir = tempfile::tempdir().unwrap();
+    let plain = layers(dir.path(), FILE);
     let name = Key::find(key).unwrap().variable();
     let by_variable = load(&Layers { environment: vec![variable(&name, text)], ..plain.clone() });
     let by_flag = load(&Layers { flags: vec![Flag { key, values: vec![text.to_owned()] }], ..plain });
     let mut table: toml::Table = FILE.parse().unwrap();
     go_node::set(&mut table, key, text);
-    let by_file = load(&layers(folder.path(), &table.to_string()));
+    let by_file = load(&layers(dir.path(), &table.to_string()));
     let [by_variable, by_flag, by_file] = [by_variable, by_flag, by_file].map(|loaded| {
         let mut config = loaded.map_err(|error| error.to_string())?.config;
-        // The folder is another one each time.
+        // The directory differs each time.
         (config.data_dir, config.p2p.key_file, config.operator.key_file, config.dkg.results_dir) =
             Default::default();
         Ok::<_, String>(config)
@@ -98,8 +98,8 @@ fn a_key_in_the_place_of_its_file_is_refused_and_not_repeated() {
 
 #[test]
 fn comments_and_quotes_that_docker_hands_on_are_no_part_of_a_value() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut layers = layers(folder.path(), FILE);
+    let dir = tempfile::tempdir().unwrap();
+    let mut layers = layers(dir.path(), FILE);
     layers.environment = vec![variable("CAPSTAN__BEACON__URLS", "\"https://a/key\" # hosted\r")];
     layers.flags = vec![Flag { key: "api.port", values: vec!["'15002'".into()] }];
     let config = load(&layers).unwrap().config;
@@ -107,11 +107,11 @@ fn comments_and_quotes_that_docker_hands_on_are_no_part_of_a_value() {
 }
 
 #[test]
-fn a_folder_or_a_name_that_is_in_use_stays_as_it_was_typed() {
-    let folder = tempfile::tempdir().unwrap();
-    let (mut layers, typed) = (layers(folder.path(), FILE), folder.path().join("data "));
+fn a_directory_or_a_name_that_is_in_use_stays_as_it_was_typed() {
+    let dir = tempfile::tempdir().unwrap();
+    let (mut layers, typed) = (layers(dir.path(), FILE), dir.path().join("data "));
     layers.flags = vec![Flag { key: "data_dir", values: vec![typed.display().to_string()] }];
-    assert_eq!(load(&layers).unwrap().config.data_dir, folder.path().join("data"));
+    assert_eq!(load(&layers).unwrap().config.data_dir, dir.path().join("data"));
     fs::create_dir(&typed).unwrap();
     layers.environment = vec![
         variable("CAPSTAN__STANDBY__NAME", "rack #2"),
@@ -123,13 +123,13 @@ fn a_folder_or_a_name_that_is_in_use_stays_as_it_was_typed() {
 
 #[test]
 fn the_go_nodes_files_and_names_lead_to_ours() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     for text in
         ["eth2:\r\n  BeaconNodeAddr: http://a:1\r\n", "NETWORK=\"hoodi\"\nBEACON_NODE_ADDR=\"http://a:1\"\n"]
     {
-        assert!(problems(&layers(folder.path(), text)).contains("capstan import ssv"), "{text}");
+        assert!(problems(&layers(dir.path(), text)).contains("capstan import ssv"), "{text}");
     }
-    let told = problems(&layers(folder.path(), &format!("{FILE}HostAddress = '10.0.0.1'")));
+    let told = problems(&layers(dir.path(), &format!("{FILE}HostAddress = '10.0.0.1'")));
     assert!(told.contains("did you mean p2p.external_address?"), "{told}");
 
     let environment = [
@@ -141,7 +141,7 @@ fn the_go_nodes_files_and_names_lead_to_ours() {
     let environment = environment.map(|(name, value)| variable(name, value)).to_vec();
     let told = problems(&Layers { environment: environment.clone(), ..Layers::default() });
     assert!(told.contains("BEACON_NODE_ADDR is ignored") && !told.contains("secret"), "{told}");
-    let layers = Layers { environment, ..layers(folder.path(), FILE) };
+    let layers = Layers { environment, ..layers(dir.path(), FILE) };
     let warnings = layers.warnings(&load(&layers).unwrap());
     let named: Vec<_> = warnings.iter().map(|line| line.rsplit(' ').next().unwrap()).collect();
     assert_eq!(named, ["CAPSTAN__SAFETY__DOPPELGANGER", "CAPSTAN__P2P__UDP_PORT"]);
@@ -221,19 +221,19 @@ fn a_refusal_names_the_cause() {
 
 #[test]
 fn an_odd_directory_that_exists_is_kept() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     for name in ["# x", "$USER", "~ann"] {
-        let path = folder.path().join(name).join("data");
+        let path = dir.path().join(name).join("data");
         assert!(path_argument(path.clone()).is_err(), "{name}");
-        fs::create_dir(folder.path().join(name)).unwrap();
+        fs::create_dir(dir.path().join(name)).unwrap();
         assert_eq!(path_argument(path.clone()), Ok(path));
     }
 }
 
 #[test]
 fn toml_changes_no_text_in_silence() {
-    let folder = tempfile::tempdir().unwrap();
-    let with = |line: &str| layers(folder.path(), &format!("{FILE}[proposals]\n{line}"));
+    let dir = tempfile::tempdir().unwrap();
+    let with = |line: &str| layers(dir.path(), &format!("{FILE}[proposals]\n{line}"));
     for typed in ["0xCAFE", "1.10"] {
         assert_eq!(
             load(&with(&format!("graffiti = {typed} # ours"))).unwrap().config.proposals.graffiti,
@@ -246,7 +246,7 @@ fn toml_changes_no_text_in_silence() {
 
 #[test]
 fn what_was_hardly_meant_is_warned_of() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     for (name, text, told) in [
         ("CAPSTAN__BEACON__URLS", "http://a:1,https://b/$KEY", "beacon.urls[1] seems to hold"),
         ("CAPSTAN__BEACON__URLS", "https://b/<API-KEY>", "unexpanded"),
@@ -263,7 +263,7 @@ fn what_was_hardly_meant_is_warned_of() {
         ("CAPSTAN__PROPOSALS__GRAFFITI", "$ETH #1", ""),
         ("CAPSTAN__API__PORT", "# the default", ""),
     ] {
-        let layers = Layers { environment: vec![variable(name, text)], ..layers(folder.path(), FILE) };
+        let layers = Layers { environment: vec![variable(name, text)], ..layers(dir.path(), FILE) };
         let said = layers.warnings(&load(&layers).unwrap()).concat();
         assert!(
             said.contains(told) && said.is_empty() == told.is_empty() && !said.contains("secret"),
@@ -298,13 +298,13 @@ fn the_go_nodes_values_mean_what_they_mean_there() {
 
 #[test]
 fn the_values_of_eth_docker_keep_their_meaning() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let read = |factor: &str, ipv6: &str| {
         let environment = vec![
             variable("CAPSTAN__PROPOSALS__BUILDER_BOOST_FACTOR", &format!("eth-docker:{factor}")),
             variable("CAPSTAN__P2P__LISTEN_IPV6", &format!("eth-docker:{ipv6}")),
         ];
-        let config = load(&Layers { environment, ..layers(folder.path(), FILE) }).unwrap().config;
+        let config = load(&Layers { environment, ..layers(dir.path(), FILE) }).unwrap().config;
         (config.proposals.builder_boost_factor, config.p2p.listen_ipv6.is_some())
     };
     assert_eq!(

@@ -6,10 +6,10 @@ const ID: &str = "16Uiu2HAm4Ms862Gnqafssgvik4JJ1LuqWMcKNipq4nm2UaoLRbeP";
 
 #[test]
 fn names_both_families_and_trusted_peers_are_read_from_file_and_variables() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let lines = "listen_ipv6 = '::'\nexternal_address = 'Home.example'\nexternal_address_ipv6 = '[2001:db8::7]'\n\
                  external_tcp_port = 443\nexternal_udp_port = 444";
-    let mut layers = layers(folder.path(), &format!("{FILE}{lines}"));
+    let mut layers = layers(dir.path(), &format!("{FILE}{lines}"));
     let peers = [format!("/dns/a.example/tcp/1/p2p/{ID}"), format!("/p2p/{ID}")];
     layers.environment = vec![variable("CAPSTAN__P2P__TRUSTED_PEERS", &peers.join(", "))];
     let p2p = load(&layers).unwrap().config.p2p;
@@ -21,7 +21,7 @@ fn names_both_families_and_trusted_peers_are_read_from_file_and_variables() {
 
 #[test]
 fn what_cannot_work_is_named() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let many = format!("trusted_peers = {:?}", vec![ID; 65]);
     for (lines, key, words) in [
         ("external_address = 'home.example:13001'", "external_address", "without scheme or port"),
@@ -49,7 +49,7 @@ fn what_cannot_work_is_named() {
         ("trusted_peers = ['enr:-abc']", "trusted_peers", "belongs in p2p.bootnodes"),
         (&many, "trusted_peers", "at most 64"),
     ] {
-        let told = problems(&layers(folder.path(), &format!("{FILE}{lines}")));
+        let told = problems(&layers(dir.path(), &format!("{FILE}{lines}")));
         assert!(told.contains(&format!("p2p.{key} (")) && told.contains(words), "{lines}: {told}");
     }
 }

@@ -10,20 +10,20 @@ use types::{Address, OperatorId};
 /// A cluster's funds once the oracles have reported and declared fees apply.
 #[derive(Debug, Clone)]
 pub struct Outlook {
-    /// The effective balance that the contract charges for, in ETH, if it tells.
+    /// The effective balance that the contract charges for, in ETH, if known.
     pub ether: Option<u64>,
-    /// That of the beacon chain, once it is read.
+    /// The beacon chain's figure, once read.
     pub expected: Option<u64>,
-    /// At the larger of the two.
+    /// Funds at the larger one.
     pub at_stake: Funds,
     /// The higher fees that its operators have declared.
     pub raises: Vec<(OperatorId, DeclaredFee)>,
-    /// With those too; none without any.
+    /// Funds with those raises, if any.
     pub at_declared_fees: Option<Funds>,
 }
 
 impl Outlook {
-    /// Of a cluster whose present `funds` were just read.
+    /// Projects a cluster's freshly read `funds`.
     pub(super) async fn read(
         client: &Registry,
         (owner, tuple): (Address, &ClusterRef),
@@ -35,7 +35,7 @@ impl Outlook {
         let ether = match is_told {
             false => None,
             true => match client.effective_balance(owner, tuple).await {
-                // The cluster has changed in this moment.
+                // The cluster has just changed.
                 Err(ChainError::Reverted(_)) => None,
                 answer => Some(answer?),
             },

@@ -1,7 +1,8 @@
-//! The effective balance of this node's clusters by the beacon chain, with the deposits and consolidations that wait there.
+//! The effective balance of this node's clusters on the beacon chain, including pending deposits and
+//! consolidations.
 //!
-//! The deposit queue of the main network has tens of megabytes, so it is read seldom, for all validators at once, and only if the stake of any
-//! can grow. Without it, a reading is spread over some slots.
+//! Mainnet's deposit queue has tens of megabytes, so it is read rarely, for all validators at once, and only
+//! if some stake can grow. Without it, a read is spread over several slots.
 //!
 //! **Bound**: one [`Stake`] for each validator of this node.
 
@@ -17,42 +18,44 @@ use types::{NetworkRules, PublicKeyBytes};
 
 use super::{Accounting, ClusterKey, operator_ids};
 
-/// Epochs between two readings: 51 minutes. A consolidation waits for over a day, and the oracles report a few times a day.
+/// Epochs between two readings: 51 minutes. A consolidation waits for over a day, and the oracles report a
+/// few times a day.
 const EPOCHS_BETWEEN: u64 = 8;
-/// Networks with shorter epochs than this are local ones, whose queues are small and quick: they are read in each epoch.
+/// Networks with shorter epochs than this are local ones, whose queues are small and quick: they are read in
+/// each epoch.
 const PUBLIC_EPOCH: u64 = 32;
-/// Validators that are asked about in a slot, when no queue is read.
-const IN_A_SLOT: usize = 128;
+/// Validators queried per slot, when no queue is read.
+const VALIDATORS_PER_SLOT: usize = 128;
 
 /// The validators of each cluster.
 pub type Members = BTreeMap<ClusterKey, Vec<PublicKeyBytes>>;
 
 #[derive(Default)]
-pub(super) struct Weights {
+pub(super) struct ClusterBalances {
     stakes: Arc<BTreeMap<PublicKeyBytes, Stake>>,
-    /// Of the clusters of which any validator was asked about.
+    /// ETH per cluster that has any queried validator.
     ether: BTreeMap<ClusterKey, u64>,
     problem: Option<String>,
 }
 
-impl Weights {
+impl ClusterBalances {
     pub(super) fn ether(&self, key: &ClusterKey) -> Option<u64> {
         self.ether.get(key).copied()
     }
 }
 
-/// When the beacon chain is read, in rounds of a slot.
+/// Schedule of beacon reads, in one-slot rounds.
 #[derive(Default)]
-struct Timetable {
-    /// Of the next reading.
+struct ReadSchedule {
+    /// Next read's round.
     due: u64,
-    /// From when on a new validator is a reason for one: anybody can register any number.
+    /// First round in which a new validator triggers a read: anybody can register many.
     earliest: u64,
     /// Failures in a row.
     failures: u32,
 }
 
-impl Timetable {
+impl ReadSchedule {
     const fn is_due(&self, round: u64, has_new: bool) -> bool {
         round >= if has_new { self.earliest } else { self.due }
     }
@@ -66,7 +69,7 @@ impl Timetable {
     }
 }
 
-/// Whether the queues can raise what is charged for a validator: not unless it compounds, or may once it is on the chain.
+/// Whether the queues can raise a validator's fees: only if it compounds, or may once it is on the chain.
 fn can_grow(stake: &Stake) -> bool {
     stake.validator.as_ref().is_none_or(|known| known.withdrawal_credentials.0[0] == COMPOUNDING)
 }
@@ -79,7 +82,7 @@ async fn read(
     pause: Duration,
 ) -> Result<(Vec<Stake>, Option<BeaconFailure>), BeaconFailure> {
     let mut stakes = Vec::new();
-    for portion in keys.chunks(IN_A_SLOT) {
+    for portion in keys.chunks(VALIDATORS_PER_SLOT) {
         if !stakes.is_empty() {
             tokio::time::sleep(pause).await;
         }
@@ -101,7 +104,7 @@ fn members(rows: &[Arc<ValidatorRow>]) -> Members {
 }
 
 impl Accounting {
-    /// What the beacon chain had of this node's validators at the last reading.
+    /// This node's validators' stakes at the last beacon chain read.
     pub(crate) fn stakes(&self) -> Arc<BTreeMap<PublicKeyBytes, Stake>> {
         Arc::clone(&self.accounts.lock().weights.stakes)
     }
@@ -120,7 +123,7 @@ impl Accounting {
         registry: registry::Registry,
         selection: ValidatorSelection,
     ) {
-        let (mut sets, mut own, mut timetable) = (registry.sets(), Members::new(), Timetable::default());
+        let (mut sets, mut own, mut timetable) = (registry.sets(), Members::new(), ReadSchedule::default());
         let slot = Duration::from_millis(rules.slot_millis());
         sets.mark_changed();
         for round in 0_u64.. {
@@ -131,7 +134,7 @@ impl Accounting {
             if sets.has_changed().unwrap_or(false) {
                 let set = sets.borrow_and_update().clone();
                 own = members(&self.rows(&set, &selection));
-                self.weigh(&own);
+                self.sum_cluster_balances(&own);
             }
             let known = self.stakes();
             let has_new = own.values().flatten().any(|key| !known.contains_key(key));
@@ -142,7 +145,8 @@ impl Accounting {
         }
     }
 
-    /// Asks about these validators and no others, with a `pause` between portions; false if anything could not be read. A failure lowers no figure.
+    /// Reads the stakes of only these validators, with a `pause` between batches; `false` if any read failed.
+    /// A failure lowers no figure.
     pub async fn read_stakes(
         &self,
         beacon: &Beacon,
@@ -166,12 +170,12 @@ impl Accounting {
         }
         self.accounts.lock().weights.stakes = Arc::new(stakes);
         self.accounts.lock().weights.problem = failure.as_ref().map(ToString::to_string);
-        self.weigh(members);
+        self.sum_cluster_balances(members);
         failure.is_none()
     }
 
     /// Sums up each cluster. The funds of those that have changed are read again.
-    fn weigh(&self, members: &Members) {
+    fn sum_cluster_balances(&self, members: &Members) {
         let stakes = self.stakes();
         let weight = |(cluster, keys): (&ClusterKey, &Vec<PublicKeyBytes>)| {
             let known: Vec<_> = keys.iter().filter_map(|key| stakes.get(key).cloned()).collect();
@@ -183,7 +187,7 @@ impl Accounting {
         let accounts = &mut *self.accounts.lock();
         for (key, account) in &mut accounts.clusters {
             if ether.get(key) != accounts.weights.ether.get(key) {
-                account.outdate();
+                account.invalidate();
             }
         }
         accounts.weights.ether = ether;
@@ -196,7 +200,7 @@ mod tests {
 
     /// The rounds with a reading, of the first 600 on the main network.
     fn readings(has_new: bool, is_read: bool) -> Vec<u64> {
-        let mut timetable = Timetable::default();
+        let mut timetable = ReadSchedule::default();
         let reads = |round: &u64| {
             timetable.is_due(*round, has_new).then(|| timetable.note(*round, 32, is_read)).is_some()
         };
