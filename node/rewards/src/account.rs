@@ -1,4 +1,4 @@
-//! The account of one epoch: what the chain paid, joined with what the ledger says of the rest.
+//! Builds an epoch's record from what the chain paid and the duty ledger's causes of losses.
 
 #[cfg(test)]
 mod tests;
@@ -11,44 +11,49 @@ use journal::{BlockRecord, Origin, Wei};
 use types::{Address, OperatorId, Root, Slot, ValidatorIndex};
 
 use crate::causes::Cause;
-use crate::entry::{Account, Entry, Estimates, Figure};
-use crate::findings::{Blocks, Findings, Proposed};
+use crate::entry::{Entry, EpochRecord, Estimates, Figure};
+use crate::findings::{BlockFindings, Findings, ProposedBlock};
 use crate::ledger::Ledger;
 use crate::payments::{self, Claim, Owed, Payload, Received, WEI_PER_GWEI};
-use crate::roster::Subject;
+use crate::roster::CountedValidator;
 use crate::{BlockRewards, Payloads, State};
 
 const NOT_ASKED: &str = "the execution client has not answered yet";
-/// Why the figures of a validator that the registry found late are unknown.
-pub(crate) const CHANGED: &str = "validators changed while the registry was behind";
+/// Reason for the unknown figures of a validator the registry found late.
+pub(crate) const ROSTER_CHANGED: &str = "validators changed while the registry was behind";
 
-impl Account {
-    /// What its blocks paid is unknown until it is [settled](Self::settle).
+impl EpochRecord {
+    /// Block payments stay unknown until [`Self::record_payment`].
     pub(crate) fn of(
-        subjects: &BTreeMap<ValidatorIndex, Subject>,
+        subjects: &BTreeMap<ValidatorIndex, CountedValidator>,
         findings: &Findings,
         ledger: &Ledger,
     ) -> Self {
-        let entries = subjects.iter().filter_map(|(index, subject)| entry(*index, subject, findings, ledger));
+        let entries =
+            subjects.iter().filter_map(|(index, subject)| build_entry(*index, subject, findings, ledger));
         Self { closing: findings.closing, entries: entries.collect(), claims: Vec::new() }
     }
 
-    /// Fits it to the validators that the epoch turns out to have had. Those that it lacked are unknown.
-    pub(crate) fn correct(&mut self, subjects: &BTreeMap<ValidatorIndex, Subject>, ledger: &Ledger) {
+    /// Updates the record to the epoch's actual validators. Added ones get unknown figures.
+    pub(crate) fn correct_validators(
+        &mut self,
+        subjects: &BTreeMap<ValidatorIndex, CountedValidator>,
+        ledger: &Ledger,
+    ) {
         let mut before: BTreeMap<_, _> = self.entries.drain(..).map(|entry| (entry.index, entry)).collect();
         for (index, subject) in subjects {
             let (owner, operators) = (subject.row.owner, sorted_operators(subject));
             match before.remove(&index.get()) {
-                Some(entry) if is_elsewhere(*index, subject, ledger, entry.attestations.value()) => {}
+                Some(entry) if attested_elsewhere(*index, subject, ledger, entry.attestations.value()) => {}
                 Some(entry) => self.entries.push(Entry { owner, operators, ..entry }),
                 None if subject.votes && subject.gone_for == 0 => self.entries.push(Entry {
                     index: index.get(),
                     owner,
                     operators,
-                    attestations: Figure::Unknown(CHANGED.into()),
-                    sync_committee: Figure::Unknown(CHANGED.into()),
-                    blocks: Figure::Unknown(CHANGED.into()),
-                    received: Figure::Unknown(CHANGED.into()),
+                    attestations: Figure::Unknown(ROSTER_CHANGED.into()),
+                    sync_committee: Figure::Unknown(ROSTER_CHANGED.into()),
+                    blocks: Figure::Unknown(ROSTER_CHANGED.into()),
+                    received: Figure::Unknown(ROSTER_CHANGED.into()),
                     estimates: Estimates::default(),
                     block_rows: Vec::new(),
                 }),
@@ -57,16 +62,16 @@ impl Account {
         }
     }
 
-    /// Notes that the payment for one of its blocks is to be looked up.
-    pub(crate) fn claim(&mut self, claim: Claim) {
+    /// Adds a block whose payment is still to be looked up.
+    pub(crate) fn add_claim(&mut self, claim: Claim) {
         if let Some(row) = self.entry_of(&claim).and_then(|entry| row_of(entry, claim.slot)) {
             row.paid_to = claim.owed.accounts.first().map(encode_prefixed);
             self.claims.push(claim);
         }
     }
 
-    /// Enters what a claimed block paid, or why that is still missing.
-    pub(crate) fn settle(&mut self, root: Root, outcome: &Result<Received, String>) {
+    /// Records a block's payment, or why the lookup failed.
+    pub(crate) fn record_payment(&mut self, root: Root, outcome: &Result<Received, String>) {
         let Some(claim) = self.claims.iter().find(|claim| claim.root == root).cloned() else { return };
         self.claims.retain(|other| other.root != root || outcome.is_err());
         let Some(entry) = self.entry_of(&claim) else { return };
@@ -77,7 +82,7 @@ impl Account {
         let unknown = match outcome {
             Err(why) => Figure::Unknown(why.clone()),
             Ok(Received { wei: unknown @ Figure::Unknown(_), .. }) => unknown.clone(),
-            // The reason is another block's, if it is still needed.
+            // Keep the reason: another block may still need it.
             Ok(_) => entry.received.clone(),
         };
         let of_row = |row: &BlockRewards| match (row.received_wei, row.received_state) {
@@ -100,14 +105,14 @@ fn row_of(entry: &mut Entry, slot: Slot) -> Option<&mut BlockRewards> {
     entry.block_rows.iter_mut().find(|row| row.slot == slot.get())
 }
 
-/// The payments to look up for an epoch's blocks. `owed` tells whom an owner's block of a slot may pay.
+/// Lists the block payments to look up. `owed` returns an owner's valid fee recipients in a slot.
 pub(crate) fn claims(
-    subjects: &BTreeMap<ValidatorIndex, Subject>,
-    blocks: &Blocks,
+    subjects: &BTreeMap<ValidatorIndex, CountedValidator>,
+    blocks: &BlockFindings,
     ledger: &Ledger,
     owed: impl Fn(Address, Slot) -> Owed,
 ) -> Vec<Claim> {
-    let claim = |block: &Proposed| {
+    let claim = |block: &ProposedBlock| {
         let (slot, validator, record) = (block.header.slot, block.header.proposer, record_of(block, ledger));
         let owner = subjects.get(&validator)?.row.owner;
         let then = record.map(|record| record.owed_to.clone()).unwrap_or_default();
@@ -124,8 +129,13 @@ pub(crate) fn claims(
     blocks.proposed.iter().filter_map(claim).collect()
 }
 
-/// `None` for a validator that had nothing to do, or does it for somebody else by now.
-fn entry(index: ValidatorIndex, subject: &Subject, findings: &Findings, ledger: &Ledger) -> Option<Entry> {
+/// Returns `None` if the validator had no duties, or has moved to other operators.
+fn build_entry(
+    index: ValidatorIndex,
+    subject: &CountedValidator,
+    findings: &Findings,
+    ledger: &Ledger,
+) -> Option<Entry> {
     let (vote, sync) =
         (findings.votes.get(&index).filter(|_| subject.votes), findings.blocks.sync.get(&index));
     let proposed: Vec<_> =
@@ -133,38 +143,42 @@ fn entry(index: ValidatorIndex, subject: &Subject, findings: &Findings, ledger: 
     let missed: Vec<_> =
         findings.blocks.missed.iter().filter(|(_, proposer, _)| *proposer == index).collect();
     let is_idle = !subject.votes && sync.is_none() && proposed.is_empty() && missed.is_empty();
-    if is_idle || is_elsewhere(index, subject, ledger, vote.and_then(Figure::value).map(|paid| paid.earned)) {
+    if is_idle
+        || attested_elsewhere(index, subject, ledger, vote.and_then(Figure::value).map(|paid| paid.earned))
+    {
         return None;
     }
     let mut estimates = Estimates::default();
     let attestations = match vote {
-        Some(paid) => figure(paid, |paid| {
-            // Without an ideal, a penalty at least was lost.
+        Some(paid) => amount_figure(paid, |paid| {
+            // If no ideal is known, only a penalty is lost.
             let ideal = paid.ideal.unwrap_or(paid.earned.max(0));
-            estimates.note(paid.earned, ideal, || ledger.of_attestation(index, subject));
+            estimates.add_duty(paid.earned, ideal, || ledger.attestation_cause(index, subject));
             paid.earned
         }),
         None if subject.votes => Figure::Unknown("no beacon node was asked for its attestation".into()),
         None => Figure::Known(0),
     };
     let sync_committee = match sync {
-        Some(paid) => figure(paid, |paid| {
+        Some(paid) => amount_figure(paid, |paid| {
             for (slot, earned) in &paid.by_slot {
-                estimates.note(*earned, paid.ideal, || ledger.of_sync(*slot, index, subject));
+                estimates.add_duty(*earned, paid.ideal, || ledger.sync_cause(*slot, index, subject));
             }
             paid.by_slot.values().sum()
         }),
-        None => figure(&findings.blocks.not_in_sync, |_| 0),
+        None => amount_figure(&findings.blocks.not_in_sync, |_| 0),
     };
-    let blocks =
-        payments::sum(proposed.iter().map(|one| figure(&one.reward, |gwei| *gwei)), i64::saturating_add);
+    let blocks = payments::sum(
+        proposed.iter().map(|one| amount_figure(&one.reward, |gwei| *gwei)),
+        i64::saturating_add,
+    );
     estimates.ideal += blocks.value().unwrap_or(0);
     let mut block_rows: Vec<_> = proposed.iter().map(|one| proposed_row(one, ledger)).collect();
     for (slot, _, near) in missed {
-        let cause = ledger.of_proposal(*slot, index, subject);
+        let cause = ledger.proposal_cause(*slot, index, subject);
         let row = missed_row(*slot, index, *near, ledger.block(*slot, index), &cause);
-        estimates.note(0, row.reward_gwei.unwrap_or(0), || cause.clone());
-        estimates.note_payload(row.value_wei, cause);
+        estimates.add_duty(0, row.reward_gwei.unwrap_or(0), || cause.clone());
+        estimates.add_missed_payload(row.value_wei, cause);
         block_rows.push(row);
     }
     let operators = sorted_operators(subject);
@@ -183,27 +197,36 @@ fn entry(index: ValidatorIndex, subject: &Subject, findings: &Findings, ledger: 
     })
 }
 
-/// Whether a removed validator has attested without this node, which learns of a removal some blocks late and signs until then.
-fn is_elsewhere(index: ValidatorIndex, subject: &Subject, ledger: &Ledger, earned: Option<i64>) -> bool {
+/// Whether a removed validator attested without this operator, which sees a removal some blocks late and
+/// signs until then.
+fn attested_elsewhere(
+    index: ValidatorIndex,
+    subject: &CountedValidator,
+    ledger: &Ledger,
+    earned: Option<i64>,
+) -> bool {
     subject.gone_for > 0 && !ledger.has_served(index) && earned.is_some_and(|gwei| gwei >= 0)
 }
 
-fn sorted_operators(subject: &Subject) -> Vec<u64> {
+fn sorted_operators(subject: &CountedValidator) -> Vec<u64> {
     let mut operators: Vec<_> = subject.row.committee.iter().map(|member| member.operator.get()).collect();
     operators.sort_unstable();
     operators
 }
 
-/// The amount of a finding for the books, which is as certain as the finding.
-fn figure<T>(found: &Figure<T>, amount: impl FnOnce(&T) -> i64) -> Figure<i64> {
+/// Converts a finding to an amount to store, keeping its certainty.
+fn amount_figure<T>(found: &Figure<T>, amount: impl FnOnce(&T) -> i64) -> Figure<i64> {
     if let Figure::Contradicted(why) = found {
         return Figure::Unknown(why.clone());
     }
     found.with(found.as_ref().map_or(0, amount))
 }
 
-/// This node's record of that very block.
-fn record_of<'a>(Proposed { header, .. }: &Proposed, ledger: &'a Ledger) -> Option<&'a BlockRecord> {
+/// Our duty record of exactly this block.
+fn record_of<'a>(
+    ProposedBlock { header, .. }: &ProposedBlock,
+    ledger: &'a Ledger,
+) -> Option<&'a BlockRecord> {
     ledger.block(header.slot, header.proposer).filter(|block| block.root == Some(header.root))
 }
 
@@ -211,7 +234,7 @@ fn wei(gwei: u64) -> Wei {
     Wei(u128::from(gwei) * WEI_PER_GWEI)
 }
 
-fn proposed_row(proposed: &Proposed, ledger: &Ledger) -> BlockRewards {
+fn proposed_row(proposed: &ProposedBlock, ledger: &Ledger) -> BlockRewards {
     let (block, payment) = (record_of(proposed, ledger), proposed.payment);
     let (value, origin) = block.map_or((None, None), |block| (block.value_wei, block.origin));
     let (value_wei, promised_wei, origin) = match payment.map(|payment| payment.builder) {
@@ -219,7 +242,7 @@ fn proposed_row(proposed: &Proposed, ledger: &Ledger) -> BlockRewards {
             (Some(wei(value)), Some(wei(promised)), Some(Origin::Builder))
         }
         Some(Builder::Own) => (value, Some(Wei(0)), Some(Origin::Local)),
-        // The ledger has a bid's value and promise in one sum.
+        // The ledger only has the sum of bid and promise.
         None if proposed.has_bid && origin != Some(Origin::Local) => (None, None, origin),
         Some(Builder::Untold) | None => (value, Some(Wei(0)), origin),
     };
@@ -238,7 +261,7 @@ fn proposed_row(proposed: &Proposed, ledger: &Ledger) -> BlockRewards {
     }
 }
 
-/// `near` is the reward for a block near it.
+/// `near` is a nearby block's reward.
 fn missed_row(
     slot: Slot,
     index: ValidatorIndex,
@@ -252,7 +275,7 @@ fn missed_row(
         slot: slot.get(),
         validator_index: index.get(),
         missed_because: Some(cause.name.clone()),
-        // Some beacon nodes say 0 for a value that they have not computed.
+        // Some beacon nodes report 0 for a value they did not compute.
         reward_gwei: offered.filter(|gwei| *gwei > 0).map(i64::from).or(near),
         value_wei: block.and_then(|block| block.value_wei).or(offer.and_then(|offer| offer.value_wei)),
         origin: block.and_then(|block| block.origin).or(offer.map(|offer| offer.origin)),
@@ -262,8 +285,7 @@ fn missed_row(
 }
 
 impl Estimates {
-    /// Adds one duty.
-    fn note(&mut self, earned: i64, ideal: i64, cause: impl FnOnce() -> Cause) {
+    fn add_duty(&mut self, earned: i64, ideal: i64, cause: impl FnOnce() -> Cause) {
         self.ideal += ideal;
         let lost = ideal - earned;
         if lost == 0 {
@@ -271,24 +293,24 @@ impl Estimates {
         }
         let Cause { name, operators } = cause();
         *self.lost_by_cause.entry(name).or_default() += lost;
-        for (operator, share) in shares(lost, operators) {
+        for (operator, share) in split_loss(lost, operators) {
             *self.lost_by_operator.entry(operator).or_default() += share;
         }
     }
 
-    /// Adds the payload of a missed block.
-    fn note_payload(&mut self, value: Option<Wei>, Cause { name, operators }: Cause) {
+    /// Adds a missed block's payload loss.
+    fn add_missed_payload(&mut self, value: Option<Wei>, Cause { name, operators }: Cause) {
         let lost = value.and_then(|wei| i64::try_from(wei.0 / WEI_PER_GWEI).ok());
         self.missed_payloads_by_cause.entry(name).or_default().add(Payloads::of_one(lost));
-        for (operator, share) in shares(lost.unwrap_or(0), operators) {
+        for (operator, share) in split_loss(lost.unwrap_or(0), operators) {
             let share = Payloads::of_one(lost.and(Some(share)));
             self.missed_payloads_by_operator.entry(operator).or_default().add(share);
         }
     }
 }
 
-/// Operators share a loss evenly, to the last gwei.
-fn shares(mut lost: i64, operators: Vec<OperatorId>) -> impl Iterator<Item = (u64, i64)> {
+/// Splits a loss evenly by operator, to the gwei.
+fn split_loss(mut lost: i64, operators: Vec<OperatorId>) -> impl Iterator<Item = (u64, i64)> {
     let sharing = (1..).zip(operators).collect::<Vec<(i64, _)>>();
     sharing.into_iter().rev().map(move |(left, operator)| {
         let share = lost / left;

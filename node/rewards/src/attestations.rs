@@ -1,9 +1,12 @@
-//! What the attestations of an epoch earned: the change of the balances across the transition that pays them, once that is accounted for.
+//! Determines an epoch's attestation rewards from the balance changes across the epoch transition that pays
+//! them.
 //!
-//! Validators with the same change and about the same balance are one class, of which one is asked for: Teku and Lodestar search the list of the
-//! request for each validator of the chain. The rates of the first answer explain most classes that had no room in it.
+//! Validators with the same change and a similar balance form a class, and only one of each is requested:
+//! Teku and Lodestar scan the request's list for every validator of the chain. The rates in the first
+//! response explain most remaining classes.
 //!
-//! **Bound**: [`QUESTIONS`] of [`SAMPLES`] validators for each node, and [`EXPLAINED`] classes whose transfers are looked up.
+//! **Bound**: [`MAX_REQUESTS`] of [`SAMPLES`] validators per beacon node; transfers are looked up for
+//! [`MAX_CLASSES`] classes.
 
 mod opening;
 mod reported;
@@ -14,20 +17,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use beacon::{BlockHeader, NodeName, RewardSource, VoteRewards};
 use types::{Epoch, ValidatorIndex};
 
-use self::opening::Opening;
+use self::opening::FirstBlockEffect;
 use crate::balances::Changes;
 use crate::entry::Figure;
-use crate::findings::{Paid, impossible, mismatch};
+use crate::findings::{AttestationPay, impossible_reason, mismatch_reason};
 use crate::nodes::{Failures, Nodes};
-use crate::pace::Question;
+use crate::pace::RequestKind;
 use crate::rates::{ETHER, ROUNDING, Rates};
 
-const WHAT: &str = "attestation rewards";
-const QUESTIONS: usize = 4;
+const REWARD_KIND: &str = "attestation rewards";
+const MAX_REQUESTS: usize = 4;
 const SAMPLES: usize = 32;
-const EXPLAINED: usize = 8_192;
-/// Recent proposers that are asked for too. They are online, so they show the ideal where ours are not and the node's table ends at 32 ETH.
-const YARDSTICKS: usize = 4;
+const MAX_CLASSES: usize = 8_192;
+/// Recent proposers to request too. Being online, they show the ideal reward when ours are offline and the
+/// ideal table ends at 32 ETH.
+const RECENT_PROPOSERS: usize = 4;
 /// `MIN_EPOCHS_TO_INACTIVITY_PENALTY`.
 const LEAK_AFTER: u64 = 4;
 
@@ -39,42 +43,42 @@ struct Earned {
     ether: Option<i64>,
 }
 
-/// Validators whose balances did the same.
+/// Validators with equal balance changes.
 struct Class {
     sample: ValidatorIndex,
     members: Vec<ValidatorIndex>,
-    /// The change, less what the first block did.
+    /// Gwei, excluding the first block's effect.
     net: i64,
     balance: i64,
-    /// Whether that rests on a node's word about the first block, which nothing confirms so far.
+    /// Whether `net` relies on a beacon node's unconfirmed report on the first block.
     is_claimed: bool,
 }
 
-/// The work on one transition.
-struct Check<'a> {
+/// An epoch transition check.
+struct TransitionCheck<'a> {
     nodes: &'a Nodes<'a>,
     epoch: Epoch,
-    /// The blocks on either side.
+    /// Blocks on either side.
     before: &'a BlockHeader,
     after: &'a BlockHeader,
-    yardsticks: Vec<ValidatorIndex>,
+    online_proposers: Vec<ValidatorIndex>,
     rates: Rates,
     found: BTreeMap<ValidatorIndex, Figure<Earned>>,
     failures: Failures,
 }
 
 impl Nodes<'_> {
-    /// The attestation rewards of `epoch`, which are paid between two blocks.
+    /// Returns the attestation rewards of `epoch`, paid between two blocks.
     pub(crate) async fn attestations(
         &self,
         epoch: Epoch,
         voters: &[ValidatorIndex],
         around: [&BlockHeader; 2],
-    ) -> BTreeMap<ValidatorIndex, Figure<Paid>> {
+    ) -> BTreeMap<ValidatorIndex, Figure<AttestationPay>> {
         if voters.is_empty() {
             return BTreeMap::new();
         }
-        let (mut check, mut uncompared) = (self.check(epoch, voters, around).await, voters.to_vec());
+        let (mut check, mut uncompared) = (self.start_check(epoch, voters, around).await, voters.to_vec());
         if let Some((node, mut opening)) = check.changes(voters).await {
             for source in &self.sources {
                 opening.ask(self, source).await;
@@ -84,60 +88,63 @@ impl Nodes<'_> {
                 self.first_blocks.note(check.after, gwei);
             }
             check.take_from_balances(&opening, voters).await;
-            uncompared.retain(|index| opening.net(*index).is_none());
+            uncompared.retain(|index| opening.net_change(*index).is_none());
         }
-        check.take_reported(&uncompared).await;
+        check.record_reported_rewards(&uncompared).await;
 
-        let missing = check.failures.reason(WHAT);
+        let missing = check.failures.reason(REWARD_KIND);
         let mut votes = BTreeMap::new();
         for index in voters {
             let figure = check.found.remove(index).unwrap_or_else(|| Figure::Unknown(missing.clone()));
-            let paid = figure.as_ref().map_or(Paid { earned: 0, ideal: None }, |it| Paid {
-                earned: it.gwei,
-                ideal: check.rates.ideal(it.gwei, it.row.as_ref(), it.ether),
-            });
+            let paid =
+                figure.as_ref().map_or(AttestationPay { earned: 0, ideal: None }, |it| AttestationPay {
+                    earned: it.gwei,
+                    ideal: check.rates.ideal(it.gwei, it.row.as_ref(), it.ether),
+                });
             votes.insert(*index, figure.with(paid));
         }
         votes
     }
 
-    /// What the second of these two blocks paid to each of `validators`, where the attestation rewards of `epoch` confirm or contradict that.
-    pub(crate) async fn openings(
+    /// Returns what the second block paid each validator, where the attestation rewards of `epoch` confirm or
+    /// contradict the amount.
+    pub(crate) async fn first_block_rewards(
         &self,
         epoch: Epoch,
         validators: &[ValidatorIndex],
         around: [&BlockHeader; 2],
     ) -> BTreeMap<ValidatorIndex, Figure<i64>> {
-        let mut check = self.check(epoch, validators, around).await;
+        let mut check = self.start_check(epoch, validators, around).await;
         let Some((node, mut opening)) = check.changes(validators).await else { return BTreeMap::new() };
         for source in &self.sources {
             opening.ask(self, source).await;
-            // That state is an epoch old by now, and mostly the other balances have confirmed it all.
-            if validators.iter().any(|index| opening.is_claimed(*index)) {
+            // That state is an epoch old, and usually other balances have confirmed all claims.
+            if validators.iter().any(|index| opening.is_unconfirmed(*index)) {
                 check.ask(source, &node, &mut opening, validators).await;
             }
         }
-        opening.paid(&check.found)
+        opening.paid_by_validator(&check.found)
     }
 
-    async fn check<'a>(
+    async fn start_check<'a>(
         &'a self,
         epoch: Epoch,
         voters: &[ValidatorIndex],
         [before, after]: [&'a BlockHeader; 2],
-    ) -> Check<'a> {
-        let finalized = self.any(Question::Committee, |source| source.finalized(after)).await;
+    ) -> TransitionCheck<'a> {
+        let finalized = self.any(RequestKind::Committee, |source| source.finalized(after)).await;
         let is_leak = finalized.is_ok_and(|finalized| finalized.saturating_add(LEAK_AFTER) < epoch);
-        let (yardsticks, rates) = (self.recent_proposers(before).await, Rates::new(is_leak, voters.len()));
+        let (online_proposers, rates) =
+            (self.recent_proposers(before).await, Rates::new(is_leak, voters.len()));
         let (found, failures) = (BTreeMap::new(), Failures::default());
-        Check { nodes: self, epoch, before, after, yardsticks, rates, found, failures }
+        TransitionCheck { nodes: self, epoch, before, after, online_proposers, rates, found, failures }
     }
 
     async fn recent_proposers(&self, last: &BlockHeader) -> Vec<ValidatorIndex> {
         let (mut block, mut proposers) = (*last, vec![last.proposer]);
-        while proposers.len() < YARDSTICKS {
+        while proposers.len() < RECENT_PROPOSERS {
             let parent = block.parent;
-            let found = self.any(Question::Body, |source| source.header(parent.to_string())).await;
+            let found = self.any(RequestKind::Body, |source| source.header(parent.to_string())).await;
             let Ok(Some(found)) = found else { break };
             proposers.push(found.proposer);
             block = found;
@@ -146,29 +153,29 @@ impl Nodes<'_> {
     }
 }
 
-impl Check<'_> {
-    /// The changes of the balances with the first block taken out, and who told them.
-    async fn changes(&self, voters: &[ValidatorIndex]) -> Option<(NodeName, Opening)> {
+impl TransitionCheck<'_> {
+    /// Returns the beacon node and its balance changes, minus the first block.
+    async fn changes(&self, voters: &[ValidatorIndex]) -> Option<(NodeName, FirstBlockEffect)> {
         let nodes = self.nodes;
-        // Around an epoch without blocks, two transitions would be in one change.
+        // With an empty epoch, one change would span two transitions.
         if [self.before, self.after].map(|block| nodes.epoch_of(block))
             != [1, 2].map(|later| self.epoch.saturating_add(later))
         {
             return None;
         }
         let Changes { node, of } =
-            nodes.changes(self.before, self.after, &self.with_yardsticks(voters)).await.ok()?;
-        Some((node, Opening::read(nodes, self.after, of, voters).await))
+            nodes.changes(self.before, self.after, &self.with_online_proposers(voters)).await.ok()?;
+        Some((node, FirstBlockEffect::read(nodes, self.after, of, voters).await))
     }
 
-    /// Those without a figure, by classes: the largest first.
-    fn classes(&self, opening: &Opening, voters: &[ValidatorIndex]) -> Vec<Class> {
+    /// Groups unresolved validators, largest class first.
+    fn classes(&self, opening: &FirstBlockEffect, voters: &[ValidatorIndex]) -> Vec<Class> {
         let mut classes = BTreeMap::new();
         for index in
             voters.iter().copied().filter(|index| self.found.get(index).is_none_or(Figure::is_unknown))
         {
-            let Some(change) = opening.net(index) else { continue };
-            let (net, balance, is_claimed) = (change.by, change.from, opening.is_claimed(index));
+            let Some(change) = opening.net_change(index) else { continue };
+            let (net, balance, is_claimed) = (change.by, change.from, opening.is_unconfirmed(index));
             let class = Class { sample: index, members: Vec::new(), net, balance, is_claimed };
             classes
                 .entry((net, balance / ETHER, is_claimed.then_some(index)))
@@ -181,34 +188,36 @@ impl Check<'_> {
         classes
     }
 
-    /// Compares what one node reports with the changes that `node` told.
+    /// Compares the rewards from `source` with `node`'s balances.
     async fn ask(
         &mut self,
         source: &RewardSource,
         node: &NodeName,
-        opening: &mut Opening,
+        opening: &mut FirstBlockEffect,
         voters: &[ValidatorIndex],
     ) {
         let (mut waiting, mut differing) = (self.classes(opening, voters), Vec::<(Class, Earned)>::new());
-        // Only a node that is right to the gwei about all others can confirm its own claim about the first block.
+        // A beacon node can confirm its own report on the first block only if it is exact for all others.
         let mut is_exact = true;
-        for _ in 0..QUESTIONS {
+        for _ in 0..MAX_REQUESTS {
             if waiting.is_empty() {
                 break;
             }
             let asked: Vec<Class> = waiting.drain(..SAMPLES.min(waiting.len())).collect();
-            let samples = self.with_yardsticks(&samples_of(&asked));
+            let samples = self.with_online_proposers(&samples_of(&asked));
             let question = source.attestation_rewards(self.epoch, &samples);
-            let answer = match self.nodes.pace.ask(source, Question::Attestations, question).await {
+            let answer = match self.nodes.pace.ask(source, RequestKind::Attestations, question).await {
                 Ok(answer) => answer,
                 Err(error) => {
                     self.failures.note(source, &error);
                     break;
                 }
             };
-            let ethers = self.nodes.ethers(self.before, &samples).await;
-            for index in samples.iter().filter(|index| !opening.is_claimed(**index)) {
-                let Some((row, change)) = answer.earned.get(index).zip(opening.net(*index)) else { continue };
+            let ethers = self.nodes.effective_balances(self.before, &samples).await;
+            for index in samples.iter().filter(|index| !opening.is_unconfirmed(**index)) {
+                let Some((row, change)) = answer.earned.get(index).zip(opening.net_change(*index)) else {
+                    continue;
+                };
                 let (ether, off) = (ethers.get(index).copied(), (row.total() - change.by).abs());
                 is_exact &= !(1..=ROUNDING).contains(&off);
                 if let Some(ether) = ether.filter(|_| off <= ROUNDING && self.rates.allows(row, ether)) {
@@ -221,17 +230,20 @@ impl Check<'_> {
                 match answer.earned.get(&class.sample) {
                     None => self.failures.note(source, &"validator not in the response"),
                     Some(row) if !self.rates.allows(row, ether) => {
-                        self.put(&class, &Figure::Unknown(impossible(WHAT, source.name())));
+                        self.set_class_figure(
+                            &class,
+                            &Figure::Unknown(impossible_reason(REWARD_KIND, source.name())),
+                        );
                     }
                     Some(row) => {
                         let told = Earned { gwei: row.total(), row: Some(*row), ether };
-                        if class.is_claimed || !self.settle(&class, told, &[0], ROUNDING) {
+                        if class.is_claimed || !self.accept_reported(&class, told, &[0], ROUNDING) {
                             differing.push((class, told));
                         }
                     }
                 }
             }
-            waiting.retain(|class| !self.infer(class));
+            waiting.retain(|class| !self.infer_from_rates(class));
         }
         if !waiting.is_empty() {
             self.failures.note(source, &"too many different changes of balances to ask for each");
@@ -244,79 +256,85 @@ impl Check<'_> {
         if !samples.is_empty() {
             transfers = self.nodes.transfers(self.before, self.after, &samples).await.unwrap_or_default();
         }
-        // Then the node may well be right.
-        let is_unread = !opening.is_whole() || transfers.len() < samples.len();
+        // If so, the report may be right.
+        let is_unread = !opening.is_complete() || transfers.len() < samples.len();
         let differs = |what| {
             let note =
                 if is_unread { " (withdrawals, queues or the sync committee could not be read)" } else { "" };
-            Figure::Contradicted(mismatch(what, source.name(), node) + note)
+            Figure::Contradicted(mismatch_reason(what, source.name(), node) + note)
         };
         differing.sort_by_key(|(class, _)| class.is_claimed);
         for (class, told) in differing {
             let sums = transfers.get(&class.sample).map_or(&[0][..], |it| it.sums.as_slice());
-            if !class.is_claimed && !self.settle(&class, told, sums, ROUNDING) {
-                self.put(&class, &differs(WHAT));
+            if !class.is_claimed && !self.accept_reported(&class, told, sums, ROUNDING) {
+                self.set_class_figure(&class, &differs(REWARD_KIND));
                 is_exact = false;
-            } else if class.is_claimed && is_exact && self.settle(&class, told, sums, 0) {
+            } else if class.is_claimed && is_exact && self.accept_reported(&class, told, sums, 0) {
                 opening.confirm(class.sample);
             } else if class.is_claimed {
-                self.put(&class, &differs("attestation and block rewards"));
+                self.set_class_figure(&class, &differs("attestation and block rewards"));
             }
         }
     }
 
-    /// Takes the change less one of the `transfers`, if that is within `slack` of what the node told: the balance has the last word on rounding.
-    fn settle(&mut self, class: &Class, told: Earned, transfers: &[i64], slack: i64) -> bool {
+    /// Accepts the balance change minus one of `transfers` if it is within `slack` gwei of the reported
+    /// reward. The balance decides rounding.
+    fn accept_reported(&mut self, class: &Class, told: Earned, transfers: &[i64], slack: i64) -> bool {
         let mut can_be = transfers.iter().map(|transfer| class.net - transfer);
         let Some(gwei) = can_be.find(|gwei| (gwei - told.gwei).abs() <= slack) else { return false };
-        self.put(class, &Figure::Known(Earned { gwei, ..told }));
+        self.set_class_figure(class, &Figure::Known(Earned { gwei, ..told }));
         true
     }
 
-    /// Takes a change that the rates explain, unless a node has said otherwise.
-    fn infer(&mut self, class: &Class) -> bool {
+    /// Accepts a change that the rates explain, unless a report disagrees.
+    fn infer_from_rates(&mut self, class: &Class) -> bool {
         let is_free = !class.is_claimed && !self.found.contains_key(&class.sample);
-        let Some(ether) = self.rates.explains(class.net, class.balance).filter(|_| is_free) else {
+        let Some(ether) = self.rates.explaining_balance(class.net, class.balance).filter(|_| is_free) else {
             return false;
         };
-        self.put(class, &Figure::Known(Earned { gwei: class.net, row: None, ether: Some(ether) }));
+        self.set_class_figure(
+            class,
+            &Figure::Known(Earned { gwei: class.net, row: None, ether: Some(ether) }),
+        );
         true
     }
 
-    /// For those of which no node has said anything: takes the change if others got the same, or if nothing else can be in it.
-    async fn take_from_balances(&mut self, opening: &Opening, voters: &[ValidatorIndex]) {
+    /// For validators without a report, accepts the balance change if others got the same or it can contain
+    /// nothing else.
+    async fn take_from_balances(&mut self, opening: &FirstBlockEffect, voters: &[ValidatorIndex]) {
         let mut classes = self.classes(opening, voters);
         classes.retain(|class| !class.is_claimed && !self.found.contains_key(&class.sample));
         if classes.is_empty() {
             return;
         }
-        let ethers = self.nodes.ethers(self.before, &self.with_yardsticks(&[])).await;
+        let ethers = self.nodes.effective_balances(self.before, &self.with_online_proposers(&[])).await;
         for (index, ether) in ethers {
-            // One of ours must not vouch for itself.
-            let is_witness =
-                voters.binary_search(&index).is_err() && opening.is_whole() && !opening.is_claimed(index);
-            if let Some(change) = opening.net(index).filter(|_| is_witness) {
+            // Our own validators are no evidence.
+            let is_witness = voters.binary_search(&index).is_err()
+                && opening.is_complete()
+                && !opening.is_unconfirmed(index);
+            if let Some(change) = opening.net_change(index).filter(|_| is_witness) {
                 self.rates.learn_total(change.by, ether);
             }
         }
-        classes.retain(|class| !self.infer(class));
-        classes.truncate(EXPLAINED);
-        if classes.is_empty() || !opening.is_whole() {
+        classes.retain(|class| !self.infer_from_rates(class));
+        classes.truncate(MAX_CLASSES);
+        if classes.is_empty() || !opening.is_complete() {
             return;
         }
         let samples = samples_of(&classes);
         let Ok(transfers) = self.nodes.transfers(self.before, self.after, &samples).await else { return };
-        let ethers = self.nodes.ethers(self.before, &samples).await;
+        let ethers = self.nodes.effective_balances(self.before, &samples).await;
         for class in classes {
             let Some(transfers) = transfers.get(&class.sample).filter(|it| !it.is_open) else { continue };
             let ether = ethers.get(&class.sample).copied();
             let mut can_be: Vec<_> = transfers.sums.iter().map(|transfer| class.net - transfer).collect();
             can_be.retain(|gwei| self.rates.allows_total(*gwei, ether));
             if can_be.len() > 1 {
-                can_be.retain(|gwei| self.rates.explains(*gwei, class.balance).is_some());
+                can_be.retain(|gwei| self.rates.explaining_balance(*gwei, class.balance).is_some());
             }
             if let [gwei] = can_be[..] {
-                self.put(&class, &Figure::Known(Earned { gwei, row: None, ether }));
+                self.set_class_figure(&class, &Figure::Known(Earned { gwei, row: None, ether }));
                 if let Some(ether) = ether {
                     self.rates.learn_total(gwei, ether);
                 }
@@ -324,22 +342,28 @@ impl Check<'_> {
         }
     }
 
-    fn put(&mut self, class: &Class, figure: &Figure<Earned>) {
+    fn set_class_figure(&mut self, class: &Class, figure: &Figure<Earned>) {
         for index in &class.members {
-            self.put_one(*index, figure);
+            self.set_figure(*index, figure);
         }
     }
 
-    fn put_one(&mut self, index: ValidatorIndex, figure: &Figure<Earned>) {
+    fn set_figure(&mut self, index: ValidatorIndex, figure: &Figure<Earned>) {
         self.found
             .entry(index)
             .and_modify(|old| old.improve(figure.clone()))
             .or_insert_with(|| figure.clone());
     }
 
-    /// In order and each once, as Lodestar demands.
-    fn with_yardsticks(&self, validators: &[ValidatorIndex]) -> Vec<ValidatorIndex> {
-        validators.iter().chain(&self.yardsticks).copied().collect::<BTreeSet<_>>().into_iter().collect()
+    /// Sorted and unique, as Lodestar requires.
+    fn with_online_proposers(&self, validators: &[ValidatorIndex]) -> Vec<ValidatorIndex> {
+        validators
+            .iter()
+            .chain(&self.online_proposers)
+            .copied()
+            .collect::<BTreeSet<_>>()
+            .into_iter()
+            .collect()
     }
 }
 

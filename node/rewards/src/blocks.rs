@@ -1,6 +1,7 @@
-//! What the blocks of an epoch paid to the sync committee and to their proposers, against the change of the balances from the first to the last.
+//! Checks an epoch's sync committee and proposer rewards against the balance changes from its first block to
+//! its last.
 //!
-//! The first block itself is checked with the transition before it.
+//! The first block itself is checked with the epoch transition before it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,31 +12,31 @@ use crate::REWARDS_DELAY;
 use crate::balances::{Changes, Transfers};
 use crate::branch;
 use crate::entry::Figure;
-use crate::findings::{Synced, impossible, mismatch};
+use crate::findings::{SyncReward, impossible_reason, mismatch_reason};
 use crate::nodes::{Failures, Nodes};
-use crate::pace::Question;
+use crate::pace::RequestKind;
 
 const SYNC: &str = "sync committee rewards";
 const BLOCK: &str = "block rewards";
-/// In gwei: the proposers' eighth of two epochs with all ether staked, and some for slashings.
-pub(crate) const MOST_PER_BLOCK: i64 = 8_000_000_000;
-/// Validators whose balance is looked into, beside members and proposers: a committee, and an epoch's withdrawals.
-const SUSPECTS: usize = 1_024;
-/// Others of ours that are compared with one whom the first block paid.
-const COMPANIONS: usize = 16;
+/// Block reward limit in gwei: 1/8 of two epochs' rewards with all ETH staked, plus slashings.
+pub(crate) const MAX_BLOCK_REWARD: i64 = 8_000_000_000;
+/// Limit on other validators whose balance change is examined: a sync committee plus an epoch's withdrawals.
+const MAX_SUSPECTS: usize = 1_024;
+/// Own attesters compared with a validator that the first block paid.
+const COMPARED_ATTESTERS: usize = 16;
 
-/// Amounts by the slot of the block that paid.
+/// Gwei, by the slot of the block that paid.
 type BySlot = BTreeMap<Slot, i64>;
 
-/// What the blocks paid to ours.
-pub(crate) struct Pay {
-    pub sync: BTreeMap<ValidatorIndex, Figure<Synced>>,
+/// Our sync and block rewards.
+pub(crate) struct BlockPay {
+    pub sync: BTreeMap<ValidatorIndex, Figure<SyncReward>>,
     pub not_in_sync: Figure<()>,
     pub rewards: BTreeMap<Slot, Figure<i64>>,
 }
 
-/// The work on one epoch.
-struct Check<'a> {
+/// Checks one epoch.
+struct BlockCheck<'a> {
     nodes: &'a Nodes<'a>,
     own: &'a BTreeSet<ValidatorIndex>,
     voters: &'a [ValidatorIndex],
@@ -43,29 +44,30 @@ struct Check<'a> {
     first: &'a BlockHeader,
     last: &'a BlockHeader,
     changes: Option<Changes>,
-    /// Of our members, if a node tells the committee.
+    /// Our sync committee seats, if available.
     seats: Option<BTreeMap<ValidatorIndex, i64>>,
-    /// Members, and those whose balance says that they may be.
+    /// Known and, by their balance, possible sync members.
     suspects: BTreeSet<ValidatorIndex>,
     proposers: BTreeSet<ValidatorIndex>,
-    /// These three are read when they are first needed.
+    /// This and the next two fields are read lazily.
     withdrawn: Option<anyhow::Result<BTreeMap<ValidatorIndex, i64>>>,
     transfers: Option<BTreeMap<ValidatorIndex, Transfers>>,
     openings: Option<BTreeMap<ValidatorIndex, Figure<i64>>>,
-    pay: Pay,
+    pay: BlockPay,
     sync_failures: Failures,
     block_failures: Failures,
 }
 
 impl Nodes<'_> {
-    /// What `blocks`, which are all of an epoch, paid to `own`.
-    pub(crate) async fn pay(
+    /// Returns what one epoch's `blocks` paid to `own`.
+    pub(crate) async fn block_pay(
         &self,
         blocks: &[BlockHeader],
         own: &BTreeSet<ValidatorIndex>,
         voters: &[ValidatorIndex],
-    ) -> Pay {
-        let mut pay = Pay { sync: BTreeMap::new(), not_in_sync: Figure::Known(()), rewards: BTreeMap::new() };
+    ) -> BlockPay {
+        let mut pay =
+            BlockPay { sync: BTreeMap::new(), not_in_sync: Figure::Known(()), rewards: BTreeMap::new() };
         let Some((first, last)) = blocks.first().zip(blocks.last()) else { return pay };
         let confirmed = self.first_blocks.reward(first).filter(|_| own.contains(&first.proposer));
         pay.rewards.extend(confirmed.map(|gwei| (first.slot, Figure::Known(gwei))));
@@ -82,10 +84,10 @@ impl Nodes<'_> {
             changed.extend((is_odd && !proposers.contains(index)).then_some(*index));
         }
         let is_checked =
-            changes.as_ref().is_some_and(|it| it.of.len() == own.len()) && changed.len() <= SUSPECTS;
-        changed.truncate(SUSPECTS);
+            changes.as_ref().is_some_and(|it| it.of.len() == own.len()) && changed.len() <= MAX_SUSPECTS;
+        changed.truncate(MAX_SUSPECTS);
         let suspects = seats.iter().flat_map(BTreeMap::keys).copied().chain(changed).collect();
-        let mut check = Check {
+        let mut check = BlockCheck {
             nodes: self,
             own,
             voters,
@@ -113,7 +115,7 @@ impl Nodes<'_> {
         }
         let mut is_listed = committee.is_some();
         for source in &self.sources {
-            is_listed |= check.ask(source, is_listed).await;
+            is_listed |= check.query_source(source, is_listed).await;
         }
         check.take_from_balances().await;
         check.pay.not_in_sync = match (is_listed, is_checked && committee.is_some()) {
@@ -125,24 +127,25 @@ impl Nodes<'_> {
     }
 }
 
-impl Check<'_> {
-    /// Bits and the pay of a seat come from no answer about rewards. So where a proposer's balance differs, it is the block's reward that is wrong.
-    async fn take_computed(&mut self, computed: BTreeMap<ValidatorIndex, Synced>) {
+impl BlockCheck<'_> {
+    /// Accepts computed sync rewards. They use no rewards endpoint, so if a proposer's balance differs, the
+    /// block reward is what is wrong.
+    async fn take_computed(&mut self, computed: BTreeMap<ValidatorIndex, SyncReward>) {
         for (index, synced) in computed {
             if self.own.contains(&index)
                 && (self.proposers.contains(&index)
-                    || self.agrees(index, &synced.by_slot, false).await == Some(true))
+                    || self.matches_balance(index, &synced.by_slot, false).await == Some(true))
             {
                 self.pay.sync.insert(index, Figure::Known(synced));
             }
         }
     }
 
-    /// Asks one node for what has no figure yet. Returns whether it has told of the sync committee.
-    async fn ask(&mut self, source: &RewardSource, is_listed: bool) -> bool {
+    /// Requests the missing figures from `source`. Returns whether it reported sync rewards.
+    async fn query_source(&mut self, source: &RewardSource, is_listed: bool) -> bool {
         let (nodes, own, blocks) = (self.nodes, self.own, self.blocks);
         let mut members: Vec<_> = self.suspects.iter().copied().collect();
-        members.retain(|index| self.is_open(self.pay.sync.get(index)));
+        members.retain(|index| self.is_unresolved(self.pay.sync.get(index)));
         let mut told = None;
         if !members.is_empty() || !is_listed {
             let named = if self.seats.is_some() { members.as_slice() } else { &[] };
@@ -156,7 +159,7 @@ impl Check<'_> {
         self.suspects.extend(told.keys());
         let everybody: Vec<_> = self.suspects.union(&self.proposers).copied().collect();
         for index in everybody {
-            let is_open = self.suspects.contains(&index) && self.is_open(self.pay.sync.get(&index));
+            let is_open = self.suspects.contains(&index) && self.is_unresolved(self.pay.sync.get(&index));
             let sync = if is_open && has_told {
                 self.claimed_sync(source, index, told.remove(&index))
             } else {
@@ -164,31 +167,36 @@ impl Check<'_> {
             };
             let rewards = self.claimed_rewards(source, index).await;
             if sync.is_some() || !rewards.is_empty() {
-                self.settle(source.name(), index, sync, &rewards).await;
+                self.check_reported(source.name(), index, sync, &rewards).await;
             }
         }
         has_told
     }
 
-    /// Whether another node may do better. With balances, a figure is unchecked for lack of another part, which that node may have.
-    fn is_open<T>(&self, figure: Option<&Figure<T>>) -> bool {
+    /// Whether to try another beacon node. With balances, `Unchecked` means that a part is missing, which
+    /// that node may have.
+    fn is_unresolved<T>(&self, figure: Option<&Figure<T>>) -> bool {
         figure.is_none_or(|it| it.is_unknown() || (it.known().is_none() && self.changes.is_some()))
     }
 
-    /// What a node says of a validator's seats, if that is whole and can be.
+    /// Returns the reported sync rewards if complete and plausible.
     fn claimed_sync(
         &mut self,
         source: &RewardSource,
         index: ValidatorIndex,
         told: Option<BySlot>,
-    ) -> Option<Synced> {
+    ) -> Option<SyncReward> {
         let seats = self.seats.as_ref().and_then(|seats| seats.get(&index)).copied();
         match told {
-            None if seats.is_none() => Some(Synced::default()),
+            None if seats.is_none() => Some(SyncReward::default()),
             Some(by_slot) if by_slot.len() == self.blocks.len() => {
-                let synced = self.nodes.payable(&by_slot, seats);
+                let synced = self.nodes.plausible_sync_reward(&by_slot, seats);
                 if synced.is_none() {
-                    put(&mut self.pay.sync, index, Figure::Unknown(impossible(SYNC, source.name())));
+                    keep_best(
+                        &mut self.pay.sync,
+                        index,
+                        Figure::Unknown(impossible_reason(SYNC, source.name())),
+                    );
                 }
                 synced
             }
@@ -199,12 +207,12 @@ impl Check<'_> {
         }
     }
 
-    /// What a node says of those of a validator's blocks that are open.
+    /// Requests the rewards of a validator's unresolved blocks.
     async fn claimed_rewards(&mut self, source: &RewardSource, index: ValidatorIndex) -> BySlot {
         let (mut blocks, mut rewards) = (self.blocks_of(index), BySlot::new());
-        blocks.retain(|block| self.is_open(self.pay.rewards.get(&block.slot)));
+        blocks.retain(|block| self.is_unresolved(self.pay.rewards.get(&block.slot)));
         for block in blocks {
-            match self.nodes.pace.ask(source, Question::Block, source.block_reward(&block)).await {
+            match self.nodes.pace.ask(source, RequestKind::Block, source.block_reward(&block)).await {
                 Ok(gwei) => rewards.extend([(block.slot, gwei)]),
                 Err(error) => self.block_failures.note(source, &error),
             }
@@ -212,12 +220,12 @@ impl Check<'_> {
         rewards
     }
 
-    /// Gives figures to what a node has claimed of one validator.
-    async fn settle(
+    /// Checks and stores a validator's reported rewards.
+    async fn check_reported(
         &mut self,
         reporter: &NodeName,
         index: ValidatorIndex,
-        sync: Option<Synced>,
+        sync: Option<SyncReward>,
         rewards: &BySlot,
     ) {
         let settled = self.pay.sync.get(&index).and_then(Figure::known);
@@ -238,14 +246,14 @@ impl Check<'_> {
             (true, false) => "sync committee and block rewards",
             (false, _) => BLOCK,
         };
-        // Without one of the parts the others cannot be compared.
+        // The balance is comparable only if all parts are known.
         let (mut later, mut opening) = (Figure::Unchecked(()), Figure::Unchecked(()));
         if let Some(paid) = paid {
             let is_doubtful = claims_sync || rewards.values().any(|gwei| *gwei == 0);
-            let agrees = self.agrees(index, &paid, is_doubtful).await;
+            let agrees = self.matches_balance(index, &paid, is_doubtful).await;
             later = self.verdict(agrees, what, reporter);
             if claims_sync || rewards.contains_key(&self.first.slot) {
-                opening = match self.opening(index).await {
+                opening = match self.first_block_pay(index).await {
                     Some(Figure::Known(gwei)) => {
                         self.verdict(Some(paid.get(&self.first.slot) == Some(&gwei)), what, reporter)
                     }
@@ -256,31 +264,37 @@ impl Check<'_> {
         }
         for (slot, gwei) in rewards {
             let verdict = if *slot == self.first.slot { &opening } else { &later };
-            // Some nodes say 0 for what they have not computed.
-            let figure = if *verdict == Figure::Unchecked(()) && !(1..=MOST_PER_BLOCK).contains(gwei) {
-                Figure::Unknown(impossible(BLOCK, reporter))
+            // Some beacon nodes report 0 if not computed.
+            let figure = if *verdict == Figure::Unchecked(()) && !(1..=MAX_BLOCK_REWARD).contains(gwei) {
+                Figure::Unknown(impossible_reason(BLOCK, reporter))
             } else {
                 verdict.with(*gwei)
             };
-            put(&mut self.pay.rewards, *slot, figure);
+            keep_best(&mut self.pay.rewards, *slot, figure);
         }
         if let Some(synced) = sync {
             let is_worse = claims_sync && opening.state() > later.state();
-            put(&mut self.pay.sync, index, if is_worse { opening } else { later }.with(synced));
+            keep_best(&mut self.pay.sync, index, if is_worse { opening } else { later }.with(synced));
         }
     }
 
     fn verdict(&self, agrees: Option<bool>, what: &str, reporter: &NodeName) -> Figure<()> {
         match agrees.zip(self.changes.as_ref()) {
             Some((true, _)) => Figure::Known(()),
-            Some((false, changes)) => Figure::Contradicted(mismatch(what, reporter, &changes.node)),
+            Some((false, changes)) => Figure::Contradicted(mismatch_reason(what, reporter, &changes.node)),
             None => Figure::Unchecked(()),
         }
     }
 
-    /// Whether the balance got what the blocks after the first `paid`; `None` if that cannot be seen. Whole blocks are large, so their withdrawals
-    /// are read only if it seems not to, or if a wrong claim `is_doubtful` enough to be a withdrawal off: a swept balance is the same before and after.
-    async fn agrees(&mut self, index: ValidatorIndex, paid: &BySlot, is_doubtful: bool) -> Option<bool> {
+    /// Whether the balance change matches what the blocks after the first `paid`; `None` if unknown. Blocks
+    /// are large, so withdrawals are read only on a mismatch, or if the report `is_doubtful`: a withdrawal
+    /// sweep can leave the balance unchanged and hide an error.
+    async fn matches_balance(
+        &mut self,
+        index: ValidatorIndex,
+        paid: &BySlot,
+        is_doubtful: bool,
+    ) -> Option<bool> {
         let later: i64 = paid.range(self.first.slot.next()..).map(|(_, gwei)| gwei).sum();
         let rest = self.changes.as_ref()?.of.get(&index)?.by - later;
         if rest == 0 && !is_doubtful {
@@ -291,7 +305,7 @@ impl Check<'_> {
         Some(rest == 0 || self.transfers(index).await.is_some_and(|it| it.sums.contains(&rest)))
     }
 
-    /// Where no node tells the reward for a proposer's only block after the first, it is what is left of the change.
+    /// Derives an unreported block reward from the balance, if the proposer has one block after the first.
     async fn take_from_balances(&mut self) {
         for index in self.proposers.clone() {
             let mut blocks = self.blocks_of(index);
@@ -312,14 +326,14 @@ impl Check<'_> {
                 && let [transfer] = sums[..]
             {
                 let gwei = change.by + withdrawn - transfer - sync;
-                if (1..=MOST_PER_BLOCK).contains(&gwei) {
+                if (1..=MAX_BLOCK_REWARD).contains(&gwei) {
                     self.pay.rewards.insert(block.slot, Figure::Known(gwei));
                 }
             }
         }
     }
 
-    fn finish(mut self) -> Pay {
+    fn finish(mut self) -> BlockPay {
         for index in &self.suspects {
             self.pay.sync.entry(*index).or_insert_with(|| Figure::Unknown(self.sync_failures.reason(SYNC)));
         }
@@ -353,27 +367,27 @@ impl Check<'_> {
         self.transfers.as_ref()?.get(&index).cloned()
     }
 
-    /// What the first block paid to a validator, if the transition before it shows that.
-    async fn opening(&mut self, index: ValidatorIndex) -> Option<Figure<i64>> {
+    /// Returns the first block's pay to a validator, if the transition shows it.
+    async fn first_block_pay(&mut self, index: ValidatorIndex) -> Option<Figure<i64>> {
         if self.openings.is_none() {
-            self.openings = Some(self.read_openings().await.unwrap_or_default());
+            self.openings = Some(self.read_first_block_pay().await.unwrap_or_default());
         }
         self.openings.as_ref()?.get(&index).cloned()
     }
 
-    async fn read_openings(&self) -> Option<BTreeMap<ValidatorIndex, Figure<i64>>> {
+    async fn read_first_block_pay(&self) -> Option<BTreeMap<ValidatorIndex, Figure<i64>>> {
         let (nodes, first) = (self.nodes, self.first);
         self.changes.as_ref()?;
         let mut all = self.suspects.clone();
         all.extend(self.proposers.get(&first.proposer));
-        all.extend(self.voters.iter().take(COMPANIONS));
+        all.extend(self.voters.iter().take(COMPARED_ATTESTERS));
         let all: Vec<_> = all.into_iter().collect();
-        nodes.pace.turn().await;
+        nodes.pace.wait_for_window().await;
         let parent = branch::parent_of(nodes.sources.last()?, first).await.ok()?;
         if let Some(epoch) = nodes.epoch_of(first).get().checked_sub(REWARDS_DELAY) {
-            return Some(Box::pin(nodes.openings(Epoch(epoch), &all, [&parent, first])).await);
+            return Some(Box::pin(nodes.first_block_rewards(Epoch(epoch), &all, [&parent, first])).await);
         }
-        // No attestation is paid yet.
+        // No attestation rewards yet.
         let changes = nodes.changes(&parent, first, &all).await.ok()?.of;
         let withdrawn = nodes.withdrawn(std::slice::from_ref(first)).await.ok()?;
         let paid =
@@ -382,7 +396,7 @@ impl Check<'_> {
     }
 }
 
-fn put<K: Ord, T>(figures: &mut BTreeMap<K, Figure<T>>, key: K, figure: Figure<T>) {
+fn keep_best<K: Ord, T>(figures: &mut BTreeMap<K, Figure<T>>, key: K, figure: Figure<T>) {
     match figures.get_mut(&key) {
         Some(old) => old.improve(figure),
         None => drop(figures.insert(key, figure)),

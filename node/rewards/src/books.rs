@@ -1,8 +1,11 @@
-//! The accounts on disk: a file for each epoch in the folder `rewards`, and the sums of each day, which an epoch joins once it is settled.
+//! The rewards store: a file per epoch in the directory `rewards`, and daily sums, to which an epoch is added
+//! once it is settled.
 //!
-//! An epoch's name is its number, with `.open` until it is final. A file is written whole and renamed, so readers need no lock.
+//! A file is named by its epoch, with `.open` until final. It is written whole and renamed, so readers need
+//! no lock.
 //!
-//! **Bound**: [`KEEP_BYTES`]; the oldest files go. Of [`KEEP_REASONS`] epochs it is remembered why they have none.
+//! **Bound**: [`KEEP_BYTES`]; the oldest files are deleted. Why a file is missing is kept for
+//! [`KEEP_REASONS`] epochs.
 
 #[cfg(test)]
 mod tests;
@@ -18,26 +21,26 @@ use common::sync::Mutex;
 use types::{Epoch, Root};
 
 use crate::calendar::{Day, Times};
-use crate::days::{self, Days, Draft, Head, VALIDATOR_BYTES, is_damage};
-use crate::entry::Account;
+use crate::days::{self, DayBuilder, Days, Head, VALIDATOR_BYTES, is_corrupt};
+use crate::entry::EpochRecord;
 use crate::file::{self, Summary, Validators};
 use crate::payments::Claim;
 use crate::sums::{Part, Sums};
 
-const FOLDER: &str = "rewards";
+const DIRECTORY: &str = "rewards";
 const OPEN: &str = "open";
-/// Some 35 days of 3,000 validators, and most of a day of 130,000.
+/// Holds 35 days of 3,000 validators, or most of a day of 130,000.
 const KEEP_BYTES: u64 = 1 << 30;
-/// What a file takes on a disk at least.
+/// Minimum disk space used by a file.
 const BLOCK_BYTES: u64 = 4_096;
 const KEEP_REASONS: usize = 256;
 
-/// The accounts of a node. Clones share them.
+/// The rewards store. Shared between clones.
 #[derive(Clone)]
 pub struct Books {
-    folder: PathBuf,
+    dir: PathBuf,
     pub(crate) days: Days,
-    /// Missing only for a stopped node that last ran with a version which did not store them.
+    /// `None` only for a stopped node whose last version did not store the chain's timing.
     pub(crate) times: Option<Times>,
     keep_bytes: u64,
     is_kept: bool,
@@ -48,25 +51,25 @@ pub struct Books {
 
 #[derive(Default)]
 struct Index {
-    /// The bytes of each file, and whether it is final.
+    /// Each file's size in bytes, and whether final.
     files: BTreeMap<Epoch, (u64, bool)>,
-    /// The epochs with a payment that is still looked for.
+    /// Epochs with a block payment still to be looked up.
     claimed: BTreeSet<Epoch>,
     reasons: BTreeMap<Epoch, String>,
     newest: Option<(Epoch, Sums)>,
 }
 
 impl Books {
-    /// Those in this data directory; new ones are added if `is_kept`. Nothing is read yet.
+    /// Creates the store without reading any file. New epochs are added if `is_kept`.
     #[must_use]
     pub fn new(data_dir: &Path, is_kept: bool, times: Times) -> Self {
         Self::at(data_dir, is_kept, Some(times))
     }
 
-    /// Those in a data directory, to be read without the node. Nothing there is changed or locked. Blocks.
+    /// Opens the store for reading without the node. Changes and locks nothing. Blocking.
     ///
     /// # Errors
-    /// The folder cannot be read.
+    /// The directory cannot be read.
     pub fn open(data_dir: &Path) -> io::Result<Self> {
         let books = Self::at(data_dir, true, Days::in_data_dir(data_dir).times());
         books.index.lock().files =
@@ -76,7 +79,7 @@ impl Books {
 
     fn at(data_dir: &Path, is_kept: bool, times: Option<Times>) -> Self {
         Self {
-            folder: data_dir.join(FOLDER),
+            dir: data_dir.join(DIRECTORY),
             days: Days::in_data_dir(data_dir),
             times,
             keep_bytes: KEEP_BYTES,
@@ -95,13 +98,13 @@ impl Books {
         self.is_kept
     }
 
-    /// Whether it is known when the epochs were.
+    /// Whether epoch start times are known.
     #[must_use]
     pub const fn has_times(&self) -> bool {
         self.times.is_some()
     }
 
-    /// The epochs that have a file, and whether each is final. Blocks.
+    /// Lists the stored epochs, and whether each is final. Blocking.
     pub(crate) fn stored(&self) -> io::Result<BTreeMap<Epoch, bool>> {
         let parse = |name: &String| {
             let (number, is_final) =
@@ -109,14 +112,14 @@ impl Books {
             let epoch = Epoch(number.parse().ok()?);
             self.path(epoch, is_final).ends_with(name).then_some((epoch, is_final))
         };
-        Ok(days::names(&self.folder)?.iter().filter_map(parse).collect())
+        Ok(days::file_names(&self.dir)?.iter().filter_map(parse).collect())
     }
 
-    /// Finds the files of earlier runs, and adds to their days those that are in none. Blocks.
+    /// Indexes existing files, and adds uncounted epochs to the daily sums. Blocking.
     pub(crate) fn list(&self) -> io::Result<()> {
         let _writing = self.writing.lock();
-        for draft in days::names(&self.folder)?.iter().filter(|name| name.ends_with(".new")) {
-            fs::remove_file(self.folder.join(draft))?;
+        for draft in days::file_names(&self.dir)?.iter().filter(|name| name.ends_with(".new")) {
+            fs::remove_file(self.dir.join(draft))?;
         }
         let stored = self.stored()?;
         for (epoch, is_final) in &stored {
@@ -124,7 +127,7 @@ impl Books {
             self.index.lock().files.insert(*epoch, (length, *is_final));
         }
         let Some(times) = self.times else { return Ok(()) };
-        // An open epoch is in no day yet, and neither is one with claims.
+        // Open epochs and those with claims are not in daily sums yet.
         let mut counted = (None, BTreeSet::new());
         let mut behind = BTreeMap::new();
         for epoch in stored.into_keys() {
@@ -140,7 +143,7 @@ impl Books {
                 }
             }
         }
-        self.days.note_times(times)?;
+        self.days.store_times(times)?;
         behind.into_values().try_for_each(|epoch| self.add_to_day(epoch, false))
     }
 
@@ -163,12 +166,12 @@ impl Books {
             .collect()
     }
 
-    /// The epochs with claims, oldest first.
+    /// Epochs with claims, oldest first.
     pub(crate) fn claimed_epochs(&self) -> Vec<Epoch> {
         self.index.lock().claimed.iter().copied().collect()
     }
 
-    /// The last block that an epoch depends on; `None` if its file is damaged or gone. Blocks.
+    /// Root of the last block an epoch depends on; `None` if its file is lost. Blocking.
     pub(crate) fn closing(&self, epoch: Epoch) -> io::Result<Option<Root>> {
         match self.load(epoch, false) {
             Err(error) if is_lost(&error) => Ok(None),
@@ -176,18 +179,18 @@ impl Books {
         }
     }
 
-    /// The blocks of an epoch whose payment is still looked for. Blocks.
+    /// Returns an epoch's block payments still to look up. Blocking.
     pub(crate) fn claims(&self, epoch: Epoch) -> io::Result<Vec<Claim>> {
         Ok(self.load(epoch, false)?.0.claims)
     }
 
-    /// An epoch's file, and whether it is final. Blocks.
+    /// Reads an epoch's file and finality. Blocking.
     pub(crate) fn load(
         &self,
         epoch: Epoch,
         with_validators: bool,
     ) -> io::Result<(Summary, Option<Validators>, bool)> {
-        // In the order of the rename.
+        // Try the old name first.
         let open = |is_final| File::open(self.path(epoch, is_final)).map(|file| (file, is_final));
         let (opened, is_final) = match open(false) {
             Err(error) if error.kind() == ErrorKind::NotFound => open(true)?,
@@ -197,21 +200,21 @@ impl Books {
         Ok((summary, validators, is_final))
     }
 
-    /// Adds an epoch that is not final, or replaces such a one. Blocks.
-    pub(crate) fn write(&self, epoch: Epoch, account: &Account) -> anyhow::Result<()> {
+    /// Writes or replaces the file of a non-final epoch. Blocking.
+    pub(crate) fn write(&self, epoch: Epoch, account: &EpochRecord) -> anyhow::Result<()> {
         let _writing = self.writing.lock();
         ensure!(
             !self.index.lock().files.get(&epoch).is_some_and(|(_, is_final)| *is_final),
             "the epoch is final"
         );
         let (summary, bytes) = file::encode(account, Vec::new())?;
-        // First, as that may make the room which the disk lacks.
+        // Prune first: it may free the space for the write.
         self.prune(u64::try_from(bytes.len())?)?;
         self.store(epoch, false, &summary, &bytes)
     }
 
-    /// Changes the account of an epoch; of a final one, only the payments and claims may change. Blocks.
-    pub(crate) fn amend(&self, epoch: Epoch, change: impl FnOnce(&mut Account)) -> anyhow::Result<()> {
+    /// Edits an epoch's record. Once the epoch is final, only payments and claims may change. Blocking.
+    pub(crate) fn amend(&self, epoch: Epoch, change: impl FnOnce(&mut EpochRecord)) -> anyhow::Result<()> {
         let _writing = self.writing.lock();
         let (summary, validators, is_final) = self.load(epoch, true).inspect_err(|error| {
             if is_lost(error) {
@@ -235,7 +238,7 @@ impl Books {
         index.reasons.remove(&epoch);
         index.claimed.remove(&epoch);
         index.claimed.extend((!summary.claims.is_empty()).then_some(epoch));
-        index.note(epoch, sums);
+        index.update_newest(epoch, sums);
         Ok(())
     }
 
@@ -248,7 +251,7 @@ impl Books {
             if total <= self.keep_bytes {
                 break;
             }
-            // The file goes in any case: its day then says that an epoch is unknown.
+            // The file is deleted anyway; its day then reports an unknown epoch.
             if let Err(error) = self.add_to_day(epoch, true) {
                 tracing::warn!(%epoch, %error, "cannot write the day's rewards file: check the data directory's disk");
             }
@@ -258,7 +261,7 @@ impl Books {
         Ok(())
     }
 
-    /// Drops an epoch that is not final. Blocks.
+    /// Deletes a non-final epoch. Blocking.
     pub(crate) fn remove(&self, epoch: Epoch) -> io::Result<()> {
         let _writing = self.writing.lock();
         self.delete(epoch)
@@ -277,7 +280,7 @@ impl Books {
         Ok(())
     }
 
-    /// Blocks. A rename that a crash takes back is made again.
+    /// Blocking. A rename lost in a crash is repeated later.
     pub(crate) fn make_final(&self, epoch: Epoch) -> io::Result<()> {
         let _writing = self.writing.lock();
         fs::rename(self.path(epoch, false), self.path(epoch, true))?;
@@ -285,22 +288,23 @@ impl Books {
         self.add_to_day(epoch, false)
     }
 
-    /// Adds to an epoch's day all of its epochs that are final and have no claims; and this one in any case if its file `is_going`.
-    fn add_to_day(&self, epoch: Epoch, is_going: bool) -> io::Result<()> {
+    /// Adds the final, claim-free epochs of `epoch`'s day to the daily sums, and `epoch` itself if its file
+    /// is being deleted.
+    fn add_to_day(&self, epoch: Epoch, is_deleted: bool) -> io::Result<()> {
         let Some(times) = self.times else { return Ok(()) };
         let (day, claimed) = (times.day_of(epoch.get()), self.index.lock().claimed.clone());
         let mut due = self.final_epochs(times, day);
         due.retain(|one| !claimed.contains(one));
-        due.extend(is_going.then_some(epoch));
+        due.extend(is_deleted.then_some(epoch));
         let counted = self.days.read(day, false).map(|(head, _)| head.epochs).unwrap_or_default();
         if due.iter().all(|one| counted.contains(&one.get())) {
             return Ok(());
         }
         let mut draft = match self.days.draft(day) {
-            Err(error) if is_damage(&error) => {
+            Err(error) if is_corrupt(&error) => {
                 tracing::warn!(%day, %error, "a day's rewards file is damaged: it is made again from the epochs that are left; a backup has the others");
                 self.days.set_aside(day)?;
-                Draft::default()
+                DayBuilder::default()
             }
             draft => draft?,
         };
@@ -317,8 +321,8 @@ impl Books {
         of_day.filter(|(_, (_, is_final))| *is_final).map(|(epoch, _)| *epoch).collect()
     }
 
-    /// Whether any was new to the day. One whose file is damaged or gone stays unknown.
-    fn add_epochs(&self, draft: &mut Draft, epochs: Vec<Epoch>) -> io::Result<bool> {
+    /// Returns whether any epoch was new. Damaged or missing files are skipped.
+    fn add_epochs(&self, draft: &mut DayBuilder, epochs: Vec<Epoch>) -> io::Result<bool> {
         let mut has_grown = false;
         for epoch in epochs {
             if draft.has(epoch.get()) {
@@ -336,10 +340,10 @@ impl Books {
         Ok(has_grown)
     }
 
-    /// The files of [`crate::DAYS_FOLDER`] for a backup, by name, with every final epoch in its day. Each blocks.
+    /// Yields each file of [`crate::DAYS_FOLDER`] for a backup, with all final epochs added. Blocking.
     ///
     /// # Errors
-    /// The folder cannot be read.
+    /// The directory cannot be read.
     pub fn backup(&self) -> io::Result<impl Iterator<Item = (String, io::Result<Vec<u8>>)>> {
         let mut all = self.days.list()?;
         let mut chain = None;
@@ -360,24 +364,24 @@ impl Books {
         Ok(chain.into_iter().chain(all.into_iter().map(move |day| (day.to_string(), whole(day)))))
     }
 
-    /// Notes why an epoch has no account.
-    pub(crate) fn lacks(&self, epoch: Epoch, why: String) {
+    /// Records why an epoch is missing.
+    pub(crate) fn note_missing(&self, epoch: Epoch, why: String) {
         let mut index = self.index.lock();
         index.reasons.insert(epoch, why);
         if index.reasons.len() > KEEP_REASONS {
             index.reasons.pop_first();
         }
-        index.note(epoch, Sums::of_one(None));
+        index.update_newest(epoch, Sums::of_one(None));
     }
 
-    /// The newest epoch that was asked for since the start.
+    /// The newest epoch requested since startup, with sums.
     #[must_use]
     pub fn newest(&self) -> Option<(Epoch, Sums)> {
         self.index.lock().newest.clone()
     }
 
-    /// Why an epoch has no file, and whether it is yet to be asked for.
-    pub(crate) fn why_none(&self, epoch: Epoch) -> (String, bool) {
+    /// Why an epoch has no file, and whether it is yet to be requested.
+    pub(crate) fn why_missing(&self, epoch: Epoch) -> (String, bool) {
         if !self.is_kept {
             return ("not requested: beacon.read_rewards is off".to_owned(), false);
         }
@@ -388,23 +392,23 @@ impl Books {
         (reason.unwrap_or_else(|| "this node has no rewards record for the epoch".to_owned()), is_pending)
     }
 
-    /// The last epoch up to this one that has a reason for having no file.
+    /// The last epoch up to `until` with a reason for having no file.
     pub(crate) fn last_reason(&self, until: Epoch) -> Option<Epoch> {
         self.index.lock().reasons.range(..=until).next_back().map(|(epoch, _)| *epoch)
     }
 
     pub(crate) fn path(&self, epoch: Epoch, is_final: bool) -> PathBuf {
-        self.folder.join(format!("{:010}", epoch.get())).with_extension(if is_final { "" } else { OPEN })
+        self.dir.join(format!("{:010}", epoch.get())).with_extension(if is_final { "" } else { OPEN })
     }
 }
 
 /// Whether a file is damaged or gone, so that reading it again will not help.
 fn is_lost(error: &io::Error) -> bool {
-    is_damage(error) || error.kind() == ErrorKind::NotFound
+    is_corrupt(error) || error.kind() == ErrorKind::NotFound
 }
 
 impl Index {
-    fn note(&mut self, epoch: Epoch, sums: Sums) {
+    fn update_newest(&mut self, epoch: Epoch, sums: Sums) {
         if self.newest.as_ref().is_none_or(|(newest, _)| *newest <= epoch) {
             self.newest = Some((epoch, sums));
         }

@@ -1,26 +1,28 @@
-//! Which branch counts, and the blocks of an epoch on it.
+//! Selects the trusted branch and lists its blocks.
 //!
-//! A node answers 404 for an empty slot, and also for a block from before its checkpoint. So slots are empty only where a block's parent is older.
+//! A beacon node returns 404 both for an empty slot and for a block before its checkpoint, so only a block's
+//! parent link proves that slots are empty.
 
 use anyhow::{Context, ensure};
 use beacon::{BeaconNodes, BlockHeader, RewardSource};
 use futures::future::join_all;
 use types::{Root, Slot, ValidatorIndex};
 
-/// Empty slots in a row that are searched for the next block.
+/// Maximum number of slots searched for the next block.
 const SEARCHED_SLOTS: u64 = 128;
 /// In slots, of any preset.
 const SHORTEST_EPOCH: u64 = 8;
 
 /// The branch that duties follow, up to some slot.
 pub(crate) struct Branch {
-    /// Its last block before that slot.
+    /// Last block before that slot.
     pub last: Root,
-    /// The nodes that have it, in the order in which they are asked for rewards.
+    /// Beacon nodes on this branch, in the order in which they are queried.
     pub sources: Vec<RewardSource>,
 }
 
-/// The branch of the best node that as many agree with as must. A spare node is no judge while a better one fails to tell.
+/// Returns the branch of the best beacon node with enough agreement. If a better one fails, a spare does not
+/// replace it.
 pub(crate) async fn trusted(beacon: &BeaconNodes, slot: Slot) -> anyhow::Result<Branch> {
     let all = beacon.reward_sources()?;
     let told = join_all(all.iter().map(|source| last_before(source, slot))).await;
@@ -36,19 +38,19 @@ pub(crate) async fn trusted(beacon: &BeaconNodes, slot: Slot) -> anyhow::Result<
     anyhow::bail!("too few beacon nodes agree on the last block before slot {slot} (see beacon.agreement)")
 }
 
-/// Whether a checkpoint is on the node's branch, and no older than `last`, the last block before `end`.
-pub(crate) async fn settles(source: &RewardSource, checkpoint: Root, last: Root, end: Slot) -> bool {
+/// Whether `checkpoint` is on `source`'s branch and no older than `last`, the last block before `end`.
+pub(crate) async fn is_finalized_by(source: &RewardSource, checkpoint: Root, last: Root, end: Slot) -> bool {
     let Ok(Some(block)) = source.header(checkpoint.to_string()).await else { return false };
     (checkpoint == last || block.slot >= end)
         && source.header(block.slot.to_string()).await.is_ok_and(|at_slot| at_slot == Some(block))
 }
 
-/// The last block before `slot`, as a later block names it.
+/// The last block before `slot`: the next block's parent.
 pub(crate) async fn last_before(source: &RewardSource, slot: Slot) -> anyhow::Result<BlockHeader> {
     Ok(around(source, slot).await?[0])
 }
 
-/// That block, and the later one.
+/// The blocks around `slot`.
 pub(crate) async fn around(source: &RewardSource, slot: Slot) -> anyhow::Result<[BlockHeader; 2]> {
     let block = first_from(source, slot).await?;
     let parent = parent_of(source, &block).await?;
@@ -88,10 +90,11 @@ pub(crate) async fn since(
     Ok(blocks)
 }
 
-/// The block before this one.
+/// Fetches the parent header.
 pub(crate) async fn parent_of(source: &RewardSource, block: &BlockHeader) -> anyhow::Result<BlockHeader> {
     let parent = source.header(block.parent.to_string()).await?;
-    // Not every node stores the genesis block, and none begins at a checkpoint this early. Its state goes by its slot.
+    // Not every beacon node stores the genesis block, and no checkpoint is this early. Its state is found by
+    // slot.
     if parent.is_none() && (1..SHORTEST_EPOCH).contains(&block.slot.get()) {
         let (root, proposer) = (block.parent, ValidatorIndex(0));
         return Ok(BlockHeader { root, slot: Slot(0), parent: Root::ZERO, proposer, state: Root::ZERO });

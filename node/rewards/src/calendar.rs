@@ -1,4 +1,4 @@
-//! Epochs on the calendar. An epoch belongs to the day, in UTC, on which it begins.
+//! Maps epochs to days. An epoch belongs to the UTC day on which it begins.
 
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -10,14 +10,14 @@ use time::{Date, Month};
 
 const DAY_SECONDS: u64 = 86_400;
 
-/// When a chain's epochs are.
+/// A chain's timing settings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Times {
     /// The start of slot 0, in Unix seconds.
     pub genesis: u64,
-    /// The length of a slot.
+    /// Slot length in ms.
     pub slot_millis: u64,
-    /// The length of an epoch.
+    /// Epoch length in slots.
     pub slots_per_epoch: u64,
 }
 

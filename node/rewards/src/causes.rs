@@ -1,14 +1,14 @@
-//! What the ledger says about a reward that was not earned: why, and whom the committee waited for.
+//! Derives from the duty ledger why a reward was lost, and which operators were at fault.
 
 use duty::{FailureReason, Warning};
 use journal::{DutyRecord, DutyRole, Outcome};
 use types::{OperatorId, Round, SsvFork};
 
-/// This node has no record of the duty, and knows no reason for that: mostly it was down.
+/// No duty record and no known reason for that; usually this operator was down.
 const NO_RECORD: &str = "no_record";
 /// The record shows nothing wrong.
 const UNEXPLAINED: &str = "unexplained";
-/// The costliest first: a wrong target also loses the head.
+/// Costliest warning first: a wrong target also loses head.
 const WARNINGS: [Warning; 8] = [
     Warning::Reassigned,
     Warning::NotCanonical,
@@ -26,15 +26,15 @@ pub(crate) enum Absence {
     /// Its shares could not sign yet, as after a registration or a restore.
     Waiting,
     Liquidated,
-    /// From its cluster, as the first step of a move does.
+    /// Removed from its cluster, as when a move starts.
     Removed,
     Slashed,
-    /// This operator's share alone.
+    /// Only our share is unusable.
     ShareUnusable,
 }
 
 impl Absence {
-    /// Whether all its operators stop for it, so that a failed duty is nobody's fault.
+    /// Whether all of the validator's operators stop, so that none is at fault.
     pub(crate) const fn stops_all(self) -> bool {
         matches!(self, Self::Liquidated | Self::Removed)
     }
@@ -44,12 +44,12 @@ impl Absence {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Cause {
     pub name: String,
-    /// Who share the loss; nobody where the record does not tell.
+    /// Operators that share the loss; empty if unknown.
     pub operators: Vec<OperatorId>,
 }
 
 impl Cause {
-    /// Of a duty that has no record, or whose record does not count.
+    /// The cause for a duty without a usable duty record.
     pub(crate) fn absent(why: Option<Absence>) -> Self {
         let name = match why {
             None => NO_RECORD,
@@ -63,20 +63,24 @@ impl Cause {
     }
 
     pub(crate) fn of(record: &DutyRecord, fork: SsvFork) -> Self {
-        // What the others got into a block was not lost by this node's failure.
+        // If other operators got the duty included, our failure lost nothing.
         if let (Outcome::Failed, Some(reason), None) = (record.outcome, &record.reason, record.included) {
             let has_listened = reason != FailureReason::NodeStopped.name();
-            // A signature that was whole in the first round has waited for nobody, whoever else was absent.
+            // If the signature was complete in round 1, no absent operator delayed it.
             let was_whole = record.micros.post_quorum.is_some()
                 && record.micros.submit_start.is_some()
                 && record.round <= Some(Round(1));
             return Self {
                 name: reason.clone(),
-                operators: if has_listened && !was_whole { at_fault(record, fork) } else { Vec::new() },
+                operators: if has_listened && !was_whole {
+                    operators_at_fault(record, fork)
+                } else {
+                    Vec::new()
+                },
             };
         }
         let warning = WARNINGS.into_iter().find(|one| record.warnings.iter().any(|name| name == one.name()));
-        // Only the next slot's block pays for the head, and `included_late` is not said where there was none.
+        // The head reward needs a block in the next slot; without one, `included_late` is not set.
         let waited = record.included.is_some_and(|included| included.slot > record.slot.next());
         let warning = warning.or(waited.then_some(Warning::NoNextBlock));
         let may_be_late =
@@ -87,13 +91,14 @@ impl Cause {
         let was_held_up = may_be_late && record.round > Some(Round(1)) && !was_quick;
         Self {
             name: warning.map_or(UNEXPLAINED, Warning::name).to_owned(),
-            operators: if was_held_up { at_fault(record, fork) } else { Vec::new() },
+            operators: if was_held_up { operators_at_fault(record, fork) } else { Vec::new() },
         }
     }
 }
 
-/// Those whose part was missing or bad, be it a leader's proposal. A node that heard no other cannot tell their absence from its own.
-fn at_fault(record: &DutyRecord, fork: SsvFork) -> Vec<OperatorId> {
+/// Returns the operators whose message or proposal was missing or bad. Empty if we heard nobody: we may have
+/// been offline ourselves.
+fn operators_at_fault(record: &DutyRecord, fork: SsvFork) -> Vec<OperatorId> {
     let heard = &record.heard;
     if record.is_alone() {
         return Vec::new();
@@ -113,7 +118,8 @@ fn at_fault(record: &DutyRecord, fork: SsvFork) -> Vec<OperatorId> {
     record.operators.iter().copied().filter(|one| is_absent(one) || leaders.contains(one)).collect()
 }
 
-/// The rounds whose leader could have brought a proposal through and did not. The first and the reported one are looked at.
+/// Returns the rounds whose leader could have proposed but did not. Only the first and the reported round are
+/// checked.
 fn idle_rounds(record: &DutyRecord, quorum: usize) -> [Option<Round>; 2] {
     let (heard, is_block) = (&record.heard, record.role == DutyRole::Proposer);
     let is_about_consensus = record.reason.as_deref().is_none_or(|reason| {
@@ -126,7 +132,7 @@ fn idle_rounds(record: &DutyRecord, quorum: usize) -> [Option<Round>; 2] {
     let none_proposed = record.micros.proposal.is_none()
         && [&heard.proposals, &heard.prepares, &heard.commits].iter().all(|times| times.is_empty());
     let later = heard.round.filter(|round| *round > Round(1));
-    // Only a block's RANDAO shows that a quorum was there in the first round already.
+    // Only a proposal's RANDAO signatures prove that round 1 had a quorum.
     let first = (none_proposed || (is_block && later.is_some())).then_some(Round(1));
     [first, later.filter(|_| none_proposed && heard.round_changes.len() >= quorum)]
 }

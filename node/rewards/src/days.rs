@@ -1,10 +1,10 @@
-//! The sums by day, which outlive the epochs' files: a file for each day, with a line of JSON for its clusters and their blocks, and one
-//! for their validators.
+//! Daily sums, which outlive the epoch files: one file per day, with a JSON line for its clusters and their
+//! blocks, and one for their validators.
 //!
-//! A file names the epochs that are in it, and is replaced in one step. So whoever adds or reads an epoch can tell whether it is counted,
-//! whatever crashed or was restored before.
+//! A file lists the epochs it contains and is replaced atomically, so readers and writers can tell whether an
+//! epoch is counted, even after a crash or a restore.
 //!
-//! **Bound**: [`KEEP_DAYS`] files. Of those with validators [`VALIDATOR_BYTES`] are kept; older ones lose their second line.
+//! **Bound**: [`KEEP_DAYS`] files. Beyond [`VALIDATOR_BYTES`], older files lose their line of validators.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
@@ -19,28 +19,29 @@ use types::{Address, Epoch};
 
 use crate::books::Books;
 use crate::calendar::{Day, Times};
-use crate::file::{Cluster, MissedPayloads, Packed, Validators, line, pack, unpack};
+use crate::file::{Cluster, MissedPayloads, Packed, Validators, pack, read_json_line, unpack};
 use crate::sums::{Part, Parts, Sums, Tally};
 
-/// The folder of the sums by day, in a data directory and in a backup.
+/// Directory of the daily sums, in a data directory or a backup.
 pub const DAYS_FOLDER: &str = "rewards-by-day";
-/// Holds the [`Times`], which otherwise only a beacon node tells.
+/// File that caches the [`Times`] learnt from a beacon node.
 pub(crate) const TIMES: &str = "chain.json";
-/// Eleven years: ten after the end of the first.
+/// Eleven years: a year's sums, plus ten years.
 const KEEP_DAYS: usize = 4_018;
-/// Some two years of 3,000 validators.
+/// Holds 2 years of 3,000 validators.
 pub(crate) const VALIDATOR_BYTES: u64 = 256 << 20;
 
-/// The first line.
+/// File's line 1.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Head {
     pub epochs: BTreeSet<u64>,
-    /// How many of them lost their own file before they were final.
+    /// Number of epochs whose file was pruned before finality.
     pub open: u64,
     pub clusters: Vec<Cluster>,
 }
 
-/// A validator's index; the known, unchecked and unknown epochs of the whole and of each part; and its amounts.
+/// A validator's index; the known, unchecked and unknown epochs of the whole and of each part; and its
+/// amounts.
 #[derive(Serialize, Deserialize)]
 struct Row(u64, [u64; 3], [[u64; 3]; 4], Option<Packed>, Option<Box<MissedPayloads>>, Option<Wei>);
 
@@ -60,23 +61,23 @@ impl Row {
     }
 }
 
-type Sheet = (Cluster, BTreeMap<u64, Sums>);
+type ClusterSums = (Cluster, BTreeMap<u64, Sums>);
 
 /// A day to which epochs are being added.
 #[derive(Default)]
-pub(crate) struct Draft {
+pub(crate) struct DayBuilder {
     epochs: BTreeSet<u64>,
     open: u64,
-    clusters: BTreeMap<(Address, Vec<u64>), Sheet>,
+    clusters: BTreeMap<(Address, Vec<u64>), ClusterSums>,
     lacks_validators: bool,
 }
 
-impl Draft {
+impl DayBuilder {
     pub(crate) fn has(&self, epoch: u64) -> bool {
         self.epochs.contains(&epoch)
     }
 
-    /// Adds epochs that it does not have.
+    /// Adds epochs not yet in the draft.
     pub(crate) fn add(&mut self, head: Head, validators: Option<Validators>) {
         self.epochs.extend(head.epochs);
         self.open = self.open.saturating_add(head.open);
@@ -106,27 +107,27 @@ impl Draft {
     }
 }
 
-/// Whether a file is there and says something else than it should.
-pub(crate) fn is_damage(error: &io::Error) -> bool {
+/// Whether the error means that a file is corrupt or truncated.
+pub(crate) fn is_corrupt(error: &io::Error) -> bool {
     [ErrorKind::InvalidData, ErrorKind::UnexpectedEof].contains(&error.kind())
 }
 
-/// The names in a folder; none if there is no such folder. Blocks.
-pub(crate) fn names(folder: &Path) -> io::Result<Vec<String>> {
-    let entries = match fs::read_dir(folder) {
+/// Lists a directory's file names; empty if missing. Blocking.
+pub(crate) fn file_names(dir: &Path) -> io::Result<Vec<String>> {
+    let entries = match fs::read_dir(dir) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
         entries => entries?,
     };
     entries.map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned())).collect()
 }
 
-/// Writes a file in one step, and leaves no draft if that fails. Blocks.
+/// Replaces a file atomically; cleans up on failure. Blocking.
 pub(crate) fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
     files::create_folder(&files::folder_of(path)).map_err(io::Error::other)?;
     files::replace(path, bytes).inspect_err(|_| drop(fs::remove_file(path.with_added_extension("new"))))
 }
 
-/// The folder. Every method blocks.
+/// Daily files. All methods block.
 #[derive(Clone)]
 pub(crate) struct Days(PathBuf);
 
@@ -140,21 +141,21 @@ impl Days {
     }
 
     pub(crate) fn list(&self) -> io::Result<BTreeSet<Day>> {
-        Ok(names(&self.0)?.iter().filter_map(|name| name.parse().ok()).collect())
+        Ok(file_names(&self.0)?.iter().filter_map(|name| name.parse().ok()).collect())
     }
 
     pub(crate) fn times(&self) -> Option<Times> {
-        line(&mut BufReader::new(File::open(self.0.join(TIMES)).ok()?)).ok()
+        read_json_line(&mut BufReader::new(File::open(self.0.join(TIMES)).ok()?)).ok()
     }
 
-    pub(crate) fn note_times(&self, times: Times) -> io::Result<()> {
+    pub(crate) fn store_times(&self, times: Times) -> io::Result<()> {
         if self.times() == Some(times) {
             return Ok(());
         }
         replace(&self.0.join(TIMES), &serde_json::to_vec(&times)?)
     }
 
-    /// A day without a file has no epochs. Its validators are missing if they are not wanted, or no longer kept.
+    /// Reads a day; empty if it has no file. The validators are `None` if not requested or no longer kept.
     pub(crate) fn read(&self, day: Day, with_validators: bool) -> io::Result<(Head, Option<Validators>)> {
         let mut file = match File::open(self.path(day)) {
             Err(error) if error.kind() == ErrorKind::NotFound => {
@@ -162,29 +163,29 @@ impl Days {
             }
             file => BufReader::new(file?),
         };
-        let head: Head = line(&mut file)?;
+        let head: Head = read_json_line(&mut file)?;
         if !with_validators || file.fill_buf()?.is_empty() {
             return Ok((head, None));
         }
-        let rows: Vec<Vec<Row>> = line(&mut file)?;
+        let rows: Vec<Vec<Row>> = read_json_line(&mut file)?;
         if rows.len() < head.clusters.len() {
             return Err(ErrorKind::UnexpectedEof.into());
         }
         Ok((head, Some(rows.into_iter().map(|rows| rows.into_iter().map(Row::sums).collect()).collect())))
     }
 
-    pub(crate) fn draft(&self, day: Day) -> io::Result<Draft> {
-        let ((head, validators), mut draft) = (self.read(day, true)?, Draft::default());
+    pub(crate) fn draft(&self, day: Day) -> io::Result<DayBuilder> {
+        let ((head, validators), mut draft) = (self.read(day, true)?, DayBuilder::default());
         draft.add(head, validators);
         Ok(draft)
     }
 
-    /// Moves a damaged file out of the way, in place of an earlier one.
+    /// Renames a damaged file, replacing any earlier such file.
     pub(crate) fn set_aside(&self, day: Day) -> io::Result<()> {
         fs::rename(self.path(day), self.0.join("damaged"))
     }
 
-    /// Keeps the folder within its bounds.
+    /// Enforces the count and size limits.
     pub(crate) fn prune(&self, mut validator_bytes: u64) -> io::Result<()> {
         for (newer, day) in self.list()?.into_iter().rev().enumerate() {
             let path = self.path(day);
@@ -209,10 +210,11 @@ impl Days {
     }
 }
 
-/// Brings the sums by day of an unpacked backup into a stopped node's data directory, on the same file system. Blocks.
+/// Restores an unpacked backup's daily sums into a stopped node's data directory, on the same file system.
+/// Blocking.
 ///
-/// Where both have a day, the backup's sums are joined with those here if they share no epoch. Otherwise those are kept that count more
-/// epochs together with the epochs' own files, which the next start adds.
+/// If both have a day, the sums are merged if they share no epoch. Otherwise the version that covers more
+/// epochs is kept, counting the epoch files that the next startup adds.
 ///
 /// # Errors
 /// A file cannot be read or written.
@@ -220,7 +222,7 @@ pub fn restore_days(backup: &Path, data_dir: &Path) -> io::Result<()> {
     let (saved, here) = (Days::in_data_dir(backup), Days::in_data_dir(data_dir));
     files::create_folder(&here.0).map_err(io::Error::other)?;
     if let Some(times) = saved.times().filter(|_| here.times().is_none()) {
-        here.note_times(times)?;
+        here.store_times(times)?;
     }
     let stored = Books::open(data_dir)?.stored()?;
     let only_in =
@@ -228,14 +230,14 @@ pub fn restore_days(backup: &Path, data_dir: &Path) -> io::Result<()> {
     for day in saved.list()? {
         let (head, validators) = saved.read(day, true)?;
         let mut draft = match here.draft(day) {
-            Err(error) if is_damage(&error) => Draft::default(),
+            Err(error) if is_corrupt(&error) => DayBuilder::default(),
             draft => draft?,
         };
         if !draft.epochs.is_disjoint(&head.epochs) {
             if only_in(&draft.epochs) >= only_in(&head.epochs) {
                 continue;
             }
-            draft = Draft::default();
+            draft = DayBuilder::default();
         }
         draft.add(head, validators);
         replace(&here.path(day), &draft.encode()?)?;

@@ -1,4 +1,4 @@
-//! What goes into the books: each validator's epoch, part by part.
+//! The stored rewards of each validator in an epoch, part by part.
 
 use std::collections::BTreeMap;
 
@@ -11,13 +11,13 @@ use crate::sums::{Amounts, BlockRewards, Part, Parts, Payloads, State, Sums, Tal
 /// A number, and how far it can be trusted.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Figure<T> {
-    /// It agrees with the change of a balance.
+    /// The number matches a balance change.
     Known(T),
-    /// It was reported and can be, but there was nothing to compare it with.
+    /// Reported and plausible, but there was no balance to compare it with.
     Unchecked(T),
-    /// Why there is no number, with the name of the client.
+    /// No number. Holds the reason, with the client's name.
     Unknown(String),
-    /// Why there is no number: the balances contradict what was reported. The books store it as `Unknown`.
+    /// The balances contradict the reported number. Holds the reason; stored as `Unknown`.
     Contradicted(String),
 }
 
@@ -42,7 +42,7 @@ impl<T: Copy> Figure<T> {
     }
 }
 
-/// What could have been earned. It covers only the parts that have a number, so that the causes add up to the loss.
+/// Ideal rewards and losses. Covers only the parts that have a number, so that the causes add up to the loss.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Estimates {
     pub ideal: i64,
@@ -52,7 +52,7 @@ pub(crate) struct Estimates {
     pub missed_payloads_by_operator: BTreeMap<u64, Payloads>,
 }
 
-/// One validator in one epoch.
+/// A validator's epoch record.
 #[derive(Debug, Clone)]
 pub(crate) struct Entry {
     pub index: u64,
@@ -95,7 +95,7 @@ impl Entry {
         Sums::of_states(states, gwei, self.received.value().map(Wei))
     }
 
-    /// Why each of its unknown parts is.
+    /// The reason for each unknown part.
     pub(crate) fn reasons(&self) -> impl Iterator<Item = (Part, &str)> {
         let whys =
             [self.attestations.why(), self.sync_committee.why(), self.blocks.why(), self.received.why()];
@@ -104,19 +104,18 @@ impl Entry {
 }
 
 impl Sums {
-    /// Those of one validator in one epoch, with the states in the order of [`Part::ALL`].
+    /// Sums of one validator in one epoch; `states` is in the order of [`Part::ALL`].
     pub(crate) fn of_states(states: [State; 4], gwei: Option<Amounts>, received_wei: Option<Wei>) -> Self {
         let whole = Tally::of_one(states[0].max(states[1]).max(states[2]));
         Self::of_tallies(whole, Parts::of(states.map(Tally::of_one)), gwei, received_wei)
     }
 }
 
-/// An epoch.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Account {
-    /// The last block that it depends on.
+pub(crate) struct EpochRecord {
+    /// Last block the rewards depend on.
     pub closing: Root,
     pub entries: Vec<Entry>,
-    /// The blocks whose payment is still looked for.
+    /// Blocks whose payment lookup is pending.
     pub claims: Vec<Claim>,
 }

@@ -1,6 +1,7 @@
 //! An epoch's file: a line of JSON for its clusters, and one for their validators.
 //!
-//! Files from before figures were checked have no states. Their numbers are read as unchecked, and what their blocks paid as unknown.
+//! Files from before figures were checked have no states. Their numbers are read as unchecked, and what their
+//! blocks paid as unknown.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -11,21 +12,21 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use types::{Address, Root};
 
-use crate::entry::{Account, Entry, Estimates, Figure};
+use crate::entry::{Entry, EpochRecord, Estimates, Figure};
 use crate::findings;
 use crate::payments::Claim;
 use crate::sums::{Amounts, BlockRewards, Part, Parts, Payloads, State, Sums, Tally, UnknownPart};
 
-/// Ten times a line of 130,000 validators that all lost something.
+/// Bytes: ten times a line of 130,000 validators with losses.
 const MAX_LINE: u64 = 128 << 20;
 /// Reasons that are kept for each part of an epoch.
 const MAX_REASONS: usize = 3;
 const NOT_RECORDED: &str = "not recorded by the version that read this epoch";
 
-/// The first line.
+/// File's line 1.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Summary {
-    /// The last block that it depends on.
+    /// Last block the rewards depend on.
     pub closing: Root,
     pub clusters: Vec<Cluster>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -53,10 +54,11 @@ fn read_sums<'de, D: Deserializer<'de>>(file: D) -> Result<Sums, D::Error> {
     Ok(Sums::of_tallies(Tally { known, unchecked, unknown }, parts, gwei, received_wei))
 }
 
-/// For each cluster of a first line, its validators by index.
+/// Each cluster's validators, as (index, sums) pairs.
 pub(crate) type Validators = Vec<Vec<(u64, Sums)>>;
 
-/// A validator's index, amounts and states, without the names of fields: there may be 130,000 of these in each epoch.
+/// A validator's index, amounts and states, without the names of fields: there may be 130,000 of these in
+/// each epoch.
 #[derive(Debug, Serialize, Deserialize)]
 struct Row(
     u64,
@@ -70,7 +72,7 @@ struct Row(
     Option<Wei>,
 );
 
-/// Attestations, sync committee, blocks, ideal; and the losses.
+/// Gwei (attestations, sync, blocks, ideal), then losses.
 pub(crate) type Packed = ([i64; 4], BTreeMap<String, i64>, BTreeMap<u64, i64>);
 /// By cause and by operator.
 pub(crate) type MissedPayloads = (BTreeMap<String, Payloads>, BTreeMap<u64, Payloads>);
@@ -134,7 +136,7 @@ impl Cluster {
         self.blocks.iter().filter(|one| one.missed_because.is_none()).map(|one| one.validator_index).collect()
     }
 
-    /// Gives states to the sums of a file that has none.
+    /// Fills in states for a file that predates them.
     fn add_states(&mut self) {
         let (unchecked, unknown) = (self.sums.known, self.sums.unknown);
         let paid = u64::try_from(self.proposers().len()).unwrap_or(u64::MAX).min(unchecked);
@@ -143,12 +145,12 @@ impl Cluster {
         (self.sums.checked, self.sums.unchecked) = (0, unchecked);
         self.sums.parts = Parts::of([told, told, told, payments]);
         self.sums.received_wei = (payments.unchecked > 0).then_some(Wei(0));
-        self.blocks.iter_mut().for_each(settle_states);
+        self.blocks.iter_mut().for_each(normalize_states);
     }
 }
 
-/// No state may claim more than its number does.
-fn settle_states(block: &mut BlockRewards) {
+/// Makes states consistent with the amounts.
+fn normalize_states(block: &mut BlockRewards) {
     if block.missed_because.is_some() {
         (block.received_wei, block.received_state) = (Some(Wei(0)), State::Known);
         block.reward_state = State::Unchecked;
@@ -161,8 +163,8 @@ fn settle_states(block: &mut BlockRewards) {
     }
 }
 
-/// The first line and the whole file of an account. `reasons` are earlier ones that still hold.
-pub(crate) fn encode(account: &Account, mut reasons: Vec<UnknownPart>) -> io::Result<(Summary, Vec<u8>)> {
+/// Encodes a record as (first line, whole file). `reasons` are earlier ones that still hold.
+pub(crate) fn encode(account: &EpochRecord, mut reasons: Vec<UnknownPart>) -> io::Result<(Summary, Vec<u8>)> {
     let mut clusters = BTreeMap::<_, (Cluster, Vec<Row>)>::new();
     for entry in &account.entries {
         let (cluster, rows) = clusters.entry((entry.owner, &entry.operators)).or_insert_with(|| {
@@ -186,16 +188,16 @@ pub(crate) fn encode(account: &Account, mut reasons: Vec<UnknownPart>) -> io::Re
     }
     reasons.sort_by_key(|one| one.part);
     let (mut clusters, rows): (Vec<_>, Vec<_>) = clusters.into_values().unzip();
-    clusters.iter_mut().flat_map(|cluster| &mut cluster.blocks).for_each(settle_states);
+    clusters.iter_mut().flat_map(|cluster| &mut cluster.blocks).for_each(normalize_states);
     let summary = Summary { closing: account.closing, clusters, reasons, claims: account.claims.clone() };
     let bytes = [serde_json::to_vec(&summary)?, serde_json::to_vec(&rows)?].join(&b'\n');
     Ok((summary, bytes))
 }
 
-/// Reads the first line, and the second if it is wanted. Blocks.
+/// Reads line 1, and line 2 if `with_validators`. Blocking.
 pub(crate) fn decode(file: File, with_validators: bool) -> io::Result<(Summary, Option<Validators>)> {
     let mut file = BufReader::new(file);
-    let mut summary: Summary = line(&mut file)?;
+    let mut summary: Summary = read_json_line(&mut file)?;
     let mut has_states = true;
     for cluster in summary.clusters.iter_mut().filter(|one| one.sums.parts == Parts::default()) {
         cluster.add_states();
@@ -207,7 +209,7 @@ pub(crate) fn decode(file: File, with_validators: bool) -> io::Result<(Summary, 
     if !with_validators {
         return Ok((summary, None));
     }
-    let rows: Vec<Vec<Row>> = line(&mut file)?;
+    let rows: Vec<Vec<Row>> = read_json_line(&mut file)?;
     if rows.len() < summary.clusters.len() {
         return Err(ErrorKind::UnexpectedEof.into());
     }
@@ -219,8 +221,8 @@ pub(crate) fn decode(file: File, with_validators: bool) -> io::Result<(Summary, 
     Ok((summary, Some(validators)))
 }
 
-/// The account that a file was made from. Each unknown figure gets the first reason of its part.
-pub(crate) fn account(summary: &Summary, validators: Validators) -> Account {
+/// Rebuilds the epoch record from its file. Unknown figures get their part's first reason.
+pub(crate) fn account(summary: &Summary, validators: Validators) -> EpochRecord {
     fn figure<T>(summary: &Summary, parts: &Parts, part: Part, value: T) -> Figure<T> {
         let why = || summary.reasons.iter().find(|one| one.part == part).map(|one| one.why.clone());
         match parts.get(part).state() {
@@ -257,10 +259,10 @@ pub(crate) fn account(summary: &Summary, validators: Validators) -> Account {
             });
         }
     }
-    Account { closing: summary.closing, entries, claims: summary.claims.clone() }
+    EpochRecord { closing: summary.closing, entries, claims: summary.claims.clone() }
 }
 
-pub(crate) fn line<T: DeserializeOwned>(file: &mut BufReader<File>) -> io::Result<T> {
+pub(crate) fn read_json_line<T: DeserializeOwned>(file: &mut BufReader<File>) -> io::Result<T> {
     let mut bytes = Vec::new();
     file.by_ref().take(MAX_LINE).read_until(b'\n', &mut bytes)?;
     Ok(serde_json::from_slice(&bytes)?)

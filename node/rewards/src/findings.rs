@@ -1,4 +1,4 @@
-//! What the chain says of our validators in one epoch, each part with how far it can be trusted.
+//! The rewards that the chain paid our validators in one epoch, each with its certainty.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -10,23 +10,23 @@ use types::{Root, Slot, ValidatorIndex};
 
 use crate::entry::Figure;
 
-/// Characters that are kept of a reason.
+/// Maximum characters in a reason.
 const MAX_REASON: usize = 400;
 
-/// A reason that is safe to print. It never has a validator's own numbers, so that an epoch has few different ones.
+/// Makes a reason safe to print. Reasons omit per-validator numbers, so that an epoch has few distinct ones.
 pub(crate) fn reason(text: &impl Display) -> String {
     printable(&format!("{text:#}"), " ", MAX_REASON)
 }
 
-/// The reason where what one node reports is not what the balances show.
-pub(crate) fn mismatch(what: &str, reporter: &NodeName, balances: &NodeName) -> String {
+/// Reason for rewards that do not match the balance changes.
+pub(crate) fn mismatch_reason(what: &str, reporter: &NodeName, balances: &NodeName) -> String {
     reason(&format!(
         "balance mismatch: the {what} that {reporter} reports are not what the balances at {balances} show"
     ))
 }
 
-/// The reason where a node reports what no chain pays.
-pub(crate) fn impossible(what: &str, reporter: &NodeName) -> String {
+/// Reason for an amount the protocol cannot pay.
+pub(crate) fn impossible_reason(what: &str, reporter: &NodeName) -> String {
     reason(&format!("impossible amount: the protocol cannot pay the {what} that {reporter} reports"))
 }
 
@@ -46,7 +46,7 @@ impl<T> Figure<T> {
         self.as_ref().is_none()
     }
 
-    /// Another value that is as good as this one.
+    /// Wraps `value` in the same certainty state.
     pub(crate) fn with<U>(&self, value: U) -> Figure<U> {
         match self {
             Self::Known(_) => Figure::Known(value),
@@ -56,7 +56,7 @@ impl<T> Figure<T> {
         }
     }
 
-    /// Takes the other if that says more. A contradiction says more than a number that nobody could check.
+    /// Replaces `self` if `other` is more informative. `Contradicted` ranks above `Unchecked`.
     pub(crate) fn improve(&mut self, other: Self) {
         let rank = |figure: &Self| match figure {
             Self::Known(_) => 3,
@@ -72,39 +72,39 @@ impl<T> Figure<T> {
 
 /// What an attestation earned, in gwei.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Paid {
+pub(crate) struct AttestationPay {
     pub earned: i64,
-    /// An estimate of what it could have, if anything shows that.
+    /// Estimated reward for a perfect attestation, if known.
     pub ideal: Option<i64>,
 }
 
 /// What a member of the sync committee earned with all its seats, in gwei.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Synced {
+pub(crate) struct SyncReward {
     /// By the slot of the block that paid.
     pub by_slot: BTreeMap<Slot, i64>,
-    /// What one block pays it at most.
+    /// Maximum reward from one block.
     pub ideal: i64,
 }
 
-/// A whole epoch.
+/// Epoch rewards.
 #[derive(Debug, Clone)]
 pub(crate) struct Findings {
     /// The last block that the rewards depend on.
     pub closing: Root,
-    /// Of everybody who was to attest.
-    pub votes: BTreeMap<ValidatorIndex, Figure<Paid>>,
-    pub blocks: Blocks,
+    /// Rewards by expected attester.
+    pub votes: BTreeMap<ValidatorIndex, Figure<AttestationPay>>,
+    pub blocks: BlockFindings,
 }
 
 impl Findings {
-    /// Whether asking again may tell more.
+    /// Whether a retry could add figures.
     pub(crate) fn has_gaps(&self) -> bool {
         self.blocks.has_gaps() || self.votes.values().any(Figure::is_unknown)
     }
 
-    /// The better of each part, if both are of one branch.
-    pub(crate) fn or(mut self, earlier: &Self) -> Self {
+    /// Merges the best figures of the same branch.
+    pub(crate) fn merged_with(mut self, earlier: &Self) -> Self {
         if self.closing == earlier.closing {
             for (index, vote) in &mut self.votes {
                 if let Some(earlier) = earlier.votes.get(index) {
@@ -112,45 +112,45 @@ impl Findings {
                 }
             }
         }
-        Self { blocks: self.blocks.or(&earlier.blocks), ..self }
+        Self { blocks: self.blocks.merged_with(&earlier.blocks), ..self }
     }
 }
 
 /// What the blocks of an epoch paid.
 #[derive(Debug, Clone)]
-pub(crate) struct Blocks {
-    /// The last block up to the epoch's end.
+pub(crate) struct BlockFindings {
+    /// Last block up to the epoch's end.
     pub last: Root,
-    /// Whom this is about.
+    /// Our validators.
     pub own: BTreeSet<ValidatorIndex>,
-    /// The members of the sync committee, and those whose balance may say that they are.
-    pub sync: BTreeMap<ValidatorIndex, Figure<Synced>>,
-    /// How sure it is that all others got nothing from it.
+    /// Rewards of sync committee members, and of those whose balance suggests so.
+    pub sync: BTreeMap<ValidatorIndex, Figure<SyncReward>>,
+    /// Certainty that all others earned no sync rewards.
     pub not_in_sync: Figure<()>,
     /// All our blocks.
-    pub proposed: Vec<Proposed>,
-    /// Our empty slots, with the reward for a block near each.
+    pub proposed: Vec<ProposedBlock>,
+    /// Missed slots, each with a nearby block's reward.
     pub missed: Vec<(Slot, ValidatorIndex, Option<i64>)>,
-    /// Why there may be more of those.
+    /// Why `missed` may be partial.
     pub missed_unknown: Option<String>,
 }
 
-impl Blocks {
-    /// Whether asking again may tell more.
+impl BlockFindings {
+    /// Whether a retry could add figures.
     pub(crate) fn has_gaps(&self) -> bool {
         self.not_in_sync.is_unknown()
             || self.sync.values().any(Figure::is_unknown)
             || self.proposed.iter().any(|block| block.reward.is_unknown())
     }
 
-    /// The better of each part, if both are of one branch.
-    pub(crate) fn or(mut self, earlier: &Self) -> Self {
+    /// Merges the best figures of the same branch.
+    pub(crate) fn merged_with(mut self, earlier: &Self) -> Self {
         if self.last != earlier.last {
             return self;
         }
         let mut others = self.not_in_sync.clone();
         others.improve(earlier.not_in_sync.clone());
-        let (mut sync, nothing) = (BTreeMap::new(), others.with(Synced::default()));
+        let (mut sync, nothing) = (BTreeMap::new(), others.with(SyncReward::default()));
         for index in &self.own {
             let mut figure = self.sync_of(*index);
             if earlier.own.contains(index) {
@@ -176,18 +176,18 @@ impl Blocks {
         self
     }
 
-    fn sync_of(&self, index: ValidatorIndex) -> Figure<Synced> {
+    fn sync_of(&self, index: ValidatorIndex) -> Figure<SyncReward> {
         match self.sync.get(&index) {
             Some(figure) => figure.clone(),
-            None => self.not_in_sync.with(Synced::default()),
+            None => self.not_in_sync.with(SyncReward::default()),
         }
     }
 }
 
-/// The confirmed rewards for our blocks that began an epoch. They come with the transition before them; when their epoch has ended, a node would
-/// replay all of the one before to tell them again.
+/// Cache of confirmed rewards for our blocks that began an epoch. They are learnt at the epoch transition;
+/// later, a beacon node would have to replay the previous epoch.
 ///
-/// **Bound**: the newest 16.
+/// **Bound**: the newest 16 blocks.
 #[derive(Debug, Default)]
 pub(crate) struct FirstBlocks(Mutex<BTreeMap<(Slot, Root), i64>>);
 
@@ -207,12 +207,12 @@ impl FirstBlocks {
 
 /// A block of ours in the chain.
 #[derive(Debug, Clone)]
-pub(crate) struct Proposed {
+pub(crate) struct ProposedBlock {
     pub header: BlockHeader,
     /// In gwei.
     pub reward: Figure<i64>,
     /// Whether it has a bid in place of a payload.
     pub has_bid: bool,
-    /// `None` if no node gave the block.
+    /// `None` if the block fetch failed.
     pub payment: Option<Payment>,
 }

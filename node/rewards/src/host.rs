@@ -1,4 +1,4 @@
-//! What the books ask of the node that keeps them.
+//! What this crate needs from the running node.
 
 use beacon::{BeaconNodes, Validator};
 use journal::{DutyRecord, DutyRole};
@@ -17,7 +17,7 @@ pub trait Host: Send + Sync + 'static {
     /// Its network.
     fn network(&self) -> &NetworkRules;
 
-    /// When its chain's epochs are.
+    /// The chain's timing settings.
     fn times(&self) -> Times;
 
     /// Milliseconds since genesis.
@@ -26,7 +26,7 @@ pub trait Host: Send + Sync + 'static {
     /// The current slot.
     fn slot(&self) -> Slot;
 
-    /// Whether it has duties that a question could delay; an observer has none.
+    /// Whether requests could delay duties; an observer has none.
     fn has_duties(&self) -> bool;
 
     /// Whether it follows its validators yet.
@@ -35,25 +35,25 @@ pub trait Host: Send + Sync + 'static {
     /// Whether one of its validators proposes in a slot, if it knows.
     fn proposes(&self, slot: Slot) -> Option<bool>;
 
-    /// The records of a slot, as far as they can be read. Blocks.
+    /// Returns a slot's readable duty records. Blocking.
     fn duties(&self, slot: Slot) -> Vec<DutyRecord>;
 
     /// The duties of a slot whose shares could not sign yet.
     fn waiting_duties(&self, slot: Slot) -> Vec<(ValidatorIndex, DutyRole)>;
 
-    /// Who proposes in a slot, whoever's validator it is, if it knows.
+    /// The proposer of a slot, ours or not, if it is known.
     fn proposer(&self, slot: Slot) -> Option<ValidatorIndex>;
 
-    /// What its registry knows.
+    /// Returns registry data.
     ///
     /// # Errors
-    /// The registry has not been read since the start.
+    /// The registry has not been read since startup.
     fn history(&self) -> anyhow::Result<History>;
 
-    /// Whether it looks after a validator with this owner and these operators.
+    /// Whether the node tracks a validator with this owner and committee.
     fn is_selected(&self, set: &ValidatorSet, row: &ValidatorRow) -> bool;
 
-    /// What the beacon chain knows of the validators that have duties here, and perhaps of others.
+    /// Beacon chain status of the validators that have duties here, and perhaps of others.
     fn statuses(&self) -> SharedMap<PublicKeyBytes, Validator>;
 
     /// Its execution clients, in order of preference.

@@ -1,4 +1,5 @@
-//! Asks the beacon nodes what the chain paid in an epoch. Only the lack of a branch is an error: whatever else is missing is an unknown figure.
+//! Fetches an epoch's rewards from the beacon nodes. Only a missing branch is an error; any other missing
+//! data becomes an unknown figure.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,76 +10,77 @@ use types::{Epoch, Slot, ValidatorIndex};
 use crate::REWARDS_DELAY;
 use crate::branch::{self, Branch};
 use crate::entry::Figure;
-use crate::findings::{Blocks, Findings, FirstBlocks, Proposed, reason};
+use crate::findings::{BlockFindings, Findings, FirstBlocks, ProposedBlock, reason};
 use crate::nodes::{Failures, Nodes};
-use crate::pace::{Pace, Question};
+use crate::pace::{Pace, RequestKind};
 
-/// Epochs by which a node that duties need is asked to catch up: old states cost it minutes, if it has them.
+/// Epochs of catch-up allowed on a beacon node that duties need: old states cost it minutes, if it has them.
 pub(crate) const NEEDED_LOOK_BACK: u64 = 1;
 
-/// The questions about one epoch.
-pub(crate) struct Inquiry<'a> {
+/// Fetches one epoch's rewards.
+pub(crate) struct EpochQuery<'a> {
     pub epoch: Epoch,
     pub slots_per_epoch: u64,
-    /// Those that were to attest, in order.
+    /// Our expected attesters, sorted.
     pub voters: &'a [ValidatorIndex],
-    /// Those, and ours that have exited.
+    /// Our validators, even exited ones.
     pub own: &'a BTreeSet<ValidatorIndex>,
-    /// Who of ours was to propose, in the slots of which this node knows that by itself.
+    /// Our proposer, if any, for each slot whose duty is known without a request.
     pub proposers: &'a BTreeMap<Slot, Option<ValidatorIndex>>,
     pub pace: &'a Pace<'a>,
-    /// The same for all epochs.
+    /// Shared by all epochs.
     pub first_blocks: &'a FirstBlocks,
 }
 
-/// The first slot of the epoch that is so many later.
+/// The first slot of the epoch `epoch + later`.
 pub(crate) fn first_slot(epoch: Epoch, later: u64, slots_per_epoch: u64) -> Slot {
     Slot(epoch.get().saturating_add(later).saturating_mul(slots_per_epoch))
 }
 
-impl<'a> Inquiry<'a> {
-    /// What is known an epoch before the rest. By then its blocks are final, and a node may have dropped their states.
-    pub(crate) async fn blocks(&self, beacon: &BeaconNodes) -> anyhow::Result<Blocks> {
-        let (nodes, [last, _]) = self.nodes(beacon, 1, 0).await?;
+impl<'a> EpochQuery<'a> {
+    /// Fetches block rewards an epoch before the rest, since beacon nodes may drop the states of finalized
+    /// blocks.
+    pub(crate) async fn blocks(&self, beacon: &BeaconNodes) -> anyhow::Result<BlockFindings> {
+        let (nodes, [last, _]) = self.trusted_nodes(beacon, 1, 0).await?;
         let blocks = Box::pin(self.blocks_up_to(&nodes, last)).await?;
-        self.still(&nodes, 1, &last).await?;
+        self.ensure_no_reorg(&nodes, 1, &last).await?;
         Ok(blocks)
     }
 
-    /// All about an epoch that is `age` epochs older than the newest that can be known. What was learnt `earlier` of its blocks is used if they are
-    /// still the chain's.
+    /// Fetches all rewards of an epoch that is `age` epochs older than the newest available. Reuses the
+    /// `earlier` block rewards if still canonical.
     pub(crate) async fn findings(
         &self,
         beacon: &BeaconNodes,
         age: u64,
-        earlier: Option<&Blocks>,
+        earlier: Option<&BlockFindings>,
     ) -> anyhow::Result<Findings> {
-        let (nodes, [closing, after]) = self.nodes(beacon, REWARDS_DELAY, age).await?;
-        let [last, _] = self.around(&nodes, 1).await?;
-        // First, while the nodes have these states at hand.
+        let (nodes, [closing, after]) = self.trusted_nodes(beacon, REWARDS_DELAY, age).await?;
+        let [last, _] = self.blocks_around(&nodes, 1).await?;
+        // First, while the beacon nodes cache these states.
         let votes = Box::pin(nodes.attestations(self.epoch, self.voters, [&closing, &after])).await;
         let mut blocks = match earlier {
             Some(it) if it.last == last.root && it.own == *self.own && !it.has_gaps() => it.clone(),
-            Some(it) => Box::pin(self.blocks_up_to(&nodes, last)).await?.or(it),
+            Some(it) => Box::pin(self.blocks_up_to(&nodes, last)).await?.merged_with(it),
             None => Box::pin(self.blocks_up_to(&nodes, last)).await?,
         };
         if blocks.missed.iter().any(|(.., near)| near.is_none()) {
-            let estimate = estimate(&nodes, &closing).await;
+            let estimate = estimate_reward(&nodes, &closing).await;
             blocks.missed.iter_mut().for_each(|(.., near)| *near = near.or(estimate));
         }
-        self.still(&nodes, REWARDS_DELAY, &closing).await?;
+        self.ensure_no_reorg(&nodes, REWARDS_DELAY, &closing).await?;
         Ok(Findings { closing: closing.root, votes, blocks })
     }
 
-    /// Those that are on the trusted branch up to the epoch that is so many `later`, and the blocks around its start.
-    async fn nodes(
+    /// Returns the beacon nodes on the trusted branch up to `epoch + later`, and the blocks around its start.
+    async fn trusted_nodes(
         &self,
         beacon: &BeaconNodes,
         later: u64,
         age: u64,
     ) -> anyhow::Result<(Nodes<'a>, [BlockHeader; 2])> {
-        self.pace.turn().await;
-        let Branch { last, mut sources } = branch::trusted(beacon, self.start(later)).await?;
+        self.pace.wait_for_window().await;
+        let Branch { last, mut sources } = branch::trusted(beacon, self.epoch_start(later)).await?;
         let mut failures = Failures::default();
         sources.retain(|source| {
             let is_spared = age > NEEDED_LOOK_BACK && self.pace.is_needed(source);
@@ -97,17 +99,17 @@ impl<'a> Inquiry<'a> {
             first_blocks: self.first_blocks,
             slots_per_epoch: self.slots_per_epoch,
         };
-        let around = self.around(&nodes, later).await?;
+        let around = self.blocks_around(&nodes, later).await?;
         ensure!(around[0].root == last, "a reorg happened during the query");
         Ok((nodes, around))
     }
 
-    /// The last block before the epoch that is so many `later`, and the next.
-    async fn around(&self, nodes: &Nodes<'_>, later: u64) -> anyhow::Result<[BlockHeader; 2]> {
+    /// The last block before the epoch `epoch + later`, and the next block.
+    async fn blocks_around(&self, nodes: &Nodes<'_>, later: u64) -> anyhow::Result<[BlockHeader; 2]> {
         let mut failures = Failures::default();
         for source in nodes.sources.iter().rev() {
-            self.pace.turn().await;
-            match branch::around(source, self.start(later)).await {
+            self.pace.wait_for_window().await;
+            match branch::around(source, self.epoch_start(later)).await {
                 Ok(blocks) => return Ok(blocks),
                 Err(error) => failures.note(source, &error),
             }
@@ -115,12 +117,13 @@ impl<'a> Inquiry<'a> {
         Err(failures.error())
     }
 
-    /// Fails if a node has left the branch on which `last` is the last block before the epoch that is so many `later`, or none says that it has not.
-    async fn still(&self, nodes: &Nodes<'_>, later: u64, last: &BlockHeader) -> anyhow::Result<()> {
+    /// Checks that `last` is still the last block before the epoch `epoch + later`. Fails if a beacon node
+    /// disagrees, or if none responds.
+    async fn ensure_no_reorg(&self, nodes: &Nodes<'_>, later: u64, last: &BlockHeader) -> anyhow::Result<()> {
         let (mut failures, mut is_confirmed) = (Failures::default(), false);
         for source in &nodes.sources {
-            self.pace.turn().await;
-            match branch::last_before(source, self.start(later)).await {
+            self.pace.wait_for_window().await;
+            match branch::last_before(source, self.epoch_start(later)).await {
                 Ok(now) => {
                     ensure!(now.root == last.root, "a reorg happened during the query");
                     is_confirmed = true;
@@ -132,8 +135,8 @@ impl<'a> Inquiry<'a> {
         Ok(())
     }
 
-    async fn blocks_up_to(&self, nodes: &Nodes<'_>, last: BlockHeader) -> anyhow::Result<Blocks> {
-        let mut found = Blocks {
+    async fn blocks_up_to(&self, nodes: &Nodes<'_>, last: BlockHeader) -> anyhow::Result<BlockFindings> {
+        let mut found = BlockFindings {
             last: last.root,
             own: self.own.clone(),
             sync: BTreeMap::new(),
@@ -146,13 +149,13 @@ impl<'a> Inquiry<'a> {
             return Ok(found);
         }
         let blocks = self.headers(nodes, last).await?;
-        let mut pay = Box::pin(nodes.pay(&blocks, self.own, self.voters)).await;
+        let mut pay = Box::pin(nodes.block_pay(&blocks, self.own, self.voters)).await;
         (found.sync, found.not_in_sync) = (pay.sync, pay.not_in_sync);
         for header in &blocks {
             let Some(reward) = pay.rewards.remove(&header.slot) else { continue };
             let has_bid = nodes.sources.first().is_some_and(|source| source.has_bid(header.slot));
-            let payment = nodes.any(Question::Body, |source| source.payment(header)).await.ok();
-            found.proposed.push(Proposed { header: *header, reward, has_bid, payment });
+            let payment = nodes.any(RequestKind::Body, |source| source.payment(header)).await.ok();
+            found.proposed.push(ProposedBlock { header: *header, reward, has_bid, payment });
         }
         self.note_missed(nodes, &blocks, &mut found).await;
         Ok(found)
@@ -161,8 +164,8 @@ impl<'a> Inquiry<'a> {
     async fn headers(&self, nodes: &Nodes<'_>, last: BlockHeader) -> anyhow::Result<Vec<BlockHeader>> {
         let mut failures = Failures::default();
         for source in &nodes.sources {
-            self.pace.turn().await;
-            match branch::since(source, self.start(0), last).await {
+            self.pace.wait_for_window().await;
+            match branch::since(source, self.epoch_start(0), last).await {
                 Ok(blocks) => return Ok(blocks),
                 Err(error) => failures.note(source, &error),
             }
@@ -170,15 +173,17 @@ impl<'a> Inquiry<'a> {
         Err(failures.error())
     }
 
-    async fn note_missed(&self, nodes: &Nodes<'_>, blocks: &[BlockHeader], found: &mut Blocks) {
+    async fn note_missed(&self, nodes: &Nodes<'_>, blocks: &[BlockHeader], found: &mut BlockFindings) {
         // Slot 0 has the genesis block, which nobody proposed.
-        let mut empty: Vec<_> = (self.start(0).get().max(1)..self.start(1).get()).map(Slot).collect();
+        let mut empty: Vec<_> =
+            (self.epoch_start(0).get().max(1)..self.epoch_start(1).get()).map(Slot).collect();
         empty.retain(|slot| blocks.iter().all(|block| block.slot != *slot));
         if empty.is_empty() {
             return;
         }
-        // The chain's word counts before this node's, which may be of another branch, and lacks the slots in which it was down.
-        let told = nodes.any(Question::Proposers, |source| source.proposers(self.epoch)).await;
+        // Prefer the beacon node's proposers: our records may be of another branch, and lack the slots in
+        // which we were down.
+        let told = nodes.any(RequestKind::Proposers, |source| source.proposers(self.epoch)).await;
         for slot in empty {
             let of_chain = told.as_ref().ok().and_then(|told| told.get(&slot)).map(|index| Some(*index));
             let Some(proposer) = of_chain.or(self.proposers.get(&slot).copied()) else {
@@ -188,22 +193,22 @@ impl<'a> Inquiry<'a> {
                 continue;
             };
             let Some(proposer) = proposer.filter(|index| self.own.contains(index)) else { continue };
-            // Rather the block before: the one after a gap is paid for the gap's attestations too.
+            // Prefer the previous block: the one after a gap also earns the gap's attestations.
             let near = match blocks.iter().rfind(|block| block.slot < slot).or(blocks.last()) {
-                Some(near) => estimate(nodes, near).await,
+                Some(near) => estimate_reward(nodes, near).await,
                 None => None,
             };
             found.missed.push((slot, proposer, near));
         }
     }
 
-    fn start(&self, later: u64) -> Slot {
+    fn epoch_start(&self, later: u64) -> Slot {
         first_slot(self.epoch, later, self.slots_per_epoch)
     }
 }
 
-/// The reward for a block, to stand for that of a missed one.
-async fn estimate(nodes: &Nodes<'_>, block: &BlockHeader) -> Option<i64> {
-    let told = nodes.any(Question::Block, |source| source.block_reward(block)).await.ok();
-    told.filter(|gwei| (1..=crate::blocks::MOST_PER_BLOCK).contains(gwei))
+/// A block's reward, as the estimate for a missed one.
+async fn estimate_reward(nodes: &Nodes<'_>, block: &BlockHeader) -> Option<i64> {
+    let told = nodes.any(RequestKind::Block, |source| source.block_reward(block)).await.ok();
+    told.filter(|gwei| (1..=crate::blocks::MAX_BLOCK_REWARD).contains(gwei))
 }

@@ -1,4 +1,4 @@
-//! What is kept of an epoch's duty records, and which cause a loss gets from them.
+//! Summarizes an epoch's duty records, to find the cause of each loss.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -7,25 +7,25 @@ use journal::{BlockRecord, DutyRecord, DutyRole, Outcome};
 use types::{Slot, SsvFork, ValidatorIndex};
 
 use crate::causes::{Absence, Cause};
-use crate::roster::Subject;
+use crate::roster::CountedValidator;
 
 /// The duties of one epoch.
 pub(crate) struct Ledger {
     slots: Range<Slot>,
-    votes: BTreeMap<ValidatorIndex, Noted>,
-    sync: BTreeMap<(ValidatorIndex, Slot), Noted>,
-    proposals: BTreeMap<(Slot, ValidatorIndex), (Noted, BlockRecord)>,
+    votes: BTreeMap<ValidatorIndex, DutySummary>,
+    sync: BTreeMap<(ValidatorIndex, Slot), DutySummary>,
+    proposals: BTreeMap<(Slot, ValidatorIndex), (DutySummary, BlockRecord)>,
     /// The validators with a record in the epoch.
     served: BTreeSet<ValidatorIndex>,
 }
 
-struct Noted {
+struct DutySummary {
     cause: Cause,
-    /// Its slot, if nothing came of it.
+    /// The duty's slot, if it failed.
     failed_in: Option<Slot>,
 }
 
-impl Noted {
+impl DutySummary {
     fn of(record: &DutyRecord, fork: SsvFork) -> Self {
         let has_failed = record.outcome == Outcome::Failed && record.included.is_none();
         Self { cause: Cause::of(record, fork), failed_in: has_failed.then_some(record.slot) }
@@ -37,7 +37,7 @@ impl Noted {
 }
 
 impl Ledger {
-    /// An empty one for the epoch of these slots.
+    /// Creates an empty ledger for an epoch.
     pub(crate) const fn of(slots: Range<Slot>) -> Self {
         Self {
             slots,
@@ -48,36 +48,38 @@ impl Ledger {
         }
     }
 
-    /// Takes the records of a slot. Of the one before the epoch only sync messages count: the epoch's first block pays for them.
-    pub(crate) fn take(&mut self, records: &[DutyRecord], fork: SsvFork) {
+    /// Adds a slot's duty records. From the slot before the epoch only sync messages count: the epoch's first
+    /// block pays them.
+    pub(crate) fn add_records(&mut self, records: &[DutyRecord], fork: SsvFork) {
         for record in records {
             let (index, slot) = (record.validator_index, record.slot);
             let is_of_epoch = self.slots.contains(&slot);
             self.served.extend(is_of_epoch.then_some(index));
             if record.role == DutyRole::SyncCommittee {
-                self.sync.insert((index, slot.next()), Noted::of(record, fork));
+                self.sync.insert((index, slot.next()), DutySummary::of(record, fork));
             } else if is_of_epoch && record.role == DutyRole::Proposer {
                 let block = record.block.as_deref().cloned().unwrap_or_default();
-                self.proposals.insert((slot, index), (Noted::of(record, fork), block));
-            // After a reorg a validator may have two; the one that a block holds counts.
+                self.proposals.insert((slot, index), (DutySummary::of(record, fork), block));
+            // After a reorg there may be two attestations; the included one counts.
             } else if is_of_epoch
                 && record.role == DutyRole::Attester
                 && (record.included.is_some() || !self.votes.contains_key(&index))
             {
-                self.votes.insert(index, Noted::of(record, fork));
+                self.votes.insert(index, DutySummary::of(record, fork));
             }
         }
     }
 
-    /// Takes the duties of a slot that have no record because their shares waited. Records say more, so they are taken first.
-    pub(crate) fn take_waiting(&mut self, slot: Slot, duties: &[(ValidatorIndex, DutyRole)]) {
+    /// Adds duties that have no record because their shares could not sign yet. Call it after adding the
+    /// records.
+    pub(crate) fn add_waiting(&mut self, slot: Slot, duties: &[(ValidatorIndex, DutyRole)]) {
         for (index, role) in duties {
             if *role == DutyRole::Proposer {
                 self.proposals
                     .entry((slot, *index))
-                    .or_insert_with(|| (Noted::waiting(), BlockRecord::default()));
+                    .or_insert_with(|| (DutySummary::waiting(), BlockRecord::default()));
             } else {
-                self.votes.entry(*index).or_insert_with(Noted::waiting);
+                self.votes.entry(*index).or_insert_with(DutySummary::waiting);
             }
         }
     }
@@ -95,24 +97,29 @@ impl Ledger {
         self.proposals.get(&(slot, index)).map(|(_, block)| block)
     }
 
-    /// Without a record, the slot of an attestation is not known.
-    pub(crate) fn of_attestation(&self, index: ValidatorIndex, subject: &Subject) -> Cause {
+    /// Cause of a loss; without a record the slot is unknown.
+    pub(crate) fn attestation_cause(&self, index: ValidatorIndex, subject: &CountedValidator) -> Cause {
         cause(self.votes.get(&index), subject, &self.slots)
     }
 
-    /// Of the sync message that the block of this slot pays for.
-    pub(crate) fn of_sync(&self, slot: Slot, index: ValidatorIndex, subject: &Subject) -> Cause {
+    /// Cause of a sync reward loss in this slot's block.
+    pub(crate) fn sync_cause(&self, slot: Slot, index: ValidatorIndex, subject: &CountedValidator) -> Cause {
         cause(self.sync.get(&(index, slot)), subject, &(slot.saturating_sub(1)..slot))
     }
 
-    pub(crate) fn of_proposal(&self, slot: Slot, index: ValidatorIndex, subject: &Subject) -> Cause {
+    pub(crate) fn proposal_cause(
+        &self,
+        slot: Slot,
+        index: ValidatorIndex,
+        subject: &CountedValidator,
+    ) -> Cause {
         cause(self.proposals.get(&(slot, index)).map(|(noted, _)| noted), subject, &(slot..slot.next()))
     }
 }
 
-fn cause(noted: Option<&Noted>, subject: &Subject, slots: &Range<Slot>) -> Cause {
-    let Some(Noted { cause, failed_in }) = noted else { return Cause::absent(subject.absence(slots)) };
-    // Operators learn of an event at different times, and the last one finds the others absent.
+fn cause(noted: Option<&DutySummary>, subject: &CountedValidator, slots: &Range<Slot>) -> Cause {
+    let Some(DutySummary { cause, failed_in }) = noted else { return Cause::absent(subject.absence(slots)) };
+    // Operators see an event at different times, so the last finds the others absent.
     let stopped =
         failed_in.and_then(|slot| subject.absence(&(slot..slot.next()))).filter(|why| why.stops_all());
     if stopped.is_some() { Cause::absent(stopped) } else { cause.clone() }

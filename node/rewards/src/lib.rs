@@ -1,11 +1,11 @@
-//! The accounts of what validators earned, an epoch at a time ([decision 0136](../../decisions/0136-rewards.md)).
+//! Records what validators earned, one epoch at a time ([decision 0136](../../decisions/0136-rewards.md)).
 //!
-//! `schedule` says which epoch, `pace` at which moment, `branch` which nodes count, `inquiry` asks those `nodes`,
-//! `attestations`, `sync` and `blocks` compare the answers with the `balances` and the protocol's `rates`, which gives the `findings`,
-//! `roster` says who is counted, `payments` asks the execution clients, `ledger` and `causes` read the duty records,
-//! `account` puts it all together, and `books` keeps the result: in `file` by epoch, in `days` for years.
-//! `range` reads them into the `sums` of an answer, which `table` prints. The node is asked through [`Host`].
-//! No duty waits for any of it, and no failure here ends the node.
+//! `schedule` picks the epoch, `pace` the moment and `branch` the beacon `nodes`, which `inquiry` queries.
+//! `attestations`, `sync` and `blocks` compare the responses with the `balances` and the protocol's `rates`,
+//! giving the `findings`. `roster` lists the validators, `payments` queries the execution clients, `ledger`
+//! and `causes` read the duty records, `account` combines it all, and `books` stores the result: in `file` by
+//! epoch, in `days` for years. `range` reads it into the `sums` of a response, which `table` prints. The node
+//! is accessed through [`Host`]. No duty waits for this crate, and no failure here stops the node.
 
 mod account;
 mod attestations;
@@ -48,5 +48,5 @@ pub use sums::{
 };
 pub use table::{RewardTable, ether, ether_of_wei};
 
-/// Epochs after which the rewards of one are known: its attestations count until the next has ended.
+/// Epochs until an epoch's rewards are known: its attestations count until the next has ended.
 pub const REWARDS_DELAY: u64 = 2;

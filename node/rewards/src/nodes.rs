@@ -1,4 +1,4 @@
-//! The beacon nodes that are on the trusted branch, and the questions that any of them may answer.
+//! The beacon nodes on the trusted branch, and requests that any of them can serve.
 
 use std::collections::BTreeMap;
 
@@ -7,19 +7,19 @@ use beacon::{BlockHeader, CallError, NodeName, RewardSource};
 use types::{Epoch, ValidatorIndex};
 
 use crate::findings::{FirstBlocks, reason};
-use crate::pace::{Pace, Question};
+use crate::pace::{Pace, RequestKind};
 use crate::rates::ether_of;
 
-/// Who is asked about an epoch.
+/// Beacon nodes to query.
 pub(crate) struct Nodes<'a> {
-    /// The one that duties need least is first.
+    /// Least needed for duties first.
     pub sources: Vec<RewardSource>,
     pub pace: &'a Pace<'a>,
     pub first_blocks: &'a FirstBlocks,
     pub slots_per_epoch: u64,
 }
 
-/// Why each node gave no answer.
+/// Each beacon node's error.
 #[derive(Debug, Default)]
 pub(crate) struct Failures(BTreeMap<NodeName, String>);
 
@@ -28,7 +28,7 @@ impl Failures {
         self.0.entry(source.name().clone()).or_insert_with(|| format!("{why:#}"));
     }
 
-    /// The reason for what is missing.
+    /// Explains why `what` is missing.
     pub(crate) fn reason(&self, what: &str) -> String {
         reason(&format!("{what}: {}", self.error()))
     }
@@ -40,10 +40,10 @@ impl Failures {
 }
 
 impl Nodes<'_> {
-    /// The answer of the first node that has one.
+    /// Returns the first successful response.
     pub(crate) async fn any<'s, T, F: Future<Output = Result<T, CallError>>>(
         &'s self,
-        question: Question,
+        question: RequestKind,
         ask: impl Fn(&'s RewardSource) -> F,
     ) -> anyhow::Result<T> {
         let mut failures = Failures::default();
@@ -56,15 +56,16 @@ impl Nodes<'_> {
         Err(failures.error())
     }
 
-    /// The effective balances after a block in whole ether, as far as they are told. The head's will do, as they only go into estimates.
-    pub(crate) async fn ethers(
+    /// Returns the available effective balances after a block, in whole ETH. Falls back to the head's, as
+    /// they only feed estimates.
+    pub(crate) async fn effective_balances(
         &self,
         block: &BlockHeader,
         validators: &[ValidatorIndex],
     ) -> BTreeMap<ValidatorIndex, i64> {
-        let mut stakes = self.any(Question::Stakes, |source| source.stakes(block, validators)).await;
+        let mut stakes = self.any(RequestKind::Stakes, |source| source.stakes(block, validators)).await;
         if stakes.is_err() {
-            stakes = self.any(Question::Stakes, |source| source.stakes_at_head(validators)).await;
+            stakes = self.any(RequestKind::Stakes, |source| source.stakes_at_head(validators)).await;
         }
         let all = stakes.unwrap_or_default().into_iter();
         all.filter_map(|(index, stake)| Some((index, ether_of(stake.effective_balance)?))).collect()

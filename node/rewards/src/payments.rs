@@ -1,6 +1,8 @@
-//! What our blocks paid their owners' fee recipients, from the execution clients ([decision 0159](../../decisions/0159-whole-books.md)).
+//! Looks up what our blocks paid their owners' fee recipients ([decision
+//! 0159](../../decisions/0159-whole-books.md)).
 //!
-//! **Bound**: five requests to a client for a block, and for a bid two more for each block that is searched, [`SEARCHED_EPOCHS`] epochs' worth at most.
+//! **Bound**: five requests per execution client and block; for a bid, two more per block searched, over at
+//! most [`SEARCHED_EPOCHS`] epochs.
 
 mod retries;
 mod tally;
@@ -24,11 +26,11 @@ use crate::Times;
 use crate::entry::Figure;
 use crate::pace::Pace;
 
-/// For one request: short enough for a second client to have its turn within a slot.
+/// Per request: short enough to try a second execution client within a slot.
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// The bid of a withheld payload is paid when the next epoch has ended.
 const SEARCHED_EPOCHS: u64 = 3;
-/// Marks a builder's index in a withdrawal.
+/// Flags a builder's index in a withdrawal.
 const BUILDER_INDEX_FLAG: u64 = 1 << 40;
 
 /// A block of ours whose payment is to be looked up. It is stored with its epoch until that has succeeded.
@@ -46,18 +48,18 @@ pub(crate) struct Claim {
     pub payload: Option<Payload>,
 }
 
-/// The accounts that a block may pay.
+/// A block's valid fee recipients.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Owed {
-    /// The owner's fee recipient, then those that it had shortly before.
+    /// The owner's fee recipient, then its recent earlier ones.
     pub accounts: Vec<Address>,
-    /// Whether there can be no other.
+    /// Whether the list is complete.
     pub is_certain: bool,
 }
 
 impl Owed {
-    /// Most that are kept: an owner can name a new one in every transaction.
-    const MOST: usize = 16;
+    /// Limit on recipients: an owner can set a new one in every transaction.
+    const MAX_ACCOUNTS: usize = 16;
 
     pub(crate) fn new(all: Vec<Address>, is_certain: bool) -> Self {
         let mut accounts = Vec::new();
@@ -65,7 +67,7 @@ impl Owed {
             if accounts.contains(&account) {
                 continue;
             }
-            if accounts.len() == Self::MOST {
+            if accounts.len() == Self::MAX_ACCOUNTS {
                 return Self { accounts, is_certain: false };
             }
             accounts.push(account);
@@ -73,7 +75,7 @@ impl Owed {
         Self { accounts, is_certain }
     }
 
-    /// What two sources know together.
+    /// Merges two recipient lists.
     pub(crate) fn and(self, other: &Self) -> Self {
         let is_certain = self.is_certain || other.is_certain;
         Self::new([self.accounts, other.accounts.clone()].concat(), is_certain)
@@ -84,12 +86,12 @@ impl Owed {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Payload {
     hash: Root,
-    /// From Gloas on, where a payload may be withheld: the block that it builds on.
+    /// Parent hash; set from Gloas on, where a payload may be withheld.
     parent: Option<Root>,
     bid: Option<Bid>,
 }
 
-/// What the protocol withdraws from a builder's stake.
+/// A bid, which is paid from the builder's stake.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 struct Bid {
     builder: u64,
@@ -115,15 +117,14 @@ impl Payload {
     }
 }
 
-/// What arrived for a block, in wei.
+/// A block's payment, in wei.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Received {
     pub wei: Figure<u128>,
-    /// The owner's account at which it arrived, or should have.
+    /// The fee recipient that got it, or should have.
     pub account: Address,
 }
 
-/// Who is asked.
 pub(crate) struct Payments<'a> {
     pub beacon: &'a BeaconNodes,
     pub urls: Vec<Url>,
@@ -132,13 +133,14 @@ pub(crate) struct Payments<'a> {
 }
 
 impl Payments<'_> {
-    /// Asks one execution client after the other until the payment is known. An error is worth another try; an unknown amount is not.
+    /// Tries each execution client until the payment is known. An error is worth a retry; an unknown amount
+    /// is not.
     async fn received(&self, claim: &Claim) -> anyhow::Result<Received> {
         let payload = match claim.payload {
             Some(payload) => payload,
             None => self.payload(claim.root).await?,
         };
-        of_any(&Clients::new(&self.urls, TIMEOUT), self.times, claim, payload).await
+        query_clients(&Clients::new(&self.urls, TIMEOUT), self.times, claim, payload).await
     }
 
     async fn payload(&self, root: Root) -> anyhow::Result<Payload> {
@@ -153,7 +155,7 @@ impl Payments<'_> {
     }
 }
 
-async fn of_any(
+async fn query_clients(
     clients: &Clients,
     times: Times,
     claim: &Claim,
@@ -164,13 +166,13 @@ async fn of_any(
         let name = clients.name(place);
         let answer = async {
             let mut reading =
-                Reading { client: clients.connect(place).await?, times, claim, has_balances: true };
+                PaymentLookup { client: clients.connect(place).await?, times, claim, has_balances: true };
             let received = reading.received(payload).await?;
             anyhow::Ok((reading.has_balances, received))
         };
         match answer.await {
             Ok((_, known @ Received { wei: Figure::Known(_), .. })) => return Ok(known),
-            // What balances contradict is not made good by a client that has none.
+            // Prefer a result checked against balances, even if it is unknown.
             Ok((has_balances, mut received)) if best.as_ref().is_none_or(|(had, _)| has_balances && !had) => {
                 if let Figure::Unknown(why) = &received.wei {
                     received.wei = Figure::Unknown(format!("{name}: {why}"));
@@ -185,15 +187,15 @@ async fn of_any(
         .with_context(|| format!("no execution client has the payment: {}", failures.join("; ")))
 }
 
-/// The questions to one client about one block.
-struct Reading<'a> {
+/// One payment lookup on one client.
+struct PaymentLookup<'a> {
     client: Client,
     times: Times,
     claim: &'a Claim,
     has_balances: bool,
 }
 
-impl Reading<'_> {
+impl PaymentLookup<'_> {
     async fn received(&mut self, Payload { hash, parent, bid }: Payload) -> anyhow::Result<Received> {
         let Owed { accounts, is_certain } = &self.claim.owed;
         let mut account = *accounts.first().context("no fee recipient")?;
@@ -227,7 +229,7 @@ impl Reading<'_> {
         Ok(Received { wei, account })
     }
 
-    /// The withdrawal for a bid. `child` is the number of the first block that is not older than the bid.
+    /// Finds the withdrawal that pays a bid, from block number `child`, the first not older than the bid.
     async fn withdrawn(&mut self, bid: Bid, child: u64, is_revealed: bool) -> anyhow::Result<Figure<u128>> {
         let (slot, slots_per_epoch) = (self.claim.slot, self.times.slots_per_epoch);
         let late = Slot((slot.get() / slots_per_epoch).saturating_add(2).saturating_mul(slots_per_epoch));
@@ -248,7 +250,7 @@ impl Reading<'_> {
                 return Ok(tally::withdrawn(&block, bid.to, balances, bid.gwei));
             }
         }
-        // Nothing is due for a withheld payload whose block too few have attested to.
+        // Nothing is due for a withheld payload whose block got too few attestations.
         Ok(if is_revealed {
             Figure::Unknown("no withdrawal pays the bid".into())
         } else {
@@ -286,7 +288,7 @@ impl Reading<'_> {
     }
 }
 
-/// As sure as its least sure part.
+/// Sums with the lowest certainty.
 pub(crate) fn sum<T: Default>(parts: impl IntoIterator<Item = Figure<T>>, add: fn(T, T) -> T) -> Figure<T> {
     parts.into_iter().fold(Figure::Known(T::default()), |all, one| match (all, one) {
         (unknown @ (Figure::Unknown(_) | Figure::Contradicted(_)), _)

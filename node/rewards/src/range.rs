@@ -1,7 +1,7 @@
-//! Reading the books: a range of epochs, by epoch or by day.
+//! Reads stored rewards for a range, by epoch or by day.
 //!
-//! **Bound**: an answer has [`MAX_EPOCHS`] rows of epochs at most, and takes no further epoch or day after [`WORK`]. A longer gap is one
-//! row, so the time for a whole range grows with the files in it.
+//! **Bound**: a response has at most [`MAX_EPOCHS`] epoch rows, and adds no epoch or day after [`WORK`]. A
+//! longer gap is one row, so the time for a whole range grows with the files in it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, ErrorKind};
@@ -14,29 +14,29 @@ use crate::calendar::{Day, Times};
 use crate::file::{Cluster, Validators};
 use crate::sums::{ClusterRewards, DayRewards, EpochRewards, Joined, Rewards, Sums, ValidatorRewards};
 
-/// Rows of epochs in one answer at most.
+/// Maximum epoch rows in one response.
 pub const MAX_EPOCHS: u64 = 256;
-/// After this time an answer ends with what it has: others wait for it.
+/// Time limit for one response, so that other requests need not wait.
 pub const WORK: Duration = Duration::from_millis(250);
-const USUAL_EPOCHS: u64 = 32;
+const DEFAULT_EPOCHS: u64 = 32;
 
-/// Which validators are meant. An empty list admits all.
+/// Selects validators. An empty list matches all.
 #[derive(Debug, Clone, Default)]
 pub struct Filter {
-    /// Those of these owners.
+    /// Owners to match.
     pub owners: Vec<Address>,
-    /// Those that one of these operators runs.
+    /// Operators, any of which must match.
     pub operators: Vec<u64>,
-    /// Those with these indices.
+    /// Validator indices.
     pub indices: Vec<u64>,
-    /// Whether the answer lists them.
+    /// Whether to list validators.
     pub each_validator: bool,
 }
 
-/// Which epochs are meant: those within all of its limits.
+/// Selects the epochs that are within all of these limits.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Range {
-    /// The first. Without a limit a range has 32 epochs; by day it begins with the first record.
+    /// First epoch. Default: 32 epochs back, or with `by_day` the first recorded epoch.
     pub from_epoch: Option<u64>,
     /// The last.
     pub to_epoch: Option<u64>,
@@ -44,12 +44,12 @@ pub struct Range {
     pub from_day: Option<Day>,
     /// The last day.
     pub to_day: Option<Day>,
-    /// Whether the answer has days in place of epochs.
+    /// Whether to return days instead of epochs.
     pub by_day: bool,
 }
 
 impl Range {
-    /// What is wrong with it.
+    /// Why it is invalid.
     #[must_use]
     pub fn problem(&self) -> Option<&'static str> {
         if self.from_epoch.zip(self.to_epoch).is_some_and(|(from, to)| from > to) {
@@ -59,11 +59,11 @@ impl Range {
         is_reversed.then_some("from_day must not be after to_day")
     }
 
-    /// Its first and last epoch by its numbers alone.
+    /// First and last epoch, ignoring the day limits.
     #[must_use]
     pub fn epochs(&self, newest: u64) -> (u64, u64) {
         let to = self.to_epoch.map_or(newest, |to| to.min(newest));
-        (self.from_epoch.unwrap_or(to.saturating_sub(USUAL_EPOCHS - 1)), to)
+        (self.from_epoch.unwrap_or(to.saturating_sub(DEFAULT_EPOCHS - 1)), to)
     }
 }
 
@@ -77,7 +77,7 @@ impl Filter {
             && (self.operators.is_empty() || cluster.operators.iter().any(|id| self.operators.contains(id)))
     }
 
-    /// What it admits of a file.
+    /// Filters a file's rewards.
     fn select(
         &self,
         clusters: Vec<Cluster>,
@@ -117,7 +117,7 @@ impl Books {
     /// One epoch. Blocks.
     #[must_use]
     pub fn read(&self, epoch: Epoch, filter: &Filter) -> Rewards {
-        let (time, end_time) = self.times_of(epoch.get(), epoch.get());
+        let (time, end_time) = self.time_span(epoch.get(), epoch.get());
         let mut row = EpochRewards { epoch: epoch.get(), time: time.unwrap_or(0), ..EpochRewards::default() };
         let mut all = Rewards::default();
         match self.load(epoch, filter.needs_validators()) {
@@ -128,7 +128,7 @@ impl Books {
                 (row.is_final, row.sums) = (is_final, Some(all.total.clone()));
             }
             Err(error) if error.kind() == ErrorKind::NotFound => {
-                let (why, is_pending) = self.why_none(epoch);
+                let (why, is_pending) = self.why_missing(epoch);
                 (row.unknown_because, row.is_pending) = (Some(why), is_pending);
             }
             Err(error) => {
@@ -138,10 +138,10 @@ impl Books {
         Rewards { epochs: vec![row], time, end_time, ..all }
     }
 
-    /// The latest part of a range that ends with the `newest` epoch or before. Blocks.
+    /// Returns the latest part of `range`, up to the epoch `newest`. Blocking.
     ///
     /// # Errors
-    /// A folder cannot be read.
+    /// A directory cannot be read.
     pub fn answer(&self, newest: u64, range: &Range, filter: &Filter) -> io::Result<Rewards> {
         let Some(times) = self.times else {
             let (from, to) = range.epochs(newest);
@@ -159,10 +159,10 @@ impl Books {
         self.by_day(times, first, to, filter)
     }
 
-    /// The first and the last epoch with a record, in a file of its own or in a day's. Blocks.
+    /// The first and last epoch recorded in an epoch file or a daily file. Blocking.
     ///
     /// # Errors
-    /// A folder cannot be read.
+    /// A directory cannot be read.
     pub fn recorded(&self) -> io::Result<Option<(u64, u64)>> {
         let (days, stored) = (self.days.list()?, self.stored()?);
         let counted =
@@ -173,7 +173,7 @@ impl Books {
         Ok(all.first().copied().zip(all.last().copied()))
     }
 
-    fn times_of(&self, first: u64, last: u64) -> (Option<u64>, Option<u64>) {
+    fn time_span(&self, first: u64, last: u64) -> (Option<u64>, Option<u64>) {
         self.times.map(|times| (times.of_epoch(first), times.of_epoch(last.saturating_add(1)))).unzip()
     }
 
@@ -186,14 +186,14 @@ impl Books {
             }
             let mut first = last;
             if last < looked_down_to {
-                looked_down_to = self.gap_begins(from, last)?;
+                looked_down_to = self.gap_start(from, last)?;
                 if last.saturating_sub(looked_down_to) >= MAX_EPOCHS {
                     first = looked_down_to;
                 }
             }
             let mut part = self.read(Epoch(first), filter);
             if first < last {
-                part.end_time = self.times_of(first, last).1;
+                part.end_time = self.time_span(first, last).1;
                 part.epochs.iter_mut().for_each(|row| (row.last_epoch, row.is_pending) = (Some(last), false));
             }
             all.add(part);
@@ -202,13 +202,13 @@ impl Books {
         Ok(all.finish())
     }
 
-    /// The first of the epochs up to `last` that have neither a file nor a reason; the next one if `last` has.
-    fn gap_begins(&self, from: u64, last: u64) -> io::Result<u64> {
+    /// Start of the run of epochs up to `last` with neither a file nor a reason; `last + 1` if it is empty.
+    fn gap_start(&self, from: u64, last: u64) -> io::Result<u64> {
         let from = from.max(self.last_reason(Epoch(last)).map_or(0, |epoch| epoch.get().saturating_add(1)));
         let near = from.max(last.saturating_sub(MAX_EPOCHS));
         let has_file = |epoch: &u64| [false, true].iter().any(|it| self.path(Epoch(*epoch), *it).exists());
         let mut found = (near..=last).rev().find(has_file);
-        // Only a long gap is worth a listing of the folder.
+        // List the directory only for a long gap.
         if found.is_none() && near > from {
             found = self.stored()?.range(..Epoch(near)).next_back().map(|(epoch, _)| epoch.get());
         }
@@ -229,7 +229,7 @@ impl Books {
         Ok(all.finish())
     }
 
-    /// Some epochs of one day: from the day's file if all that it has is wanted, and the others from their own.
+    /// Sums epochs of one day: from the daily file if it lies wholly in the range, the rest from epoch files.
     fn day(
         &self,
         times: Times,
@@ -266,7 +266,7 @@ impl Books {
             sums: (!counted.is_empty()).then(|| all.total().clone()),
         };
         row.unknown_epochs = row.epochs().saturating_sub(u64::try_from(counted.len()).unwrap_or(u64::MAX));
-        let (time, end_time) = self.times_of(first, last);
+        let (time, end_time) = self.time_span(first, last);
         Rewards { days: vec![row], time, end_time, ..all.finish() }
     }
 }

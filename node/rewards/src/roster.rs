@@ -1,9 +1,10 @@
-//! Who is counted in an epoch, with which cluster, and why it may have had no duties.
+//! Lists an epoch's validators, with their cluster and any reason for having no duties.
 //!
-//! An epoch is read two epochs after it began, and the registry's present set says nothing of a validator that has left since. So the answer comes
-//! from the registry's stored events, and is the same after a restart.
+//! An epoch is read two epochs after it began, when validators may have left the registry's current set. So
+//! the list is built from the registry's stored events, and is the same after a restart.
 //!
-//! **Bound**: a validator is followed for [`MOVE_EPOCHS`] after its removal, or for [`EXIT_EPOCHS`] if it exits.
+//! **Bound**: a validator is followed for [`MOVE_EPOCHS`] after its removal, or for [`EXIT_EPOCHS`] if it
+//! exits.
 
 mod statuses;
 #[cfg(test)]
@@ -17,107 +18,108 @@ use beacon::{Validator, ValidatorStatus};
 use registry::{Action, Activity, Member, ValidatorRow, ValidatorSet};
 use types::{Address, Epoch, OperatorId, PublicKeyBytes, Slot};
 
-pub(crate) use self::statuses::{Asking, Statuses};
+pub(crate) use self::statuses::{StatusLookup, Statuses};
 use crate::Times;
 use crate::causes::Absence;
 use crate::payments::Owed;
 
-/// Twice what a move keeps a validator off duty.
+/// Twice the downtime that a move causes.
 const MOVE_EPOCHS: u64 = 8;
 /// The registry keeps removals a little longer.
 const EXIT_EPOCHS: u64 = 256;
-/// Epochs after that of a registration or reactivation in which operators may not sign yet.
+/// Epochs after a registration or reactivation in which operators may not sign yet.
 const WAITING_EPOCHS: u64 = 2;
 /// Epochs for which a former fee recipient may still be paid, as operators allow it.
 const FORMER_EPOCHS: u64 = 12;
 
 /// A validator that is counted in an epoch.
 #[derive(Debug, Clone)]
-pub(crate) struct Subject {
-    /// Its last registration with this node by the epoch's end.
+pub(crate) struct CountedValidator {
+    /// Its last registration with us by the epoch's end.
     pub row: Arc<ValidatorRow>,
     /// Whether its attestation was due.
     pub votes: bool,
-    /// Epochs since that of its removal; 0 if it was registered at some time in this one.
+    /// Epochs since its removal; 0 if it was registered at any time in this epoch.
     pub gone_for: u64,
-    /// When it could have no duties here, from the slot before the epoch on, in order.
+    /// Slot ranges without duties here, in order, from the slot before the epoch.
     absences: Vec<(Range<Slot>, Absence)>,
-    /// What keeps it from duties here by now.
+    /// Why it currently has no duties here.
     lasting: Option<Absence>,
 }
 
-impl Subject {
-    /// One that was on duty all the time.
+impl CountedValidator {
+    /// A validator with no absences.
     pub(crate) const fn new(row: Arc<ValidatorRow>, votes: bool) -> Self {
         Self { row, votes, gone_for: 0, absences: Vec::new(), lasting: None }
     }
 
-    /// Why it had no duties here in the first of these slots in which it had none.
+    /// Why the validator had no duties here, for its first absence in `slots`.
     pub(crate) fn absence(&self, slots: &Range<Slot>) -> Option<Absence> {
         let overlaps = |span: &Range<Slot>| span.start < slots.end && slots.start < span.end;
         self.absences.iter().find(|(span, _)| overlaps(span)).map(|(_, why)| *why).or(self.lasting)
     }
 
-    /// The same with what the beacon chain knows; `None` if that leaves it out of the epoch.
+    /// Applies the beacon chain status; `None` if the validator does not count in `epoch`.
     pub(crate) fn on_chain(self, validator: &Validator, epoch: Epoch) -> Option<Self> {
         let is_followed = self.gone_for <= MOVE_EPOCHS || validator.exit_epoch != Epoch::FAR_FUTURE;
         let is_slashed =
             matches!(validator.status, ValidatorStatus::ActiveSlashed | ValidatorStatus::ExitedSlashed);
-        // A slashed validator goes on paying for missed attestations until it can be withdrawn.
+        // A slashed validator is penalized for missed attestations until it is withdrawable.
         let votes = epoch < validator.exit_epoch || is_slashed;
         let lasting = is_slashed.then_some(Absence::Slashed).or(self.lasting);
         (is_followed && validator.activation_epoch <= epoch).then_some(Self { votes, lasting, ..self })
     }
 }
 
-/// What the registry knows of the present and the recent past.
+/// The registry's current state and its recent events.
 pub struct History {
-    /// The present.
+    /// Current set.
     pub set: Arc<ValidatorSet>,
-    /// The events that led to it. They may be newer than the set, but not older.
+    /// Events that led to `set`. They may be newer than it, but not older.
     pub activity: Activity,
     /// The time of the last block that was read, in Unix seconds.
     pub read_until: u64,
 }
 
-/// One registration of a validator; the slots are those of its two events.
-struct Stay {
+/// One registration of a validator, from the slot of addition to removal.
+struct Registration {
     row: Arc<ValidatorRow>,
-    /// `None` if it is older than the events.
+    /// `None` if before the stored events.
     from: Option<Slot>,
     until: Option<Slot>,
 }
 
-/// When a cluster was liquidated (true) or reactivated.
-type Turns = Vec<(Slot, bool)>;
+/// A cluster's liquidations (true) and reactivations.
+type LiquidationChanges = Vec<(Slot, bool)>;
 
 impl History {
-    /// The validators of which `is_ours` holds in an epoch, or did not long before. Whether they vote is for [`Subject::on_chain`] to say.
+    /// Lists validators matching `is_ours` in `epoch` or shortly before. [`CountedValidator::on_chain`]
+    /// decides whether they attest.
     pub(crate) fn subjects(
         &self,
         times: Times,
         epoch: Epoch,
         is_ours: impl Fn(&ValidatorRow) -> bool,
-    ) -> Vec<Subject> {
+    ) -> Vec<CountedValidator> {
         let first = Slot(epoch.get().saturating_mul(times.slots_per_epoch));
         let end = first.saturating_add(times.slots_per_epoch);
-        let mut turns = BTreeMap::<_, Turns>::new();
+        let mut turns = BTreeMap::<_, LiquidationChanges>::new();
         for (slot, action) in self.events(times) {
             if let Action::ClusterLiquidated { owner, operators }
             | Action::ClusterReactivated { owner, operators } = action
             {
                 let is_liquidated = matches!(action, Action::ClusterLiquidated { .. });
-                turns.entry(cluster(*owner, operators.clone())).or_default().push((slot, is_liquidated));
+                turns.entry(cluster_key(*owner, operators.clone())).or_default().push((slot, is_liquidated));
             }
         }
-        let subject = |stays: Vec<Stay>| {
+        let subject = |stays: Vec<Registration>| {
             let last = stays.iter().rfind(|stay| stay.from < Some(end))?;
             let gone_for = last.until.map_or(0, |until| epoch.get().saturating_sub(epoch_of(times, until)));
             if gone_for > EXIT_EPOCHS {
                 return None;
             }
             let turns =
-                turns.get(&cluster(last.row.owner, last.row.operators())).map_or(&[][..], Vec::as_slice);
+                turns.get(&cluster_key(last.row.owner, last.row.operators())).map_or(&[][..], Vec::as_slice);
             let mut absences = Vec::<(Range<Slot>, Absence)>::new();
             for slot in (first.get().saturating_sub(1)..end.get()).map(Slot) {
                 match (absence(&stays, turns, times, slot), absences.last_mut()) {
@@ -131,23 +133,28 @@ impl History {
             let fault = self.set.share_fault(&last.row.key);
             let lasting =
                 fault.map(|fault| if fault.waits() { Absence::Waiting } else { Absence::ShareUnusable });
-            Some(Subject { gone_for, absences, lasting, ..Subject::new(Arc::clone(&last.row), true) })
+            Some(CountedValidator {
+                gone_for,
+                absences,
+                lasting,
+                ..CountedValidator::new(Arc::clone(&last.row), true)
+            })
         };
-        self.stays(times, is_ours).into_values().filter_map(subject).collect()
+        self.registrations(times, is_ours).into_values().filter_map(subject).collect()
     }
 
     /// The first slot whose events may be missing.
-    pub(crate) fn first_unread(&self, times: Times) -> Slot {
+    pub(crate) fn first_unread_slot(&self, times: Times) -> Slot {
         slot_of(times, self.read_until).next()
     }
 
-    /// The slots in which a validator of which `is_ours` holds was registered or removed.
+    /// The slots in which a validator matching `is_ours` was registered or removed.
     pub(crate) fn change_slots(&self, times: Times, is_ours: impl Fn(&ValidatorRow) -> bool) -> Vec<Slot> {
-        let stays = self.stays(times, is_ours).into_values().flatten();
+        let stays = self.registrations(times, is_ours).into_values().flatten();
         stays.flat_map(|stay| [stay.from, stay.until]).flatten().collect()
     }
 
-    /// Whom an owner's block of a slot may pay.
+    /// Valid fee recipients in a slot.
     pub(crate) fn owed(&self, times: Times, owner: Address, slot: Slot) -> Owed {
         let change = |(at, action): (Slot, &Action)| {
             let Action::FeeRecipientUpdated { owner: of, recipient } = action else { return None };
@@ -179,12 +186,12 @@ impl History {
     }
 
     /// Our registrations of each validator, in order.
-    fn stays(
+    fn registrations(
         &self,
         times: Times,
         is_ours: impl Fn(&ValidatorRow) -> bool,
-    ) -> BTreeMap<PublicKeyBytes, Vec<Stay>> {
-        let mut all = BTreeMap::<_, Vec<Stay>>::new();
+    ) -> BTreeMap<PublicKeyBytes, Vec<Registration>> {
+        let mut all = BTreeMap::<_, Vec<Registration>>::new();
         for (slot, action) in self.events(times) {
             let (Action::ValidatorAdded { validator, owner, operators }
             | Action::ValidatorRemoved { validator, owner, operators }) = action
@@ -200,11 +207,11 @@ impl History {
             }
             let stays = all.entry(*validator).or_default();
             if matches!(action, Action::ValidatorAdded { .. }) {
-                stays.push(Stay { row: Arc::new(row), from: Some(slot), until: None });
+                stays.push(Registration { row: Arc::new(row), from: Some(slot), until: None });
             } else if let Some(open) = stays.last_mut().filter(|stay| stay.until.is_none()) {
                 open.until = Some(slot);
             } else {
-                stays.push(Stay { row: Arc::new(row), from: None, until: Some(slot) });
+                stays.push(Registration { row: Arc::new(row), from: None, until: Some(slot) });
             }
         }
         for row in self.set.validators().values().filter(|row| is_ours(row)) {
@@ -218,7 +225,7 @@ impl History {
                     open.row = Arc::clone(row);
                 }
                 Some(_) => {}
-                None => stays.push(Stay { row: Arc::clone(row), from: None, until: None }),
+                None => stays.push(Registration { row: Arc::clone(row), from: None, until: None }),
             }
         }
         all
@@ -226,7 +233,7 @@ impl History {
 }
 
 /// Why a validator had no duties in a slot. An event counts from the slot after its block.
-fn absence(stays: &[Stay], turns: &[(Slot, bool)], times: Times, slot: Slot) -> Option<Absence> {
+fn absence(stays: &[Registration], turns: &[(Slot, bool)], times: Times, slot: Slot) -> Option<Absence> {
     let Some(stay) = stays.iter().rfind(|stay| stay.from < Some(slot)) else { return Some(Absence::Waiting) };
     if stay.until.is_some_and(|until| until < slot) {
         return Some(Absence::Removed);
@@ -234,7 +241,7 @@ fn absence(stays: &[Stay], turns: &[(Slot, bool)], times: Times, slot: Slot) -> 
     let (earlier, later) = turns.split_at(turns.partition_point(|(at, _)| *at < slot));
     let is_liquidated = match (later.first(), earlier.last()) {
         (Some((_, will_be)), _) => !will_be,
-        // The row knows more: a migration reactivates a cluster without such an event.
+        // Trust the row: a migration reactivates a cluster without such an event.
         (None, _) if stay.until.is_none() => stay.row.liquidated,
         (None, last) => last.is_some_and(|(_, was)| *was),
     };
@@ -246,7 +253,7 @@ fn absence(stays: &[Stay], turns: &[(Slot, bool)], times: Times, slot: Slot) -> 
         .then_some(Absence::Waiting)
 }
 
-fn cluster(owner: Address, mut operators: Vec<OperatorId>) -> (Address, Vec<OperatorId>) {
+fn cluster_key(owner: Address, mut operators: Vec<OperatorId>) -> (Address, Vec<OperatorId>) {
     operators.sort_unstable();
     (owner, operators)
 }

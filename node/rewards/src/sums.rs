@@ -1,4 +1,5 @@
-//! The answer of `GET /v1/rewards`. Everything in it adds up over epochs, so that a long time can be asked for in parts.
+//! The response of `GET /v1/rewards`. All of it adds up over epochs, so a long range can be requested in
+//! parts.
 
 use std::collections::BTreeMap;
 
@@ -34,8 +35,8 @@ pub struct Rewards {
     pub rest_to_epoch: Option<u64>,
 }
 
-/// How far a figure can be trusted: `known` agrees with the change of a balance, `unchecked` was reported but not compared with one, and
-/// `unknown` is missing or contradicted.
+/// How far a figure can be trusted: `known` agrees with the change of a balance, `unchecked` was reported but
+/// not compared with one, and `unknown` is missing or contradicted.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum State {
@@ -91,9 +92,11 @@ pub struct Parts {
 /// The rewards of some validators in some epochs.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Sums {
-    /// Validators wholly included in `gwei`, each counted once per epoch: the sum of `checked` and `unchecked`.
+    /// Validators wholly included in `gwei`, each counted once per epoch: the sum of `checked` and
+    /// `unchecked`.
     pub known: u64,
-    /// Validators of which `gwei` lacks a part or all, because the beacon nodes' data was incomplete or contradictory.
+    /// Validators of which `gwei` lacks a part or all, because the beacon nodes' data was incomplete or
+    /// contradictory.
     pub unknown: u64,
     /// The amounts; null if none is known. A part counts as 0 where `parts` says that it is unknown.
     pub gwei: Option<Amounts>,
@@ -103,7 +106,8 @@ pub struct Sums {
     /// Those of `known` that were not checked against their balances.
     #[serde(default)]
     pub unchecked: u64,
-    /// Fees and MEV that arrived at the owners' fee recipients; null if none is known. Not included in `gwei`, and incomplete if `parts.payments` has unknown ones.
+    /// Fees and MEV that arrived at the owners' fee recipients; null if none is known. Not included in
+    /// `gwei`, and incomplete if `parts.payments` has unknown ones.
     #[serde(default)]
     pub received_wei: Option<Wei>,
     /// How complete each part is.
@@ -111,7 +115,8 @@ pub struct Sums {
     pub parts: Parts,
 }
 
-/// Amounts in gwei. Except for missed payloads, these are consensus layer amounts and exclude fees and MEV paid to fee recipients.
+/// Amounts in gwei. Except for missed payloads, these are consensus layer amounts and exclude fees and MEV
+/// paid to fee recipients.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Amounts {
     /// Rewards minus penalties: the sum of `attestations`, `sync_committee` and `blocks`.
@@ -124,7 +129,8 @@ pub struct Amounts {
     pub blocks: i64,
     /// An estimate of the rewards with perfect performance.
     pub ideal: i64,
-    /// An estimate of lost rewards (`ideal` minus `earned`), by failure reason, warning, or another cause such as `no_record`.
+    /// An estimate of lost rewards (`ideal` minus `earned`), by failure reason, warning, or another cause
+    /// such as `no_record`.
     pub lost_by_cause: BTreeMap<String, i64>,
     /// Lost rewards attributed to operators.
     pub lost_by_operator: BTreeMap<u64, i64>,
@@ -144,19 +150,19 @@ pub struct Payloads {
 }
 
 impl Payloads {
-    /// That of one block.
+    /// Value of a block.
     #[must_use]
     pub fn of_one(gwei: Option<i64>) -> Self {
         Self { gwei, unknown: gwei.is_none().into() }
     }
 
-    /// Adds others.
+    /// Adds `more`.
     pub fn add(&mut self, more: Self) {
         self.gwei = [self.gwei, more.gwei].into_iter().flatten().reduce(i64::saturating_add);
         self.unknown = self.unknown.saturating_add(more.unknown);
     }
 
-    /// The sum; 0 where no block was missed, and `None` where none that was has a known value.
+    /// The sum in gwei; 0 if no block was missed, `None` if no missed block has a known value.
     #[must_use]
     pub fn amount(self) -> Option<i64> {
         self.gwei.or((self.unknown == 0).then_some(0))
@@ -170,13 +176,15 @@ pub struct EpochRewards {
     pub epoch: u64,
     /// The epoch's start time, in Unix seconds.
     pub time: u64,
-    /// Whether the blocks that the rewards depend on are finalized; until then a reorg may change the rewards.
+    /// Whether the blocks that the rewards depend on are finalized; until then a reorg may change the
+    /// rewards.
     pub is_final: bool,
     /// The epoch's rewards; null if unknown.
     pub sums: Option<Sums>,
     /// Why the rewards are unknown.
     pub unknown_because: Option<String>,
-    /// Whether the node has yet to ask for the epoch: it has read neither this one nor a later one, and no attempt has failed.
+    /// Whether the node has yet to ask for the epoch: it has read neither this one nor a later one, and no
+    /// attempt has failed.
     #[serde(default)]
     pub is_pending: bool,
     /// Why parts of `sums` are unknown.
@@ -246,10 +254,11 @@ pub struct BlockRewards {
     pub missed_because: Option<String>,
     /// The consensus layer reward in gwei; for a missed block, an estimate or null.
     pub reward_gwei: Option<i64>,
-    /// The payload value as offered, which is in no sum; null if unknown. For a builder's bid, the amount that the protocol pays. For a missed block, the offered value,
-    /// including promised payments.
+    /// The payload value as offered, which is in no sum; null if unknown. For a builder's bid, the amount
+    /// that the protocol pays. For a missed block, the offered value, including promised payments.
     pub value_wei: Option<Wei>,
-    /// Additional payment promised by a builder's bid; not verified as paid. Null for a missed block, or if the bid is unknown.
+    /// Additional payment promised by a builder's bid; not verified as paid. Null for a missed block, or if
+    /// the bid is unknown.
     pub promised_wei: Option<Wei>,
     /// Who built the payload; null if unknown.
     pub origin: Option<Origin>,
@@ -273,7 +282,7 @@ pub struct BlockRewards {
 }
 
 impl State {
-    /// As in JSON.
+    /// JSON name.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -314,7 +323,7 @@ impl Parts {
         Self { attestations, sync_committee, blocks, payments }
     }
 
-    /// That of one part.
+    /// One part's tally.
     #[must_use]
     pub const fn get(&self, part: Part) -> Tally {
         match part {
@@ -360,7 +369,7 @@ fn add_to<K: Ord + Clone>(sums: &mut BTreeMap<K, i64>, more: &BTreeMap<K, i64>) 
 }
 
 impl Amounts {
-    /// The difference from the ideal.
+    /// Gwei lost against the ideal.
     #[must_use]
     pub const fn lost(&self) -> i64 {
         self.ideal.saturating_sub(self.earned)
@@ -374,7 +383,7 @@ impl Amounts {
         all
     }
 
-    /// Adds others.
+    /// Adds `more`.
     pub fn add(&mut self, more: &Self) {
         self.earned = self.earned.saturating_add(more.earned);
         self.attestations = self.attestations.saturating_add(more.attestations);
@@ -393,7 +402,7 @@ impl Amounts {
 }
 
 impl Sums {
-    /// Those of one validator that is known in all parts and was paid for no block, or is unknown in all.
+    /// Sums of one validator: all parts known and no block payment, or all unknown if `gwei` is `None`.
     #[must_use]
     pub fn of_one(gwei: Option<Amounts>) -> Self {
         let (state, received) =
@@ -401,13 +410,13 @@ impl Sums {
         Self::of_states([state; 4], gwei, received)
     }
 
-    /// The validators by the worst state of their three parts on the beacon chain.
+    /// Counts validators by the worst state of their three consensus layer parts.
     #[must_use]
     pub const fn validators(&self) -> Tally {
         Tally { known: self.checked, unchecked: self.unchecked, unknown: self.unknown }
     }
 
-    /// Sums with these counts of validators.
+    /// Builds sums from validator counts.
     pub(crate) fn of_tallies(
         Tally { known: checked, unchecked, unknown }: Tally,
         parts: Parts,
@@ -432,7 +441,7 @@ impl Sums {
         self.unknown > 0 && self.known == 0 && self.unchecked == 0
     }
 
-    /// What the fee recipients received, unless it would be a 0 made only of those who had nothing to receive.
+    /// Wei received by the fee recipients; `None` if the sum is 0 and some payments are unknown.
     #[must_use]
     pub fn received(&self) -> Option<Wei> {
         self.received_wei.filter(|wei| wei.0 > 0 || self.parts.payments.unknown == 0)
@@ -444,7 +453,7 @@ impl Sums {
         self.validators().state().max(self.parts.payments.state())
     }
 
-    /// Adds others.
+    /// Adds `more`.
     pub fn add(&mut self, more: &Self) {
         self.known = self.known.saturating_add(more.known);
         self.unknown = self.unknown.saturating_add(more.unknown);
@@ -464,7 +473,7 @@ impl Sums {
 }
 
 impl Rewards {
-    /// The answer for an epoch of which nothing is known.
+    /// The response for an epoch without a record.
     #[must_use]
     pub fn unknown(epoch: Epoch, time: u64, why: String) -> Self {
         let epoch =
@@ -472,7 +481,7 @@ impl Rewards {
         Self { epochs: vec![epoch], ..Self::default() }
     }
 
-    /// One answer from those for different epochs.
+    /// Merges responses for different epochs.
     #[must_use]
     pub fn joined(parts: impl IntoIterator<Item = Self>) -> Self {
         let mut all = Joined::default();
@@ -497,7 +506,7 @@ impl Rewards {
     }
 }
 
-/// Answers for different epochs, being made into one. Adding one takes no longer for those that came before.
+/// Merges responses for different epochs. The cost of adding one does not grow with the earlier ones.
 #[derive(Debug, Default)]
 pub struct Joined {
     all: Rewards,
@@ -523,12 +532,12 @@ impl Joined {
         }
     }
 
-    /// The sum of all that were added so far.
+    /// The total of the parts added so far.
     pub(crate) const fn total(&self) -> &Sums {
         &self.all.total
     }
 
-    /// The one answer.
+    /// Merged result.
     #[must_use]
     pub fn finish(self) -> Rewards {
         let Self { mut all, clusters, validators } = self;

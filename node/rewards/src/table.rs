@@ -1,6 +1,4 @@
-//! Rewards as a table, for a terminal or a spreadsheet.
-//!
-//! Spreadsheets name columns by their place, so new ones go at the end.
+//! Spreadsheets refer to columns by position, so new ones go last.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -12,7 +10,7 @@ use types::text::printable;
 
 use crate::sums::{Amounts, BlockRewards, DayRewards, EpochRewards, Part, Payloads, Rewards, State, Sums};
 
-/// Characters of a text that are shown.
+/// Maximum characters in a text cell.
 const MAX_TEXT: usize = 400;
 const UNKNOWN: &str = "unknown";
 const INCOMPLETE: &str = "the beacon node's data is incomplete for some validators";
@@ -33,9 +31,9 @@ const INCOME: [&str; 4] = ["received_eth", "unknown_payments", "unchecked_valida
 
 #[derive(Debug, Clone)]
 enum Cell {
-    /// Written here, from a number.
+    /// A number that we formatted.
     Number(String),
-    /// May be a stranger's.
+    /// May be untrusted.
     Text(String),
     Unknown,
 }
@@ -53,13 +51,13 @@ fn decimal(is_negative: bool, units: u128, places: u32) -> String {
     format!("{}{}.{:0width$}", if is_negative { "-" } else { "" }, units / one, units % one)
 }
 
-/// Gwei in ETH, with every digit.
+/// Formats gwei as exact ETH.
 #[must_use]
 pub fn ether(gwei: i64) -> String {
     decimal(gwei < 0, gwei.unsigned_abs().into(), 9)
 }
 
-/// Wei in ETH, with every digit.
+/// Formats wei as exact ETH.
 #[must_use]
 pub fn ether_of_wei(wei: Wei) -> String {
     decimal(false, wei.0, 18)
@@ -89,7 +87,7 @@ fn sums(sums: Option<&Sums>) -> Vec<Cell> {
     // An epoch without validators is known to have paid nothing.
     let gwei = sums.and_then(|sums| sums.gwei.as_ref().or((sums.unknown == 0).then_some(&nothing)));
     let whole = gwei.filter(|_| sums.is_some_and(|sums| !sums.has_only_unknown()));
-    // Most validators have no block and no seat. Their 0 must not stand for those who had.
+    // Most validators have no block and no sync seat. Their 0 must not hide unknowns.
     let of = |part, amount: fn(&Amounts) -> i64| {
         gwei.map(amount)
             .filter(|gwei| *gwei != 0 || sums.is_some_and(|sums| sums.parts.get(part).unknown == 0))
@@ -134,7 +132,7 @@ fn state(is_final: bool, flaws: impl IntoIterator<Item = &'static str>) -> Cell 
     })
 }
 
-/// Plainly `final` only if the period is whole, and every figure of it is there and checked.
+/// State cell: just `final` only if the period is complete and all figures are checked.
 fn period_state(one: &DayRewards, is_part: bool) -> Cell {
     let Some(sums) = &one.sums else { return text("no epoch has a record") };
     let is_final = one.open_epochs == 0;
@@ -145,7 +143,7 @@ fn period_state(one: &DayRewards, is_part: bool) -> Cell {
     state(is_final, gaps.into_iter().flatten().chain(flaws(sums)))
 }
 
-/// Whether the epoch before a row of `range`, or the one after it, begins in the same day or month.
+/// Whether the row covers only part of its day or month: an adjacent epoch begins in it too.
 fn is_part(row: &DayRewards, range: &Rewards) -> Option<bool> {
     let (first, last) = range.span()?;
     let epoch_seconds =
@@ -155,13 +153,14 @@ fn is_part(row: &DayRewards, range: &Rewards) -> Option<bool> {
     Some(lacks_start || is_inside(row.time.saturating_add(row.epochs().saturating_mul(epoch_seconds))))
 }
 
-/// Plainly `final` if no validator's rewards are missing. Scripts select rows by that, so payments and checks have their own column.
+/// The state cell: just `final` if no rewards are missing. Scripts filter on that, so payments and checks
+/// have their own column.
 fn epoch_state(one: &EpochRewards) -> Cell {
     let Some(sums) = &one.sums else { return text(one.unknown_because.as_deref().unwrap_or(UNKNOWN)) };
     state(one.is_final, (sums.unknown > 0).then_some(INCOMPLETE))
 }
 
-/// Plainly `checked` if every reward and payment is there and agrees with a balance.
+/// Returns `checked` if all rewards and payments are known and match the balances.
 fn epoch_checks(one: &EpochRewards) -> Cell {
     let Some(sums) = &one.sums else { return Cell::Unknown };
     let flaws = Vec::from_iter(flaws(sums));
@@ -177,7 +176,7 @@ fn epoch_checks(one: &EpochRewards) -> Cell {
     Cell::Text(all.join(". "))
 }
 
-/// The released cells of a block, which hold nothing for a missed one; and those at the end of its row.
+/// A block's cells: the original columns (zero amounts if it was missed), and the appended ones.
 fn block(one: &BlockRewards) -> (Vec<Cell>, Vec<Cell>) {
     let (told, nothing) =
         ([amount(one.reward_gwei), wei(one.value_wei)], [amount(Some(0)), wei(Some(Wei(0)))]);
@@ -200,7 +199,7 @@ fn block(one: &BlockRewards) -> (Vec<Cell>, Vec<Cell>) {
     (first.concat(), last.concat())
 }
 
-/// One view of [`Rewards`]. It is displayed in columns.
+/// A view of [`Rewards`], displayed in aligned columns.
 #[derive(Debug, Clone)]
 pub struct RewardTable {
     head: Vec<&'static str>,
@@ -222,13 +221,13 @@ impl RewardTable {
         }
     }
 
-    /// A row for each day, of an answer by day.
+    /// A row per day; needs a `by_day` result.
     #[must_use]
     pub fn by_day(all: &Rewards) -> Self {
         Self::of_periods("day", &all.days, all)
     }
 
-    /// A row for each month, of an answer by day.
+    /// A row per month; needs a `by_day` result.
     #[must_use]
     pub fn by_month(all: &Rewards) -> Self {
         let mut months = Vec::<DayRewards>::new();
@@ -264,8 +263,8 @@ impl RewardTable {
             [vec![text(&one.owner), text(&operators.join(" "))], sums(Some(&one.sums))].concat()
         });
         Self { head: [&["owner", "operators"][..], &SUMS].concat(), rows: rows.collect() }
-            .of_known_epochs(all)
-            .with(&INCOME, all.clusters.iter().map(|one| income(Some(&one.sums))))
+            .with_unknown_epochs(all)
+            .with_columns(&INCOME, all.clusters.iter().map(|one| income(Some(&one.sums))))
             .with_times(all)
     }
 
@@ -274,8 +273,8 @@ impl RewardTable {
     pub fn by_validator(all: &Rewards) -> Self {
         let rows = all.validators.iter().map(|one| [vec![number(one.index)], sums(Some(&one.sums))].concat());
         Self { head: [&["validator"][..], &SUMS].concat(), rows: rows.collect() }
-            .of_known_epochs(all)
-            .with(&INCOME, all.validators.iter().map(|one| income(Some(&one.sums))))
+            .with_unknown_epochs(all)
+            .with_columns(&INCOME, all.validators.iter().map(|one| income(Some(&one.sums))))
             .with_times(all)
     }
 
@@ -292,12 +291,12 @@ impl RewardTable {
             [vec![text(cause), amount(Some(*lost))], payloads(Some(missed))].concat()
         });
         Self { head: [&["cause", "lost_eth"][..], &PAYLOADS].concat(), rows: rows.collect() }
-            .of_known_validators(all)
-            .with(&["unchecked_validators"], std::iter::repeat(vec![number(all.total.unchecked)]))
+            .with_unknown_validators(all)
+            .with_columns(&["unchecked_validators"], std::iter::repeat(vec![number(all.total.unchecked)]))
             .with_times(all)
     }
 
-    /// A row for each operator: what is put down to it, beside the ideal and the whole loss of its clusters.
+    /// A row per operator: the loss attributed to it, beside its clusters' ideal and total loss.
     #[must_use]
     pub fn by_operator(all: &Rewards) -> Self {
         let mut operators = BTreeMap::<u64, Sums>::new();
@@ -314,8 +313,11 @@ impl RewardTable {
         let head = ["operator", "lost_eth", "clusters_lost_eth", "clusters_ideal_eth"];
         let head = [&head[..], &PAYLOADS, &["unknown_validators"]].concat();
         Self { head, rows: rows.collect() }
-            .of_known_epochs(all)
-            .with(&["unchecked_validators"], operators.values().map(|sums| vec![number(sums.unchecked)]))
+            .with_unknown_epochs(all)
+            .with_columns(
+                &["unchecked_validators"],
+                operators.values().map(|sums| vec![number(sums.unchecked)]),
+            )
             .with_times(all)
     }
 
@@ -328,20 +330,21 @@ impl RewardTable {
         let more =
             ["time", "received_eth", "paid_to", "missed_reward_estimate_eth", "missed_payload_estimate_eth"];
         let more = [&more[..], &["reward_state", "received_state"]].concat();
-        Self { head, rows }.of_known_epochs(all).with(&more, ends.into_iter())
+        Self { head, rows }.with_unknown_epochs(all).with_columns(&more, ends.into_iter())
     }
 
-    fn of_known_validators(self, all: &Rewards) -> Self {
-        self.counting("unknown_validators", all.total.unknown, all).of_known_epochs(all)
+    fn with_unknown_validators(self, all: &Rewards) -> Self {
+        self.with_count_column("unknown_validators", all.total.unknown, all).with_unknown_epochs(all)
     }
 
-    /// A sum must not pass for that of all epochs, also in a file that has nothing but the rows.
-    fn of_known_epochs(self, all: &Rewards) -> Self {
-        self.counting("unknown_epochs", all.unknown_epochs(), all)
+    /// Adds the `unknown_epochs` column, so that a partial sum never looks whole, even in CSV.
+    fn with_unknown_epochs(self, all: &Rewards) -> Self {
+        self.with_count_column("unknown_epochs", all.unknown_epochs(), all)
     }
 
-    /// Adds a column with this count. A table without rows would say that there was nothing, so it gets one where that is not known.
-    fn counting(mut self, name: &'static str, unknown: u64, all: &Rewards) -> Self {
+    /// Adds a column with this count. If data is missing, an empty table gets a row of unknowns, so that it
+    /// does not read as zero.
+    fn with_count_column(mut self, name: &'static str, unknown: u64, all: &Rewards) -> Self {
         if self.rows.is_empty() && (unknown > 0 || all.unknown_epochs() > 0) {
             self.rows.push(vec![Cell::Unknown; self.head.len()]);
         }
@@ -351,7 +354,7 @@ impl RewardTable {
     }
 
     /// Adds columns, with the cells of each row.
-    fn with(mut self, names: &[&'static str], mut cells: impl Iterator<Item = Vec<Cell>>) -> Self {
+    fn with_columns(mut self, names: &[&'static str], mut cells: impl Iterator<Item = Vec<Cell>>) -> Self {
         self.head.extend(names);
         for row in &mut self.rows {
             row.extend(cells.next().unwrap_or_else(|| vec![Cell::Unknown; names.len()]));
@@ -362,10 +365,11 @@ impl RewardTable {
     /// Adds the time that the rows cover.
     fn with_times(self, all: &Rewards) -> Self {
         let times = [all.time, all.end_time].map(|one| time(one.unwrap_or(0)));
-        self.with(&SPAN, std::iter::repeat(times.to_vec()))
+        self.with_columns(&SPAN, std::iter::repeat(times.to_vec()))
     }
 
-    /// As RFC 4180 has it. What is not known says so, since an empty cell counts as 0. No text can be taken for a formula or a number.
+    /// Formats as RFC 4180 CSV. Unknown cells say so, since an empty cell counts as 0. Text cannot be taken
+    /// for a formula or number.
     #[must_use]
     pub fn csv(&self) -> String {
         let field = |cell: &Cell| match cell {
@@ -385,7 +389,7 @@ impl RewardTable {
 
 impl fmt::Display for RewardTable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // The same in every row, so a terminal gets it once, above the table.
+        // Every row has the same span, so it is printed above the table.
         let names = self.head.strip_suffix(&SPAN).unwrap_or(&self.head);
         let head: Vec<_> =
             names.iter().map(|name| text(&name.replace("_eth", "").replace('_', " "))).collect();

@@ -23,12 +23,12 @@ use types::{
 };
 
 use crate::causes::Cause;
-use crate::entry::Account;
-use crate::findings::{Blocks, FirstBlocks};
-use crate::inquiry::Inquiry;
+use crate::entry::EpochRecord;
+use crate::findings::{BlockFindings, FirstBlocks};
+use crate::inquiry::EpochQuery;
 use crate::ledger::Ledger;
-use crate::pace::{Calendar, Pace};
-use crate::roster::Subject;
+use crate::pace::{DutyClock, Pace};
+use crate::roster::CountedValidator;
 use crate::schedule::review;
 use crate::{Amounts, Books, Filter, Payloads, Rewards, Times};
 
@@ -50,7 +50,7 @@ impl Clock {
     }
 }
 
-impl Calendar for Clock {
+impl DutyClock for Clock {
     fn now(&self) -> u64 {
         self.0.load(Ordering::Relaxed)
     }
@@ -64,7 +64,7 @@ struct World {
     node: FakeNode,
     beacon: BeaconNodes,
     books: Books,
-    folder: tempfile::TempDir,
+    dir: tempfile::TempDir,
     records: Vec<DutyRecord>,
     clock: Arc<Clock>,
 }
@@ -110,10 +110,11 @@ fn record(role: BeaconRole, validator: u64, slot: u64, failure: Option<&str>) ->
 }
 
 impl World {
-    /// Validator 1 is perfect and proposes in slot 19; 2 fails at all and is in the sync committee; 3, of 64 ETH, has a wrong head.
+    /// Validator 1 is perfect and proposes in slot 19; 2 fails at all and is in the sync committee; 3, of 64
+    /// ETH, has a wrong head.
     async fn new() -> Self {
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
-        let (node, folder) = (FakeNode::start().await, tempfile::tempdir().unwrap());
+        let (node, dir) = (FakeNode::start().await, tempfile::tempdir().unwrap());
         let beacon = connect(&[&node], 1).await;
         let offer = Offer {
             beacon_node: "a".to_owned(),
@@ -139,8 +140,7 @@ impl World {
         ];
         let clock = Arc::new(Clock(AtomicU64::default()));
         clock.set(33, 79);
-        let world =
-            Self { node, beacon, books: Books::new(folder.path(), true, TIMES), folder, records, clock };
+        let world = Self { node, beacon, books: Books::new(dir.path(), true, TIMES), dir, records, clock };
         let duty = |slot| json!({ "slot": slot, "validator_index": if slot == 20 { 2 } else { 9 } });
         world.node.on(PROPOSERS, data((16..24).map(duty).collect::<Vec<_>>()));
         world.chain(&SLOTS);
@@ -186,7 +186,7 @@ impl World {
         Pace::new(&*self.clock, SLOT_MILLIS, 8, true)
     }
 
-    async fn account(&self, earlier: Option<&Blocks>) -> anyhow::Result<(Account, Blocks)> {
+    async fn account(&self, earlier: Option<&BlockFindings>) -> anyhow::Result<(EpochRecord, BlockFindings)> {
         self.account_at(&self.pace(), 0, &[], earlier).await
     }
 
@@ -196,8 +196,8 @@ impl World {
         pace: &Pace<'_>,
         age: u64,
         foreign: &[u64],
-        earlier: Option<&Blocks>,
-    ) -> anyhow::Result<(Account, Blocks)> {
+        earlier: Option<&BlockFindings>,
+    ) -> anyhow::Result<(EpochRecord, BlockFindings)> {
         let subject = |index: u8| {
             let committee =
                 [1, 2, 3, 4].map(|id| Member { operator: OperatorId(id), share: PublicKeyBytes([0; 48]) });
@@ -208,12 +208,12 @@ impl World {
                 committee: committee.into(),
                 liquidated: false,
             };
-            (ValidatorIndex(index.into()), Subject::new(Arc::new(row), true))
+            (ValidatorIndex(index.into()), CountedValidator::new(Arc::new(row), true))
         };
         let (subjects, mut ledger) = (BTreeMap::from([1, 2, 3].map(subject)), Ledger::of(Slot(16)..Slot(24)));
-        ledger.take(&self.records, SsvFork::Alan);
+        ledger.add_records(&self.records, SsvFork::Alan);
         let (voters, own): (Vec<_>, BTreeSet<_>) = subjects.keys().map(|index| (*index, *index)).unzip();
-        let inquiry = Inquiry {
+        let inquiry = EpochQuery {
             epoch: EPOCH,
             slots_per_epoch: 8,
             voters: &voters,
@@ -223,7 +223,7 @@ impl World {
             first_blocks: &FirstBlocks::default(),
         };
         let findings = inquiry.findings(&self.beacon, age, earlier).await?;
-        Ok((Account::of(&subjects, &findings, &ledger), findings.blocks))
+        Ok((EpochRecord::of(&subjects, &findings, &ledger), findings.blocks))
     }
 
     async fn rewards(&self) -> Rewards {
@@ -322,7 +322,7 @@ async fn a_node_that_lacks_states_leaves_a_gap_and_one_that_lacks_blocks_gives_n
 async fn the_first_epoch_needs_no_genesis_block() {
     let world = World::new().await;
     let (own, proposers, pace) = (&[ValidatorIndex(9)].into(), &BTreeMap::new(), &world.pace());
-    let inquiry = Inquiry {
+    let inquiry = EpochQuery {
         epoch: Epoch(0),
         slots_per_epoch: 8,
         voters: &[],
@@ -363,7 +363,7 @@ async fn a_checkpoint_from_before_its_last_block_makes_no_account_final() {
 async fn an_account_that_cannot_be_opened_for_a_while_is_kept_and_a_damaged_one_is_dropped() {
     let world = World::new().await;
     world.rewards().await;
-    let (path, aside) = (world.books.path(EPOCH, false), world.folder.path().join("aside"));
+    let (path, aside) = (world.books.path(EPOCH, false), world.dir.path().join("aside"));
     std::fs::rename(&path, &aside).unwrap();
     // Not even root opens a link to itself.
     std::os::unix::fs::symlink(&path, &path).unwrap();
@@ -467,7 +467,7 @@ async fn an_outage_of_many_validators_takes_the_balances_of_few() {
     world.votes(&[[14, 26, 14, 0]], &[[-15, -28, 0, 0]; 2_000]);
     let voters: Vec<_> = (1..=2_000).map(ValidatorIndex).collect();
     let (own, proposers, pace) = (&BTreeSet::new(), &BTreeMap::new(), &world.pace());
-    let inquiry = Inquiry {
+    let inquiry = EpochQuery {
         epoch: EPOCH,
         slots_per_epoch: 8,
         voters: &voters,
@@ -539,10 +539,10 @@ async fn the_oldest_files_go_also_after_a_restart_and_a_damaged_one_is_unknown()
     let (account, _) = world.account(None).await.unwrap();
     (1..=3).for_each(|epoch| world.books.write(Epoch(epoch), &account).unwrap());
     world.books.make_final(Epoch(1)).unwrap();
-    let books = Books::new(world.folder.path(), true, TIMES).keeping(3 * 4_096);
+    let books = Books::new(world.dir.path(), true, TIMES).keeping(3 * 4_096);
     books.list().unwrap();
     books.write(Epoch(4), &account).unwrap();
-    std::fs::write(world.folder.path().join("rewards/0000000003.open"), "{\"closing\":").unwrap();
+    std::fs::write(world.dir.path().join("rewards/0000000003.open"), "{\"closing\":").unwrap();
     let is_known = |epoch| books.read(Epoch(epoch), &Filter::default()).epochs[0].sums.is_some();
     assert_eq!([1, 2, 3, 4].map(is_known), [false, true, false, true]);
 }
@@ -555,9 +555,9 @@ async fn only_an_epoch_that_was_not_asked_for_yet_is_pending() {
     };
     world.books.write(Epoch(2), &world.account(None).await.unwrap().0).unwrap();
     assert_eq!(pending(&world.books), [false, false, true, true]);
-    world.books.lacks(Epoch(3), "no state".to_owned());
+    world.books.note_missing(Epoch(3), "no state".to_owned());
     assert_eq!(pending(&world.books), [false, false, false, true]);
-    assert_eq!(pending(&Books::new(world.folder.path(), false, TIMES)), [false; 4]);
+    assert_eq!(pending(&Books::new(world.dir.path(), false, TIMES)), [false; 4]);
 }
 
 fn cause(record: &DutyRecord) -> String {

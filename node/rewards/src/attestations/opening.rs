@@ -1,7 +1,9 @@
-//! The first block of an epoch. No state lies between it and the transition, so what it did is taken out of the changes of the balances.
+//! Removes the effect of an epoch's first block from the balance changes, since no state lies between the
+//! transition and that block.
 //!
-//! Its withdrawals and, as a rule, the sync committee's pay are computed. The proposer's reward is a node's claim. A claim is confirmed when what it
-//! leaves is exactly what another validator of that size got, or what is reported for the attestation.
+//! Withdrawals and, usually, sync rewards are computed. The proposer reward is a beacon node's claim,
+//! confirmed if the remainder equals what another validator of that size got, or the reported attestation
+//! reward.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,28 +14,28 @@ use crate::balances::Change;
 use crate::branch;
 use crate::entry::Figure;
 use crate::nodes::Nodes;
-use crate::pace::Question;
+use crate::pace::RequestKind;
 use crate::rates::ETHER;
 
-pub(super) struct Opening {
+pub(super) struct FirstBlockEffect {
     block: BlockHeader,
-    /// Without the withdrawals, and the sync committee's pay where that is `computed`.
+    /// Balance changes, excluding withdrawals and `computed` sync rewards.
     changes: BTreeMap<ValidatorIndex, Change>,
     computed: BTreeMap<ValidatorIndex, i64>,
     has_withdrawals: bool,
     has_committee: bool,
-    /// Whether the proposer is one of the voters.
+    /// Whether the proposer is in `voters`.
     is_own: bool,
-    /// The members of the sync committee whose pay is not computed.
+    /// Sync committee members whose reward is not computed.
     members: BTreeSet<ValidatorIndex>,
-    /// The last that nodes have claimed.
+    /// Last reported sync rewards, gwei.
     sync: BTreeMap<ValidatorIndex, i64>,
     reward: Option<i64>,
-    /// What the claims come to, where that is confirmed.
+    /// Confirmed claims in gwei, summed per validator.
     confirmed: BTreeMap<ValidatorIndex, i64>,
 }
 
-impl Opening {
+impl FirstBlockEffect {
     pub(super) async fn read(
         nodes: &Nodes<'_>,
         block: &BlockHeader,
@@ -59,7 +61,7 @@ impl Opening {
             change.by += withdrawn.as_ref().and_then(|all| all.get(index)).unwrap_or(&0);
             change.by -= computed.get(index).unwrap_or(&0);
         }
-        // A yardstick is not worth a question.
+        // Recent proposers get no request.
         changes.retain(|index, _| !members.contains(index) || voters.binary_search(index).is_ok());
         members.retain(|index| changes.contains_key(index));
         Self {
@@ -76,22 +78,22 @@ impl Opening {
         }
     }
 
-    /// Takes a node's claims in place of those that are not confirmed.
+    /// Replaces unconfirmed claims with those of `source`.
     pub(super) async fn ask(&mut self, nodes: &Nodes<'_>, source: &RewardSource) {
         let block = self.block;
         if self.is_own
-            && self.is_claimed(block.proposer)
-            && let Ok(reward) = nodes.pace.ask(source, Question::Block, source.block_reward(&block)).await
+            && self.is_unconfirmed(block.proposer)
+            && let Ok(reward) = nodes.pace.ask(source, RequestKind::Block, source.block_reward(&block)).await
         {
             self.reward = Some(reward);
         }
-        let open: Vec<_> = self.members.iter().copied().filter(|index| self.is_claimed(*index)).collect();
+        let open: Vec<_> = self.members.iter().copied().filter(|index| self.is_unconfirmed(*index)).collect();
         if !open.is_empty() || !self.has_committee {
             let named = if self.has_committee { open.as_slice() } else { &[] };
             let is_own = |index: &ValidatorIndex| self.changes.contains_key(index);
             let told = nodes.reported_sync(source, std::slice::from_ref(&block), named, is_own).await;
             if told.is_ok() && !self.has_committee {
-                // Who is a member was a claim too.
+                // Membership was unconfirmed too.
                 self.members.retain(|index| !open.contains(index));
             }
             for (index, paid) in told.unwrap_or_default() {
@@ -103,36 +105,37 @@ impl Opening {
         let plain: BTreeSet<_> = plain.map(|(_, change)| (change.by, change.from / ETHER)).collect();
         let claimants: Vec<_> = self.members.iter().copied().chain([block.proposer]).collect();
         for index in claimants {
-            if self.net(index).is_some_and(|net| plain.contains(&(net.by, net.from / ETHER))) {
+            if self.net_change(index).is_some_and(|net| plain.contains(&(net.by, net.from / ETHER))) {
                 self.confirm(index);
             }
         }
     }
 
-    /// Whether nothing that the block did can have been overlooked.
-    pub(super) const fn is_whole(&self) -> bool {
+    /// Whether withdrawals and the sync committee were both read.
+    pub(super) const fn is_complete(&self) -> bool {
         self.has_withdrawals && self.has_committee
     }
 
-    /// The change that is left for the transition; `None` without a balance, or without a claim that is needed.
-    pub(super) fn net(&self, index: ValidatorIndex) -> Option<Change> {
+    /// The balance change due to the epoch transition; `None` if a balance or a needed claim is missing.
+    pub(super) fn net_change(&self, index: ValidatorIndex) -> Option<Change> {
         let change = self.changes.get(&index)?;
-        Some(Change { by: change.by - self.claim(index)?, ..*change })
+        Some(Change { by: change.by - self.claimed_gwei(index)?, ..*change })
     }
 
-    /// Whether that rests on a claim that is not confirmed.
-    pub(super) fn is_claimed(&self, index: ValidatorIndex) -> bool {
+    /// Whether the net change needs an unconfirmed claim.
+    pub(super) fn is_unconfirmed(&self, index: ValidatorIndex) -> bool {
         self.has_claim(index) && !self.confirmed.contains_key(&index)
     }
 
     pub(super) fn confirm(&mut self, index: ValidatorIndex) {
-        if let Some(claim) = self.claim(index).filter(|_| self.has_claim(index)) {
+        if let Some(claim) = self.claimed_gwei(index).filter(|_| self.has_claim(index)) {
             self.confirmed.insert(index, claim);
         }
     }
 
-    /// What the block paid to each, where the attestation rewards that were `found` confirm or contradict that.
-    pub(super) fn paid<T>(
+    /// Returns the block's pay by validator, where the attestation rewards in `found` confirm or contradict
+    /// it.
+    pub(super) fn paid_by_validator<T>(
         &self,
         found: &BTreeMap<ValidatorIndex, Figure<T>>,
     ) -> BTreeMap<ValidatorIndex, Figure<i64>> {
@@ -150,7 +153,7 @@ impl Opening {
         paid
     }
 
-    /// The proposer's reward, if that alone was claimed and is confirmed.
+    /// The proposer reward, if it is the only claim and is confirmed.
     pub(super) fn confirmed_reward(&self) -> Option<i64> {
         let proposer = self.block.proposer;
         self.confirmed
@@ -163,7 +166,7 @@ impl Opening {
         index == self.block.proposer || self.members.contains(&index)
     }
 
-    fn claim(&self, index: ValidatorIndex) -> Option<i64> {
+    fn claimed_gwei(&self, index: ValidatorIndex) -> Option<i64> {
         if let Some(confirmed) = self.confirmed.get(&index) {
             return Some(*confirmed);
         }
@@ -174,7 +177,7 @@ impl Opening {
 
 /// The next block, if there is one in the same epoch.
 async fn successor(nodes: &Nodes<'_>, block: &BlockHeader) -> Option<BlockHeader> {
-    nodes.pace.turn().await;
+    nodes.pace.wait_for_window().await;
     let next = branch::first_from(nodes.sources.last()?, block.slot.next()).await.ok()?;
     (next.parent == block.root && nodes.epoch_of(&next) == nodes.epoch_of(block)).then_some(next)
 }

@@ -1,21 +1,23 @@
-//! Attestation rewards where there are no balances to compare with: each validator is asked for, and what the protocol can pay is `unchecked`.
+//! Fallback without balances: requests every validator's attestation rewards, and stores plausible amounts as
+//! `unchecked`.
 
 use std::collections::BTreeMap;
 
 use beacon::{AttestationRewards, RewardSource, VoteRewards};
 use types::ValidatorIndex;
 
-use super::{Check, EXPLAINED, Earned, WHAT};
+use super::{Earned, MAX_CLASSES, REWARD_KIND, TransitionCheck};
 use crate::entry::Figure;
-use crate::findings::impossible;
-use crate::pace::Question;
+use crate::findings::impossible_reason;
+use crate::pace::RequestKind;
 
-/// Validators of the first question. Each next has eight times as many, so that a node whose work grows with the list is found out by a short one.
+/// Validators in the first request. Each later batch is eight times larger, so a beacon node that slows down
+/// with the list is detected early.
 const FIRST_BATCH: usize = 128;
 const BATCH: usize = 8_192;
 
-impl Check<'_> {
-    pub(super) async fn take_reported(&mut self, voters: &[ValidatorIndex]) {
+impl TransitionCheck<'_> {
+    pub(super) async fn record_reported_rewards(&mut self, voters: &[ValidatorIndex]) {
         let nodes = self.nodes;
         for source in &nodes.sources {
             let mut open = voters.to_vec();
@@ -23,17 +25,18 @@ impl Check<'_> {
             if open.is_empty() {
                 return;
             }
-            let answer = self.reported(source, &open).await;
-            // The same rewards mean the same effective balance, so an outage of all validators takes the balances of few.
+            let answer = self.fetch_reported(source, &open).await;
+            // Equal rewards imply equal effective balances, so few balances are needed even if all validators
+            // are down.
             let alike = |row: &VoteRewards| (row.source, row.target);
             let mut samples = BTreeMap::new();
             for (index, row) in &answer.earned {
                 samples.entry(alike(row)).or_insert(*index);
             }
-            let asked: Vec<_> = samples.values().copied().take(EXPLAINED).collect();
-            let ethers = nodes.ethers(self.before, &asked).await;
+            let asked: Vec<_> = samples.values().copied().take(MAX_CLASSES).collect();
+            let ethers = nodes.effective_balances(self.before, &asked).await;
             self.rates.learn_table(&answer.ideal);
-            let refused = Figure::Unknown(impossible(WHAT, source.name()));
+            let refused = Figure::Unknown(impossible_reason(REWARD_KIND, source.name()));
             for (index, row) in &answer.earned {
                 let ether = samples.get(&alike(row)).and_then(|sample| ethers.get(sample)).copied();
                 let can_be =
@@ -43,7 +46,7 @@ impl Check<'_> {
                 }
                 if open.binary_search(index).is_ok() {
                     let told = Figure::Unchecked(Earned { gwei: row.total(), row: Some(*row), ether });
-                    self.put_one(*index, if can_be { &told } else { &refused });
+                    self.set_figure(*index, if can_be { &told } else { &refused });
                 }
             }
             if open.iter().any(|index| !answer.earned.contains_key(index)) {
@@ -52,14 +55,18 @@ impl Check<'_> {
         }
     }
 
-    /// As much as the node tells.
-    async fn reported(&mut self, source: &RewardSource, voters: &[ValidatorIndex]) -> AttestationRewards {
-        let (all, mut told) = (self.with_yardsticks(voters), AttestationRewards::default());
+    /// Stops at the first error.
+    async fn fetch_reported(
+        &mut self,
+        source: &RewardSource,
+        voters: &[ValidatorIndex],
+    ) -> AttestationRewards {
+        let (all, mut told) = (self.with_online_proposers(voters), AttestationRewards::default());
         let (mut rest, mut size) = (all.as_slice(), FIRST_BATCH);
         while !rest.is_empty() {
             let (batch, later) = rest.split_at(size.min(rest.len()));
             let question = source.attestation_rewards(self.epoch, batch);
-            match self.nodes.pace.ask(source, Question::Attestations, question).await {
+            match self.nodes.pace.ask(source, RequestKind::Attestations, question).await {
                 Ok(mut answer) => {
                     told.ideal.append(&mut answer.ideal);
                     told.earned.extend(batch.iter().filter_map(|index| answer.earned.remove_entry(index)));

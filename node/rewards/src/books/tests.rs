@@ -7,7 +7,7 @@ use journal::Wei;
 use tempfile::TempDir;
 use types::{Address, Epoch, Root, Slot, ValidatorIndex};
 
-use crate::entry::{Account, Entry, Estimates, Figure};
+use crate::entry::{Entry, EpochRecord, Estimates, Figure};
 use crate::payments::{Claim, Owed};
 use crate::{
     BlockRewards, Books, DAYS_FOLDER, Filter, Joined, Range, RewardTable, Rewards, State, Times, restore_days,
@@ -19,8 +19,8 @@ const TIMES: Times = Times { genesis: 1_769_731_200, slot_millis: 2_700_000, slo
 const RELEASED: &str = r#"{"closing":"0x935b20eafbc775592c64b105789a4f9dc9763586f06640899d00f21cb732c53b","clusters":[{"owner":"0x14dc79964da2c08b23698b3d3cc7ca32193d9955","operators":[1,2,3,4],"sums":{"known":2,"unknown":1,"gwei":{"earned":90,"attestations":20,"sync_committee":0,"blocks":70,"ideal":160,"lost_by_cause":{"no_record":70},"lost_by_operator":{},"missed_payloads_by_cause":{"no_record":{"gwei":2,"unknown":0}},"missed_payloads_by_operator":{}}},"blocks":[{"slot":38,"validator_index":64,"missed_because":null,"reward_gwei":70,"value_wei":"1000000000","promised_wei":"0","origin":"local","fee_recipient":null},{"slot":39,"validator_index":65,"missed_because":"no_record","reward_gwei":70,"value_wei":"2000000000","promised_wei":null,"origin":null,"fee_recipient":null}]}]}
 [[[64,[[10,0,70,80],{},{}]],[65,[[10,0,0,80],{"no_record":70},{}],[{"no_record":{"gwei":2,"unknown":0}},{}]],[66,null]]]"#;
 
-fn started(folder: &TempDir) -> Books {
-    let books = Books::new(folder.path(), true, TIMES);
+fn started(dir: &TempDir) -> Books {
+    let books = Books::new(dir.path(), true, TIMES);
     books.list().unwrap();
     books
 }
@@ -39,9 +39,10 @@ fn entry(index: u64, attestations: Figure<i64>) -> Entry {
     }
 }
 
-/// Validator 1 earns a bit of its own in each epoch, so a sum shows which epochs are in it and that none is twice.
-fn account(epoch: u64) -> Account {
-    Account { entries: vec![entry(1, Figure::Known(1 << (2 * epoch)))], ..Account::default() }
+/// Validator 1 earns a bit of its own in each epoch, so a sum shows which epochs are in it and that none is
+/// twice.
+fn account(epoch: u64) -> EpochRecord {
+    EpochRecord { entries: vec![entry(1, Figure::Known(1 << (2 * epoch)))], ..EpochRecord::default() }
 }
 
 fn bits(epochs: impl IntoIterator<Item = u64>) -> i64 {
@@ -98,15 +99,15 @@ fn of<'a>(row: &'a BTreeMap<String, String>, names: &str) -> Vec<&'a str> {
 
 #[test]
 fn an_unknown_part_is_no_number_and_spoils_no_other() {
-    let folder = TempDir::new().unwrap();
-    let books = started(&folder);
+    let dir = TempDir::new().unwrap();
+    let books = started(&dir);
     let lacking = Entry {
         sync_committee: Figure::Unknown("node 1 is contradicted".into()),
         ..entry(2, Figure::Known(7))
     };
     let paid = Entry { received: Figure::Known(5 * 10_u128.pow(17) + 1), ..entry(1, Figure::Known(5)) };
     let entries = vec![paid, lacking, entry(3, Figure::Unchecked(11))];
-    books.write(Epoch(0), &Account { entries, ..Account::default() }).unwrap();
+    books.write(Epoch(0), &EpochRecord { entries, ..EpochRecord::default() }).unwrap();
     books.make_final(Epoch(0)).unwrap();
     let each = Filter { each_validator: true, ..Filter::default() };
     for all in
@@ -138,17 +139,17 @@ fn an_unknown_part_is_no_number_and_spoils_no_other() {
 
 #[test]
 fn a_released_file_is_unchecked_and_its_estimates_leave_the_columns_of_facts() {
-    let folder = TempDir::new().unwrap();
-    fs::create_dir(folder.path().join("rewards")).unwrap();
-    fs::write(folder.path().join("rewards/0000000004"), RELEASED).unwrap();
-    let stopped = Books::open(folder.path()).unwrap();
+    let dir = TempDir::new().unwrap();
+    fs::create_dir(dir.path().join("rewards")).unwrap();
+    fs::write(dir.path().join("rewards/0000000004"), RELEASED).unwrap();
+    let stopped = Books::open(dir.path()).unwrap();
     assert_eq!((stopped.has_times(), stopped.recorded().unwrap()), (false, Some((4, 4))));
     assert_eq!(
         cells(&RewardTable::by_epoch(&stopped.read(Epoch(4), &Filter::default())))[0]["time"],
         "unknown"
     );
 
-    let books = started(&folder);
+    let books = started(&dir);
     let all = books.read(Epoch(4), &Filter::default());
     assert_eq!((all.total.known, all.total.unchecked, all.total.unknown, earned(&all)), (2, 2, 1, 90));
     let whole = cells(&RewardTable::by_epoch(&all));
@@ -161,15 +162,15 @@ fn a_released_file_is_unchecked_and_its_estimates_leave_the_columns_of_facts() {
     assert_eq!(of(&rows[1], names), [no_gwei, no_wei, no_wei, "0.000000070", "0.000000002000000000"]);
     assert_eq!(of(&rows[0], "time reward_state"), ["2026-01-31T04:30:00.000Z", "unchecked"]);
 
-    fs::remove_dir_all(folder.path().join("rewards")).unwrap();
-    let by_day = days(&Books::open(folder.path()).unwrap(), 4);
+    fs::remove_dir_all(dir.path().join("rewards")).unwrap();
+    let by_day = days(&Books::open(dir.path()).unwrap(), 4);
     assert_eq!((by_day.total, by_day.clusters, by_day.blocks), (all.total, all.clusters, all.blocks));
 }
 
 #[test]
 fn days_outlive_their_epochs_and_add_up_to_months() {
-    let folder = TempDir::new().unwrap();
-    let books = started(&folder).keeping(2 * 4_096);
+    let dir = TempDir::new().unwrap();
+    let books = started(&dir).keeping(2 * 4_096);
     settle(&books, (0..9).filter(|epoch| *epoch != 5));
     // The chain stops finalizing, and the first of these loses its file before it is final.
     (9..12).for_each(|epoch| books.write(Epoch(epoch), &account(epoch)).unwrap());
@@ -194,10 +195,7 @@ fn days_outlive_their_epochs_and_add_up_to_months() {
     let (part, _) = ask(&books, 11, Range { from_epoch: Some(6), ..one }, &Filter::default());
     assert_eq!((earned(&part), part.unknown_epochs()), (0, 2));
 
-    books
-        .days
-        .prune(fs::metadata(folder.path().join(DAYS_FOLDER).join("2026-02-01")).unwrap().len())
-        .unwrap();
+    books.days.prune(fs::metadata(dir.path().join(DAYS_FOLDER).join("2026-02-01")).unwrap().len()).unwrap();
     assert_eq!(days(&books, 11), all);
     let whole = Range { by_day: true, ..Range::default() };
     let (each, _) = ask(&books, 11, whole, &Filter { each_validator: true, ..Filter::default() });
@@ -207,8 +205,8 @@ fn days_outlive_their_epochs_and_add_up_to_months() {
 #[test]
 fn a_part_of_a_day_or_month_is_not_plainly_final() {
     const PART: &str = "final, but only a part of the period";
-    let folder = TempDir::new().unwrap();
-    let books = started(&folder);
+    let dir = TempDir::new().unwrap();
+    let books = started(&dir);
     settle(&books, 1..10);
     let (all, _) = ask(&books, 9, Range { by_day: true, ..Range::default() }, &Filter::default());
     let states = |table| Vec::from_iter(cells(&table).iter().map(|row| row["state"].clone()));
@@ -218,8 +216,8 @@ fn a_part_of_a_day_or_month_is_not_plainly_final() {
 
 #[test]
 fn no_crash_reorg_or_damage_counts_an_epoch_twice_or_loses_one_that_has_a_file() {
-    let folder = TempDir::new().unwrap();
-    let (books, day) = (started(&folder), folder.path().join(DAYS_FOLDER).join("2026-01-30"));
+    let dir = TempDir::new().unwrap();
+    let (books, day) = (started(&dir), dir.path().join(DAYS_FOLDER).join("2026-01-30"));
     let in_file =
         || books.days.read(TIMES.day_of(0), false).unwrap().0.epochs.into_iter().collect::<Vec<_>>();
     settle(&books, [2]);
@@ -232,7 +230,7 @@ fn no_crash_reorg_or_damage_counts_an_epoch_twice_or_loses_one_that_has_a_file()
     fs::rename(books.path(Epoch(3), false), books.path(Epoch(3), true)).unwrap();
     fs::rename(books.path(Epoch(2), true), books.path(Epoch(2), false)).unwrap();
     assert_eq!(earned(&days(&books, 3)), bits(1..4));
-    let again = started(&folder);
+    let again = started(&dir);
     again.make_final(Epoch(2)).unwrap();
     assert_eq!((earned(&days(&again, 3)), in_file()), (bits(1..4), vec![1, 2, 3]));
 
@@ -244,7 +242,7 @@ fn no_crash_reorg_or_damage_counts_an_epoch_twice_or_loses_one_that_has_a_file()
 
 #[test]
 fn a_late_payment_reaches_a_final_epoch_and_its_day_also_after_a_restart() {
-    let folder = TempDir::new().unwrap();
+    let dir = TempDir::new().unwrap();
     let block = BlockRewards { slot: 1, validator_index: 1, reward_gwei: Some(0), ..BlockRewards::default() };
     let waiting = Entry {
         received: Figure::Unknown("no receipts".into()),
@@ -261,13 +259,13 @@ fn a_late_payment_reaches_a_final_epoch_and_its_day_also_after_a_restart() {
         payload: None,
     };
     let entries = vec![waiting, entry(2, Figure::Unknown("no state".into()))];
-    started(&folder)
-        .write(Epoch(0), &Account { entries, claims: vec![claim], ..Account::default() })
+    started(&dir)
+        .write(Epoch(0), &EpochRecord { entries, claims: vec![claim], ..EpochRecord::default() })
         .unwrap();
-    started(&folder).make_final(Epoch(0)).unwrap();
-    let books = started(&folder);
+    started(&dir).make_final(Epoch(0)).unwrap();
+    let books = started(&dir);
     assert_eq!((books.claimed_epochs(), days(&books, 0).total.parts.payments.unknown), (vec![Epoch(0)], 1));
-    let pay = |account: &mut Account| {
+    let pay = |account: &mut EpochRecord| {
         let entry = &mut account.entries[0];
         entry.received = Figure::Known(9);
         (entry.block_rows[0].received_wei, entry.block_rows[0].received_state) = (Some(Wei(9)), State::Known);
@@ -279,7 +277,7 @@ fn a_late_payment_reaches_a_final_epoch_and_its_day_also_after_a_restart() {
         all.epochs[0].unknown_parts.iter().map(|one| one.why.as_str()).collect::<Vec<_>>(),
         ["no state"]
     );
-    fs::remove_dir_all(folder.path().join("rewards")).unwrap();
+    fs::remove_dir_all(dir.path().join("rewards")).unwrap();
     let by_day = days(&books, 0);
     assert_eq!((by_day.total.received_wei, by_day.blocks[0].received_wei), (Some(Wei(9)), Some(Wei(9))));
     assert_eq!((earned(&by_day), by_day.total.unknown, books.claimed_epochs()), (5, 1, vec![]));
@@ -295,10 +293,10 @@ fn a_restore_counts_no_epoch_twice_whatever_is_there() {
         fs::write(backup.path().join(DAYS_FOLDER).join(name), bytes.unwrap()).unwrap();
     }
     for there in [vec![], vec![3], vec![1], vec![0, 1, 2], vec![1, 2], vec![1, 2, 3]] {
-        let folder = TempDir::new().unwrap();
-        settle(&started(&folder), there.clone());
-        (0..2).for_each(|_| restore_days(backup.path(), folder.path()).unwrap());
-        let books = started(&folder);
+        let dir = TempDir::new().unwrap();
+        settle(&started(&dir), there.clone());
+        (0..2).for_each(|_| restore_days(backup.path(), dir.path()).unwrap());
+        let books = started(&dir);
         // The node reads again what it has no file of.
         settle(&books, [1].into_iter().filter(|epoch| !there.contains(epoch)));
         assert_eq!(
@@ -311,13 +309,13 @@ fn a_restore_counts_no_epoch_twice_whatever_is_there() {
 
 #[test]
 fn a_long_gap_is_one_row_and_a_short_one_keeps_its_epochs() {
-    let folder = TempDir::new().unwrap();
-    let books = started(&folder);
+    let dir = TempDir::new().unwrap();
+    let books = started(&dir);
     let far = 1 << 40;
     for epoch in [0, 257, 515, far] {
         books.write(Epoch(epoch), &account(0)).unwrap();
     }
-    books.lacks(Epoch(5_000), "no state".to_owned());
+    books.note_missing(Epoch(5_000), "no state".to_owned());
     let (all, answers) =
         ask(&books, far, Range { from_epoch: Some(0), ..Range::default() }, &Filter::default());
     let rows: Vec<_> = all.epochs.iter().map(|one| (one.epoch, one.last_epoch)).collect();
@@ -337,8 +335,8 @@ fn a_long_gap_is_one_row_and_a_short_one_keeps_its_epochs() {
 
 #[test]
 fn a_file_that_cannot_be_opened_is_not_taken_for_one_that_is_gone() {
-    let folder = TempDir::new().unwrap();
-    let books = started(&folder);
+    let dir = TempDir::new().unwrap();
+    let books = started(&dir);
     books.write(Epoch(0), &account(0)).unwrap();
     // Not even root opens a link to itself.
     let path = books.path(Epoch(0), false);

@@ -1,6 +1,7 @@
-//! When payments are looked up, and again if they are missing.
+//! Schedules payment lookups and their retries.
 //!
-//! **Bound**: a round ends after a slot, so that an execution client that hangs delays no other part. A payment is given up after [`CLAIM_EPOCHS`].
+//! **Bound**: a round ends after one slot, so that a hanging execution client delays nothing else. A payment
+//! is given up after [`CLAIM_EPOCHS`] epochs.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,24 +17,24 @@ use crate::schedule::blocking;
 
 /// A day.
 const CLAIM_EPOCHS: u64 = 256;
-/// A payment is looked for in each of so many epochs, and then once in so many.
+/// A lookup is retried every epoch for this many epochs, then at this interval.
 const EAGER_EPOCHS: u64 = 16;
-/// On a chain with very short slots, what a round may take.
-const LEAST_MILLIS: u64 = 3_000;
+/// Minimum timeout of a round, for very short slots.
+const MIN_ROUND_MILLIS: u64 = 3_000;
 
-/// What was found, or why not, by the root of the beacon block.
+/// Each payment or lookup error, by beacon block root.
 pub(crate) type Outcomes = BTreeMap<Root, Result<Received, String>>;
 
 impl Payments<'_> {
-    /// Looks up those that `outcomes` lacks. False if the time ran out.
+    /// Looks up claims not yet resolved. Returns false on timeout.
     pub(crate) async fn look_up(&self, claims: &[Claim], outcomes: &mut Outcomes) -> bool {
         let is_open = |claim: &&Claim| !outcomes.get(&claim.root).is_some_and(Result::is_ok);
         let open: Vec<_> = claims.iter().filter(is_open).collect();
         if open.is_empty() {
             return true;
         }
-        self.pace.turn().await;
-        let deadline = Instant::now() + Duration::from_millis(self.times.slot_millis.max(LEAST_MILLIS));
+        self.pace.wait_for_window().await;
+        let deadline = Instant::now() + Duration::from_millis(self.times.slot_millis.max(MIN_ROUND_MILLIS));
         for claim in open {
             let Ok(outcome) = timeout_at(deadline, Box::pin(self.received(claim))).await else {
                 outcomes.insert(claim.root, Err("no execution client answered in time".to_owned()));
@@ -44,7 +45,7 @@ impl Payments<'_> {
         true
     }
 
-    /// Enters what can be found by `now` of the payments that these epochs lack. After a start, all are due.
+    /// Retries the missing payments of `epochs` that are due at `now`. At startup, all are due.
     pub(crate) async fn catch_up(
         &self,
         books: &Books,
@@ -74,7 +75,7 @@ impl Payments<'_> {
                 }
             }
             let mut outcomes = Outcomes::new();
-            // Each takes a turn, and the next epoch's states do not wait.
+            // Limit the lookups: the next epoch's states expire soon.
             if asked < self.times.slots_per_epoch.div_ceil(2) {
                 asked = if self.look_up(&claims, &mut outcomes).await { asked + 1 } else { u64::MAX };
             }
@@ -82,7 +83,7 @@ impl Payments<'_> {
                 let books = books.clone();
                 let amend = move || {
                     books.amend(epoch, |account| {
-                        outcomes.iter().for_each(|(root, outcome)| account.settle(*root, outcome));
+                        outcomes.iter().for_each(|(root, outcome)| account.record_payment(*root, outcome));
                         account.claims.retain(|_| !is_last);
                     })
                 };

@@ -1,6 +1,7 @@
-//! What a block paid an account, told from everything else that changed its balance.
+//! Separates a block's payment to an account from other balance changes.
 //!
-//! Receipts show fees and plain transfers. What contracts send shows only in the balance, as the rest that receipts and withdrawals do not explain.
+//! Receipts show fees and plain transfers. Transfers by contracts show only in the balance, as the remainder
+//! that receipts and withdrawals do not explain.
 
 use execution::{Transfer, Transfers};
 use types::Address;
@@ -9,26 +10,31 @@ use crate::entry::Figure;
 
 pub(crate) const WEI_PER_GWEI: u128 = 1_000_000_000;
 /// 1 ETH: few blocks pay as much, and few stakes are less.
-const LIKE_A_STAKE: u128 = WEI_PER_GWEI * 1_000_000_000;
+const STAKE_SIZED_WEI: u128 = WEI_PER_GWEI * 1_000_000_000;
 
-/// What the execution client says of an account.
+/// An account's wei before and after a block.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Balances {
     pub before: u128,
     pub after: u128,
-    /// Whether it has code, which can send on what it gets.
+    /// Whether it has code, which could forward funds.
     pub is_contract: bool,
 }
 
-/// The one of these accounts that a block means to pay; the first if it names none.
+/// Returns the account that the block means to pay; by default the first.
 pub(super) fn payee(block: &Transfers, accounts: &[Address]) -> Option<Address> {
     let is_paid = |account: &&Address| **account == block.coinbase || payments(block, **account) > 0;
-    let is_named = |account: &&Address| block.transactions.last().is_some_and(|last| names(last, **account));
+    let is_named =
+        |account: &&Address| block.transactions.last().is_some_and(|last| mentions_account(last, **account));
     accounts.iter().find(is_paid).or(accounts.iter().find(is_named)).or(accounts.first()).copied()
 }
 
-/// By how much the balance rose beyond what receipts and withdrawals explain; `None` for amounts that no chain has.
-fn rest(block: &Transfers, account: Address, Balances { before, after, .. }: Balances) -> Option<i128> {
+/// The balance increase, in wei, that receipts and withdrawals do not explain; `None` on overflow.
+fn unexplained_change(
+    block: &Transfers,
+    account: Address,
+    Balances { before, after, .. }: Balances,
+) -> Option<i128> {
     let (mut credit, mut debit) = (before.checked_add(fees(block, account))?, after);
     for one in &block.transactions {
         if one.to == Some(account) {
@@ -44,7 +50,8 @@ fn rest(block: &Transfers, account: Address, Balances { before, after, .. }: Bal
     i128::try_from(debit).ok()?.checked_sub(i128::try_from(credit).ok()?)
 }
 
-/// What a block paid an account. `offered` is what a builder said that it would: never the answer, but it tells what a transfer was for.
+/// Returns the wei that a block paid an account. `offered`, the builder's promise, only helps to classify
+/// transfers.
 pub(super) fn paid(
     block: &Transfers,
     account: Address,
@@ -54,7 +61,8 @@ pub(super) fn paid(
     let unknown = |why: &str| Figure::Unknown(format!("{why} (account {account:#x})"));
     let (is_coinbase, last) = (block.coinbase == account, block.transactions.last());
     let (fees, sent) = (fees(block, account), payments(block, account));
-    // Whoever names the owner as coinbase needs no transaction to pay, so a last one counts only if the offer says so.
+    // With the owner as coinbase no payment transaction is needed, so the last one counts only if the offer
+    // says so.
     let is_top_up = offered.is_some_and(|offered| offered > fees && offered >= fees.saturating_add(sent));
     let is_doubtful =
         if is_coinbase { sent > 0 && offered.is_none() } else { may_be_deposit(block, account, offered) };
@@ -66,7 +74,7 @@ pub(super) fn paid(
         shown == 0
             && last.runs_code
             && last.from != account
-            && (last.from == block.coinbase || names(last, account))
+            && (last.from == block.coinbase || mentions_account(last, account))
     });
     let Some(balances) = balances else {
         let may_be_hidden = forwarder.is_some() || offered.is_some_and(|offered| offered > shown);
@@ -76,17 +84,19 @@ pub(super) fn paid(
             Figure::Unchecked(shown)
         };
     };
-    let Some(rest) = rest(block, account, balances) else { return unknown("impossible amounts") };
+    let Some(rest) = unexplained_change(block, account, balances) else {
+        return unknown("impossible amounts");
+    };
     if rest == 0 {
-        // A contract that sends everything on looks like one that got nothing.
+        // A contract that forwards everything looks as if it got nothing.
         let lacks_tips = is_coinbase
             && offered.is_some_and(|offered| offered > shown)
             && block.transactions.iter().any(|one| one.runs_code);
         let may_be_hidden =
-            lacks_tips || forwarder.is_some_and(|last| last.value > 0 || names(last, account));
+            lacks_tips || forwarder.is_some_and(|last| last.value > 0 || mentions_account(last, account));
         return if balances.is_contract && may_be_hidden {
             unknown("the fee recipient may have sent the payment on")
-        } else if forwarder.is_some_and(|last| last.value > 0 && names(last, account)) {
+        } else if forwarder.is_some_and(|last| last.value > 0 && mentions_account(last, account)) {
             unknown(
                 "the balance does not show what the last transaction sent a contract for the fee recipient",
             )
@@ -105,13 +115,14 @@ pub(super) fn paid(
         };
     };
     let all = shown.saturating_add(rest);
-    // A tip and a customer's deposit look alike, so only the offer or the builder's own transaction makes the rest a payment.
+    // A tip and a customer's deposit look alike, so the rest counts only if the offer or the builder's
+    // transaction matches.
     let is_forwarded = forwarder.is_some_and(|last| last.from == block.coinbase && last.value == rest);
     let is_shown_sure = shown > 0
         && match offered {
             Some(offered) => !is_coinbase || offered <= shown,
-            // The rest may be the payment, and a stranger's transfer a deposit.
-            None => is_coinbase || from_stranger(block, account).is_none(),
+            // The remainder may be the payment, and the transfer a deposit.
+            None => is_coinbase || third_party_transfer(block, account).is_none(),
         };
     if offered == Some(all) || is_forwarded {
         Figure::Known(all)
@@ -122,7 +133,7 @@ pub(super) fn paid(
     }
 }
 
-/// A withdrawal that this block has for the account.
+/// Checks a bid's withdrawal against the balance.
 pub(super) fn withdrawn(
     block: &Transfers,
     account: Address,
@@ -130,7 +141,7 @@ pub(super) fn withdrawn(
     gwei: u64,
 ) -> Figure<u128> {
     let wei = u128::from(gwei) * WEI_PER_GWEI;
-    match balances.map(|balances| rest(block, account, balances)) {
+    match balances.map(|balances| unexplained_change(block, account, balances)) {
         Some(Some(0)) => Figure::Known(wei),
         Some(_) if !block.transactions.iter().any(|one| one.runs_code) => {
             Figure::Unknown(format!("the balance does not show the bid's withdrawal (account {account:#x})"))
@@ -145,7 +156,8 @@ fn fees(block: &Transfers, account: Address) -> u128 {
     tips.fold(0, u128::saturating_add)
 }
 
-/// What the last transaction sent the account, and any of the coinbase. Some builders pay from another address than their coinbase.
+/// Wei sent to the account by the coinbase or the last transaction. Some builders pay from an address other
+/// than their coinbase.
 fn payments(block: &Transfers, account: Address) -> u128 {
     let is_payment = |(from_end, one): &(usize, &Transfer)| {
         one.to == Some(account) && one.from != account && (*from_end == 0 || one.from == block.coinbase)
@@ -154,23 +166,24 @@ fn payments(block: &Transfers, account: Address) -> u128 {
     all.map(|(_, one)| one.value).fold(0, u128::saturating_add)
 }
 
-/// Whether the last transaction, which somebody other than the coinbase sent to the account, may be no payment for the block: it exceeds
-/// the offer; or without an offer, it calls a function, follows a payment of the coinbase or has the size of a stake.
+/// Whether the last transaction, sent to the account by a third party, may be a deposit rather than the
+/// block's payment: it exceeds the offer or, without an offer, calls a function, follows a coinbase payment
+/// or is the size of a stake.
 fn may_be_deposit(block: &Transfers, account: Address, offered: Option<u128>) -> bool {
     let sent = payments(block, account);
-    from_stranger(block, account).is_some_and(|last| match offered {
+    third_party_transfer(block, account).is_some_and(|last| match offered {
         Some(offered) => sent > offered,
-        None => !last.input.is_empty() || last.value < sent || sent >= LIKE_A_STAKE,
+        None => !last.input.is_empty() || last.value < sent || sent >= STAKE_SIZED_WEI,
     })
 }
 
 /// The last transaction, if it brings the account ether from somebody other than the coinbase.
-fn from_stranger(block: &Transfers, account: Address) -> Option<&Transfer> {
+fn third_party_transfer(block: &Transfers, account: Address) -> Option<&Transfer> {
     block.transactions.last().filter(|last| {
         last.to == Some(account) && ![account, block.coinbase].contains(&last.from) && last.value > 0
     })
 }
 
-fn names(transaction: &Transfer, account: Address) -> bool {
+fn mentions_account(transaction: &Transfer, account: Address) -> bool {
     transaction.input.windows(size_of::<Address>()).any(|bytes| bytes == account.as_slice())
 }

@@ -13,8 +13,8 @@ use test_support::rpc::{Rpc, RpcError, number};
 use types::Epoch;
 
 use super::*;
-use crate::entry::{Account, Entry, Estimates};
-use crate::pace::Calendar;
+use crate::entry::{Entry, EpochRecord, Estimates};
+use crate::pace::DutyClock;
 use crate::roster::tests::TIMES;
 use crate::{BlockRewards, Books, Filter};
 
@@ -85,7 +85,7 @@ fn claim(accounts: &[Address], offered: Option<u128>, payload: Payload) -> Claim
 
 async fn ask(urls: &[&str], claim: &Claim) -> anyhow::Result<Received> {
     let urls: Vec<Url> = urls.iter().map(|url| url.parse().unwrap()).collect();
-    of_any(&Clients::new(&urls, Duration::from_secs(60)), TIMES, claim, claim.payload.unwrap()).await
+    query_clients(&Clients::new(&urls, Duration::from_secs(60)), TIMES, claim, claim.payload.unwrap()).await
 }
 
 /// An unknown amount without its reason.
@@ -116,7 +116,8 @@ async fn a_payment_is_told_from_all_else_that_a_block_does_to_the_account() {
     let (gift, spending) = ((STRANGER, OWNER, 70, None), (OWNER, STRANGER, 30, None));
     let pays = |to| (BUILDER, to, 500, None);
     let through = |from, to| (from, FORWARDER, 500, Some(to));
-    // The fee recipient, the coinbase, the transactions and the offer; what it got with and without the balances.
+    // The fee recipient, the coinbase, the transactions and the offer; what it got with and without the
+    // balances.
     let cases = [
         (OWNER, OWNER, vec![], None, Known(0), Unchecked(0)),
         (OWNER, OWNER, vec![other, other], None, Known(2 * FEE), Unchecked(2 * FEE)),
@@ -229,7 +230,8 @@ async fn a_client_that_is_down_behind_or_wrong_gives_no_number_and_the_next_is_a
     );
 }
 
-/// Empty blocks from number 0 on, by slot, with what builder 3 withdraws to the owner in gwei. Each also sweeps 7 gwei of validator 3 to the owner.
+/// Empty blocks from number 0 on, by slot, with what builder 3 withdraws to the owner in gwei. Each also
+/// sweeps 7 gwei of validator 3 to the owner.
 fn scripted(blocks: Vec<(u64, u64)>) -> String {
     serve(move |method, params| {
         let of_hash = |hash: &Value| serde_json::from_value::<Root>(hash.clone()).unwrap()[0];
@@ -282,7 +284,7 @@ async fn a_bid_counts_when_its_withdrawal_has_arrived() {
 /// Stands in the quiet part of a slot.
 pub(crate) struct Quiet;
 
-impl Calendar for Quiet {
+impl DutyClock for Quiet {
     fn now(&self) -> u64 {
         790
     }
@@ -304,7 +306,7 @@ pub(crate) async fn connect(node: &FakeNode) -> BeaconNodes {
 #[tokio::test]
 async fn a_payment_is_entered_into_a_final_epoch_after_a_restart_or_given_up() {
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
-    let (anvil, node, folder) = (chain(), FakeNode::start().await, tempfile::tempdir().unwrap());
+    let (anvil, node, dir) = (chain(), FakeNode::start().await, tempfile::tempdir().unwrap());
     let (rpc, is_up) = (anvil.rpc, Arc::new(AtomicBool::new(false)));
     let switch = Arc::clone(&is_up);
     let url = serve(
@@ -325,15 +327,15 @@ async fn a_payment_is_entered_into_a_final_epoch_after_a_restart_or_given_up() {
     };
     let claims = vec![claim(&[OWNER], None, mine(rpc, BUILDER, &[(BUILDER, OWNER, 500, None)]))];
     let (account, books) = (
-        Account { closing: Root::ZERO, entries: vec![entry], claims },
-        Books::new(folder.path(), true, TIMES),
+        EpochRecord { closing: Root::ZERO, entries: vec![entry], claims },
+        Books::new(dir.path(), true, TIMES),
     );
     for epoch in [1, 200].map(Epoch) {
         books.write(epoch, &account).unwrap();
         books.make_final(epoch).unwrap();
     }
 
-    let books = Books::new(folder.path(), true, TIMES);
+    let books = Books::new(dir.path(), true, TIMES);
     books.list().unwrap();
     let (beacon, pace) = (connect(&node).await, Pace::new(&Quiet, 1_000, 8, true));
     // A long slot, so that no busy machine runs out of time.

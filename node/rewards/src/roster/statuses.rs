@@ -1,6 +1,8 @@
-//! What the beacon chain knows of the validators that the node itself does not ask for: liquidated and removed ones, and those without a usable share.
+//! Caches the beacon chain status of validators that the node does not poll for duties: liquidated, removed,
+//! or without a usable share.
 //!
-//! **Bound**: each is asked for once an epoch, and no more when it can be withdrawn. An answer is dropped [`KEPT_EPOCHS`] after its last use.
+//! **Bound**: one request per validator and epoch, until it is withdrawable. An entry is dropped
+//! [`KEPT_EPOCHS`] after its last use.
 
 use std::collections::BTreeMap;
 
@@ -10,50 +12,53 @@ use registry::SharedMap;
 use types::{Epoch, PublicKeyBytes, ValidatorIndex};
 
 use crate::pace::Pace;
-use crate::roster::Subject;
+use crate::roster::CountedValidator;
 
 const KEPT_EPOCHS: u64 = 8;
-/// Validators that are asked for in one turn.
+/// Validators per status request.
 const BATCH: usize = 512;
 
-/// The answers, each with the last epoch in which it was known to hold; `None` for a key that the chain does not know.
+/// Cached statuses, each with the last epoch in which it was valid; `None` for a key that is not on the
+/// beacon chain.
 #[derive(Default)]
 pub(crate) struct Statuses(BTreeMap<PublicKeyBytes, (Epoch, Option<Validator>)>);
 
-/// What is needed to ask.
-pub(crate) struct Asking<'a> {
+/// Inputs of a lookup.
+pub(crate) struct StatusLookup<'a> {
     pub beacon: &'a BeaconNodes,
     pub pace: &'a Pace<'a>,
-    /// What the node keeps up to date for its duties.
+    /// Statuses that the node polls for its duties.
     pub known: SharedMap<PublicKeyBytes, Validator>,
     pub now: Epoch,
 }
 
 impl Statuses {
-    /// Those of the `candidates` that are counted in an epoch.
+    /// Returns the `candidates` that count in `epoch`.
     pub(crate) async fn counted(
         &mut self,
-        Asking { beacon, pace, known, now }: Asking<'_>,
-        candidates: Vec<Subject>,
+        StatusLookup { beacon, pace, known, now }: StatusLookup<'_>,
+        candidates: Vec<CountedValidator>,
         epoch: Epoch,
-    ) -> anyhow::Result<BTreeMap<ValidatorIndex, Subject>> {
-        // What the node has of one without duties may be months old, and one that waited may have been activated since.
-        let of_node = |one: &Subject| {
+    ) -> anyhow::Result<BTreeMap<ValidatorIndex, CountedValidator>> {
+        // The node's status of a validator without duties may be months old, and a pending one may be active
+        // by now.
+        let of_node = |one: &CountedValidator| {
             let has_duties = !one.row.liquidated && one.gone_for == 0 && one.lasting.is_none();
             known.get(&one.row.key).filter(|it| has_duties && it.activation_epoch != Epoch::FAR_FUTURE)
         };
         let mut open = Vec::new();
         for key in candidates.iter().filter(|one| of_node(one).is_none()).map(|one| one.row.key) {
             match self.0.get_mut(&key) {
-                Some((at, answer)) if *at == now || answer.as_ref().is_some_and(is_done) => *at = now,
+                Some((at, answer)) if *at == now || answer.as_ref().is_some_and(is_withdrawable) => *at = now,
                 _ => open.push(key),
             }
         }
         for keys in open.chunks(BATCH) {
-            pace.turn().await;
+            pace.wait_for_window().await;
             match beacon.validators(keys).await {
                 Ok(found) => {
-                    // No validator leaves the chain's list, so an answer without one does not take it out of the books.
+                    // Validators never leave the beacon state, so keep a cached status that the response
+                    // omits.
                     keys.iter().for_each(|key| self.0.entry(*key).or_insert((now, None)).0 = now);
                     self.0.extend(found.into_iter().map(|one| (one.public_key, (now, Some(one)))));
                 }
@@ -65,7 +70,7 @@ impl Statuses {
             }
         }
         self.0.retain(|_, (at, _)| at.saturating_add(KEPT_EPOCHS) >= now);
-        let counted = |subject: Subject| {
+        let counted = |subject: CountedValidator| {
             let key = subject.row.key;
             let validator = of_node(&subject).or_else(|| self.0.get(&key)?.1.as_ref())?;
             Some((validator.index, subject.on_chain(validator, epoch)?))
@@ -74,6 +79,6 @@ impl Statuses {
     }
 }
 
-const fn is_done(validator: &Validator) -> bool {
+const fn is_withdrawable(validator: &Validator) -> bool {
     matches!(validator.status, ValidatorStatus::WithdrawalPossible | ValidatorStatus::WithdrawalDone)
 }

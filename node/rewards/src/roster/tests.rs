@@ -61,7 +61,11 @@ pub(crate) fn active() -> Validator {
     }
 }
 
-pub(crate) fn subject(history: &History, epoch: u64, validator: Option<Validator>) -> Option<Subject> {
+pub(crate) fn subject(
+    history: &History,
+    epoch: u64,
+    validator: Option<Validator>,
+) -> Option<CountedValidator> {
     let mut all = history.subjects(TIMES, Epoch(epoch), |row| row.share_of(OperatorId(1)).is_some());
     assert!(all.len() <= 1);
     all.pop()?.on_chain(&validator.unwrap_or_else(active), Epoch(epoch))
@@ -163,7 +167,8 @@ async fn a_validator_that_one_answer_leaves_out_stays_in_the_books() {
     let row = json!({ "index": "1", "status": "active_ongoing", "balance": "1", "validator": validator });
     for (epoch, rows, count) in [(9, json!([]), 0), (10, json!([row]), 1), (11, json!([]), 1)] {
         node.on(PATH_VALIDATORS, Answer::ok(&json!({ "data": rows }).to_string()));
-        let asking = Asking { beacon, pace, known: registry::SharedMap::default(), now: Epoch(epoch + 2) };
+        let asking =
+            StatusLookup { beacon, pace, known: registry::SharedMap::default(), now: Epoch(epoch + 2) };
         let candidates = history.subjects(TIMES, Epoch(epoch), |_| true);
         assert_eq!(statuses.counted(asking, candidates, Epoch(epoch)).await.unwrap().len(), count, "{epoch}");
     }

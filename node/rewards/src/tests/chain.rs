@@ -1,4 +1,5 @@
-//! A chain that pays by the formulas of the specification, from slot 48 to 84, and remembers what it paid for epoch 8 (slots 64 to 71).
+//! A chain that pays by the formulas of the specification, from slot 48 to 84, and remembers what it paid for
+//! epoch 8 (slots 64 to 71).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -8,8 +9,8 @@ use crate::rates::ETHER;
 pub(super) const EPOCH: u64 = 8;
 /// Validators of other people, after ours.
 const OTHERS: usize = 24;
-/// With `events`: gets two deposits in each transition; gets a consolidation; is slashed in the first block after the paying transition; is a member
-/// and slashed within the epoch; has exited and is still a member.
+/// With `events`: gets two deposits in each transition; gets a consolidation; is slashed in the first block
+/// after the paying transition; is a member and slashed within the epoch; has exited and is still a member.
 pub(super) const TOPPED_UP: usize = 1;
 const MERGED_INTO: usize = 2;
 const SLASHED: usize = 3;

@@ -15,7 +15,7 @@ use super::client::{Habits, Lie, named, serve};
 use super::{Clock, SLOT_MILLIS, connect};
 use crate::entry::Figure;
 use crate::findings::{Findings, FirstBlocks};
-use crate::inquiry::Inquiry;
+use crate::inquiry::EpochQuery;
 use crate::pace::Pace;
 
 const ATTESTATIONS: &str = "/eth/v1/beacon/rewards/attestations/";
@@ -73,7 +73,7 @@ impl Lab {
         let (own, pace) =
             (&(0..chain.story.own).map(index).collect(), &Pace::new(&clock, SLOT_MILLIS, 8, true));
         let proposers = &BTreeMap::new();
-        let inquiry = Inquiry {
+        let inquiry = EpochQuery {
             epoch: Epoch(epoch),
             slots_per_epoch: 8,
             voters: &voters,
@@ -126,7 +126,8 @@ fn judge(chain: &Chain, Findings { votes, blocks, .. }: &Findings) -> Outcome {
     outcome
 }
 
-/// Ours propose in the first slots of the epoch and of the one that pays its attestations, and later in the epoch.
+/// Ours propose in the first slots of the epoch and of the one that pays its attestations, and later in the
+/// epoch.
 fn busy(story: &Story) -> Arc<Chain> {
     let own = story.own;
     let chains = (0..).map(|seed| Chain::new(Story { seed, ..story.clone() }));
@@ -298,7 +299,7 @@ async fn a_missing_route_spoils_no_other_part() {
             lab.ask(&chain, lacking(&["rewards/attestations", "pending_", "sync_committee"]), None).await;
         let again = lab.ask(&chain, Habits::default(), None).await;
         assert!(later.has_gaps());
-        assert_eq!(judge(&chain, &later.or(&again)), Outcome::default());
+        assert_eq!(judge(&chain, &later.merged_with(&again)), Outcome::default());
     }
     let chain = busy(&eventful());
     let outcome = lab.outcome(&chain, lacking(&["rewards/attestations"]), None).await;
