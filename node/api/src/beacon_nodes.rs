@@ -5,7 +5,7 @@ use prometheus_client::registry::Registry;
 
 use crate::series::{by, gauges};
 
-/// The same as metrics. What is not known is left out.
+/// Registers metrics, leaving out unknown values.
 pub(crate) fn register(registry: &mut Registry, nodes: &[BeaconNode]) {
     // Nodes behind one proxy have one name, and rows with equal labels would be added up.
     let label = |place: usize, node: &BeaconNode| match nodes

@@ -1,7 +1,9 @@
-//! `GET /v1/checkpoints` and `GET /v1/checkpoint`: the registry at a block, and receipt proofs of it, for those who have no history.
+//! `GET /v1/checkpoints` and `GET /v1/checkpoint`: the registry at a block, with receipt proofs, for nodes
+//! without history.
 //!
-//! **Bounds**: one list and [`TURNS`] downloads at a time. After its work each turn rests [`REST`] times as long as that took, so that
-//! all who ask get less than half a core together, and all downloads share one pace. A download holds two pieces in memory.
+//! **Bounds**: one listing and [`MAX_DOWNLOADS`] downloads at a time. A permit is then held for
+//! [`COOLDOWN_FACTOR`] times the work's duration, so that all clients together get under half a core.
+//! Downloads share one rate limit; each holds two chunks in memory.
 
 use std::io::{self, BufWriter, Write};
 use std::num::NonZeroU64;
@@ -28,57 +30,57 @@ use crate::http::node::Node;
 use crate::http::params::{NoParams, Params};
 use crate::view::NodeView;
 
-const TURNS: usize = 2;
-const REST: u32 = 5;
+const MAX_DOWNLOADS: usize = 2;
+const COOLDOWN_FACTOR: u32 = 5;
 const PIECE_BYTES: usize = 256 * 1024;
-/// How long a request waits for its turn: less than our own client does.
-const PATIENCE: Duration = Duration::from_secs(15);
-/// A client that takes longer for a piece loses its turn.
+/// Max wait for a permit: below our own client's timeout.
+const MAX_WAIT: Duration = Duration::from_secs(15);
+/// A client slower than this for one chunk is cut off.
 const PIECE_TIMEOUT: Duration = Duration::from_secs(5);
 const CONTENT_TYPE: &str = "application/octet-stream";
 
-/// The checkpoints of a node that serves them. Its calls block.
+/// Source of the checkpoints to serve. Its methods block.
 pub trait Checkpoints: Send + Sync + 'static {
-    /// Those that it offers now. Only the first call after a new one may take long.
+    /// Lists the checkpoints on offer. Only the first call after a new one may be slow.
     ///
     /// # Errors
-    /// Why it offers none, and what to do.
+    /// Why there is none, with advice.
     fn offers(&self) -> Result<Offers, String>;
 
-    /// Writes one of those.
+    /// Writes a checkpoint.
     ///
     /// # Errors
-    /// It is kept no more, or `to` fails.
+    /// It was pruned, or `to` fails.
     fn write(&self, block: u64, to: &mut dyn Write) -> io::Result<()>;
 
-    /// Writes the receipt proofs that an operator needs for a checkpoint of this block, as far as it has them.
+    /// Writes the available receipt proofs that an operator needs for this block's checkpoint.
     ///
     /// # Errors
-    /// Its rows cannot be read, or `to` fails.
+    /// The stored proofs cannot be read, or `to` fails.
     fn write_proofs(&self, block: u64, operator: u64, to: &mut dyn Write) -> io::Result<()>;
 
-    /// Of all downloads together.
+    /// Total download rate limit.
     fn bytes_per_second(&self) -> NonZeroU64;
 }
 
-/// What all requests share.
-pub(crate) struct Serving {
+/// Shared download limits.
+pub(crate) struct CheckpointLimits {
     list_turn: Arc<Semaphore>,
     turns: Arc<Semaphore>,
-    /// When the next piece may go.
+    /// The next chunk's send time.
     next_piece: Mutex<Instant>,
 }
 
-impl Default for Serving {
+impl Default for CheckpointLimits {
     fn default() -> Self {
-        let (list_turn, turns) = (Arc::new(Semaphore::new(1)), Arc::new(Semaphore::new(TURNS)));
+        let (list_turn, turns) = (Arc::new(Semaphore::new(1)), Arc::new(Semaphore::new(MAX_DOWNLOADS)));
         Self { list_turn, turns, next_piece: Mutex::new(Instant::now()) }
     }
 }
 
-impl Serving {
-    /// When a piece of this size may go.
-    fn place(&self, bytes: usize, pace: NonZeroU64) -> Instant {
+impl CheckpointLimits {
+    /// Reserves a send time for a chunk.
+    fn reserve_send_time(&self, bytes: usize, pace: NonZeroU64) -> Instant {
         let mut next = self.next_piece.lock();
         let place = (*next).max(Instant::now());
         let bytes = u64::try_from(bytes).unwrap_or(u64::MAX);
@@ -91,30 +93,30 @@ fn unavailable(why: impl Into<String>) -> Refusal {
     Refusal::new(StatusCode::SERVICE_UNAVAILABLE, why)
 }
 
-async fn turn(turns: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit> {
-    let turn = timeout(PATIENCE, Arc::clone(turns).acquire_owned()).await.ok().and_then(Result::ok);
+async fn acquire_permit(turns: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit> {
+    let turn = timeout(MAX_WAIT, Arc::clone(turns).acquire_owned()).await.ok().and_then(Result::ok);
     turn.ok_or_else(|| unavailable("too many checkpoint requests: try again"))
 }
 
-fn rest(turn: OwnedSemaphorePermit, work: Duration) {
+fn release_after_cooldown(turn: OwnedSemaphorePermit, work: Duration) {
     Handle::current().spawn(async move {
-        sleep(work.saturating_mul(REST)).await;
+        sleep(work.saturating_mul(COOLDOWN_FACTOR)).await;
         drop(turn);
     });
 }
 
-fn served<V: NodeView>(node: &Node<V>) -> Result<Arc<dyn Checkpoints>> {
+fn checkpoint_source<V: NodeView>(node: &Node<V>) -> Result<Arc<dyn Checkpoints>> {
     let off = "checkpoint serving is disabled: set checkpoint.serve and restart the node";
     node.view.checkpoints().map_err(unavailable)?.ok_or_else(|| Refusal::new(StatusCode::NOT_FOUND, off))
 }
 
 pub(crate) async fn list<V: NodeView>(node: Node<V>, _: NoParams) -> Result<Json<Offers>> {
-    let (checkpoints, turn) = (served(&node)?, turn(&node.serving.list_turn).await?);
+    let (checkpoints, turn) = (checkpoint_source(&node)?, acquire_permit(&node.serving.list_turn).await?);
     let offers = spawn_blocking(move || {
         let (began, offers) = (Instant::now(), checkpoints.offers());
-        // What has worked is remembered, and costs nothing the next time.
+        // Only a failure needs a cooldown: a successful result is cached.
         if offers.is_err() {
-            rest(turn, began.elapsed());
+            release_after_cooldown(turn, began.elapsed());
         }
         offers
     });
@@ -126,7 +128,8 @@ pub(crate) async fn list<V: NodeView>(node: Node<V>, _: NoParams) -> Result<Json
 pub(crate) struct CheckpointQuery {
     /// One of the blocks listed by `/v1/checkpoints`; defaults to the latest.
     block: Option<u64>,
-    /// Gives, instead of the checkpoint, the receipt proofs of this operator's registrations and of all fee recipients. `block` may then be any block.
+    /// Gives, instead of the checkpoint, the receipt proofs of this operator's registrations and of all fee
+    /// recipients. `block` may then be any block.
     operator: Option<u64>,
 }
 
@@ -136,13 +139,13 @@ impl Params for CheckpointQuery {
 }
 
 pub(crate) struct Download {
-    /// Not known of proofs, of which a part is as good as its own.
+    /// `None` for proofs, where a partial download is usable too.
     bytes: Option<u64>,
     body: Body,
 }
 
 impl IntoResponse for Download {
-    /// With its length, so that no client takes a part for the whole.
+    /// Sends the length, so that clients detect a truncated download.
     fn into_response(self) -> Response {
         let length = self.bytes.map(|bytes| [(header::CONTENT_LENGTH, bytes.to_string())]);
         ([(header::CONTENT_TYPE, CONTENT_TYPE)], length, self.body).into_response()
@@ -168,10 +171,10 @@ pub(crate) async fn download<V: NodeView>(node: Node<V>, query: CheckpointQuery)
         None => offer.map(|offer| (offer.block, Some(offer.bytes))).ok_or_else(absent)?,
         Some(_) => (query.block.or(offer.map(|offer| offer.block)).ok_or_else(absent)?, None),
     };
-    let (checkpoints, turn) = (served(&node)?, turn(&node.serving.turns).await?);
+    let (checkpoints, turn) = (checkpoint_source(&node)?, acquire_permit(&node.serving.turns).await?);
     let (pace, (pieces, taken)) = (checkpoints.bytes_per_second(), mpsc::channel(1));
     spawn_blocking(move || {
-        let (began, mut pieces) = (Instant::now(), Pieces { pieces, waited: Duration::ZERO });
+        let (began, mut pieces) = (Instant::now(), ChunkWriter { pieces, waited: Duration::ZERO });
         let mut to = BufWriter::with_capacity(PIECE_BYTES, &mut pieces);
         let written = match query.operator {
             None => checkpoints.write(block, &mut to),
@@ -180,26 +183,26 @@ pub(crate) async fn download<V: NodeView>(node: Node<V>, query: CheckpointQuery)
         // After a failure a checkpoint ends before its length, which breaks the connection.
         let _cut_short = written.and_then(|()| to.flush());
         drop(to.into_parts());
-        rest(turn, began.elapsed().saturating_sub(pieces.waited));
+        release_after_cooldown(turn, began.elapsed().saturating_sub(pieces.waited));
     });
     let body = stream::unfold((taken, node.serving), move |(mut taken, serving)| async move {
         let piece: Bytes = taken.recv().await?;
-        sleep_until(serving.place(piece.len(), pace)).await;
+        sleep_until(serving.reserve_send_time(piece.len(), pace)).await;
         Some((Ok::<_, io::Error>(piece), (taken, serving)))
     });
     Ok(Download { bytes, body: Body::from_stream(body) })
 }
 
-/// Hands what is written to the connection.
-struct Pieces {
+/// Passes written bytes to the connection.
+struct ChunkWriter {
     pieces: mpsc::Sender<Bytes>,
     waited: Duration,
 }
 
-impl Write for Pieces {
+impl Write for ChunkWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let (began, piece) = (Instant::now(), bytes.get(..PIECE_BYTES).unwrap_or(bytes));
-        // Without a timer, which would panic in a runtime that is shutting down.
+        // Poll, because a timer would panic in a runtime that is shutting down.
         let mut unsent = Bytes::copy_from_slice(piece);
         let sent = loop {
             match self.pieces.try_send(unsent) {
@@ -304,7 +307,7 @@ mod tests {
         for (block, expected) in [(None, "of 3 up to 7"), (Some(5), "of 3 up to 5")] {
             assert_eq!(to_bytes(ask(block).await.unwrap().body, usize::MAX).await.unwrap(), expected);
         }
-        let _taken = node.serving.turns.acquire_many(u32::try_from(TURNS).unwrap()).await.unwrap();
+        let _taken = node.serving.turns.acquire_many(u32::try_from(MAX_DOWNLOADS).unwrap()).await.unwrap();
         tokio::time::pause();
         assert!(ask(None).await.err().unwrap().to_string().contains("too many checkpoint requests"));
     }
@@ -314,23 +317,27 @@ mod tests {
         let counting = Arc::new(Counting::default());
         let node = Node::new(Arc::new(View(Some(Arc::clone(&counting)))));
         let mut unread = Vec::new();
-        for _ in 0..TURNS {
+        for _ in 0..MAX_DOWNLOADS {
             unread
                 .push(download(node.clone(), CheckpointQuery { block: None, operator: None }).await.unwrap());
         }
         assert_eq!(node.serving.turns.available_permits(), 0);
         assert_eq!(list(node.clone(), NoParams {}).await.unwrap().checkpoints.len(), 1);
-        drop(node.serving.turns.acquire_many(u32::try_from(TURNS).unwrap()).await.unwrap());
-        assert!(counting.0.load(Ordering::SeqCst) <= 3 * TURNS);
+        drop(node.serving.turns.acquire_many(u32::try_from(MAX_DOWNLOADS).unwrap()).await.unwrap());
+        assert!(counting.0.load(Ordering::SeqCst) <= 3 * MAX_DOWNLOADS);
     }
 
     #[tokio::test(start_paused = true)]
     async fn downloads_share_one_pace_and_a_turn_rests_after_its_work() {
-        let (serving, now, pace) = (Serving::default(), Instant::now(), NonZeroU64::new(1_000).unwrap());
-        let places = [500, 2_000, 1].map(|bytes| (serving.place(bytes, pace) - now).as_millis());
+        let (serving, now, pace) =
+            (CheckpointLimits::default(), Instant::now(), NonZeroU64::new(1_000).unwrap());
+        let places = [500, 2_000, 1].map(|bytes| (serving.reserve_send_time(bytes, pace) - now).as_millis());
         assert_eq!(places, [0, 500, 2_500]);
-        rest(turn(&serving.list_turn).await.unwrap(), PATIENCE / 2);
-        assert!(turn(&serving.list_turn).await.is_err() && turn(&serving.list_turn).await.is_err());
-        assert!(turn(&serving.list_turn).await.is_ok());
+        release_after_cooldown(acquire_permit(&serving.list_turn).await.unwrap(), MAX_WAIT / 2);
+        assert!(
+            acquire_permit(&serving.list_turn).await.is_err()
+                && acquire_permit(&serving.list_turn).await.is_err()
+        );
+        assert!(acquire_permit(&serving.list_turn).await.is_ok());
     }
 }

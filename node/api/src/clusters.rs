@@ -16,20 +16,22 @@ use crate::view::NodeView;
 
 /// A cluster with less runway than this should be topped up.
 pub const LOW_RUNWAY_DAYS: u64 = 30;
-/// Clusters that the metrics name at most: those with the least runway, but established ones that run low before all others.
-const NAMED: usize = 200;
+/// Most clusters named in the metrics: those with the least runway, with established ones that run low first.
+const MAX_NAMED: usize = 200;
 
 /// `GET /v1/clusters`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Clusters {
     /// The clusters of this node's validators, sorted by owner and operators.
     pub clusters: Vec<Cluster>,
-    /// The 100 owners that cost this node the most, the costliest first. The parameter `operators` does not narrow them.
+    /// The 100 owners that cost this node the most, the costliest first. The parameter `operators` does not
+    /// narrow them.
     #[serde(default)]
     pub owners: Vec<Owner>,
 }
 
-/// The validators of one owner with one set of operators. Amounts are decimal strings, in wei or the token's smallest unit.
+/// The validators of one owner with one set of operators. Amounts are decimal strings, in wei or the token's
+/// smallest unit.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Cluster {
     /// The cluster id on the contract, 0x-hex.
@@ -44,7 +46,8 @@ pub struct Cluster {
     pub validators: usize,
     /// Whether the cluster is liquidated.
     pub liquidated: bool,
-    /// The order in which the node serves the cluster: `established`, `unproven` (new or failing) or `last` (`operator.serve_last`); null at an observer.
+    /// The order in which the node serves the cluster: `established`, `unproven` (new or failing) or `last`
+    /// (`operator.serve_last`); null at an observer.
     pub rank: Option<String>,
     /// The cluster's currency, `ETH` or `SSV`; null while its funds are unknown.
     pub asset: Option<String>,
@@ -52,11 +55,13 @@ pub struct Cluster {
     pub balance: Option<String>,
     /// The effective balance that the contract charges for, in ETH; null if the contract does not report it.
     pub effective_balance: Option<u64>,
-    /// The effective balance after pending deposits and consolidations, which the oracles will report, in ETH; null until fetched.
+    /// The effective balance after pending deposits and consolidations, which the oracles will report, in
+    /// ETH; null until fetched.
     pub expected_effective_balance: Option<u64>,
     /// Fees per block, at the larger of `effective_balance` and `expected_effective_balance`.
     pub burn_rate: Option<String>,
-    /// Whole days until the cluster can be liquidated at `burn_rate`; null if it pays no fees, is liquidated, or its funds are unknown.
+    /// Whole days until the cluster can be liquidated at `burn_rate`; null if it pays no fees, is liquidated,
+    /// or its funds are unknown.
     pub runway_days: Option<u64>,
     /// The runway at `effective_balance` alone, as the contract sees it until the next oracle report.
     pub contract_runway_days: Option<u64>,
@@ -74,12 +79,14 @@ pub struct Cluster {
     pub problem: Option<String>,
     /// Why the last beacon node query failed. The runway may then be much shorter than shown.
     pub stake_problem: Option<String>,
-    /// The committee's health, and each operator's participation in its recent duties; null without an active validator or duties.
+    /// The committee's health, and each operator's participation in its recent duties; null without an active
+    /// validator or duties.
     pub committee: Option<Committee>,
 }
 
 impl Cluster {
-    /// Whether the node serves it after others. Anybody can register hundreds of those, so where few clusters are named they come last.
+    /// Whether the cluster is served after established ones. Anybody can register hundreds of such, so short
+    /// lists put them last.
     #[must_use]
     pub fn is_behind(&self) -> bool {
         self.rank.as_ref().is_some_and(|rank| rank != "established")
@@ -130,13 +137,13 @@ pub(crate) async fn answer<V: NodeView>(node: Node<V>, params: ClustersQuery) ->
         let place = committees.binary_search_by(|one| one.committee_id.cmp(&cluster.committee_id));
         cluster.committee = place.ok().and_then(|place| committees.get(place)).cloned();
     }
-    Ok(Json(Clusters { clusters, owners: owners::costliest(owners, owners::LISTED) }))
+    Ok(Json(Clusters { clusters, owners: owners::costliest(owners, owners::MAX_LISTED) }))
 }
 
 pub(crate) fn register(registry: &mut Registry, all: &[Cluster]) {
     let mut paying: Vec<_> = all.iter().filter_map(|one| Some((one.runway_days?, one))).collect();
     paying.sort_by_key(|(days, one)| (*days >= LOW_RUNWAY_DAYS, one.is_behind(), *days));
-    paying.truncate(NAMED);
+    paying.truncate(MAX_NAMED);
     let labels = |one: &Cluster| {
         let operators: Vec<_> = one.operators.iter().map(u64::to_string).collect();
         vec![("owner", one.owner.clone()), ("operators", operators.join(","))]

@@ -1,4 +1,4 @@
-//! `GET /v1/committees`: how each committee stands, who takes part in its duties, and how soon.
+//! `GET /v1/committees`: each committee's health, and its operators' participation and delay.
 
 mod metrics;
 
@@ -12,7 +12,7 @@ use types::{CommitteeId, OperatorId, Slot, Thresholds, ValidatorIndex};
 
 pub(crate) use self::metrics::register;
 
-/// Slots that are looked at: two epochs.
+/// Statistics window: two epochs.
 pub(crate) const SLOTS: u64 = 64;
 
 /// `GET /v1/committees`.
@@ -31,8 +31,8 @@ pub struct Committees {
 pub struct Committee {
     /// The committee id, 0x-hex.
     pub committee_id: String,
-    /// `working`, `needs_everyone`, `no_quorum`, `never_decides`, `not_heard` (this node may be the deaf one), `unknown` (too few duties so far)
-    /// or `idle` (no active validator).
+    /// `working`, `needs_everyone`, `no_quorum`, `never_decides`, `not_heard` (this node may be the deaf
+    /// one), `unknown` (too few duties so far) or `idle` (no active validator).
     #[serde(default)]
     pub state: String,
     /// The state in a few words.
@@ -103,14 +103,16 @@ struct CommitteeTally {
 }
 
 impl Committees {
-    /// These statistics with the verdicts of this moment, and with the committees that have a verdict alone.
+    /// Adds the current health verdicts, including committees that have a verdict but no duties.
     pub(crate) fn with_health(&self, verdicts: &judged::Committees, own: Option<u64>) -> Self {
         let mut all: BTreeMap<_, _> =
             self.committees.iter().map(|one| (one.committee_id.clone(), one.clone())).collect();
         for verdict in verdicts.iter() {
             let id = verdict.id.to_string();
             if verdict.health.state != State::Idle || all.contains_key(&id) {
-                all.entry(id).or_insert_with(|| Committee::without_duties(verdict, own)).take(verdict);
+                all.entry(id)
+                    .or_insert_with(|| Committee::without_duties(verdict, own))
+                    .apply_verdict(verdict);
             }
         }
         Self { committees: all.into_values().collect(), ..*self }
@@ -118,7 +120,7 @@ impl Committees {
 }
 
 impl Committee {
-    /// How it stands. An older node tells only how many take part.
+    /// The health state; for older nodes, from `taking_part`.
     #[must_use]
     pub fn health(&self) -> State {
         if !self.state.is_empty() {
@@ -131,14 +133,14 @@ impl Committee {
         }
     }
 
-    /// Whether it is acknowledged as dead, and nothing shows otherwise.
+    /// Whether acknowledged as dead, and not seen working since.
     #[must_use]
     pub fn is_excused(&self) -> bool {
         self.acknowledged && !self.health().works()
     }
 
-    /// The operators that took part in less than `percent` of the duties. None if more did than the committee can spare: then it had an outage,
-    /// or this node heard badly, and the counts do not tell who was the cause.
+    /// The operators that took part in under `percent` of the duties. Empty if the rest are not a quorum:
+    /// then the committee had an outage, or this node missed messages, and the counts do not show the cause.
     #[must_use]
     pub fn unreliable(&self, percent: u64) -> Vec<&Member> {
         let is_weak = |one: &&Member| one.took_part.saturating_mul(100) < one.duties.saturating_mul(percent);
@@ -147,7 +149,7 @@ impl Committee {
         if crate::series::count(others) >= self.quorum { weak } else { Vec::new() }
     }
 
-    /// One of which nothing is known but its operators.
+    /// A committee known only by its operators.
     fn of(id: CommitteeId, operators: Vec<Member>) -> Self {
         let health = judged::Health::default();
         Self {
@@ -167,7 +169,7 @@ impl Committee {
         Self::of(verdict.id, verdict.operators.iter().map(member).collect())
     }
 
-    fn take(&mut self, verdict: &judged::Committee) {
+    fn apply_verdict(&mut self, verdict: &judged::Committee) {
         let health = &verdict.health;
         health.state.name().clone_into(&mut self.state);
         self.summary = health.to_string();
@@ -183,26 +185,27 @@ impl Committee {
     }
 }
 
-/// Adds up the records of slots. A committee's duty of one slot has a record for each validator, and all of them tell the same of
-/// the operators; so does each record that is alone.
+/// Participation counts by committee, summed over duty records. A committee duty has one record per
+/// validator, each with the same operator data.
 #[derive(Default)]
-pub(crate) struct Tallies(BTreeMap<CommitteeId, CommitteeTally>);
+pub(crate) struct ParticipationCounts(BTreeMap<CommitteeId, CommitteeTally>);
 
 fn add(count: &mut u64, one: bool) {
     *count = count.saturating_add(u64::from(one));
 }
 
-impl Tallies {
-    /// Takes the records of one slot.
-    pub(crate) fn take(&mut self, slot: Slot, records: &[DutyRecord]) {
+impl ParticipationCounts {
+    /// Adds one slot's duty records.
+    pub(crate) fn add_records(&mut self, slot: Slot, records: &[DutyRecord]) {
         for record in records.iter().filter(|record| !record.operators.is_empty()) {
             let committee = self.0.entry(record.committee_id).or_default();
             committee.members.clone_from(&record.operators);
             committee.own = record.own_operator;
             committee.validators.insert(record.validator_index);
             let heard = first_heard(record);
-            // What was not to be done needs nobody, what is not over may still be heard of, and an operator that has not even heard itself did not listen.
-            // An observer listens without a word: a failed duty of which it heard nothing is one that nobody took part in.
+            // Count only finished duties with work to do, and skip those in which an operator did not even
+            // hear itself: it was not listening. An observer sends nothing, so for it a failed duty without
+            // messages is one that nobody took part in.
             let is_deserted = record.own_operator.is_none()
                 && record.reason.as_ref().is_some_and(|reason| reason != "node_stopped");
             let counts = matches!(record.outcome, Outcome::Submitted | Outcome::Failed)
@@ -225,14 +228,14 @@ impl Tallies {
         }
     }
 
-    pub(crate) fn answer(self, from: Slot, to: Slot) -> Committees {
-        let committees = self.0.into_iter().map(|(id, committee)| committee.answer(id)).collect();
+    pub(crate) fn summarize(self, from: Slot, to: Slot) -> Committees {
+        let committees = self.0.into_iter().map(|(id, committee)| committee.summarize(id)).collect();
         Committees { from_slot: from.get(), to_slot: to.get(), committees }
     }
 }
 
-/// When the part that every operator has in a duty was heard: its partial signature after consensus, or else its word in consensus or its signature
-/// before it.
+/// When each operator was heard in a duty: by its post-consensus signature, or else its consensus message or
+/// its pre-consensus signature.
 fn first_heard(record: &DutyRecord) -> BTreeMap<OperatorId, u64> {
     let heard = &record.heard;
     let mut times = BTreeMap::new();
@@ -247,7 +250,7 @@ fn first_heard(record: &DutyRecord) -> BTreeMap<OperatorId, u64> {
 }
 
 impl CommitteeTally {
-    fn answer(mut self, id: CommitteeId) -> Committee {
+    fn summarize(mut self, id: CommitteeId) -> Committee {
         let own = self.own;
         let operators = self.members.iter().map(|operator| {
             let mut tally = self.by_member.remove(operator).unwrap_or_default();
@@ -313,7 +316,7 @@ mod tests {
 
     #[test]
     fn who_takes_part_and_how_late() {
-        let mut tallies = Tallies::default();
+        let mut tallies = ParticipationCounts::default();
         for slot in 1..=64 {
             // The fifth left in the second half, and the ninth is always late.
             let mut heard = vec![(2, 100), (3, 110), (9, 400)];
@@ -322,10 +325,10 @@ mod tests {
             }
             let mut records = vec![record(slot, Outcome::Submitted, &heard)];
             records.push(record(slot, Outcome::NotSelected, &[]));
-            tallies.take(Slot(slot), &records);
+            tallies.add_records(Slot(slot), &records);
         }
-        tallies.take(Slot(65), &[record(65, Outcome::Running, &[(2, 1)])]);
-        let mut answer = tallies.answer(Slot(1), Slot(65));
+        tallies.add_records(Slot(65), &[record(65, Outcome::Running, &[(2, 1)])]);
+        let mut answer = tallies.summarize(Slot(1), Slot(65));
         let committee = answer.committees.remove(0);
         assert_eq!((committee.validators, committee.quorum, committee.health()), (1, 3, State::Unknown));
         let told: Vec<_> = committee
@@ -346,11 +349,11 @@ mod tests {
 
     #[test]
     fn the_verdict_outweighs_the_statistics_and_a_committee_needs_no_duty_to_be_listed() {
-        let mut tallies = Tallies::default();
-        tallies.take(Slot(1), &[record(1, Outcome::Submitted, &MEMBERS.map(|id| (id, 1)))]);
+        let mut tallies = ParticipationCounts::default();
+        tallies.add_records(Slot(1), &[record(1, Outcome::Submitted, &MEMBERS.map(|id| (id, 1)))]);
         let all = [(1, State::NoQuorum), (2, State::NoQuorum), (3, State::Idle)];
         let verdicts = judged::Committees::new(all.map(|(number, state)| verdict(number, state)), false);
-        let answer = tallies.answer(Slot(1), Slot(64)).with_health(&verdicts, Some(3));
+        let answer = tallies.summarize(Slot(1), Slot(64)).with_health(&verdicts, Some(3));
         let told = answer.committees.iter().map(|one| {
             assert!(one.operators[1].own && one.summary.starts_with("no quorum"), "{one:?}");
             (one.health(), one.taking_part, one.silent.clone(), one.operators[0].took_part)
@@ -369,18 +372,18 @@ mod tests {
                 reason: Some(reason.to_owned()),
                 ..record(1, Outcome::Failed, &[])
             };
-            let mut tallies = Tallies::default();
-            tallies.take(Slot(1), &[missed]);
-            assert_eq!(tallies.answer(Slot(1), Slot(1)).committees[0].operators[0].duties, duties);
+            let mut tallies = ParticipationCounts::default();
+            tallies.add_records(Slot(1), &[missed]);
+            assert_eq!(tallies.summarize(Slot(1), Slot(1)).committees[0].operators[0].duties, duties);
         }
     }
 
     #[test]
     fn records_of_versions_that_noted_no_operators_are_left_out() {
-        let mut tallies = Tallies::default();
+        let mut tallies = ParticipationCounts::default();
         let mut old = record(1, Outcome::Submitted, &[(2, 1)]);
         old.operators.clear();
-        tallies.take(Slot(1), &[old]);
-        assert!(tallies.answer(Slot(1), Slot(1)).committees.is_empty());
+        tallies.add_records(Slot(1), &[old]);
+        assert!(tallies.summarize(Slot(1), Slot(1)).committees.is_empty());
     }
 }

@@ -1,4 +1,4 @@
-//! What the node's parts have counted since the start, under the Go node's names.
+//! The node's counters since startup, exported under the Go node's metric names.
 
 use std::collections::BTreeMap;
 
@@ -9,37 +9,37 @@ use types::timings::Timings;
 use crate::figures::role;
 use crate::series::{by, counter, counters, histograms};
 
-/// Counts by a name from a closed set.
+/// Counts by label, from a closed set.
 pub type Counts = BTreeMap<&'static str, u64>;
 
-/// What the node's parts have counted since the start.
+/// The counters of all components since startup.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Counters {
     /// Peers that finished the handshake, by direction.
     pub connected: Counts,
-    /// Those that left again.
+    /// Peers that left later.
     pub disconnected: Counts,
-    /// Those that left, or were sent away, before it.
+    /// Peers that left or were dropped before it.
     pub refused: Counts,
-    /// All that left, by reason.
+    /// Peers lost, by reason.
     pub parted: Counts,
     /// Node records that became candidates for dialling.
     pub records_accepted: u64,
-    /// The others, by reason.
+    /// Skipped, by reason.
     pub records_skipped: Counts,
     /// Gossip messages.
     pub messages: Exchanged,
-    /// Handshakes that were begun.
+    /// Handshake requests.
     pub requests: Exchanged,
-    /// Handshakes that were answered.
+    /// Handshake responses.
     pub responses: Exchanged,
     /// Gossip messages accepted, by role.
     pub accepted: BTreeMap<RunnerRole, u64>,
-    /// Those ignored, by rule.
+    /// Ignored, by rule.
     pub ignored: Counts,
-    /// Those rejected, by rule.
+    /// Rejected, by rule.
     pub rejected: Counts,
-    /// How long their validation took.
+    /// Gossip validation durations.
     pub validations: Timings,
     /// Requests to beacon nodes.
     pub beacon_requests: Vec<BeaconRequests>,
@@ -47,7 +47,7 @@ pub struct Counters {
     pub execution_requests: BTreeMap<&'static str, Timings>,
     /// Contract events that were applied, by name.
     pub events_applied: Counts,
-    /// Those that were skipped as malformed.
+    /// Malformed contract events, by name.
     pub events_skipped: Counts,
     /// Validators of this node that were removed.
     pub validators_removed: u64,
@@ -59,7 +59,7 @@ pub struct Counters {
     pub refused_requests: Counts,
 }
 
-/// How many went each way.
+/// Counts by direction.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Exchanged {
     /// From this node.
@@ -71,7 +71,7 @@ pub struct Exchanged {
 /// Requests of one kind to one beacon node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct BeaconRequests {
-    /// The node, without credentials.
+    /// Name, without credentials.
     pub node: String,
     /// The name of the call.
     pub call: &'static str,
@@ -79,7 +79,7 @@ pub struct BeaconRequests {
     pub method: &'static str,
     /// The HTTP status of a failure, 0 if it had none; `None` for a success.
     pub failure: Option<u16>,
-    /// How long they took.
+    /// Request durations.
     pub took: Timings,
 }
 
@@ -100,7 +100,7 @@ pub(crate) fn register(registry: &mut Registry, all: &Counters) {
     let event = "ssv_event_syncer_event_name";
     let rows = by(event, all.events_applied.clone());
     counters(registry, "ssv_event_syncer_handler_events_processed", "Contract events applied", rows);
-    // With a zero before it, `rate` sees the first failure too.
+    // Start each series at 0, so `rate` sees the first error.
     let rows = by(event, all.events_applied.keys().map(|name| (*name, 0)).chain(all.events_skipped.clone()));
     counters(registry, "ssv_event_syncer_handler_events_failed", "Malformed contract events", rows);
     counter(registry, "ssv_validator_validators_removed", "Validators removed", all.validators_removed);

@@ -1,4 +1,5 @@
-//! `/v1/exporter/decideds` of the Go node: for each duty with a quorum of post-consensus signatures, who signed.
+//! `/v1/exporter/decideds` of the Go node: for each duty with a quorum of post-consensus signatures, who
+//! signed.
 
 use std::ops::RangeInclusive;
 

@@ -15,9 +15,9 @@ use crate::http::stream::{ListSource, Streamed};
 use crate::http::values::{is_same_hex, names_validator};
 use crate::view::{NodeView, ViewError};
 
-/// Slots that one request for duties may span.
+/// Maximum slots in one request for duties.
 pub const MAX_SLOTS: u64 = 64;
-/// Records of one page at most.
+/// Maximum records per page.
 pub const MAX_RECORDS: usize = 10_000;
 
 /// `GET /v1/duties`.
@@ -58,18 +58,18 @@ pub struct DutiesQuery {
     pub after: Option<String>,
 }
 
-/// The place of a record among all: slot, validator, role.
-type Place = (u64, u64, &'static str);
+/// A duty record's sort key: slot, validator, role.
+type SortKey = (u64, u64, &'static str);
 
-fn place(record: &DutyRecord) -> Place {
+fn sort_key(record: &DutyRecord) -> SortKey {
     (record.slot.get(), record.validator_index.get(), record.role.name())
 }
 
-fn cursor((slot, validator, role): Place) -> String {
+fn cursor((slot, validator, role): SortKey) -> String {
     format!("{slot}-{validator}-{role}")
 }
 
-/// The slots of a request, both ends included.
+/// Validates a request's inclusive slot range.
 pub(crate) fn span(from: Option<u64>, to: Option<u64>) -> Result<RangeInclusive<u64>, String> {
     let (Some(from), Some(to)) = (from, to) else {
         return Err("from_slot and to_slot are required, both inclusive".to_owned());
@@ -96,7 +96,7 @@ impl Params for DutiesQuery {
         if let Some(outcome) = self.outcome.as_deref().filter(|outcome| !outcomes.contains(outcome)) {
             return Some(format!("unknown outcome {outcome}; expected one of {}", outcomes.join(", ")));
         }
-        if self.after.is_some() && self.after_place().is_none() {
+        if self.after.is_some() && self.after_key().is_none() {
             return Some("`after` must be the `next` value of an earlier response".to_owned());
         }
         limit_problem(self.limit, MAX_RECORDS)
@@ -104,13 +104,13 @@ impl Params for DutiesQuery {
 }
 
 impl DutiesQuery {
-    fn after_place(&self) -> Option<(u64, u64, String)> {
+    fn after_key(&self) -> Option<(u64, u64, String)> {
         let mut parts = self.after.as_deref()?.splitn(3, '-');
         let (slot, validator) = (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
         Some((slot, validator, parts.next()?.to_owned()))
     }
 
-    fn fits(&self, record: &DutyRecord) -> bool {
+    fn matches(&self, record: &DutyRecord) -> bool {
         let is_named = |name: &String| {
             names_validator(name, Some(record.validator_index.get()), &record.public_key.to_string())
         };
@@ -123,7 +123,7 @@ impl DutiesQuery {
 
 pub(crate) async fn answer<V: NodeView>(node: Node<V>, params: DutiesQuery) -> Result<Streamed<Duties>> {
     let slots = span(params.from_slot, params.to_slot).map_err(Refusal::bad_request)?;
-    let first = params.after_place().map_or(0, |(slot, ..)| slot).max(*slots.start());
+    let first = params.after_key().map_or(0, |(slot, ..)| slot).max(*slots.start());
     let page = Page {
         slots: first..=*slots.end(),
         remaining: params.limit.or(params.after.as_ref().map(|_| MAX_RECORDS)),
@@ -135,13 +135,13 @@ pub(crate) async fn answer<V: NodeView>(node: Node<V>, params: DutiesQuery) -> R
     Streamed::of(node, page).await
 }
 
-/// An answer under way.
+/// A streamed response.
 struct Page {
     params: DutiesQuery,
     slots: RangeInclusive<u64>,
-    /// Records that still fit; `None` for an answer without pages.
+    /// Records that still fit; `None` if there is no paging.
     remaining: Option<usize>,
-    last: Option<Place>,
+    last: Option<SortKey>,
     has_more: bool,
     balance: Balance,
 }
@@ -154,16 +154,16 @@ impl<V: NodeView> ListSource<V> for Page {
     fn batch(&mut self, view: &V) -> Result<Option<Vec<DutyRecord>>, ViewError> {
         let Some(slot) = self.slots.next().filter(|_| !self.has_more) else { return Ok(None) };
         let mut records = view.duties(Slot(slot))?;
-        records.retain(|record| self.params.fits(record));
+        records.retain(|record| self.params.matches(record));
         if let Some(remaining) = &mut self.remaining {
-            records.sort_by_key(place);
-            if let Some((slot, validator, role)) = self.params.after_place() {
-                records.retain(|record| place(record) > (slot, validator, role.as_str()));
+            records.sort_by_key(sort_key);
+            if let Some((slot, validator, role)) = self.params.after_key() {
+                records.retain(|record| sort_key(record) > (slot, validator, role.as_str()));
             }
             self.has_more = records.len() > *remaining;
             records.truncate(*remaining);
             *remaining = remaining.saturating_sub(records.len());
-            self.last = records.last().map(place).or(self.last);
+            self.last = records.last().map(sort_key).or(self.last);
         }
         Ok(Some(records))
     }

@@ -21,10 +21,10 @@ use crate::http::table::RouteTable;
 use crate::token::SharedToken;
 use crate::view::NodeView;
 
-/// Readers that stream or wait at a time; further ones are refused.
+/// Maximum number of concurrent streaming or long-poll readers.
 const MAX_FOLLOWERS: usize = 64;
 
-/// What the routes of events work with. Cheap to clone.
+/// State of the event routes. Cheap to clone.
 #[derive(Clone)]
 pub struct Events {
     /// The log and its subscribers.
@@ -35,7 +35,8 @@ pub struct Events {
 }
 
 impl Events {
-    /// Without a `token`, the routes that change something are off. `stop` ends the open streams, for which the server would wait for ever.
+    /// Without a `token`, the mutating routes are off. `stop` ends open streams, which would otherwise block
+    /// the server's shutdown.
     #[must_use]
     pub fn new(deliveries: Deliveries, token: SharedToken, stop: CancellationToken) -> Self {
         Self { deliveries, token, stop, followers: Arc::new(Semaphore::new(MAX_FOLLOWERS)) }

@@ -1,7 +1,8 @@
-//! The figures of the ledger as metrics.
+//! The duty ledger's statistics as metrics.
 //!
-//! What the reference exports too has its name, labels and buckets there (`ssv_runner_*`, `ssv_validator_stage_*`), so that dashboards
-//! serve both. What is Capstan's own begins with `capstan_`. Every label comes from a closed set.
+//! Metrics that the Go node also exports keep its names, labels and buckets (`ssv_runner_*`,
+//! `ssv_validator_stage_*`), so dashboards serve both. Our own begin with `capstan_`. Every label comes from
+//! a closed set.
 
 use journal::figures::{Interval, Station};
 use journal::{DutyRole, Figures};
@@ -13,7 +14,7 @@ use crate::series::{by, counters, histograms};
 
 type Label = (&'static str, String);
 
-/// Parts of duties with a metric of their own.
+/// Duty phases with a metric of their own.
 const RUNNER: &[(&str, &str, Interval)] = &[
     (
         "ssv_runner_pre_consensus_duration",
@@ -33,7 +34,7 @@ const RUNNER: &[(&str, &str, Interval)] = &[
     ("ssv_runner_duty_duration", "Time from the start of a duty to its submission", Interval::Duty),
 ];
 
-/// Parts of consensus that share a metric.
+/// Consensus phases that share a metric.
 const STAGES: [(&str, Interval); 3] =
     [("proposal", Interval::Proposal), ("prepare", Interval::Prepare), ("commit", Interval::Commit)];
 
@@ -73,13 +74,15 @@ fn register_outcomes(registry: &mut Registry, figures: &Figures) {
 fn register_as_the_go_node_counts(registry: &mut Registry, figures: &Figures) {
     let started = figures.stations.iter().filter(|((station, _), _)| *station == Station::Start);
     let started = started.map(|((_, runner), times)| (vec![role(*runner)], times.count()));
-    // The published alert rules ask for this older label. It counts every attester's selection, under either fork's rules.
+    // The published alert rules use this older label. It counts every attester's selection, under either
+    // fork's rules.
     let selections = figures.ended.iter().filter(|(end, _)| end.role == DutyRole::Aggregator);
     let selections = by("ssv_runner_role", selections.map(|(_, count)| ("AGGREGATOR_RUNNER", *count)));
     let help = "Duties started, by runner";
     counters(registry, "ssv_duty_scheduler_executions", help, started.chain(selections));
     let failed = figures.ended.iter().map(|(end, count)| {
-        // The Go node counts no registration here, so rules that were written for it would page for a relay's outage.
+        // Like the Go node, skip builder registrations: its alert rules would otherwise fire on a relay
+        // outage.
         let is_counted = end.reason.starts_with("submission_") && end.role != DutyRole::ValidatorRegistration;
         (role_name(end.role), if is_counted { *count } else { 0 })
     });
@@ -103,7 +106,7 @@ fn register_times(registry: &mut Registry, figures: &Figures) {
     histograms(registry, "ssv_duty_scheduler_slot_ticker_delay_duration", help, rows);
     let of = |wanted: Interval| {
         let rows = figures.intervals.iter().filter(move |((interval, ..), _)| *interval == wanted);
-        rows.map(|((_, runner, round), times)| (vec![role(*runner), in_round(*round)], times))
+        rows.map(|((_, runner, round), times)| (vec![role(*runner), round_label(*round)], times))
     };
     for (name, help, interval) in RUNNER {
         histograms(registry, name, help, of(*interval));
@@ -116,11 +119,11 @@ fn register_times(registry: &mut Registry, figures: &Figures) {
     histograms(registry, "ssv_validator_stage_duration", "Duration of each consensus phase", rows);
 }
 
-/// The reference's label: without the last word of the role's name.
+/// The Go node's role label: the role's name without `_RUNNER`.
 pub(crate) fn role(runner: RunnerRole) -> Label {
     ("ssv_runner_role", runner.name().trim_end_matches("_RUNNER").to_owned())
 }
 
-fn in_round(round: u64) -> Label {
+fn round_label(round: u64) -> Label {
     ("ssv_validator_duty_round", round.to_string())
 }

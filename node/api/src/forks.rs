@@ -5,7 +5,7 @@ use prometheus_client::registry::Registry;
 
 use crate::series::{signed, signed_gauges};
 
-/// The same as a metric: `capstan_fork_problem_begins_seconds - time()` is what is left.
+/// Registers the metric. `capstan_fork_problem_begins_seconds - time()` is time left.
 pub(crate) fn register(registry: &mut Registry, forks: &[Fork]) {
     let rows = forks.iter().map(|fork| {
         (vec![("fork", fork.fork.clone()), ("problem", fork.problem.clone())], signed(fork.begins_at))

@@ -1,4 +1,5 @@
-//! Metrics of the Go node whose meaning is the same here, with its names and labels, so that its dashboards and alerts serve both clients.
+//! Metrics of the Go node whose meaning is the same here, with its names and labels, so that its dashboards
+//! and alerts serve both clients.
 
 use std::collections::BTreeMap;
 
@@ -32,7 +33,7 @@ fn register_peers(registry: &mut Registry, peers: &Peers) {
     let rows =
         by("ssv_p2p_connection_direction", [("inbound", count(inbound)), ("outbound", count(outbound))]);
     gauges(registry, "ssv_p2p_connections_active", "Connections, by direction", rows);
-    // A stranger wrote it.
+    // Untrusted input.
     let label = |version: &str| printable(version, "", VERSION_LENGTH);
     let versions = connected().map(|peer| (label(peer.node_version.as_deref().unwrap_or("unknown")), 1));
     let help = "Connected peers, by reported version";
@@ -41,8 +42,8 @@ fn register_peers(registry: &mut Registry, peers: &Peers) {
     gauges(registry, "ssv_p2p_peers_per_topic", "Peers in the mesh of a subnet", rows);
 }
 
-/// One row for each state of a client, 1 where it holds.
-fn states(label: &'static str, address: Option<&str>, all: &[(&str, bool)]) -> Vec<(Labels, u64)> {
+/// One row per client state: 1 if it applies, else 0.
+fn state_rows(label: &'static str, address: Option<&str>, all: &[(&str, bool)]) -> Vec<(Labels, u64)> {
     let mut rows = by(label, all.iter().map(|(state, holds)| (state, u64::from(*holds))));
     for (labels, _) in &mut rows {
         labels.extend(address.map(|address| ("server_address", address.to_owned())));
@@ -56,9 +57,10 @@ fn register_clients(registry: &mut Registry, status: &Status, problems: &Problem
     let is_synced = !is_syncing && status.beacon.syncing == Some(false) && problems.beacon.is_none();
     let is_away = !is_syncing && !is_synced;
     let all = [("synced", is_synced), ("syncing", is_syncing), ("unknown", is_away)];
-    let mut rows = states("ssv_cl_sync_status", status.beacon.node.as_deref(), &all);
-    // The published alert rules know `unknown` as `inactive`. It has no address, so that the alert holds while several nodes are tried in turn.
-    rows.extend(states("ssv_cl_sync_status", None, &[("inactive", is_away)]));
+    let mut rows = state_rows("ssv_cl_sync_status", status.beacon.node.as_deref(), &all);
+    // The published alert rules call `unknown` `inactive`. The row has no address, so the alert holds while
+    // beacon nodes are tried in turn.
+    rows.extend(state_rows("ssv_cl_sync_status", None, &[("inactive", is_away)]));
     gauges(registry, "ssv_cl_sync_status", "The state of the beacon node", rows);
     let behind = status.beacon.head_slot.map_or(0, |head| status.slot.saturating_sub(head));
     gauge(
@@ -71,7 +73,7 @@ fn register_clients(registry: &mut Registry, status: &Status, problems: &Problem
     let has_failed = problems.execution.is_some();
     let is_syncing = !has_failed && problems.registry.is_some();
     let all = [("ready", !has_failed && !is_syncing), ("syncing", is_syncing), ("failure", has_failed)];
-    let rows = states("ssv_el_status", contract.client.as_deref(), &all);
+    let rows = state_rows("ssv_el_status", contract.client.as_deref(), &all);
     gauges(registry, "ssv_el_sync_status", "The state of the execution client", rows);
     let help = "Execution blocks that the registry sync is behind";
     gauge(registry, "ssv_el_sync_distance", help, contract.blocks_behind);
@@ -81,19 +83,20 @@ fn register_clients(registry: &mut Registry, status: &Status, problems: &Problem
     gauge(registry, "ssv_event_syncer_handler_last_processed_block", help, block);
 }
 
-/// Duties that beacon nodes took, by epoch and role.
+/// Submitted duties, counted by epoch and role.
 #[derive(Debug, Default)]
 pub(crate) struct Submissions(BTreeMap<(Epoch, DutyRole), u64>);
 
 impl Submissions {
-    pub(crate) fn take(&mut self, records: &[DutyRecord]) {
+    pub(crate) fn add_records(&mut self, records: &[DutyRecord]) {
         for record in records.iter().filter(|record| record.outcome == Outcome::Submitted) {
             let of_role = self.0.entry((record.epoch, record.role)).or_default();
             *of_role = of_role.saturating_add(1);
         }
     }
 
-    /// Those of the last whole epoch. Attestations have a row also when there were none: that is when an alert must fire.
+    /// Registers the last full epoch's submissions. Attestations get a row even at 0: that is when an alert
+    /// must fire.
     pub(crate) fn register(&self, registry: &mut Registry, status: &Status) {
         let now = Epoch(status.slot.checked_div(status.slots_per_epoch).unwrap_or(0));
         let before = self.0.iter().filter(|((epoch, _), _)| epoch.next() == now);
@@ -106,7 +109,7 @@ impl Submissions {
     }
 }
 
-/// A validator counts for each of its statuses, as there.
+/// As in the Go node, the status counts overlap.
 fn register_validators(registry: &mut Registry, status: &Status) {
     let of = |state: &str| count(status.validators.by_state.get(state).copied().unwrap_or(0));
     let rows = [

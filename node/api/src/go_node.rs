@@ -1,4 +1,5 @@
-//! The routes `/v1/node/...` of the Go node, with its names and shapes: the tools that operators have read both clients.
+//! The Go node's `/v1/node/...` routes, with its names and formats, so that existing tools work with both
+//! clients.
 
 use journal::DutyRole;
 use schemars::JsonSchema;
@@ -6,17 +7,17 @@ use serde::Serialize;
 
 use crate::peers::{Peer, Peers};
 
-/// Fewer peers are too few, by the Go node's measure.
+/// Minimum for a healthy node, as in the Go node.
 const ENOUGH_PEERS: usize = 20;
-/// With fewer inbound connections the port is not reachable, as a rule.
+/// Fewer inbound connections usually mean that the port is unreachable.
 const ENOUGH_INBOUND: usize = 4;
 
-/// Who the node is among its peers.
+/// The node's p2p identity.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Identity {
     /// Its libp2p id.
     pub peer_id: String,
-    /// Where it listens.
+    /// Listen addresses.
     pub addresses: Vec<String>,
     /// The subnets it is on: 32 hex characters.
     pub subnets: String,
@@ -24,14 +25,14 @@ pub struct Identity {
     pub version: String,
 }
 
-/// What is wrong with what the node depends on, in words; `None` where all is well.
+/// Current errors of the node's dependencies, as text; `None` where all is well.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Problems {
-    /// With the beacon nodes.
+    /// Beacon node error.
     pub beacon: Option<String>,
-    /// With the execution clients.
+    /// Execution client error.
     pub execution: Option<String>,
-    /// With the reading of the contract.
+    /// Registry sync error.
     pub registry: Option<String>,
 }
 
@@ -83,15 +84,15 @@ pub(crate) fn peers(all: Peers) -> Vec<PeerAnswer> {
             addresses: vec![address.clone()],
             connections: vec![Connection { address, direction }],
             connectedness: "Connected",
-            subnets: bits(&peer.subnets),
+            subnets: subnet_bitmap(&peer.subnets),
             version: peer.node_version.unwrap_or_default(),
         }
     };
     all.peers.into_iter().filter(Peer::is_connected).map(answer).collect()
 }
 
-/// Subnets as the handshake has them: bit `n % 8` of byte `n / 8`.
-fn bits(subnets: &[u8]) -> String {
+/// Hex bitmap as in the handshake: bit `n % 8` of byte `n / 8`.
+fn subnet_bitmap(subnets: &[u8]) -> String {
     let mut bytes = [0_u8; 16];
     for subnet in subnets {
         if let Some(byte) = bytes.get_mut(usize::from(subnet / 8)) {
@@ -146,7 +147,7 @@ pub(crate) struct HealthAnswer {
     advanced: Advanced,
 }
 
-/// `good`, or `bad: ` and why.
+/// `good`, or `bad: REASON`.
 pub(crate) fn health(problems: Problems, all: &Peers, identity: Identity) -> HealthAnswer {
     let word = |problem: Option<String>| problem.map_or("good".to_owned(), |why| format!("bad: {why}"));
     let peers = all.peers.iter().filter(|peer| peer.is_connected()).count();

@@ -17,7 +17,7 @@ pub struct RegisteredValidator {
     pub liquidated: bool,
     /// The graffiti that this node gives its blocks; empty for the validators of others.
     pub graffiti: String,
-    /// Known of the validators on this node's subnets.
+    /// Known only for validators on our subnets.
     pub on_chain: Option<OnChain>,
 }
 
@@ -30,11 +30,12 @@ pub struct OnChain {
     pub status: &'static str,
     /// Its first epoch.
     pub activation_epoch: u64,
-    /// The epoch in which it leaves.
+    /// The validator's exit epoch.
     pub exit_epoch: u64,
 }
 
-/// A validator in the Go node's form: hex without `0x`, the beacon chain's numbers as strings, zero or empty while unknown.
+/// A validator in the Go node's form: hex without `0x`, the beacon chain's numbers as strings, zero or empty
+/// while unknown.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct GoValidator {
     public_key: String,

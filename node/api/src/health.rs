@@ -1,11 +1,12 @@
-//! The causes of the status, and what readiness rests on beside the clients: the results of duties, the processor, the databases and their disks.
+//! Metrics for the status's causes, and for other inputs of readiness: duty results, CPU lag, the databases
+//! and their disks.
 
 use api_client::{Cause, Disk, Status};
 use prometheus_client::registry::Registry;
 
 use crate::series::{Labels, by, count, gauge, gauges, signed_gauges};
 
-/// As metrics. Each but `cause` is there from the start, so that an alert sees its first change.
+/// Registers the metrics. All but `cause` exist from startup, so alerts see the first change.
 pub(crate) fn register(registry: &mut Registry, status: &Status) {
     let Status { results, lag, validators, .. } = status;
     let help = "Present obstacles and notes, by code (TROUBLESHOOTING.md); is_root is false for one that only follows from another";
@@ -68,7 +69,7 @@ pub(crate) fn register(registry: &mut Registry, status: &Status) {
     }
 }
 
-/// Equal for all causes of one code, so that they are one series.
+/// A cause's labels; causes with the same code share one series.
 fn labels(cause: &Cause, all: &[Cause]) -> Labels {
     let is_root = all.iter().any(|other| other.code == cause.code && other.explained_by.is_none());
     vec![

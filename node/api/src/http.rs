@@ -1,4 +1,4 @@
-//! What all routes share: the table that serves and documents them, parameters, answers, and access to the node.
+//! What all routes share: the table that serves and documents them, parameters, responses, and node access.
 
 pub(crate) mod answer;
 mod body;

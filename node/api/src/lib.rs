@@ -1,7 +1,8 @@
 //! The HTTP API of a node, its metrics and the operator's page.
 //!
-//! `routes.rs` lists every route. The OpenAPI document is made from that list: a node serves it at `/openapi.json`, and
-//! `deploy/openapi.json` is a copy. The node is asked through [`NodeView`]. Errors are JSON: `{"error": "what is wrong and what to do"}`.
+//! `routes.rs` lists every route. The OpenAPI document is made from that list: a node serves it at
+//! `/openapi.json`, and `deploy/openapi.json` is a copy. The node is asked through [`NodeView`]. Errors are
+//! JSON: `{"error": "what is wrong and what to do"}`.
 
 mod beacon_nodes;
 mod checkpoints;

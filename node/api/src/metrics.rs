@@ -33,11 +33,11 @@ impl Answer for Metrics {
     }
 }
 
-/// The metrics of this moment.
+/// Renders current metrics.
 pub(crate) async fn answer<V: NodeView>(node: Node<V>) -> Result<Metrics> {
     let (status, peers, counted) =
         (node.view.status().await, node.view.peers().await, node.view.counters().await);
-    // Without them the rest is worth having.
+    // On error, still serve other metrics.
     let recent = node.recent(status.slot).await.unwrap_or_default();
     node.read(move |view| {
         let mut all = Registry::default();

@@ -8,10 +8,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::series::gauges;
 
-/// Owners in an answer.
-pub(crate) const LISTED: usize = 100;
+/// Owners per response.
+pub(crate) const MAX_LISTED: usize = 100;
 /// Owners that each metric names.
-const NAMED: usize = 10;
+const MAX_NAMED: usize = 10;
 
 /// What an owner has with this operator, and what that has cost in the last 64 slots.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -34,17 +34,20 @@ pub struct Owner {
     pub duties: u64,
     /// Attestations and sync committee messages that were not submitted by the end of the next slot.
     pub failed_attestations: u64,
-    /// Messages that this node signed. Owners that share a committee divide its messages as they do its duties.
+    /// Messages that this node signed. Owners that share a committee divide its messages as they do its
+    /// duties.
     pub messages_sent: u64,
     /// Messages accepted from the other operators.
     pub messages_received: u64,
     /// The time spent signing and validating those messages, in milliseconds.
     pub message_ms: u64,
-    /// Registrations, removals, exits, liquidations, reactivations and new fee recipients that concern this operator.
+    /// Registrations, removals, exits, liquidations, reactivations and new fee recipients that concern this
+    /// operator.
     pub contract_events: u64,
 }
 
-/// The first `count` by the time that they cost. A contract event counts as a millisecond, about what it takes to verify a registration.
+/// The `count` owners that cost the most time. A contract event counts as 1 ms, about the time to verify a
+/// registration.
 pub(crate) fn costliest(mut all: Vec<Owner>, count: usize) -> Vec<Owner> {
     all.sort_by_key(|one| Reverse((one.message_ms.saturating_add(one.contract_events), one.validators)));
     all.truncate(count);
@@ -52,7 +55,7 @@ pub(crate) fn costliest(mut all: Vec<Owner>, count: usize) -> Vec<Owner> {
 }
 
 pub(crate) fn register(registry: &mut Registry, all: Vec<Owner>) {
-    let rows = costliest(all, NAMED).into_iter().flat_map(|one| {
+    let rows = costliest(all, MAX_NAMED).into_iter().flat_map(|one| {
         let costs = [
             ("validators", one.validators),
             ("clusters", one.clusters),
@@ -82,7 +85,7 @@ mod tests {
         let (mut registry, mut text) = (Registry::default(), String::new());
         register(&mut registry, (1..1_000).map(owner).chain([looping]).collect());
         encode(&mut text, &registry).unwrap();
-        assert_eq!(text.matches("kind=\"message_ms\"").count(), NAMED);
+        assert_eq!(text.matches("kind=\"message_ms\"").count(), MAX_NAMED);
         assert!(text.contains("owner_cost{owner=\"0x0\",kind=\"contract_events\"} 5000"), "{text}");
         assert!(text.contains("\"0x991\"") && !text.contains("\"0x990\""), "{text}");
     }

@@ -1,4 +1,4 @@
-//! The operator's page: files that are part of the program, which ask the other routes.
+//! The operator's web page: embedded files that call the other routes.
 
 use axum::Router;
 use axum::body::Bytes;
@@ -9,7 +9,7 @@ const HTML: &str = "text/html; charset=utf-8";
 const STYLE: &str = "text/css; charset=utf-8";
 const SCRIPT: &str = "text/javascript; charset=utf-8";
 
-/// Nothing from elsewhere, nothing inline, and in nobody's frame: what strangers call themselves stays text.
+/// Content security policy: no external or inline content, no framing. Untrusted names stay plain text.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; base-uri 'none'; \
                       form-action 'none'; frame-ancestors 'none'";
 
@@ -30,8 +30,8 @@ const FILES: &[(&str, &str, &str)] = files!(
     "score" "slots" "trends" "upcoming" "validators" "words" "working"
 );
 
-/// A file without indentation, empty lines and lines that are one comment. `scripts/page.d/server.mjs` has the same rule, so that the
-/// page is checked as it is served.
+/// Strips indentation, empty lines and whole-line comments. `scripts/page.d/server.mjs` does the same, so
+/// that the page is checked as it is served.
 fn compact(text: &str) -> String {
     let is_comment = |line: &str| {
         line.starts_with("//")
@@ -44,7 +44,7 @@ fn compact(text: &str) -> String {
 /// Adds the routes of the page.
 pub(crate) fn serve<S: Clone + Send + Sync + 'static>(mut router: Router<S>) -> Router<S> {
     for &(path, kind, text) in FILES {
-        // Asked for anew each time: an upgrade must not mix old files with new ones.
+        // Never cached: an upgrade must not mix old files with new ones.
         let headers = [
             (header::CONTENT_TYPE, kind),
             (header::CONTENT_SECURITY_POLICY, POLICY),

@@ -34,7 +34,8 @@ pub struct Peer {
     pub state: String,
     /// The gossip score; a peer is disconnected at -16000. For a disconnected peer, the last score.
     pub score: Option<f64>,
-    /// Messages first delivered by this peer that broke a validation rule for which the forwarder is penalised.
+    /// Messages first delivered by this peer that broke a validation rule for which the forwarder is
+    /// penalised.
     #[serde(default)]
     pub rejected: u64,
     /// The rule that the last rejected message broke, as named in `refused` of `/v1/status`.
@@ -48,7 +49,7 @@ pub struct Peer {
     pub mesh: Vec<u8>,
 }
 
-/// Each series is there from the start, so that an alert sees its first change.
+/// Each series exists from startup, so that an alert sees its first change.
 pub(crate) fn register(registry: &mut Registry, status: &PeersStatus, parted: &Counts) {
     let with = |problem| count(status.troubled_subnets.iter().filter(|one| one.problem == problem).count());
     let rows = SubnetProblem::ALL.map(|problem| (problem.name(), with(problem)));

@@ -12,12 +12,12 @@ use crate::http::node::Node;
 use crate::http::params::IgnoredParams;
 use crate::view::NodeView;
 
-/// Whether this route answers without the token.
+/// Whether this route is served without a token.
 pub(crate) fn is_probe(path: &str) -> bool {
     matches!(path, "/livez" | "/readyz")
 }
 
-/// An answer of `/readyz` for a caller without the token. The reasons name clients, operators and owners.
+/// Strips the reasons from `/readyz` for callers with no token: they name clients, operators and owners.
 pub(crate) fn without_reasons(answer: Response) -> Response {
     if answer.status().is_client_error() {
         return answer;

@@ -1,7 +1,7 @@
 //! Missed proposals and wrong blocks as metrics.
 //!
-//! A counter cannot show what happened before its first scrape, or just before a restart. So those of the last slots are gauges, read
-//! from the records, which the journal keeps across a restart.
+//! A counter cannot show what happened before its first scrape, or just before a restart. So recent misses
+//! are gauges, read from the duty records, which the journal keeps across a restart.
 
 use api_client::Status;
 use health::committee::{Committee, Committees};
@@ -11,12 +11,13 @@ use prometheus_client::registry::Registry;
 use crate::counters::Counters;
 use crate::series::{counter, gauge, gauges};
 
-/// The ledger's warning for a block that was handed in and is not in the chain.
+/// The ledger's warning for a submitted block that is not in the chain.
 const NOT_CANONICAL: &str = "not_canonical";
-/// The reason of a duty whose validator was removed meanwhile. Nobody has to act, and the ledger's count leaves it out too.
+/// Failure reason when the validator was removed meanwhile. It needs no action, and the ledger's count omits
+/// it too.
 const COMMITTEE_LEFT: &str = "committee_left";
 
-/// The proposals of the last slots that earned nothing, or not through this node, and their wrong blocks.
+/// Counts recent proposals that failed here or are not in the chain, and lists their wrong blocks.
 #[derive(Debug, Default)]
 pub(crate) struct MissedProposals {
     failed: u64,
@@ -25,7 +26,7 @@ pub(crate) struct MissedProposals {
 }
 
 impl MissedProposals {
-    pub(crate) fn take(&mut self, records: &[DutyRecord], committees: &Committees) {
+    pub(crate) fn add_records(&mut self, records: &[DutyRecord], committees: &Committees) {
         for record in records.iter().filter(|record| record.role == DutyRole::Proposer) {
             let is_excused = committees.get(record.committee_id).is_some_and(Committee::is_excused);
             let is_lost = record.warnings.iter().any(|name| name == NOT_CANONICAL);

@@ -1,4 +1,4 @@
-//! `GET /v1/reasons`: what the reasons mean for which duties fail, and what to do.
+//! `GET /v1/reasons`: the meaning of each duty failure reason, and what to do.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,6 @@
-//! `GET /v1/rewards`: what validators earned against the ideal, and the same of the newest epoch as metrics.
+//! `GET /v1/rewards`: what validators earned against the ideal, and metrics for the newest epoch.
 //!
-//! **Bound**: an answer has [`MAX_EPOCHS`] rows of epochs at most, and takes no further epoch or day after [`WORK`].
+//! **Bound**: a response has at most [`MAX_EPOCHS`] epoch rows, and adds no epoch or day after [`WORK`].
 
 use std::cmp::Reverse;
 use std::time::Instant;
@@ -21,8 +21,8 @@ use crate::series::{by, gauge, gauges, signed_gauge, signed_gauges};
 use crate::view::NodeView;
 
 const WEI_PER_GWEI: u128 = 1_000_000_000;
-/// Operators that the metrics name at most, the costliest first.
-const NAMED: usize = 200;
+/// Most operators named in the metrics, the costliest first.
+const MAX_NAMED: usize = 200;
 
 impl Value for Day {
     fn pattern() -> String {
@@ -38,7 +38,8 @@ impl Value for Day {
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RewardsQuery {
-    /// The first epoch; by default the range is 32 epochs, or with `by_day` all that have a record. A response that starts later is partial: request the earlier epochs again.
+    /// The first epoch; by default the range is 32 epochs, or with `by_day` all that have a record. A
+    /// response that starts later is partial: request the earlier epochs again.
     from_epoch: Option<u64>,
     /// The last epoch; the default and the maximum is the current epoch minus two.
     to_epoch: Option<u64>,
@@ -67,14 +68,14 @@ impl Params for RewardsQuery {
 }
 
 impl RewardsQuery {
-    /// The epochs that are meant.
+    /// The requested epochs.
     #[must_use]
     pub fn range(&self) -> Range {
         let [from_day, to_day] = [&self.from_day, &self.to_day].map(|day| day.as_ref().map(|day| day.0));
         Range { from_epoch: self.from_epoch, to_epoch: self.to_epoch, from_day, to_day, by_day: self.by_day }
     }
 
-    /// The validators that are meant.
+    /// The validator filter.
     #[must_use]
     pub fn filter(&self) -> Filter {
         Filter {
@@ -85,25 +86,25 @@ impl RewardsQuery {
         }
     }
 
-    /// Whether the validators of this cluster may be meant.
+    /// Whether the owner and operator filters match.
     #[must_use]
     pub fn admits_cluster(&self, owner: Address, operators: &[u64]) -> bool {
         self.owners.admits(&owner.into_array()) && self.operators.admits_any(operators)
     }
 
-    /// Whether this validator of such a cluster is meant.
+    /// Whether the index filter matches this validator.
     #[must_use]
     pub fn admits_validator(&self, index: u64) -> bool {
         self.indices.admits(&index)
     }
 
-    /// Whether the sums of clusters are not enough for the answer.
+    /// Whether per-validator sums are needed for the response.
     #[must_use]
     pub fn needs_validators(&self) -> bool {
         self.each_validator || !self.indices.0.is_empty()
     }
 
-    /// Whether the answer lists validators.
+    /// Whether to list each validator.
     #[must_use]
     pub const fn lists_validators(&self) -> bool {
         self.each_validator
@@ -135,7 +136,7 @@ pub(crate) async fn answer<V: NodeView>(node: Node<V>, query: RewardsQuery) -> R
     .await
 }
 
-/// The amounts are left out while they are not known: a zero would say that nothing was lost.
+/// Registers the metrics. Unknown amounts are omitted: 0 would say that nothing was lost.
 pub(crate) fn register(registry: &mut Registry, newest: Option<(Epoch, Sums)>) {
     let Some((epoch, sums)) = newest else { return };
     gauge(registry, "rewards_epoch", "Latest epoch for which rewards were fetched", epoch.get());
@@ -175,7 +176,7 @@ pub(crate) fn register(registry: &mut Registry, newest: Option<(Epoch, Sums)>) {
     signed_gauges(registry, "rewards_missed_payloads_gwei", help, by("cause", payloads));
     let mut operators: Vec<_> = gwei.lost_by_operator.into_iter().collect();
     operators.sort_by_key(|(_, lost)| Reverse(*lost));
-    operators.truncate(NAMED);
+    operators.truncate(MAX_NAMED);
     let help = "Lost rewards that the duty ledger attributes to an operator";
     signed_gauges(registry, "rewards_lost_by_operator_gwei", help, by("operator", operators));
 }

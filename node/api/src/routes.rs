@@ -11,7 +11,7 @@ use crate::{
     validators,
 };
 
-/// What monitoring systems and service managers ask.
+/// Routes for monitoring and service managers.
 pub(crate) fn monitoring<V: NodeView>() -> RouteTable<V> {
     RouteTable::new()
         .get("/livez", "Liveness: whether the process responds", probes::liveness)
@@ -19,7 +19,7 @@ pub(crate) fn monitoring<V: NodeView>() -> RouteTable<V> {
         .get("/metrics", "Metrics for Prometheus", |node, IgnoredParams {}| metrics::answer(node))
 }
 
-/// Those and all others.
+/// Every API route.
 pub(crate) fn all<V: NodeView>() -> RouteTable<V> {
     let decided = "Signers of each duty, in the format of the Go node's exporter";
     monitoring()

@@ -1,11 +1,12 @@
-//! The safety guards (clock, registry age, doppelganger, slashing brake, builder registrations, wrong blocks), in the status and as metrics.
+//! The safety guards (clock, registry age, doppelganger, slashing brake, builder registrations, wrong
+//! blocks), in the status and as metrics.
 
 use api_client::Safety;
 use prometheus_client::registry::Registry;
 
 use crate::series::{by, count, counters, gauge, gauges, signed_gauge};
 
-/// The same as metrics. What is not known, or off, is left out.
+/// Registers metrics; unknown or disabled ones are omitted.
 pub(crate) fn register(registry: &mut Registry, safety: &Safety) {
     if let Some(ahead) = safety.clock.ahead_millis {
         let help = "Offset of the local clock ahead of the beacon nodes' clocks, in milliseconds";

@@ -6,7 +6,7 @@ use prometheus_client::registry::Registry;
 
 use crate::series::{Labels, fractional_gauges};
 
-/// They have no series while there is no estimate.
+/// Registers no series until there is an estimate.
 pub(crate) fn register(registry: &mut Registry, score: Option<&Score>) {
     let (mut scores, mut steps, mut committees) = (Vec::new(), Vec::new(), Vec::new());
     for (name, window) in score.iter().flat_map(|score| [("day", &score.day), ("month", &score.month)]) {

@@ -1,4 +1,4 @@
-//! Series whose values are at hand, for a registry that lives as long as one scrape.
+//! Helpers that register precomputed series in a registry that lives for one scrape.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -53,7 +53,7 @@ pub(crate) fn counter(registry: &mut Registry, name: &str, help: &str, value: u6
     registry.register(name, help, ConstCounter::new(value));
 }
 
-/// Rows with equal labels are added up, here and below: Prometheus takes a series once.
+/// Registers gauges, summing rows with equal labels: Prometheus takes a series once.
 pub(crate) fn gauges(
     registry: &mut Registry,
     name: &str,

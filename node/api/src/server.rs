@@ -1,4 +1,5 @@
-//! The listening socket. Each has two small runtimes of its own: one for its connections and `/livez`, and one for the work of all other requests.
+//! The HTTP server. Each has two small runtimes of its own: one for its connections and `/livez`, and one for
+//! all other requests.
 
 mod access;
 mod hosts;
@@ -15,7 +16,7 @@ use rustls::ServerConfig;
 use tokio::sync::SetOnce;
 
 use self::access::Access;
-use self::requests::{BODY_TURNS, Requests, Routes, TURNS};
+use self::requests::{MAX_BODY_REQUESTS, MAX_REQUESTS, Requests, Routes};
 use self::threads::Threads;
 use crate::routes;
 use crate::token::SharedToken;
@@ -27,12 +28,12 @@ const LIMITS: Limits = Limits {
     // Behind a proxy or a tunnel all clients have one address.
     per_address: 256,
     total: 256,
-    // No usual interval of scrapes, whose next request would cross the close.
+    // Not a usual scrape interval, or a request could race the close.
     idle: Duration::from_secs(40),
     lifetime: Duration::from_secs(600),
     closing: Duration::from_secs(600),
 };
-const _: () = assert!(TURNS + BODY_TURNS < LIMITS.per_address, "there is room for /livez");
+const _: () = assert!(MAX_REQUESTS + MAX_BODY_REQUESTS < LIMITS.per_address, "there is room for /livez");
 
 /// Why the server does not run.
 #[derive(Debug, thiserror::Error)]
@@ -42,9 +43,9 @@ pub enum ServerError {
     Listen {
         /// The address tried.
         address: SocketAddr,
-        /// The section of the configuration that has it.
+        /// The config section that sets the address.
         section: &'static str,
-        /// The system's answer.
+        /// The OS error.
         source: std::io::Error,
     },
     /// The server ended by itself.
@@ -52,7 +53,7 @@ pub enum ServerError {
     Serve(#[source] std::io::Error),
 }
 
-/// A server that listens.
+/// A bound HTTP server.
 #[derive(Debug)]
 pub struct Server {
     listener: tokio::net::TcpListener,
@@ -62,17 +63,17 @@ pub struct Server {
     routes: Arc<SetOnce<Routes>>,
 }
 
-/// Gives a server that runs already its node.
+/// Attaches the node to a running server.
 pub struct Opener {
     routes: Arc<SetOnce<Routes>>,
     is_for_metrics: bool,
 }
 
 impl Opener {
-    /// From now on the server answers from `view`.
+    /// Starts serving requests from `view`.
     pub fn open<V: NodeView>(self, view: Arc<V>) {
         let table = if self.is_for_metrics { routes::monitoring() } else { routes::all() };
-        // The first node stays.
+        // First call wins.
         let _ = self.routes.set(Routes::new(table.into_router(view)));
     }
 }
@@ -86,7 +87,7 @@ impl Server {
         Self::listen(address, false).await
     }
 
-    /// The same for a server of `/metrics`, `/livez` and `/readyz` alone.
+    /// Listens, serving only `/metrics`, `/livez` and `/readyz`.
     ///
     /// # Errors
     /// [`ServerError::Listen`].
@@ -103,25 +104,26 @@ impl Server {
         Ok(Self { listener, address, access, tls: None, routes: Arc::default() })
     }
 
-    /// Answers only under these host names, `localhost` and addresses. With no name listed it answers under any.
+    /// Accepts only these host names, `localhost` and IP addresses. An empty list accepts any.
     #[must_use]
     pub fn with_allowed_hosts(self, allowed_hosts: Vec<String>) -> Self {
         Self { access: Access { allowed_hosts, ..self.access }, ..self }
     }
 
-    /// If the token is required, a caller that lacks it gets only the probes, without reasons; from a server for metrics those too.
+    /// Sets the token. If it is required, callers without it get only the probes (without reasons) and the
+    /// metrics port.
     #[must_use]
     pub fn with_token(self, token: SharedToken, requires_token: bool) -> Self {
         Self { access: Access { token, requires_token, ..self.access }, ..self }
     }
 
-    /// With these settings, it speaks HTTPS only.
+    /// Serves HTTPS only, if `tls` is given.
     #[must_use]
     pub fn with_tls(self, tls: Option<Arc<ServerConfig>>) -> Self {
         Self { tls, ..self }
     }
 
-    /// Where it listens.
+    /// Bound address.
     #[must_use]
     pub const fn address(&self) -> SocketAddr {
         self.address
@@ -133,7 +135,7 @@ impl Server {
         Opener { routes: Arc::clone(&self.routes), is_for_metrics: self.access.is_for_metrics }
     }
 
-    /// Answers until `stop` is done; answers under way then have a moment to end.
+    /// Serves until `stop` completes; open requests then get a moment to finish.
     ///
     /// # Errors
     /// [`ServerError::Serve`].
@@ -146,7 +148,8 @@ impl Server {
         self.run(stop).await
     }
 
-    /// As [`Server::serve`], before there is a node: until [`Opener::open`], `/livez` answers, and all else says that the node starts.
+    /// Like [`Server::serve`], during startup: until [`Opener::open`], `/livez` works and other routes say
+    /// the node is starting.
     ///
     /// # Errors
     /// [`ServerError::Serve`].

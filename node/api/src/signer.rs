@@ -8,7 +8,7 @@ use prometheus_client::registry::{Registry, Unit};
 
 use crate::series::{by, count, counters, gauge, gauges};
 
-/// A node that signs by itself has none of these metrics.
+/// Registers no metrics unless there is a remote signer.
 pub(crate) fn register(registry: &mut Registry, signer: Option<&Signer>) {
     let Some(signer) = signer else { return };
     gauge(registry, "signer_up", "Whether the remote signer is reachable and usable", signer.is_up.into());

@@ -1,6 +1,7 @@
-//! `GET /v1/stakes`: what the beacon chain has of any keys, asked at the time of the request.
+//! `GET /v1/stakes`: beacon chain data on any keys, fetched on request.
 //!
-//! **Bound**: [`BEACON_TURNS`](crate::http::node::BEACON_TURNS) questions at a time, each for [`LONGEST_QUESTION`], however many clients ask or hang up.
+//! **Bound**: [`MAX_BEACON_REQUESTS`](crate::http::node::MAX_BEACON_REQUESTS) beacon node queries at a time,
+//! each for [`QUERY_TIMEOUT`], however many clients call or hang up.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,12 +20,12 @@ use crate::http::params::Params;
 use crate::http::values::Value;
 use crate::view::NodeView;
 
-/// Keys of one request at most.
+/// Maximum keys per request.
 const MAX_KEYS: usize = 64;
-/// How long a request waits: less than our own client does.
-const PATIENCE: Duration = Duration::from_secs(8);
-/// A question outlives its request, so that a slow reading of the deposit queue serves the next one.
-const LONGEST_QUESTION: Duration = Duration::from_secs(120);
+/// Max wait of a request: below our own client's timeout.
+const MAX_WAIT: Duration = Duration::from_secs(8);
+/// The beacon node query outlives its request, so a slow deposit queue read serves the next one.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(120);
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -53,11 +54,11 @@ pub(crate) async fn answer<V: NodeView>(node: Node<V>, params: StakesQuery) -> R
         let turn = Arc::clone(&node.beacon_turns).acquire_owned().await.ok()?;
         let question = tokio::spawn(async move {
             let _turn = turn;
-            timeout(LONGEST_QUESTION, node.view.stakes(&keys)).await
+            timeout(QUERY_TIMEOUT, node.view.stakes(&keys)).await
         });
         question.await.ok()?.ok()
     };
-    let answer = timeout(PATIENCE, ask).await.ok().flatten();
+    let answer = timeout(MAX_WAIT, ask).await.ok().flatten();
     match answer.unwrap_or_else(|| Err("the beacon node has not answered yet: try again".to_owned())) {
         Ok(stakes) => Ok(Json(Stakes { stakes })),
         Err(why) => {
@@ -73,7 +74,7 @@ mod tests {
     use api_client::{Stake, Status, Validator};
 
     use super::*;
-    use crate::http::node::BEACON_TURNS;
+    use crate::http::node::MAX_BEACON_REQUESTS;
     use crate::view::ViewError;
 
     /// Its beacon node never answers. It counts the questions.
@@ -103,12 +104,12 @@ mod tests {
     async fn a_beacon_node_that_hangs_gets_few_questions_and_holds_no_request() {
         let node = Node::new(Arc::new(Hanging::default()));
         let ask = || answer(node.clone(), StakesQuery { pubkeys: "01".repeat(48) });
-        for _ in 0..BEACON_TURNS + 3 {
+        for _ in 0..MAX_BEACON_REQUESTS + 3 {
             assert!(ask().await.unwrap_err().to_string().contains("try again"));
         }
-        assert_eq!(node.view.0.load(Ordering::SeqCst), BEACON_TURNS);
-        tokio::time::sleep(LONGEST_QUESTION).await;
+        assert_eq!(node.view.0.load(Ordering::SeqCst), MAX_BEACON_REQUESTS);
+        tokio::time::sleep(QUERY_TIMEOUT).await;
         ask().await.unwrap_err();
-        assert_eq!(node.view.0.load(Ordering::SeqCst), BEACON_TURNS + 1);
+        assert_eq!(node.view.0.load(Ordering::SeqCst), MAX_BEACON_REQUESTS + 1);
     }
 }

@@ -1,4 +1,4 @@
-//! How a node stands in its standby group, in the status and as metrics.
+//! The node's standby group state, in the status and as metrics.
 
 use api_client::Standby;
 use prometheus_client::registry::Registry;

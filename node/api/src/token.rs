@@ -1,4 +1,4 @@
-//! The token of the routes that change something, and on request of all others.
+//! The API token: needed by mutating routes, and optionally by all others.
 
 use std::fmt;
 use std::hint::black_box;
@@ -34,22 +34,22 @@ impl fmt::Debug for Token {
 }
 
 impl Token {
-    /// The token with this text.
+    /// Hashes a token's text.
     #[must_use]
     pub fn new(text: &str) -> Self {
         Self(Sha256::digest(text.trim()).into())
     }
 
-    /// Whether a request may read. Browsers, and programs that take only a URL, can send nothing but a login.
+    /// Whether a request may read. Basic auth counts too: browsers and URL-only tools can send nothing else.
     pub(crate) fn admits(self, headers: &HeaderMap) -> bool {
-        self.is_bearer(headers) || given(headers, "basic").any(|login| self.is_in_login(login))
+        self.is_bearer(headers) || credentials(headers, "basic").any(|login| self.is_in_login(login))
     }
 
     fn is_bearer(self, headers: &HeaderMap) -> bool {
-        given(headers, "bearer").any(|token| Self::new(token) == self)
+        credentials(headers, "bearer").any(|token| Self::new(token) == self)
     }
 
-    /// As the password of any user, or as a user without one.
+    /// Checks the password, or the user if there is none.
     fn is_in_login(self, encoded: &str) -> bool {
         let login = Zeroizing::new(BASE64_STANDARD.decode(encoded).unwrap_or_default());
         let login = str::from_utf8(&login).ok().and_then(|login| login.split_once(':'));
@@ -58,7 +58,7 @@ impl Token {
         })
     }
 
-    /// The answer to a request that is not admitted. It makes a browser ask for the login.
+    /// The 401 response, which makes a browser prompt for the login.
     pub(crate) fn challenge() -> Response {
         let why = "missing or wrong API token: send that of api.token_file as `Authorization: Bearer TOKEN`, or as the password of any user";
         let mut answer = Refusal::new(StatusCode::UNAUTHORIZED, why).into_response();
@@ -68,7 +68,7 @@ impl Token {
         answer
     }
 
-    /// Whether a request may change something. No login counts: a browser would add it to another site's form.
+    /// Authorizes a mutating request. No basic auth: a browser would add it to another site's form.
     pub(crate) fn authorize(view: &impl NodeView, headers: &HeaderMap) -> Result<(), Refusal> {
         let Some(expected) = view.events().and_then(|events| events.token.get()) else {
             let has_token = headers.contains_key(header::AUTHORIZATION);
@@ -82,7 +82,7 @@ impl Token {
     }
 }
 
-/// The token in force, and the requests that were refused for it. Clones share both.
+/// The current API token and counts of refused requests. Clones share both.
 #[derive(Debug, Clone, Default)]
 pub struct SharedToken(Arc<Mutex<TokenState>>);
 
@@ -95,7 +95,7 @@ struct TokenState {
 }
 
 impl SharedToken {
-    /// Puts another token in force, and returns whether it differs.
+    /// Replaces the token, and returns whether it changed.
     pub fn replace(&self, token: Option<Token>) -> bool {
         let mut state = self.0.lock();
         let differs = std::mem::replace(&mut state.token, token) != token;
@@ -116,12 +116,12 @@ impl SharedToken {
         self.0.lock().token
     }
 
-    /// Is cancelled when the token that is in force now is replaced.
+    /// Returns a signal that fires when the API token is replaced.
     pub(crate) fn replaced(&self) -> CancellationToken {
         self.0.lock().replaced.clone()
     }
 
-    /// The log turns repeated warnings into a count, whatever their `from`.
+    /// Counts and logs a refusal; the log merges repeats from any address.
     pub(crate) fn count_refusal(&self, has_token: bool, from: IpAddr) {
         let mut state = self.0.lock();
         let count = if has_token { &mut state.wrong } else { &mut state.missing };
@@ -135,8 +135,8 @@ impl SharedToken {
     }
 }
 
-/// What a request gives under this scheme of authorization.
-fn given<'a>(headers: &'a HeaderMap, scheme: &'a str) -> impl Iterator<Item = &'a str> {
+/// The request's credentials for this authorization scheme.
+fn credentials<'a>(headers: &'a HeaderMap, scheme: &'a str) -> impl Iterator<Item = &'a str> {
     let values = headers.get_all(header::AUTHORIZATION).into_iter();
     let values = values.filter_map(|value| value.to_str().ok()?.split_once(' '));
     values.filter(move |(named, _)| named.eq_ignore_ascii_case(scheme)).map(|(_, value)| value.trim())

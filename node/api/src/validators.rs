@@ -16,15 +16,15 @@ use crate::http::values::{AnyOf, Value, names_validator};
 use crate::series::{by, count, gauges};
 use crate::view::{NodeView, ViewError};
 
-/// Validators of one answer, without `limit`.
-const USUAL_PAGE: usize = 100;
-/// Validators of one answer at most.
+/// Default page size, in validators.
+const DEFAULT_PAGE: usize = 100;
+/// Maximum validators per response.
 pub const MAX_VALIDATORS: usize = 1_000;
-/// Validators of the contract that are looked at in one batch.
+/// Registered validators scanned per batch.
 const BATCH: usize = 256;
-/// Validators that the metrics name at most.
-const NAMED: usize = 100;
-/// The states, that of a validator which has its duties first.
+/// Most validators named in the metrics.
+const MAX_NAMED: usize = 100;
+/// All validator states; the first is the one with duties.
 pub const VALIDATOR_STATES: [&str; 6] =
     ["ready", "share_unusable", "liquidated", "not_yet_active", "exiting", "removed"];
 
@@ -69,43 +69,43 @@ impl Params for ValidatorsQuery {
 }
 
 impl ValidatorsQuery {
-    /// Whether a tool of the Go node may have asked.
+    /// Whether only Go node filters are set.
     const fn has_only_go_filters(&self) -> bool {
         self.state.is_none() && self.validator.is_none() && self.after.is_none() && self.limit.is_none()
     }
 
-    fn fits_committee(&self, operators: &[u64]) -> bool {
+    fn matches_committee(&self, operators: &[u64]) -> bool {
         let is_within = |group: &BTreeSet<u64>| group.iter().all(|one| operators.contains(one));
         self.operators.admits_any(operators)
             && self.clusters.admits_with(|| Some(operators.iter().copied().collect()))
             && (self.subclusters.0.is_empty() || self.subclusters.0.iter().any(is_within))
     }
 
-    fn fits_registered(&self, validator: &RegisteredValidator) -> bool {
+    fn matches_registered(&self, validator: &RegisteredValidator) -> bool {
         self.owners.admits(&validator.owner.into_array())
             && self.pubkeys.admits(&validator.public_key.0)
             && self.indices.admits_with(|| Some(validator.on_chain?.index))
-            && self.fits_committee(&validator.operators)
+            && self.matches_committee(&validator.operators)
     }
 
-    fn fits(&self, validator: &Validator) -> bool {
+    fn matches(&self, validator: &Validator) -> bool {
         let is_named = |name: &String| names_validator(name, validator.index, &validator.public_key);
         self.state.as_ref().is_none_or(|state| *state == validator.state)
             && self.validator.as_ref().is_none_or(is_named)
             && self.owners.admits_with(|| Value::read(validator.owner.as_ref()?).ok())
             && self.pubkeys.admits_with(|| Value::read(&validator.public_key).ok())
             && self.indices.admits_with(|| validator.index)
-            && self.fits_committee(&validator.operators)
+            && self.matches_committee(&validator.operators)
     }
 
-    /// The page that is asked for.
+    /// Selects the requested page.
     fn page(&self, mut all: Vec<Validator>) -> Validators {
-        all.retain(|validator| self.fits(validator));
+        all.retain(|validator| self.matches(validator));
         all.sort_unstable_by(|one, other| one.public_key.cmp(&other.public_key));
         let total = all.len();
         let after = self.after.as_deref().unwrap_or_default().to_ascii_lowercase();
         all.retain(|validator| validator.public_key > after);
-        let limit = self.limit.unwrap_or(USUAL_PAGE);
+        let limit = self.limit.unwrap_or(DEFAULT_PAGE);
         let is_last = all.len() <= limit;
         all.truncate(limit);
         let next = all.last().filter(|_| !is_last).map(|last| last.public_key.clone());
@@ -118,7 +118,8 @@ impl ValidatorsQuery {
 pub(crate) struct ValidatorLists {
     #[serde(flatten)]
     own: Validators,
-    /// Every matching validator on the contract. Omitted when `state`, `validator`, `after` or `limit` is given.
+    /// Every matching validator on the contract. Omitted when `state`, `validator`, `after` or `limit` is
+    /// given.
     #[serde(skip_serializing_if = "Option::is_none")]
     data: Option<Vec<GoValidator>>,
 }
@@ -149,7 +150,7 @@ impl<V> ListSource<V> for Search {
     fn batch(&mut self, _: &V) -> Result<Option<Vec<GoValidator>>, ViewError> {
         let mut batch = self.all.by_ref().take(BATCH).peekable();
         let has_any = batch.peek().is_some();
-        Ok(has_any.then(|| batch.filter(|one| self.params.fits_registered(one)).map(Into::into).collect()))
+        Ok(has_any.then(|| batch.filter(|one| self.params.matches_registered(one)).map(Into::into).collect()))
     }
 
     fn rest(self) -> ValidatorLists {
@@ -157,18 +158,18 @@ impl<V> ListSource<V> for Search {
     }
 }
 
-/// How many are in each state, who is not ready, and who is slashed.
+/// Registers counts by state, and unready and slashed validators.
 pub(crate) fn register(registry: &mut Registry, all: &[Validator]) {
     let in_state = |state: &str| {
         (vec![("state", state.to_owned())], count(all.iter().filter(|one| one.state == state).count()))
     };
     gauges(registry, "validators", "Validators of this operator, by state", VALIDATOR_STATES.map(in_state));
-    let not_ready = all.iter().filter(|one| one.state != VALIDATOR_STATES[0]).take(NAMED);
+    let not_ready = all.iter().filter(|one| one.state != VALIDATOR_STATES[0]).take(MAX_NAMED);
     let rows =
         not_ready.map(|one| (vec![("validator", one.public_key.clone()), ("state", one.state.clone())], 1));
     let help = "Validators of this operator that are not ready (first 100)";
     gauges(registry, "validator_not_ready", help, rows);
-    let slashed = all.iter().filter(|one| one.is_slashed_here()).take(NAMED);
+    let slashed = all.iter().filter(|one| one.is_slashed_here()).take(MAX_NAMED);
     let help = "Validators of this operator that are slashed (first 100)";
     gauges(registry, "validator_slashed", help, by("validator", slashed.map(|one| (&one.public_key, 1))));
 }

@@ -1,4 +1,4 @@
-//! What the API asks of the node.
+//! The API's view of the node.
 
 use std::sync::Arc;
 
@@ -20,9 +20,9 @@ use crate::peers::Peers;
 use crate::reasons::Reasons;
 use crate::rewards::RewardsQuery;
 
-/// What the node tells. Asked on every request; answers come from memory, or from the journal for older duties.
+/// The node's data, read on every request. It comes from memory, or from the journal for older duties.
 pub trait NodeView: Send + Sync + 'static {
-    /// How the node is.
+    /// The node status.
     fn status(&self) -> impl Future<Output = Status> + Send;
 
     /// The validators of this operator.
@@ -34,7 +34,7 @@ pub trait NodeView: Send + Sync + 'static {
     /// [`ViewError`].
     fn duties(&self, slot: Slot) -> Result<Vec<DutyRecord>, ViewError>;
 
-    /// What the reasons mean for which duties fail.
+    /// Explanations of the duty failure reasons.
     fn reasons(&self) -> Reasons {
         Reasons::default()
     }
@@ -49,12 +49,12 @@ pub trait NodeView: Send + Sync + 'static {
         async { Peers::default() }
     }
 
-    /// Who the node is among them.
+    /// The node's p2p identity.
     fn identity(&self) -> Identity {
         Identity::default()
     }
 
-    /// What is wrong with what the node depends on.
+    /// Current errors of the node's dependencies.
     fn problems(&self) -> Problems {
         Problems::default()
     }
@@ -79,7 +79,7 @@ pub trait NodeView: Send + Sync + 'static {
         Vec::new()
     }
 
-    /// What the beacon chain has of these keys now, in their order, or why it cannot be asked.
+    /// Fetches the beacon chain's data on these keys, in order, or says why it failed.
     fn stakes(&self, _: &[PublicKeyBytes]) -> impl Future<Output = Result<Vec<Stake>, String>> + Send {
         async { Err("no beacon node available".to_owned()) }
     }
@@ -89,25 +89,25 @@ pub trait NodeView: Send + Sync + 'static {
         Vec::new()
     }
 
-    /// Its checkpoints; `None` if it is not to serve any.
+    /// The checkpoint source; `None` if serving is off.
     ///
     /// # Errors
-    /// Why it cannot yet.
+    /// Why it is not ready.
     fn checkpoints(&self) -> Result<Option<Arc<dyn Checkpoints>>, String> {
         Ok(None)
     }
 
-    /// The node's books, once it knows its chain.
+    /// Rewards store, once the chain is known.
     fn books(&self) -> Option<Books> {
         None
     }
 
-    /// The rewards of one epoch, asked for where there are no [`Self::books`]. May read the disk.
+    /// The rewards of one epoch; used if there are no [`Self::books`]. May read the disk.
     fn rewards(&self, epoch: Epoch, _: &RewardsQuery) -> Rewards {
         Rewards::unknown(epoch, 0, "this node does not track rewards".to_owned())
     }
 
-    /// The newest epoch whose rewards were asked for since the start.
+    /// The newest epoch whose rewards were requested since startup.
     fn newest_rewards(&self) -> Option<(Epoch, Sums)> {
         None
     }
@@ -117,13 +117,13 @@ pub trait NodeView: Send + Sync + 'static {
         None
     }
 
-    /// What the node's parts have counted since the start.
+    /// The counters of all components since startup.
     fn counters(&self) -> impl Future<Output = Counters> + Send {
         async { Counters::default() }
     }
 }
 
-/// The node could not answer.
+/// A journal read failed.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot read the duty journal: {0}")]
 pub struct ViewError(#[source] pub Box<dyn std::error::Error + Send + Sync>);

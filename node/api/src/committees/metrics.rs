@@ -1,6 +1,6 @@
 //! The committees as metrics.
 //!
-//! **Bound**: each series names [`NAMED`] committees or operators at most.
+//! **Bound**: each series names [`MAX_NAMED`] committees or operators at most.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,15 +14,15 @@ use super::Committee;
 use crate::clusters::Cluster;
 use crate::series::{Labels, by, count, gauge, gauges, signed_gauges};
 
-/// Those that need somebody's attention come first, and of those the established and the large.
-const NAMED: usize = 200;
+/// Most rows per metric. Troubled committees come first, then established and large ones.
+const MAX_NAMED: usize = 200;
 
-fn name(committee: &Committee) -> Labels {
+fn committee_labels(committee: &Committee) -> Labels {
     let members: Vec<_> = committee.operators.iter().map(|member| member.operator).collect();
     vec![("committee", committee.committee_id.clone()), ("operators", listed(&members))]
 }
 
-/// How each committee stands, and how much each operator takes part.
+/// Registers committee health and operator participation metrics.
 pub(crate) fn register(
     registry: &mut Registry,
     all: &[Committee],
@@ -40,23 +40,23 @@ pub(crate) fn register(
     register_states(registry, &committees, validators);
 
     committees.retain(|one| !one.is_excused());
-    let rows = committees.iter().take(NAMED).filter_map(|one| Some((name(one), one.spare?)));
+    let rows = committees.iter().take(MAX_NAMED).filter_map(|one| Some((committee_labels(one), one.spare?)));
     let help =
         "Participating operators of a committee above the quorum; at 0, one more failure stops the committee";
     signed_gauges(registry, "committee_spare_operators", help, rows);
     register_operators(registry, &committees);
 }
 
-/// Those whose silence stops a committee that nobody has acknowledged.
-fn stopping(committee: &Committee) -> impl Iterator<Item = u64> {
+/// Silent operators of an unacknowledged committee without a quorum.
+fn blocking_operators(committee: &Committee) -> impl Iterator<Item = u64> {
     let is_stopped = committee.health() == State::NoQuorum && !committee.is_excused();
     committee.silent.iter().copied().filter(move |_| is_stopped)
 }
 
 /// How many committees each operator stops.
-fn stopped_by(committees: &[&Committee]) -> BTreeMap<u64, u64> {
+fn count_blocked_committees(committees: &[&Committee]) -> BTreeMap<u64, u64> {
     let mut stopped = BTreeMap::<u64, u64>::new();
-    for operator in committees.iter().flat_map(|one| stopping(one)) {
+    for operator in committees.iter().flat_map(|one| blocking_operators(one)) {
         let committees = stopped.entry(operator).or_default();
         *committees = committees.saturating_add(1);
     }
@@ -67,14 +67,15 @@ fn register_states(registry: &mut Registry, committees: &[&Committee], validator
     let state = |state: State, acknowledged: bool| {
         vec![("state", state.name().to_owned()), ("acknowledged", acknowledged.to_string())]
     };
-    let stopped = stopped_by(committees);
-    let rows = committees.iter().take(NAMED).map(|one| {
-        // By this label the committees of one dead operator share a page.
+    let stopped = count_blocked_committees(committees);
+    let rows = committees.iter().take(MAX_NAMED).map(|one| {
+        // This label groups the alerts of one dead operator's committees.
         let stops = |operator: &u64| stopped.get(operator).copied().unwrap_or_default();
-        let common = stopping(one).filter(|id| stops(id) > 1).min_by_key(|id| (Reverse(stops(id)), *id));
+        let common =
+            blocking_operators(one).filter(|id| stops(id) > 1).min_by_key(|id| (Reverse(stops(id)), *id));
         let common = Vec::from_iter(common.map(|id| ("common_operator", id.to_string())));
         let owner = vec![("owner", one.owners.first().cloned().unwrap_or_default())];
-        let labels = [name(one), common, owner, state(one.health(), one.acknowledged)].concat();
+        let labels = [committee_labels(one), common, owner, state(one.health(), one.acknowledged)].concat();
         (labels, u64::from(one.registered_validators))
     });
     let help = "Validators of a committee, with its state, its largest owner, whether it is acknowledged, and a silent operator that stops other committees too";
@@ -93,13 +94,13 @@ fn register_states(registry: &mut Registry, committees: &[&Committee], validator
 }
 
 fn register_operators(registry: &mut Registry, committees: &[&Committee]) {
-    let mut stopped: Vec<_> = stopped_by(committees).into_iter().collect();
+    let mut stopped: Vec<_> = count_blocked_committees(committees).into_iter().collect();
     stopped.sort_by_key(|(_, committees)| Reverse(*committees));
     let help = "Committees without a quorum in which an operator is silent, except acknowledged ones";
-    gauges(registry, "operator_stops_committees", help, by("operator", stopped.into_iter().take(NAMED)));
+    gauges(registry, "operator_stops_committees", help, by("operator", stopped.into_iter().take(MAX_NAMED)));
 
     let mut operators: BTreeMap<u64, (u64, u64)> = BTreeMap::new();
-    // What a deaf node has not heard says nothing of the others.
+    // If this node hears nobody, the others are not to blame.
     let heard = committees.iter().filter(|one| one.health() != State::NotHeard);
     for member in heard.flat_map(|one| &one.operators).filter(|member| !member.own && member.duties > 0) {
         let (took_part, duties) = operators.entry(member.operator).or_default();
@@ -110,7 +111,7 @@ fn register_operators(registry: &mut Registry, committees: &[&Committee]) {
     let mut shares: Vec<_> =
         operators.into_iter().map(|(operator, counts)| (share(counts), operator)).collect();
     shares.sort_unstable();
-    let rows = shares.into_iter().take(NAMED).map(|(percent, operator)| (operator, percent));
+    let rows = shares.into_iter().take(MAX_NAMED).map(|(percent, operator)| (operator, percent));
     let help =
         "An operator's participation in duties shared with this node over the last two epochs, in percent";
     gauges(registry, "operator_participation_percent", help, by("operator", rows));
@@ -143,7 +144,7 @@ mod tests {
     fn hundreds_of_dead_committees_do_not_push_an_established_one_out_of_the_metrics() {
         let dead = (0..255).map(|number| verdict(number, State::NoQuorum));
         let text = metrics(dead.chain([verdict(255, State::NeedsEveryone)]));
-        assert_eq!((text.matches("0xffff").count(), text.matches("committee=").count()), (2, 2 * NAMED));
+        assert_eq!((text.matches("0xffff").count(), text.matches("committee=").count()), (2, 2 * MAX_NAMED));
         assert!(text.contains("committees{state=\"no_quorum\",acknowledged=\"false\"} 255"), "{text}");
     }
 

@@ -1,4 +1,5 @@
-//! Events by the page, and as server-sent events. Both read from the log as fast as the client takes them, so nothing queues up for a slow one.
+//! Serves events in pages and as server-sent events. Both read the log at the client's speed, so nothing
+//! queues up for a slow client.
 
 use std::time::Duration;
 
@@ -20,7 +21,7 @@ use crate::http::node::Node;
 use crate::http::params::Params;
 use crate::view::NodeView;
 
-const USUAL_PAGE: usize = 100;
+const DEFAULT_PAGE: usize = 100;
 const MAX_PAGE: usize = 1_000;
 const MAX_WAIT_SECONDS: u64 = 60;
 
@@ -84,7 +85,7 @@ impl Events {
 
 pub(super) async fn page<V: NodeView>(node: Node<V>, params: EventsQuery) -> Result<Json<Page>> {
     let events = Events::of(&*node.view)?;
-    let (limit, wait) = (params.limit.unwrap_or(USUAL_PAGE), Duration::from_secs(params.wait));
+    let (limit, wait) = (params.limit.unwrap_or(DEFAULT_PAGE), Duration::from_secs(params.wait));
     let (start, filter) = params.parse()?;
     let (log, wanted) = (events.deliveries.log().clone(), filter.clone());
     let mut page = node.read(move |_| Ok(log.read(start, &wanted, limit)?)).await?;
@@ -103,7 +104,7 @@ pub(super) struct EventStream(Response);
 
 impl IntoResponse for EventStream {
     fn into_response(self) -> Response {
-        // Or nginx holds the events back.
+        // Stops nginx from buffering.
         ([("x-accel-buffering", "no")], self.0).into_response()
     }
 }
@@ -129,7 +130,7 @@ pub(super) async fn stream<V: NodeView>(
     let next = log.blocking(move |log| log.locate(start)).await?;
     // A failure ends the stream; the client is told why when it connects again.
     let pages = stream::unfold((log, filter, next, permit), |(log, filter, after, permit)| async move {
-        let page = log.follow(after, &filter, USUAL_PAGE).await.ok()?;
+        let page = log.follow(after, &filter, DEFAULT_PAGE).await.ok()?;
         let after = page.next;
         Some((page, (log, filter, after, permit)))
     });
@@ -140,7 +141,7 @@ pub(super) async fn stream<V: NodeView>(
     Ok(EventStream(Sse::new(messages).keep_alive(KeepAlive::default()).into_response()))
 }
 
-/// An id without data moves the client's cursor: past what the filter left out, and to where `now` was.
+/// Encodes a page. An id without data moves the client's cursor past filtered events.
 fn messages(page: &Page) -> Vec<Result<Event, axum::Error>> {
     let events =
         page.events.iter().map(|event| Event::default().id(event.cursor.to_string()).json_data(event));

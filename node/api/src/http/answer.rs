@@ -1,4 +1,4 @@
-//! What a route answers with.
+//! Responses and errors.
 
 use axum::Json;
 use axum::http::StatusCode;
@@ -12,7 +12,7 @@ use crate::view::ViewError;
 /// A result whose error is a [`Refusal`], unless another is named.
 pub(crate) type Result<T, E = Refusal> = std::result::Result<T, E>;
 
-/// An answer that can describe itself.
+/// A response with an OpenAPI schema.
 pub(crate) trait Answer: IntoResponse + Send + 'static {
     /// Its OpenAPI responses, by status code.
     fn responses(schemas: &mut SchemaGenerator) -> Vec<(&'static str, Value)>;

@@ -5,7 +5,7 @@ use serde_json::{Map, Value};
 use crate::http::answer::{Refusal, Result};
 use crate::http::params::{Params, checked};
 
-/// The parameters of query and body together. The body's are read as if they stood in the query.
+/// Parses query and JSON body together, treating the body's fields as query parameters.
 pub(crate) fn with_query<Q: Params>(query: &str, body: &[u8]) -> Result<Q> {
     let unusable =
         || Refusal::bad_request(format!("the body must be a JSON object of parameters; {}", Q::HINT));
@@ -18,7 +18,7 @@ pub(crate) fn with_query<Q: Params>(query: &str, body: &[u8]) -> Result<Q> {
     checked(serde_urlencoded::from_str(&format!("{query}&{more}")))
 }
 
-/// Commas stand between values, blanks between lists of them.
+/// Joins values with commas, and nested lists with spaces.
 fn as_text(value: &Value) -> Option<String> {
     match value {
         Value::Array(items) => {
@@ -27,13 +27,15 @@ fn as_text(value: &Value) -> Option<String> {
             let separator = if items.iter().any(Value::is_array) { " " } else { "," };
             Some(texts.collect::<Option<Vec<_>>>()?.join(separator))
         }
-        Value::String(text) => Some(quantity(text).map_or_else(|| text.clone(), |number| number.to_string())),
+        Value::String(text) => {
+            Some(parse_hex_id(text).map_or_else(|| text.clone(), |number| number.to_string()))
+        }
         Value::Number(_) | Value::Bool(_) => Some(value.to_string()),
         Value::Null | Value::Object(_) => None,
     }
 }
 
 /// Some versions of Commit-Boost write an operator's id in hex. Keys and addresses are longer.
-fn quantity(text: &str) -> Option<u64> {
+fn parse_hex_id(text: &str) -> Option<u64> {
     u64::from_str_radix(text.strip_prefix("0x").filter(|digits| digits.len() <= 16)?, 16).ok()
 }

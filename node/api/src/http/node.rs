@@ -1,7 +1,7 @@
 //! The node as handlers see it.
 //!
-//! **Bound**: one piece of work at a time reads the journal or writes a long answer; further ones wait their turn. So the API cannot take
-//! the processors from the duties.
+//! **Bound**: only one task at a time reads the journal or writes a long response; the others wait. So the
+//! API cannot take CPU time from the duties.
 
 use std::sync::Arc;
 
@@ -9,29 +9,29 @@ use axum::http::StatusCode;
 use tokio::sync::{Mutex, Semaphore};
 use types::Slot;
 
-use crate::checkpoints::Serving;
-use crate::committees::{self, Committees, Tallies};
+use crate::checkpoints::CheckpointLimits;
+use crate::committees::{self, Committees, ParticipationCounts};
 use crate::go_metrics::Submissions;
 use crate::http::answer::{Refusal, Result};
 use crate::proposals::MissedProposals;
 use crate::view::{NodeView, ViewError};
 
-/// Questions that are with the beacon nodes at a time.
-pub(crate) const BEACON_TURNS: usize = 2;
+/// Maximum concurrent requests to the beacon nodes.
+pub(crate) const MAX_BEACON_REQUESTS: usize = 2;
 
 pub(crate) struct Node<V> {
     pub view: Arc<V>,
-    /// For questions that are passed on to the beacon nodes.
+    /// Permits for requests forwarded to the beacon nodes.
     pub beacon_turns: Arc<Semaphore>,
-    /// For checkpoints, which take too long for the turn of all other work.
-    pub serving: Arc<Serving>,
+    /// Separate limits for checkpoints, which would block other work.
+    pub serving: Arc<CheckpointLimits>,
     turn: Arc<Mutex<()>>,
-    recent: Arc<Mutex<Option<Arc<Recent>>>>,
+    recent: Arc<Mutex<Option<Arc<RecentStats>>>>,
 }
 
-/// What the records of the last slots say together.
+/// Statistics from recent slots' duty records.
 #[derive(Default)]
-pub(crate) struct Recent {
+pub(crate) struct RecentStats {
     /// Without their health, which may change within a slot.
     pub committees: Committees,
     pub submissions: Submissions,
@@ -52,7 +52,7 @@ impl<V> Clone for Node<V> {
 
 impl<V: NodeView> Node<V> {
     pub(crate) fn new(view: Arc<V>) -> Self {
-        let beacon_turns = Arc::new(Semaphore::new(BEACON_TURNS));
+        let beacon_turns = Arc::new(Semaphore::new(MAX_BEACON_REQUESTS));
         Self { view, beacon_turns, serving: Arc::default(), turn: Arc::default(), recent: Arc::default() }
     }
 
@@ -70,17 +70,18 @@ impl<V: NodeView> Node<V> {
         done.await.map_err(|_| Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "the node is stopping"))?
     }
 
-    /// The sums up to `slot`. They take thousands of records, so they are made once a slot, whoever asks how often.
-    pub(crate) async fn recent(&self, slot: u64) -> Result<Arc<Recent>> {
+    /// Statistics up to `slot`. They read thousands of records, so they are computed once per slot and
+    /// cached.
+    pub(crate) async fn recent(&self, slot: u64) -> Result<Arc<RecentStats>> {
         let mut last = self.recent.lock().await;
         if let Some(recent) = last.as_ref().filter(|recent| recent.committees.to_slot == slot) {
             return Ok(Arc::clone(recent));
         }
-        let recent = self.read(move |view| Ok(recent_until(view, Slot(slot))?)).await?;
+        let recent = self.read(move |view| Ok(collect_recent_stats(view, Slot(slot))?)).await?;
         Ok(Arc::clone(last.insert(Arc::new(recent))))
     }
 
-    /// The committees, as the status of this moment judges them.
+    /// Committee statistics, with their current health.
     pub(crate) async fn committees(&self) -> Result<Committees> {
         let status = self.view.status().await;
         let recent = self.recent(status.slot).await?;
@@ -88,15 +89,15 @@ impl<V: NodeView> Node<V> {
     }
 }
 
-fn recent_until(view: &impl NodeView, to: Slot) -> Result<Recent, ViewError> {
+fn collect_recent_stats(view: &impl NodeView, to: Slot) -> Result<RecentStats, ViewError> {
     let from = to.saturating_sub(committees::SLOTS.saturating_sub(1));
-    let (mut tallies, mut submissions) = (Tallies::default(), Submissions::default());
+    let (mut tallies, mut submissions) = (ParticipationCounts::default(), Submissions::default());
     let (mut proposals, verdicts) = (MissedProposals::default(), view.committees());
     for slot in (from.get()..=to.get()).map(Slot) {
         let records = view.duties(slot)?;
-        tallies.take(slot, &records);
-        submissions.take(&records);
-        proposals.take(&records, &verdicts);
+        tallies.add_records(slot, &records);
+        submissions.add_records(&records);
+        proposals.add_records(&records, &verdicts);
     }
-    Ok(Recent { committees: tallies.answer(from, to), submissions, proposals })
+    Ok(RecentStats { committees: tallies.summarize(from, to), submissions, proposals })
 }

@@ -1,4 +1,4 @@
-//! The OpenAPI 3.1 document, made of the JSON Schemas of parameters and answers.
+//! The OpenAPI 3.1 document, built from parameter and response JSON Schemas.
 
 use std::collections::BTreeMap;
 
@@ -99,7 +99,7 @@ fn params_schema<Q: JsonSchema>() -> Schema {
     settings.into_generator().into_root_schema_for::<Q>()
 }
 
-/// Each field of such a schema as a query parameter.
+/// Turns a schema's fields into query parameters.
 fn parameters(fields: &Schema) -> Value {
     let required = fields.get("required").and_then(Value::as_array);
     let parameter = |(name, schema): (&String, &Value)| {

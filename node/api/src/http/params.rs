@@ -1,5 +1,5 @@
-//! The parameters of a route. Unknown parameters are refused: a mistyped filter would otherwise answer with everything. The routes of the first
-//! release ignore them, as the scripts of that time expect.
+//! Route parameters. Unknown ones are rejected, or a mistyped filter would match everything. The routes of
+//! the first release ignore them, as existing scripts expect.
 
 use std::error::Error;
 
@@ -11,18 +11,18 @@ use crate::http::answer::{Refusal, Result};
 
 /// The parameters of a route.
 pub(crate) trait Params: DeserializeOwned + JsonSchema + Send + 'static {
-    /// What the route takes; follows the reason when they cannot be parsed.
+    /// Usage hint, appended to the error if parameters cannot be parsed.
     const HINT: &'static str;
-    /// Whether a GET may have them in a JSON body.
+    /// Whether a GET may send them in a JSON body.
     const READS_BODY: bool = true;
 
-    /// What is wrong with parameters that could be parsed.
+    /// Validates parsed parameters; returns the error.
     fn problem(&self) -> Option<String> {
         None
     }
 }
 
-/// The parameters, or the refusal that says what is wrong with them.
+/// Validates parsed parameters; any error becomes a 400 response.
 pub(crate) fn checked<Q: Params>(read: Result<Q, impl Error>) -> Result<Q> {
     let params = read.map_err(|error| {
         let why = error.source().map_or_else(|| error.to_string(), ToString::to_string);
@@ -31,7 +31,7 @@ pub(crate) fn checked<Q: Params>(read: Result<Q, impl Error>) -> Result<Q> {
     params.problem().map_or(Ok(params), |problem| Err(Refusal::bad_request(problem)))
 }
 
-/// What is wrong with the `limit` of a page that may have `max` entries.
+/// Returns an error message unless `limit` is absent or in `1..=max`.
 pub(crate) fn limit_problem(limit: Option<usize>, max: usize) -> Option<String> {
     let is_out_of_range = limit.is_some_and(|limit| limit == 0 || limit > max);
     is_out_of_range.then(|| format!("limit must be 1 to {max}; use `next` for the next page"))

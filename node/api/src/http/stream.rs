@@ -1,6 +1,7 @@
-//! A JSON object with one long list, written piece by piece as the client reads it.
+//! Streams a JSON object with one long list, in chunks as the client reads it.
 //!
-//! **Bound**: a piece ends after [`PIECE_BYTES`] or [`PIECE_BATCHES`]. A client that does not read holds no thread.
+//! **Bound**: a chunk ends after [`PIECE_BYTES`] or [`PIECE_BATCHES`]. A client that does not read holds no
+//! thread.
 
 use std::marker::PhantomData;
 
@@ -17,35 +18,36 @@ use crate::http::node::Node;
 use crate::view::{NodeView, ViewError};
 
 const PIECE_BYTES: usize = 64 * 1024;
-/// For filters that let little pass: other requests get their turn meanwhile.
+/// Most batches per chunk, so that a narrow filter does not block others.
 const PIECE_BATCHES: usize = 16;
 
-/// Where a long answer comes from.
+/// Source of a streamed list.
 pub(crate) trait ListSource<V>: Send + 'static {
-    /// The whole answer.
+    /// Response type.
     type Answer: Serialize;
-    /// One entry of its list.
+    /// One list entry.
     type Item: Serialize;
-    /// The field that has the list.
+    /// JSON field name of the list.
     const FIELD: &'static str;
 
     /// The next entries, maybe none; `None` at the end.
     fn batch(&mut self, view: &V) -> Result<Option<Vec<Self::Item>>, ViewError>;
 
-    /// The answer's other fields, once the list is written.
+    /// The other response fields, once the list is written.
     fn rest(self) -> Self::Answer;
 }
 
-/// An answer of type `T` under way.
+/// A streamed response of type `T`.
 pub(crate) struct Streamed<T>(Body, PhantomData<fn() -> T>);
 
 impl<T: Serialize> Streamed<T> {
-    /// An answer that is at hand.
+    /// Sends a complete value.
     pub(crate) fn whole(answer: &T) -> Result<Self> {
         Ok(Self(serde_json::to_vec(answer).map_err(Refusal::internal)?.into(), PhantomData))
     }
 
-    /// Begins an answer. A failure in the first piece is a refusal; a later one breaks the connection, so that no client takes a part for the whole.
+    /// Starts streaming. A failure in the first chunk is an error response; a later one breaks the
+    /// connection, so clients detect the truncation.
     pub(crate) async fn of<V: NodeView, L: ListSource<V, Answer = T>>(
         node: Node<V>,
         listing: L,
@@ -71,7 +73,7 @@ struct Writer<L> {
 }
 
 impl<L> Writer<L> {
-    /// Appends the next piece to `text`, and gives itself back if there is more.
+    /// Appends the next chunk to `text`; returns `self` too if there is more.
     fn piece<V>(mut self, view: &V, mut text: Vec<u8>) -> Result<(Vec<u8>, Option<Self>)>
     where
         L: ListSource<V>,

@@ -1,4 +1,4 @@
-//! A table of routes. The types of a handler are its entry in the OpenAPI document, so the two cannot differ.
+//! The route table. A handler's types also generate its OpenAPI entry, so the two cannot differ.
 
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ use crate::page;
 use crate::token::Token;
 use crate::view::NodeView;
 
-/// Bytes of a request's body: some ten thousand validator keys.
+/// Request body limit in bytes: about 10,000 validator keys.
 pub(crate) const MAX_BODY: usize = 1024 * 1024;
 
 pub(crate) struct RouteTable<V> {
@@ -41,7 +41,7 @@ impl<V: NodeView> RouteTable<V> {
         self.get_with_headers(path, summary, |node, params, _| handler(node, params))
     }
 
-    /// The same for a handler that reads headers.
+    /// Like `get`, with request headers too.
     pub(crate) fn get_with_headers<Q: Params, A: Answer, F: Future<Output = Result<A, Refusal>> + Send>(
         mut self,
         path: &'static str,
@@ -87,7 +87,7 @@ impl<V: NodeView> RouteTable<V> {
                            params: Result<Query<Q>, QueryRejection>,
                            body: Body| async move {
             Token::authorize(&*node.view, &headers)?;
-            // A filter in the body must not be taken for no filter.
+            // Reject a body, or a filter in it would be ignored.
             let no_body =
                 |_| Refusal::bad_request("this route takes its parameters in the query, and no body");
             to_bytes(body, 0).await.map_err(no_body)?;
@@ -118,7 +118,7 @@ impl<V: NodeView> RouteTable<V> {
     }
 }
 
-/// A filter in the body must not be taken for no filter.
+/// Parses the query, and any filter in the body.
 async fn params_of_get<Q: Params>(uri: &Uri, body: Body) -> Result<Q, Refusal> {
     let unread = |error| {
         Refusal::bad_request(format!("cannot read the request body: {error}; the limit is {MAX_BODY} bytes"))

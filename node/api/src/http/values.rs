@@ -1,4 +1,4 @@
-//! Values of filters, written as the Go node's API takes them: hex with or without `0x`, lists with commas.
+//! Filter values in the format of the Go node's API: hex with or without `0x`, comma-separated lists.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -18,13 +18,13 @@ pub(crate) fn names_validator(name: &str, index: Option<u64>, public_key: &str) 
 
 /// A value that is written as text.
 pub(crate) trait Value: Sized + Ord {
-    /// Stands between two of them in a list.
+    /// Separates the values in a list.
     const SEPARATOR: char = ',';
 
     /// A regular expression of the texts that [`Value::read`] takes.
     fn pattern() -> String;
 
-    /// The value, or what the text should have been.
+    /// Parses `text`, or says what was expected.
     fn read(text: &str) -> Result<Self, String>;
 }
 
@@ -78,7 +78,7 @@ impl<T: Value> AnyOf<T> {
         self.0.is_empty() || self.0.contains(value)
     }
 
-    /// Of a value that takes work to find, and may not be known.
+    /// Like `admits`, for a costly value that may be unknown.
     pub(crate) fn admits_with(&self, value: impl FnOnce() -> Option<T>) -> bool {
         self.0.is_empty() || value().is_some_and(|value| self.0.contains(&value))
     }

@@ -1,4 +1,4 @@
-//! Who is answered at a port.
+//! Access control for a port.
 
 use std::net::IpAddr;
 
@@ -18,12 +18,12 @@ pub(super) struct Access {
     pub token: SharedToken,
     /// Whether reading needs the token too.
     pub requires_token: bool,
-    /// That port is for a Prometheus that is not given the token.
+    /// Whether this is the metrics port, which needs no token.
     pub is_for_metrics: bool,
 }
 
 impl Access {
-    /// Lets `route` answer whom it may. Others are refused by their head alone, and so take no turn.
+    /// Calls `route` if the request is allowed. Others are refused by headers alone, with no permit.
     pub(super) async fn guard<F: Future<Output = Response>>(
         &self,
         request: Request,
@@ -45,7 +45,7 @@ impl Access {
         let is_stream =
             answer.headers().get(header::CONTENT_TYPE).is_some_and(|kind| kind == "text/event-stream");
         if is_stream && self.requires_token {
-            // Otherwise a leaked token would go on reading for ever.
+            // End the stream when a (leaked) token is replaced.
             let until_replaced = |body: Body| body.into_data_stream().take_until(replaced.cancelled_owned());
             return answer.map(|body| Body::from_stream(until_replaced(body)));
         }

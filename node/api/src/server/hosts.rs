@@ -1,6 +1,7 @@
-//! The names under which the API answers.
+//! Checks the `Host` header of requests.
 //!
-//! A web page can point its own name at the operator's machine and then read the API (DNS rebinding). Its requests carry that name as `Host`.
+//! A web page can point its own name at the operator's machine and then read the API (DNS rebinding). Its
+//! requests carry that name as `Host`.
 
 use std::net::IpAddr;
 
@@ -10,7 +11,8 @@ use axum::http::{StatusCode, header};
 
 use crate::http::answer::{Refusal, Result};
 
-/// Refuses a request under a name that is not `allowed`. Addresses and `localhost` are nobody else's, and always pass; so does every name if none is listed.
+/// Rejects a request whose host name is not `allowed`. IP addresses and `localhost` cannot be rebound and
+/// always pass; an empty list allows every name.
 pub(super) fn check(request: &Request, allowed: &[String]) -> Result<()> {
     // A browser always names the host.
     let Some(host) = request.headers().get(header::HOST).filter(|_| !allowed.is_empty()) else {

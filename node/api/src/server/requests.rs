@@ -1,9 +1,9 @@
-//! The way of a request from its connection to its route.
+//! Passes a request from its connection to its route.
 //!
-//! `/livez` is answered on the thread of the connections. All others wait for a turn, and are worked on elsewhere.
+//! `/livez` is served on the connection thread. Other requests wait for a permit and run on the work runtime.
 //!
-//! **Bound**: [`TURNS`] requests and [`BODY_TURNS`] with a body are answered at a time. Together they are fewer than the connections, and one that waits
-//! for its turn gives way to a new connection: there is always room for `/livez`.
+//! **Bound**: [`MAX_REQUESTS`] requests, and [`MAX_BODY_REQUESTS`] with a body, at a time. The sum is below
+//! the connection limit, and a waiting request yields to a new connection, so `/livez` always has room.
 
 use std::io;
 use std::net::IpAddr;
@@ -30,11 +30,11 @@ use crate::http::answer::Refusal;
 use crate::http::table::MAX_BODY;
 use crate::probes::is_probe;
 
-/// Twice the readers that may follow events.
-pub(super) const TURNS: usize = 128;
-/// Turns of their own: a body takes memory, and one that never comes must not keep other requests waiting.
-pub(super) const BODY_TURNS: usize = 16;
-/// How long a body may take. The routes bound its size.
+/// Twice the limit of event stream readers.
+pub(super) const MAX_REQUESTS: usize = 128;
+/// Separate permits for bodies, which take memory and, if stalled, must not block other requests.
+pub(super) const MAX_BODY_REQUESTS: usize = 16;
+/// Time limit to read a body. Routes limit its size.
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) type Routes = TowerToHyperService<Router>;
@@ -50,7 +50,8 @@ pub(super) struct Requests {
 
 impl Requests {
     pub(super) fn new(routes: Arc<SetOnce<Routes>>, access: Access, work: Handle) -> Self {
-        let (turns, body_turns) = (Arc::new(Semaphore::new(TURNS)), Arc::new(Semaphore::new(BODY_TURNS)));
+        let (turns, body_turns) =
+            (Arc::new(Semaphore::new(MAX_REQUESTS)), Arc::new(Semaphore::new(MAX_BODY_REQUESTS)));
         Self { routes, access, work, turns, body_turns }
     }
 
@@ -60,16 +61,16 @@ impl Requests {
     }
 
     async fn try_answer(&self, request: Request, place: Place) -> Result<Response, Refusal> {
-        let patience = starting::patience(request.uri().path());
+        let max_wait = starting::max_wait(request.uri().path());
         let routes = match self.routes.get() {
             Some(routes) => Ok(routes),
-            None => timeout(patience, self.routes.wait()).await,
+            None => timeout(max_wait, self.routes.wait()).await,
         };
         let Ok(routes) = routes else { return Ok(starting::answer(request.uri().path())) };
         if request.uri().path() == "/livez" {
             return Ok(routes.call(request).await.into_response());
         }
-        // Anybody may ask a probe, which reads no body.
+        // Probes need no token, so drop their body.
         let is_probe = is_probe(request.uri().path());
         let mut request = if is_probe { request.map(|_| Body::empty()) } else { request };
         let has_body = !request.body().is_end_stream();
@@ -78,9 +79,10 @@ impl Requests {
         let mut turn = turns.acquire_owned().await.map_err(|_| stopping())?;
         let answering = place.answering();
         if has_body {
-            let (body, length) = received(std::mem::take(request.body_mut())).await;
+            let (body, length) = read_body(std::mem::take(request.body_mut())).await;
             *request.body_mut() = body;
-            // A small body takes no more memory than a head. Readers of events stay for long, and have their own bound.
+            // A small body takes no more memory than headers. Event readers are long-lived and have their own
+            // limit.
             if length <= MAX_HEAD || request.uri().path().starts_with("/v1/events") {
                 turn = Arc::clone(&self.turns).acquire_owned().await.map_err(|_| stopping())?;
             }
@@ -94,9 +96,10 @@ impl Requests {
     }
 }
 
-/// Waits for a body, and gives it back with its length. One that is too long or broken stays so, for its route to refuse.
-async fn received(body: Body) -> (Body, usize) {
-    let (mut pieces, mut bytes, mut failure) = (in_time(body).into_data_stream(), Vec::new(), None);
+/// Buffers a body and returns it with its length. An oversized or broken one stays so, for its route to
+/// reject.
+async fn read_body(body: Body) -> (Body, usize) {
+    let (mut pieces, mut bytes, mut failure) = (with_body_timeout(body).into_data_stream(), Vec::new(), None);
     while bytes.len() <= MAX_BODY && failure.is_none() {
         match pieces.next().await {
             Some(Ok(piece)) => bytes.extend_from_slice(&piece),
@@ -108,8 +111,8 @@ async fn received(body: Body) -> (Body, usize) {
     (Body::from_stream(stream::iter(std::iter::once(Ok(bytes)).chain(failure))), length)
 }
 
-/// The body, which fails if it has not ended after [`BODY_TIMEOUT`].
-fn in_time(body: Body) -> Body {
+/// Wraps a body to fail unless it ends within [`BODY_TIMEOUT`].
+fn with_body_timeout(body: Body) -> Body {
     let deadline = Instant::now() + BODY_TIMEOUT;
     Body::from_stream(stream::try_unfold(body.into_data_stream(), move |mut pieces| async move {
         let late = |_| {
@@ -131,7 +134,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_body_that_trickles_fails_at_its_deadline() {
         let body = |seconds| {
-            in_time(Body::from_stream(stream::iter(0..seconds).then(|_| async {
+            with_body_timeout(Body::from_stream(stream::iter(0..seconds).then(|_| async {
                 tokio::time::sleep(Duration::from_secs(1)).await;
                 Ok::<_, Infallible>("x")
             })))

@@ -1,7 +1,7 @@
 //! One connection, with TLS or without.
 //!
-//! **Bound**: a handshake has a place among the port's connections, gives way as an idle one does, and is computed
-//! on the port's own thread.
+//! **Bound**: a handshake counts as a connection, is evicted like an idle one, and runs on the port's own
+//! thread.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -29,7 +29,7 @@ pub(super) async fn run(
     let Some(tls) = tls else { return connection.serve(stream, answer).await };
     let (began, mut first) = (Instant::now(), [0_u8]);
     let Ok(Ok(1)) = timeout(HANDSHAKE_TIMEOUT, stream.peek(&mut first)).await else { return };
-    // A method of HTTP. Its sender could make nothing of a TLS alert.
+    // Plain HTTP: the sender would not understand a TLS alert.
     if first[0].is_ascii_uppercase() {
         let why = "this port speaks HTTPS only: use https://, or give a command the node's --config";
         let refuse = move |_, _| async move { Refusal::new(StatusCode::BAD_REQUEST, why).into_response() };

@@ -1,4 +1,4 @@
-//! What a server answers until the node has opened its keys and databases.
+//! Responses served until the node has opened its keys and databases.
 
 use std::time::Duration;
 
@@ -11,8 +11,9 @@ use crate::probes::{Liveness, Readiness, is_probe};
 
 const STARTING: &str = "the node is starting (opening keys and databases): try again in a moment";
 
-/// How long a request waits for the node. Most starts are over by then, so that a script which finds the port open gets its answer.
-pub(super) fn patience(path: &str) -> Duration {
+/// How long a request waits for startup. That is usually enough, so a script that finds the port open gets
+/// its response.
+pub(super) fn max_wait(path: &str) -> Duration {
     if is_probe(path) { Duration::ZERO } else { Duration::from_secs(2) }
 }
 

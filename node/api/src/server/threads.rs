@@ -1,16 +1,17 @@
 //! Threads that belong to one server, so that no request occupies those of the duties.
 //!
-//! They have the usual priority: they share locks with the duties, and must not be kept waiting while they hold one.
+//! They have the usual priority: they share locks with the duties, and must not be kept waiting while they
+//! hold one.
 
 use std::io;
 use std::time::Duration;
 
 use tokio::runtime::{Builder, Handle, Runtime};
 
-/// Reads of the journal take turns, and one more thread serves the readers of events.
+/// One thread for journal reads, which take turns, and one for event readers.
 const BLOCKING_THREADS: usize = 2;
-/// How long a stopping server waits for work that blocks.
-const LAST_WORK: Duration = Duration::from_millis(500);
+/// How long shutdown waits for blocking tasks.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// A runtime with one worker. Unlike a bare one it may be dropped inside another.
 pub(super) struct Threads {
@@ -26,11 +27,11 @@ impl Threads {
         Ok(Self { handle: runtime.handle().clone(), runtime: Some(runtime) })
     }
 
-    /// Waits a moment for the threads to let go of the node, whose databases are closed by their last user.
+    /// Waits briefly for the threads to release the node, whose databases close with their last user.
     pub(super) async fn stop(mut self) {
         if let Some(runtime) = self.runtime.take() {
             // An error means that the caller's runtime ends.
-            let _ = tokio::task::spawn_blocking(move || runtime.shutdown_timeout(LAST_WORK)).await;
+            let _ = tokio::task::spawn_blocking(move || runtime.shutdown_timeout(SHUTDOWN_TIMEOUT)).await;
         }
     }
 }

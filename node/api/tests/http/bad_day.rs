@@ -5,8 +5,8 @@ use journal::{BlockFault, BlockRecord, DutyRole, Flaw};
 
 use super::*;
 
-/// In slot 100. Its proposals of slots 30 and 90 failed, that of 95 was lost, and that of 96 is in the chain. That of 91 ended with its
-/// validator's removal. Those of 30, 95 and 96 had two wrong blocks each.
+/// In slot 100. Its proposals of slots 30 and 90 failed, that of 95 was lost, and that of 96 is in the chain.
+/// That of 91 ended with its validator's removal. Those of 30, 95 and 96 had two wrong blocks each.
 struct Troubled;
 
 impl NodeView for Troubled {

@@ -33,7 +33,8 @@ fn record(slot: Slot) -> DutyRecord {
     DutyRecord::open(Epoch(slot.get() / 8), CommitteeId([2; 32]), &duty).unwrap()
 }
 
-/// A clock that is behind, one validator under observation, one operator that registers with another gas limit.
+/// A clock that is behind, one validator under observation, one operator that registers with another gas
+/// limit.
 fn safety() -> Safety {
     Safety {
         clock: Clock { ahead_millis: Some(-212), error_millis: 9, is_off: true },
@@ -268,7 +269,7 @@ async fn a_fork_that_the_node_cannot_follow_is_in_the_status_and_the_metrics() {
     assert_eq!(status.forks, [fork()]);
 }
 
-/// Names and labels of the reference where it has them (`ssv` observability).
+/// The Go node's names and labels where it has them (`ssv` observability).
 #[tokio::test]
 async fn the_figures_of_the_ledger_are_metrics() {
     let (_, text) = get(format!("{}/metrics", start().await)).await;

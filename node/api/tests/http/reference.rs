@@ -1,4 +1,4 @@
-//! The reference of metrics is made from a scrape. After a change: `UPDATE_REFERENCES=1 cargo test -p api`.
+//! The metrics page is generated from a scrape. After a change: `UPDATE_REFERENCES=1 cargo test -p api`.
 
 use std::collections::BTreeMap;
 
@@ -22,12 +22,12 @@ async fn the_page_of_metrics_is_the_one_of_a_scrape_and_has_all_that_alerts_read
     };
     let help = of("# HELP ");
     let line = |(name, kind): (&str, &str)| {
-        let (ending, mark) = match kind {
+        let (ending, note) = match kind {
             "counter" => ("_total", ""),
             "histogram" => ("", " (histogram)"),
             _ => ("", ""),
         };
-        format!("* `{name}{ending}`{mark}: {}\n", help[name])
+        format!("* `{name}{ending}`{note}: {}\n", help[name])
     };
     let page = HEAD.to_owned() + &of("# TYPE ").into_iter().map(line).collect::<String>();
     if std::env::var_os("UPDATE_REFERENCES").is_some() {

@@ -1,4 +1,5 @@
-//! What was released keeps working: lines are added to the lists in `tests/released`, and never changed or removed.
+//! What was released keeps working: lines are added to the lists in `tests/released`, and never changed or
+//! removed.
 
 use std::collections::BTreeSet;
 
@@ -16,8 +17,8 @@ fn forms<'a>(document: &'a Value, schema: &'a Value) -> Vec<&'a Value> {
     inner.flat_map(|one| forms(document, one)).chain([schema]).collect()
 }
 
-/// Whether `schema` has the field `outer.inner:TYPE|TYPE:VALUE|VALUE`, with no other type and at least these values.
-/// Types and values may be left out.
+/// Whether `schema` has the field `outer.inner:TYPE|TYPE:VALUE|VALUE`, with no other type and at least these
+/// values. Types and values may be left out.
 fn has_field(document: &Value, schema: &Value, field: &str) -> bool {
     let (mut parts, mut found) = (field.split(':'), forms(document, schema));
     for name in parts.next().unwrap().split('.') {
