@@ -14,7 +14,8 @@ use crate::Invalid;
 #[schemars(inline, extend("pattern" = "^[0-9]+-[0-9a-f]{8}$"))]
 pub struct Cursor {
     pub(crate) sequence: u64,
-    /// A checksum of the event. Without it a cursor of another node, or from before a restored backup, would skip events silently.
+    /// A checksum of the event. Without it a cursor of another node, or from before a restored backup, would
+    /// skip events silently.
     pub(crate) check: u32,
 }
 
@@ -52,15 +53,15 @@ impl From<Cursor> for String {
     }
 }
 
-/// Where reading begins.
+/// Where to start.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Start {
-    /// With the oldest event that is kept.
+    /// At the oldest retained event.
     #[default]
     Oldest,
-    /// With the next event that happens.
+    /// At the next new event.
     Now,
-    /// So many events before the next one.
+    /// At the last this many events.
     Last(u64),
     /// After this cursor.
     After(Cursor),
@@ -69,7 +70,7 @@ pub enum Start {
 impl FromStr for Start {
     type Err = Invalid;
 
-    /// Empty text is the oldest event: a script that has no cursor yet sends that.
+    /// Parses a start. Empty text, as from a script without a cursor, is `Oldest`.
     fn from_str(text: &str) -> Result<Self, Invalid> {
         match text.trim().to_ascii_lowercase().as_str() {
             "" | "oldest" => Ok(Self::Oldest),

@@ -1,4 +1,4 @@
-//! Delivery to the subscribers of the operator's configuration: one worker each, in the order of the log, from a stored cursor.
+//! Delivers events to the configured subscribers: one worker each, in log order, from a stored cursor.
 
 mod addresses;
 mod letters;
@@ -30,26 +30,26 @@ use crate::facts::{Fact, Test};
 use crate::log::Transaction;
 use crate::{Cursor, EventLog, EventsError, Filter, LogStatus, Start};
 
-/// Somebody to whom events are sent.
+/// A configured receiver of events.
 pub struct Subscriber {
-    /// Its cursor and dead letters are stored under this name. Without a slash.
+    /// Key of its stored cursor and dead letters. Must not contain a slash.
     pub name: String,
-    /// What it wants.
+    /// Event filter.
     pub filter: Filter,
-    /// Where it begins when its name is new.
+    /// Start position if it has no cursor.
     pub start: Start,
-    /// Refusals of one event after which that becomes a dead letter.
+    /// Refusals after which an event becomes a dead letter.
     pub attempts: u32,
-    /// How long an event is tried beyond `attempts` while the fault may be the target's own.
+    /// Minimum time to retry an event, beyond `attempts`, if the target may be at fault.
     pub patience: Duration,
-    /// The pause after a first failure; it doubles with each further one.
+    /// Delay after the first failure; doubles with each further one.
     pub retry: Duration,
     /// Where the events go.
     pub target: Target,
 }
 
 impl Subscriber {
-    /// A cursor that stayed in the file after the journal was replaced must not keep the node from its duties.
+    /// Resolves `start`. A cursor left over from a replaced journal must not stop the node's duties.
     fn first_cursor(&self, log: &EventLog) -> Result<Cursor, EventsError> {
         match log.locate(self.start) {
             Err(EventsError::ForeignCursor(_)) => {
@@ -75,13 +75,13 @@ pub enum Target {
 /// Why an event was not delivered.
 #[derive(Debug, thiserror::Error)]
 enum Failure {
-    /// No event would get through now: this one waits.
+    /// The target is down; the event is retried.
     #[error("{0}")]
     Unavailable(String),
-    /// The same, and the target has said for how long.
+    /// The target is down and asked for this delay.
     #[error("{0}")]
     Postponed(String, Duration),
-    /// The target is broken, or this event breaks it; with the pause that it has asked for, if any.
+    /// The target is broken, or this event breaks it. Holds the delay that it asked for, if any.
     #[error("{0}")]
     Faulty(String, Duration),
     /// The target objects to this event.
@@ -89,7 +89,7 @@ enum Failure {
     Refused(String),
 }
 
-/// How far a subscriber was served.
+/// A subscriber's delivery state.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Progress {
     cursor: Cursor,
@@ -131,10 +131,10 @@ pub struct SubscriberStatus {
 /// A subscriber, and what its worker shares with the API.
 struct Subscription {
     name: String,
-    /// `None` once it is removed, until its worker has ended.
+    /// `None` from removal until the worker has ended.
     subscriber: watch::Sender<Option<Arc<Subscriber>>>,
     state: Mutex<State>,
-    /// Dead letters were marked to be sent again.
+    /// Signals dead letters queued for resending.
     resend: Notify,
 }
 
@@ -178,9 +178,9 @@ pub struct Deliveries {
 }
 
 impl Deliveries {
-    /// Gives new subscribers their cursors, and forgets former ones with their dead letters. Blocks.
+    /// Gives new subscribers their cursors, and deletes former ones with their dead letters. Blocking.
     ///
-    /// A start without any subscriber forgets none: the setting may just be missing this once.
+    /// An empty list deletes none: the setting may just be missing this once.
     ///
     /// # Errors
     /// The journal failed.
@@ -203,10 +203,10 @@ impl Deliveries {
         Ok(deliveries)
     }
 
-    /// Serves these subscribers from now on. Blocks for one commit, never for a receiver.
+    /// Replaces the subscribers. Blocks for one commit, never for a receiver.
     ///
-    /// A name that stays keeps its cursor and dead letters, and its request in flight ends first: no event is lost or repeated. A name that is
-    /// removed keeps them until the next start.
+    /// A subscriber that stays keeps its cursor and dead letters, and its request in flight ends first: no
+    /// event is lost or repeated. A removed one keeps them until a restart.
     ///
     /// # Errors
     /// The journal failed; nothing changes then.
@@ -262,7 +262,7 @@ impl Deliveries {
         }
     }
 
-    /// How log and subscribers stand.
+    /// Log and subscriber status.
     #[must_use]
     pub fn status(&self) -> EventsStatus {
         let log = self.log.status();
@@ -281,12 +281,12 @@ impl Deliveries {
         EventsStatus { log, subscribers: self.active().iter().map(status).collect() }
     }
 
-    /// Appends a test event for one subscriber or for all, and returns its id. Blocks.
+    /// Appends a test event for one subscriber or all; returns its id. Blocking.
     ///
     /// # Errors
     /// [`EventsError::UnknownSubscriber`], or the journal failed.
     pub fn test(&self, subscriber: Option<&str>) -> Result<String, EventsError> {
-        self.named(subscriber)?;
+        self.select_subscriptions(subscriber)?;
         let test = Fact::LogTest(Test { subscriber: subscriber.map(str::to_owned) });
         self.log.transact(|transaction| transaction.report_local(&test))
     }
@@ -296,7 +296,7 @@ impl Deliveries {
     }
 
     /// The subscription of this name, or all.
-    fn named(&self, name: Option<&str>) -> Result<Vec<Arc<Subscription>>, EventsError> {
+    fn select_subscriptions(&self, name: Option<&str>) -> Result<Vec<Arc<Subscription>>, EventsError> {
         let Some(name) = name else { return Ok(self.active()) };
         let found = self.active().into_iter().find(|one| one.name == name);
         found.map(|one| vec![one]).ok_or_else(|| EventsError::UnknownSubscriber(format!("{name:.64}")))

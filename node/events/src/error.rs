@@ -1,4 +1,4 @@
-//! What can go wrong.
+//! Error types.
 
 use store::StoreError;
 
@@ -21,12 +21,12 @@ pub enum EventsError {
     /// No subscriber has this name.
     #[error("subscriber {0:?} not found in events.subscribers_file")]
     UnknownSubscriber(String),
-    /// The thread that did the work is gone.
+    /// The blocking task was lost.
     #[error("the node is stopping")]
     Stopping,
 }
 
-/// Input that cannot be used: cause and remedy.
+/// Invalid input, with the cause and remedy.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct Invalid(pub String);

@@ -63,7 +63,8 @@ pub(crate) struct Stored {
     /// When it was written, in Unix milliseconds.
     pub written: u64,
     pub final_at: Option<FinalAt>,
-    /// It was reverted, or it reverts or restores an event that was not final: readers of final events never see it.
+    /// Hidden from readers of final events: it was reverted, or it reverts or restores an event that was not
+    /// final.
     pub is_void: bool,
     /// The id of the contract event with which it is reverted and restored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -94,7 +95,7 @@ impl Stored {
         }
     }
 
-    /// Whether a reorganisation can still revert or restore it.
+    /// Whether a reorg can still revert or restore the event.
     pub(crate) fn is_pending(&self, finalized: Finalized) -> bool {
         self.final_at.is_some_and(|at| match at {
             FinalAt::Block(block) => block > finalized.block,
@@ -117,7 +118,7 @@ impl Stored {
     }
 }
 
-/// Times beyond the year 9999 are written as its end.
+/// Formats a time, capped at the end of year 9999.
 pub(crate) fn rfc3339(unix_seconds: u64) -> String {
     let write =
         || OffsetDateTime::from_unix_timestamp(unix_seconds.try_into().ok()?).ok()?.format(&Rfc3339).ok();

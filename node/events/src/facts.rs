@@ -8,7 +8,7 @@ use types::{Address, CommitteeId, Epoch, OperatorId, PublicKeyBytes, Root, Slot,
 
 macro_rules! facts {
     ($($(#[$attribute:meta])* $kind:literal $variant:ident($data:ty) $meaning:literal)+) => {
-        /// What an event says. It serializes as its data.
+        /// A typed event; serializes as its data.
         #[derive(Serialize)]
         #[serde(untagged)]
         pub(crate) enum Fact {
@@ -214,8 +214,9 @@ pub(crate) struct Duty {
 pub(crate) struct Proposal {
     #[serde(flatten)]
     pub duty: Duty,
-    /// The payload's value to the proposer; from Gloas on it includes payments that a builder only promises (`/v1/rewards` lists them separately). Null if this
-    /// node does not know it, though another operator of the committee may.
+    /// The payload's value to the proposer; from Gloas on it includes payments that a builder only promises
+    /// (`/v1/rewards` lists them separately). Null if this node does not know it, though another operator of
+    /// the committee may.
     pub value_wei: Option<Wei>,
     /// Who built the payload; null where this node does not know it.
     pub origin: Option<Origin>,
@@ -298,7 +299,8 @@ pub(crate) struct Readiness {
     pub operator: Option<OperatorId>,
     /// Why the node is not ready, as human-readable text.
     pub because: Vec<String>,
-    /// The stable code of each entry of `because`, as listed in TROUBLESHOOTING.md. Absent in events that an older version wrote.
+    /// The stable code of each entry of `because`, as listed in TROUBLESHOOTING.md. Absent in events that an
+    /// older version wrote.
     #[schemars(skip_serializing_if = "Vec::is_empty")]
     pub not_ready_codes: Vec<&'static str>,
 }

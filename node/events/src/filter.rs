@@ -5,10 +5,10 @@ use serde_json::Value;
 use crate::event::Stored;
 use crate::{Invalid, TYPES};
 
-/// Values of one condition, at most.
+/// Maximum values per condition.
 const MAX_VALUES: usize = 1_000;
 
-/// A [`Filter`] as people write it: each condition is a list separated by commas, and an empty one takes everything.
+/// A [`Filter`] in text form: each condition is a comma-separated list, and an empty one matches everything.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct FilterText {
     /// Types, or groups such as `validator` or `validator.*`.
@@ -34,27 +34,27 @@ pub struct Filter {
 }
 
 impl FilterText {
-    /// The filter that this text means.
+    /// Parses the text into a filter.
     ///
     /// # Errors
-    /// A value that no event could have: a typing mistake must not look like silence.
+    /// A value that no event could have: a typo must not silently match nothing.
     pub fn parse(&self) -> Result<Filter, Invalid> {
         let known = format!("an event type; valid types are {}", TYPES.join(", "));
         Ok(Filter {
-            types: list(&self.types, &known, types)?.concat(),
-            validators: list(&self.validators, "a validator's public key (96 hex digits)", |text| {
-                hex(text, 96)
+            types: parse_list(&self.types, &known, types)?.concat(),
+            validators: parse_list(&self.validators, "a validator's public key (96 hex digits)", |text| {
+                parse_hex(text, 96)
             })?,
-            operators: list(&self.operators, "an operator id", |text| {
+            operators: parse_list(&self.operators, "an operator id", |text| {
                 text.parse::<u64>().ok().map(Value::from)
             })?,
-            owners: list(&self.owners, "an address (40 hex digits)", |text| hex(text, 40))?,
+            owners: parse_list(&self.owners, "an address (40 hex digits)", |text| parse_hex(text, 40))?,
             final_only: self.final_only,
         })
     }
 }
 
-fn list<T>(text: &str, expected: &str, parse: impl Fn(&str) -> Option<T>) -> Result<Vec<T>, Invalid> {
+fn parse_list<T>(text: &str, expected: &str, parse: impl Fn(&str) -> Option<T>) -> Result<Vec<T>, Invalid> {
     let items = text.split(',').map(str::trim).filter(|item| !item.is_empty());
     if items.clone().count() > MAX_VALUES {
         return Err(Invalid(format!("a filter accepts at most {MAX_VALUES} values of each kind")));
@@ -73,30 +73,31 @@ fn types(text: &str) -> Option<Vec<&'static str>> {
     Some(TYPES.iter().copied().filter(is_meant).collect::<Vec<_>>()).filter(|found| !found.is_empty())
 }
 
-fn hex(text: &str, length: usize) -> Option<Value> {
+fn parse_hex(text: &str, length: usize) -> Option<Value> {
     let digits = text.strip_prefix("0x").unwrap_or(text);
     (digits.len() == length && digits.bytes().all(|digit| digit.is_ascii_hexdigit()))
         .then(|| format!("0x{digits}").into())
 }
 
 impl Filter {
-    /// Notices about the log's completeness pass every filter, and whoever gets an event also gets its reversal.
-    pub(crate) fn takes(&self, event: &Stored) -> bool {
+    /// Whether the event passes. Notices on the log's completeness always do; a reversal does if its event
+    /// does.
+    pub(crate) fn matches(&self, event: &Stored) -> bool {
         let is_wanted = |kind: &str| self.types.is_empty() || self.types.contains(&kind);
         match event.kind.as_str() {
             "log.gap" | "log.test" | "registry.repaired" => true,
             kind @ ("event.reverted" | "event.restored") => {
                 (is_wanted(kind) || event.data["type"].as_str().is_some_and(is_wanted))
-                    && self.concerns(&event.data["data"])
+                    && self.matches_subjects(&event.data["data"])
             }
             // These concern all of the node's validators, owners and operators.
             kind @ ("node.ready" | "node.not_ready" | "fork.ahead" | "journal.outage") => is_wanted(kind),
             kind @ "duty.gap" => is_wanted(kind) || is_wanted("duty.missed"),
-            kind => is_wanted(kind) && self.concerns(&event.data),
+            kind => is_wanted(kind) && self.matches_subjects(&event.data),
         }
     }
 
-    fn concerns(&self, data: &Value) -> bool {
+    fn matches_subjects(&self, data: &Value) -> bool {
         let meets = |wanted: &[Value], found: &Value| wanted.is_empty() || wanted.contains(found);
         let mut operators = data["operators"].as_array().into_iter().flatten().chain([&data["operator"]]);
         meets(&self.validators, &data["validator"])

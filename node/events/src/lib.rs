@@ -6,7 +6,8 @@
 //!     -> readers, each with a Cursor: the HTTP API, webhooks, NATS JetStream
 //! ```
 //!
-//! The log is the only queue, so a subscriber that is slow or gone costs nothing but its own backlog. Nothing is readable before it is durable.
+//! The log is the only queue, so a subscriber that is slow or gone costs nothing but its own backlog. Nothing
+//! is readable before it is durable.
 //!
 //! **Bound**: [`Retention`]. A reader whose cursor is older gets a `log.gap` event that counts what it lost.
 

@@ -22,15 +22,15 @@ pub(crate) use self::write::Transaction;
 use crate::{Cursor, EventsError};
 
 const HEAD: &[u8] = b"head";
-/// Chain id and source, for readers of a stopped node.
+/// Key of chain id and source, for offline readers.
 const NETWORK: &[u8] = b"network";
 
-/// How much the log keeps. The oldest events leave first, delivered or not.
+/// Limits of the log. The oldest events are pruned first, delivered or not.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Retention {
-    /// Since an event was written.
+    /// Maximum age since writing.
     pub age: Duration,
-    /// Of all events.
+    /// Total size.
     pub bytes: u64,
 }
 
@@ -67,7 +67,7 @@ struct Shared {
     retention: Retention,
     opened: SystemTime,
     writing: Mutex<()>,
-    /// Changes after a commit. The engine shows rows before they are durable, so readers go by this.
+    /// Updated after a commit. The database shows rows before they are durable, so readers use this.
     head: watch::Sender<Head>,
 }
 
@@ -84,12 +84,12 @@ impl EventLog {
         Self::load(journal, (rules.chain_id, format!("urn:ssv:{}", rules.name)), retention)
     }
 
-    /// The log of a stopped node, for reading.
+    /// Opens a stopped node's log for reading.
     ///
     /// # Errors
-    /// There is no journal in `folder`, it is in use, or it cannot be read.
-    pub fn open_existing(folder: &Path) -> Result<Self, EventsError> {
-        let journal = Arc::new(JournalDb::open_existing(folder)?);
+    /// The journal in `dir` is missing, in use or unreadable.
+    pub fn open_existing(dir: &Path) -> Result<Self, EventsError> {
+        let journal = Arc::new(JournalDb::open_existing(dir)?);
         let network = journal
             .get(JournalTable::States, NETWORK)?
             .map(|row| serde_json::from_slice(&row))
@@ -115,7 +115,7 @@ impl EventLog {
         Ok(log)
     }
 
-    /// What the log holds.
+    /// The log's counters.
     #[must_use]
     pub fn status(&self) -> LogStatus {
         let Head { expired, newest, bytes, finalized } = self.head();
@@ -143,18 +143,19 @@ impl EventLog {
         *self.0.head.borrow()
     }
 
-    /// An id: the chain id and `parts`. Only characters that a header may hold, and no full stop, which separates the parts of a webhook's signature.
+    /// Builds an event id from the chain id and `parts`. It is header-safe and has no dot, which separates
+    /// the parts of a webhook's signature.
     pub(crate) fn id(&self, parts: impl Display) -> String {
         let is_other = |letter: char| !letter.is_ascii_alphanumeric() && !"_:".contains(letter);
         format!("{}:{parts}", self.0.chain_id).replace(is_other, "-")
     }
 
-    /// Distinguishes the ids of events that only this node can have.
+    /// This journal's id, used in the ids of node-local events.
     pub(crate) fn name(&self) -> String {
         format!("{:016x}", u128::from_be_bytes(self.0.journal.id().0) >> 64)
     }
 
-    /// Distinguishes this run of the node from earlier ones.
+    /// The opening time, which identifies this run.
     pub(crate) fn opened(&self) -> SystemTime {
         self.0.opened
     }

@@ -8,7 +8,8 @@ use serde_json::{Value, json};
 use crate::Event;
 use crate::facts::Fact;
 
-/// The schema (draft 2020-12) of a whole event, by type. Each stands alone, and allows fields that later versions add.
+/// The schema (draft 2020-12) of a whole event, by type. Each stands alone, and allows fields that later
+/// versions add.
 #[must_use]
 pub fn schemas() -> BTreeMap<&'static str, Value> {
     let settings =

@@ -1,5 +1,5 @@
-//! Where events come from. Each source commits an event together with the fact that it was reported, so a crash neither loses nor doubles it.
-//! All calls block.
+//! Event sources. Each commits an event together with the fact that it was reported, so a crash neither loses
+//! nor duplicates it. All calls block.
 
 mod attendance;
 mod brakes;

@@ -38,15 +38,15 @@ const SPECIAL: [&str; 21] = [
 static PRIVATE: LazyLock<Vec<IpNet>> =
     LazyLock::new(|| SPECIAL.iter().filter_map(|range| range.parse().ok()).collect());
 
-/// The private addresses that a webhook may reach.
+/// Private addresses that a webhook may reach.
 #[derive(Debug, Clone, Default)]
 pub struct AddressPolicy(Vec<IpNet>);
 
 impl AddressPolicy {
-    /// From addresses and ranges in CIDR notation.
+    /// Parses IP addresses and CIDR ranges.
     ///
     /// # Errors
-    /// One of them is neither.
+    /// An entry is neither.
     pub fn allowing(listed: &[String]) -> Result<Self, Invalid> {
         let parse = |text: &String| {
             let range = text.trim().parse().or_else(|_| text.trim().parse::<IpAddr>().map(IpNet::from));
@@ -58,7 +58,7 @@ impl AddressPolicy {
     }
 
     pub(super) fn check(&self, address: IpAddr) -> Result<(), Invalid> {
-        let address = unwrapped(address);
+        let address = embedded_address(address);
         let is_in = |ranges: &[IpNet]| ranges.iter().any(|range| range.contains(&address));
         if is_in(&PRIVATE) && !is_in(&self.0) {
             return Err(Invalid(format!(
@@ -70,7 +70,7 @@ impl AddressPolicy {
 }
 
 /// The IPv4 address behind a mapped or NAT64 one.
-fn unwrapped(address: IpAddr) -> IpAddr {
+fn embedded_address(address: IpAddr) -> IpAddr {
     if let IpAddr::V6(address) = address
         && let [0, 0x64, 0xff, 0x9b, 0, 0, 0, 0, 0, 0, 0, 0, inner @ ..] = address.octets()
     {
@@ -79,7 +79,7 @@ fn unwrapped(address: IpAddr) -> IpAddr {
     address.to_canonical()
 }
 
-/// The client connects to exactly the addresses that were checked, so a name cannot change its mind in between.
+/// Resolves to checked addresses only, so DNS cannot change between the check and the connection.
 impl Resolve for AddressPolicy {
     fn resolve(&self, name: Name) -> Resolving {
         let policy = self.clone();

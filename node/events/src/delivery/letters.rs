@@ -1,6 +1,4 @@
-//! Dead letters: events that a subscriber refused. Each holds its event, and so outlives the log's retention.
-//!
-//! **Bound**: [`KEPT`] for each subscriber; the oldest leaves first and counts as left out.
+//! **Bound**: [`MAX_LETTERS`] per subscriber; the oldest is evicted and counts as left out.
 
 use schemars::JsonSchema;
 use serde::de::IgnoredAny;
@@ -11,7 +9,7 @@ use super::{Deliveries, Progress};
 use crate::event::Stored;
 use crate::{Event, EventLog, EventsError};
 
-const KEPT: u64 = 1_000;
+const MAX_LETTERS: u64 = 1_000;
 
 /// An event that a subscriber refused.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -34,13 +32,14 @@ impl DeadLetter {
         [self.subscriber.as_bytes(), b"/", &self.event.cursor.sequence.to_be_bytes()].concat()
     }
 
-    /// Those of one subscriber, oldest first.
+    /// A subscriber's letters, oldest first.
     pub(super) fn all(log: &EventLog, subscriber: &str) -> Result<Vec<Self>, EventsError> {
         let rows = log.rows(JournalTable::Letters, &format!("{subscriber}/"))?;
         Ok(rows.into_iter().map(|(_, letter)| letter).collect())
     }
 
-    /// Whether the chain has since said the opposite. Sent now, it would be the subscriber's last word on the matter.
+    /// Whether the event was since reverted or restored, so that resending would give the subscriber stale
+    /// state.
     pub(super) fn is_outdated(&self, log: &EventLog) -> Result<bool, EventsError> {
         let Event { id, kind, data, .. } = &self.event;
         let subject = data["id"].as_str().unwrap_or(id);
@@ -49,11 +48,11 @@ impl DeadLetter {
         Ok(stored.is_some_and(|stored| stored.is_void != (kind == "event.reverted")))
     }
 
-    /// Stores it in one commit with the subscriber's progress, which it returns with the new counts.
+    /// Stores the letter and the subscriber's progress in one commit. Returns the updated progress.
     pub(super) fn store(&self, log: &EventLog, mut progress: Progress) -> Result<Progress, EventsError> {
         log.transact(|transaction| {
             let is_new = transaction.get::<IgnoredAny>(JournalTable::Letters, &self.key())?.is_none();
-            if is_new && progress.dead_letters < KEPT {
+            if is_new && progress.dead_letters < MAX_LETTERS {
                 progress.dead_letters = progress.dead_letters.saturating_add(1);
             } else if is_new && let Some(oldest) = Self::all(log, &self.subscriber)?.first() {
                 transaction.remove(JournalTable::Letters, &oldest.key());
@@ -65,7 +64,7 @@ impl DeadLetter {
         })
     }
 
-    /// Removes it, likewise.
+    /// Deletes the letter.
     pub(super) fn remove(&self, log: &EventLog, mut progress: Progress) -> Result<Progress, EventsError> {
         log.transact(|transaction| {
             progress.dead_letters = progress.dead_letters.saturating_sub(1);
@@ -77,19 +76,19 @@ impl DeadLetter {
 }
 
 impl Deliveries {
-    /// The dead letters of one subscriber or of all. Blocks.
+    /// Lists one or all subscribers' dead letters. Blocking.
     ///
     /// # Errors
     /// [`EventsError::UnknownSubscriber`], or the journal failed.
     pub fn dead_letters(&self, subscriber: Option<&str>) -> Result<Vec<DeadLetter>, EventsError> {
         let mut letters = Vec::new();
-        for subscription in self.named(subscriber)? {
+        for subscription in self.select_subscriptions(subscriber)? {
             letters.extend(DeadLetter::all(&self.log, &subscription.name)?);
         }
         Ok(letters)
     }
 
-    /// Queues dead letters to be sent again, all or those of the event `id`, and returns how many. Blocks.
+    /// Queues dead letters for resending, all or those of event `id`; returns how many. Blocking.
     ///
     /// # Errors
     /// As [`Deliveries::dead_letters`].
@@ -103,7 +102,9 @@ impl Deliveries {
             }
             Ok(letters.len())
         })?;
-        self.named(subscriber)?.iter().for_each(|subscription| subscription.resend.notify_one());
+        self.select_subscriptions(subscriber)?
+            .iter()
+            .for_each(|subscription| subscription.resend.notify_one());
         Ok(count)
     }
 }
@@ -117,13 +118,13 @@ mod tests {
     fn at_the_bound_the_oldest_letter_leaves_and_is_counted() {
         let journal = Journal::new();
         journal.append(2);
-        let mut progress = Progress { dead_letters: KEPT - 1, ..Progress::default() };
+        let mut progress = Progress { dead_letters: MAX_LETTERS - 1, ..Progress::default() };
         for event in journal.all() {
             let (reason, refused_at) = Default::default();
             let letter = DeadLetter { subscriber: "a".into(), reason, refused_at, queued: false, event };
             progress = letter.store(&journal.log, progress).unwrap();
             assert_eq!(DeadLetter::all(&journal.log, "a").unwrap(), [letter]);
         }
-        assert_eq!((progress.dead_letters, progress.left_out), (KEPT, 1));
+        assert_eq!((progress.dead_letters, progress.left_out), (MAX_LETTERS, 1));
     }
 }

@@ -1,7 +1,8 @@
 //! Publishes to a stream of NATS JetStream, each event once.
 //!
-//! The server drops a message whose `Nats-Msg-Id` it has seen, but only within the stream's duplicate window. An outage may be longer, so every new
-//! connection first reads from the stream's last message how far it has got.
+//! The server drops a message whose `Nats-Msg-Id` it has seen, but only within the stream's duplicate window.
+//! An outage may be longer, so every new connection first reads from the stream's last message how far it has
+//! got.
 
 use std::error::Error as _;
 use std::fmt::Display;
@@ -24,15 +25,15 @@ use super::{Failure, Progress};
 use crate::event::MEDIA_TYPE;
 use crate::{Cursor, Event, EventLog, Start};
 
-/// Says which subscriber of which node published a message.
+/// Header naming the node and subscriber of a message.
 const PUBLISHER: &str = "Capstan-Publisher";
-/// Messages that are searched for one of ours after a loss; without one, the whole log is published again.
-const SEARCHED: usize = 10_000;
-/// Of a stream that the node creates.
+/// Most messages searched for one of ours after a loss; if none is found, the whole log is republished.
+const MAX_SEARCHED: usize = 10_000;
+/// Dedup window of a new stream.
 const DUPLICATE_WINDOW: Duration = Duration::from_secs(24 * 3600);
 const MAX_AGE: Duration = Duration::from_secs(30 * 24 * 3600);
-/// For an account that demands a size: what the event log keeps by default.
-const DEMANDED_BYTES: i64 = 256 << 20;
+/// Stream size if the account requires one: the event log's default.
+const DEFAULT_STREAM_BYTES: i64 = 256 << 20;
 
 /// A stream of NATS JetStream.
 pub struct Nats {
@@ -40,17 +41,17 @@ pub struct Nats {
     pub url: Url,
     /// The stream; it is created if it does not exist.
     pub stream: String,
-    /// An event's subject is this, a full stop and its type.
+    /// Subject prefix; a dot and the event type follow it.
     pub subject: String,
-    /// The size of a stream that the node creates.
+    /// Size limit if the node creates the stream.
     pub max_bytes: Option<i64>,
-    /// How many servers of a cluster keep a stream that the node creates.
+    /// Number of replicas if the node creates the stream.
     pub replicas: usize,
     /// How to log in.
     pub login: Option<NatsLogin>,
     /// Certificates to trust in place of the public authorities and the system's.
     pub ca_file: Option<PathBuf>,
-    /// For connecting, and for each answer.
+    /// Connect and request timeout.
     pub timeout: Duration,
 }
 
@@ -67,14 +68,14 @@ pub(super) struct Connection {
     stream: Stream,
     subject: String,
     publisher: String,
-    denial: Denial,
+    denial: PermissionError,
 }
 
-/// The server names a missing permission apart from the request, which only times out.
+/// A permission error. The server sends it separately; the request just times out.
 #[derive(Clone, Default)]
-struct Denial(Arc<OnceLock<String>>);
+struct PermissionError(Arc<OnceLock<String>>);
 
-impl Denial {
+impl PermissionError {
     fn note(&self, event: async_nats::Event) {
         if let async_nats::Event::ServerError(ServerError::Other(text)) = event
             && text.to_ascii_lowercase().contains("permissions violation")
@@ -83,7 +84,7 @@ impl Denial {
         }
     }
 
-    /// Puts it in place of the failure that it has caused.
+    /// Replaces `failure` by the permission error, if any.
     fn explain(&self, failure: Failure) -> Failure {
         self.0.get().map_or(failure, |text| {
             Failure::Unavailable(format!(
@@ -98,33 +99,33 @@ fn unavailable(error: impl Display) -> Failure {
     Failure::Unavailable(format!("NATS: {}", types::text::printable(&error.to_string(), " ", 200)))
 }
 
-/// Whether the server or the stream takes no message of this size, so that only this event is concerned.
+/// Whether the server or stream rejected the message for its size, which affects only this event.
 fn is_too_large(error: &PublishError) -> bool {
     let of_stream = error.source().and_then(|source| source.downcast_ref::<jetstream::Error>());
     error.kind() == PublishErrorKind::MaxPayloadExceeded
         || of_stream.is_some_and(|error| error.error_code() == ErrorCode::STREAM_MESSAGE_EXCEEDS_MAXIMUM)
 }
 
-fn code(error: &CreateStreamError) -> Option<ErrorCode> {
+fn error_code(error: &CreateStreamError) -> Option<ErrorCode> {
     if let CreateStreamErrorKind::JetStream(error) = error.kind() { Some(error.error_code()) } else { None }
 }
 
 impl Nats {
-    /// Connects, and moves `progress` to where the stream is.
+    /// Connects, and syncs `progress` with the stream.
     pub(super) async fn connect(
         &self,
         log: &EventLog,
         name: &str,
         progress: &mut Progress,
     ) -> Result<Connection, Failure> {
-        let denial = Denial::default();
+        let denial = PermissionError::default();
         self.open(log, name, progress, &denial)
             .await
-            .map_err(|failure| self.without_login(denial.explain(failure)))
+            .map_err(|failure| self.redact_login(denial.explain(failure)))
     }
 
-    /// A server may repeat the login that it refuses.
-    fn without_login(&self, mut failure: Failure) -> Failure {
+    /// Redacts a login that the server echoed back.
+    fn redact_login(&self, mut failure: Failure) -> Failure {
         if let (Failure::Unavailable(why), Some(NatsLogin::Token(secret) | NatsLogin::Password(_, secret))) =
             (&mut failure, &self.login)
         {
@@ -135,7 +136,7 @@ impl Nats {
         failure
     }
 
-    /// The stream as it is, or a new one.
+    /// Gets or creates the stream.
     async fn stream(&self, context: &Context) -> Result<Stream, Failure> {
         let config = |max_bytes| Config {
             name: self.stream.clone(),
@@ -146,13 +147,13 @@ impl Nats {
             num_replicas: self.replicas,
             ..Config::default()
         };
-        // A size is reserved at the server, so none is given unasked.
+        // The server reserves the size, so set none by default.
         let mut stream = context.get_or_create_stream(config(self.max_bytes.unwrap_or(-1))).await;
-        if stream.as_ref().err().and_then(code) == Some(ErrorCode::STREAM_MAX_BYTES_REQUIRED) {
-            stream = context.get_or_create_stream(config(DEMANDED_BYTES)).await;
+        if stream.as_ref().err().and_then(error_code) == Some(ErrorCode::STREAM_MAX_BYTES_REQUIRED) {
+            stream = context.get_or_create_stream(config(DEFAULT_STREAM_BYTES)).await;
         }
         stream.map_err(|error| {
-            let advice = match code(&error) {
+            let advice = match error_code(&error) {
                 Some(_) => "check stream, subject, max_mb, replicas and the account",
                 None => "is JetStream enabled?",
             };
@@ -165,7 +166,7 @@ impl Nats {
         log: &EventLog,
         name: &str,
         progress: &mut Progress,
-        denial: &Denial,
+        denial: &PermissionError,
     ) -> Result<Connection, Failure> {
         let mut options = match &self.login {
             None => ConnectOptions::new(),
@@ -175,11 +176,13 @@ impl Nats {
             }
         };
         options = match &self.ca_file {
-            // With settings of ours the library reads the system's store all the same, and fails on a file that it cannot read.
+            // With our TLS config the library still reads the system's store, and fails on an unreadable
+            // file.
             Some(file) => options.add_root_certificates(file.clone()).require_tls(true),
             None => options.tls_client_config(common::tls::client(None).map_err(unavailable)?).tls_optional(),
         };
-        // The worker reconnects. A client that kept trying would deliver its buffered message at any later time.
+        // The worker reconnects. A client that kept trying would deliver its buffered message at any later
+        // time.
         let noted = denial.clone();
         let options = options
             .name("capstan")
@@ -195,15 +198,16 @@ impl Nats {
         let stream = Box::pin(self.stream(&context)).await?;
         let publisher = format!("{}/{name}", log.name());
         let last = stream.cached_info().state.last_sequence;
-        let start = if has_lost(&stream, progress).await? {
+        let start = if has_lost_messages(&stream, progress).await? {
             tracing::warn!(subscriber = name, "the NATS stream has lost events, publishing them again");
-            let kept = own_cursor(&stream, &publisher, last.min(progress.acknowledged), SEARCHED).await?;
+            let kept =
+                last_own_cursor(&stream, &publisher, last.min(progress.acknowledged), MAX_SEARCHED).await?;
             // The message that revealed the loss says nothing about those before it.
             let kept = kept.filter(|cursor| cursor.sequence <= progress.cursor.sequence);
             (progress.acknowledged, progress.acknowledged_id) = (0, None);
             Some(kept.map_or(Start::Oldest, Start::After))
         } else {
-            let newest = own_cursor(&stream, &publisher, last, 1).await?;
+            let newest = last_own_cursor(&stream, &publisher, last, 1).await?;
             newest.filter(|cursor| cursor.sequence > progress.cursor.sequence).map(Start::After)
         };
         if let Some(start) = start
@@ -215,27 +219,28 @@ impl Nats {
     }
 }
 
-/// Whether the last acknowledged message is gone, as after a power cut. Another node may have filled its place since.
-async fn has_lost(stream: &Stream, progress: &Progress) -> Result<bool, Failure> {
+/// Whether the last acknowledged message is gone, as after a power cut. Another node may have reused its
+/// sequence.
+async fn has_lost_messages(stream: &Stream, progress: &Progress) -> Result<bool, Failure> {
     let Some(expected) = progress.acknowledged_id else { return Ok(false) };
     let id_of = |found: StreamMessage| {
         found.headers.get(header::NATS_MESSAGE_ID).map(|id| crc32fast::hash(id.as_str().as_bytes()))
     };
-    Ok(match message(stream, progress.acknowledged).await? {
+    Ok(match get_message(stream, progress.acknowledged).await? {
         Some(found) => id_of(found) != Some(expected),
         None => stream.get_info().await.map_err(unavailable)?.state.last_sequence < progress.acknowledged,
     })
 }
 
 /// The cursor of our newest message among the `count` that end with sequence `last`.
-async fn own_cursor(
+async fn last_own_cursor(
     stream: &Stream,
     publisher: &str,
     last: u64,
     count: usize,
 ) -> Result<Option<Cursor>, Failure> {
     for sequence in (stream.cached_info().state.first_sequence.max(1)..=last).rev().take(count) {
-        if let Some(found) = message(stream, sequence).await?
+        if let Some(found) = get_message(stream, sequence).await?
             && found.headers.get(PUBLISHER).is_some_and(|name| name.as_str() == publisher)
         {
             return Ok(serde_json::from_slice::<Event>(&found.payload).ok().map(|event| event.cursor));
@@ -244,8 +249,8 @@ async fn own_cursor(
     Ok(None)
 }
 
-/// `None` if it has expired or was consumed.
-async fn message(stream: &Stream, sequence: u64) -> Result<Option<StreamMessage>, Failure> {
+/// Fetches a message; `None` if it is gone.
+async fn get_message(stream: &Stream, sequence: u64) -> Result<Option<StreamMessage>, Failure> {
     match stream.get_raw_message(sequence).await {
         Ok(found) => Ok(Some(found)),
         Err(error) if error.kind() == RawMessageErrorKind::NoMessageFound => Ok(None),
@@ -254,7 +259,7 @@ async fn message(stream: &Stream, sequence: u64) -> Result<Option<StreamMessage>
 }
 
 impl Connection {
-    /// Returns when the stream has the event.
+    /// Publishes and awaits the stream's ack.
     pub(super) async fn publish(
         &self,
         event: &Event,
@@ -265,12 +270,12 @@ impl Connection {
     }
 
     async fn store(&self, event: &Event, body: Vec<u8>, progress: &mut Progress) -> Result<(), Failure> {
-        // Its one attempt to reconnect has worked, and nobody has looked at the stream since.
+        // The client has reconnected by itself, and the stream was not rechecked since.
         if self.context.client().statistics().connects.load(Ordering::Relaxed) > 1 {
             return Err(unavailable("the connection was interrupted"));
         }
-        // The acknowledgement would tell too late: this event would then stand before those that are published again.
-        if Box::pin(has_lost(&self.stream, progress)).await? {
+        // Check first: once acknowledged, this event would precede those that must be republished.
+        if Box::pin(has_lost_messages(&self.stream, progress)).await? {
             return Err(unavailable("the stream was replaced"));
         }
         let mut headers = HeaderMap::new();

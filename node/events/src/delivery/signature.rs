@@ -1,4 +1,5 @@
-//! Signatures in the format of Standard Webhooks, for which receivers have libraries: HMAC-SHA256 over id, timestamp and body.
+//! Signatures in the format of Standard Webhooks, for which receivers have libraries: HMAC-SHA256 over id,
+//! timestamp and body.
 
 use aws_lc_rs::hmac;
 use base64::Engine as _;
@@ -13,7 +14,7 @@ const MIN_BYTES: usize = 24;
 pub struct SigningKey(Zeroizing<Vec<u8>>);
 
 impl SigningKey {
-    /// From base64, with or without the customary prefix `whsec_`.
+    /// Parses base64, with or without the usual prefix `whsec_`.
     ///
     /// # Errors
     /// It is not base64, or too short.

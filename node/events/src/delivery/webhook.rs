@@ -14,16 +14,16 @@ use super::{AddressPolicy, Failure, SigningKey};
 use crate::Invalid;
 use crate::event::MEDIA_TYPE;
 
-/// After status 410, by which a receiver asks for no more events.
+/// Pause after status 410, which asks for no more events.
 const GONE_WAIT: Duration = Duration::from_secs(24 * 3600);
-/// Of a refusal's body, which could be endless: the bytes that are read, for how long, and the characters that are kept.
+/// Limits on an error response's body, which could be endless: bytes read, time to read, and characters kept.
 const REASON_BYTES: usize = 4_096;
 const REASON_WAIT: Duration = Duration::from_millis(500);
 const REASON_CHARS: usize = 200;
-/// A part of the address that is this long may be a token.
+/// URL parts this long are redacted as possible tokens.
 const TOKEN_CHARS: usize = 8;
 
-/// What a request calls its body, which is the same in both cases.
+/// A webhook request's `Content-Type`. The body is the same.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 pub enum ContentType {
     /// As CloudEvents prescribes.
@@ -37,7 +37,7 @@ pub enum ContentType {
 /// A receiver of webhooks.
 pub struct Webhook {
     url: SafeUrl,
-    /// More than one while the secret is being changed.
+    /// Signing keys; several during a secret rotation.
     keys: Vec<SigningKey>,
     client: Client,
     /// The configured one, or the first that was accepted.
@@ -45,7 +45,7 @@ pub struct Webhook {
 }
 
 impl Webhook {
-    /// Checks what can be checked without the network.
+    /// Creates a webhook, with offline checks only.
     ///
     /// # Errors
     /// The address is not allowed, or there is no key.
@@ -61,13 +61,13 @@ impl Webhook {
         if keys.is_empty() {
             return Err(Invalid("secret_file is empty: fill it with `openssl rand -base64 32`".into()));
         }
-        // The resolver never sees these.
+        // IP hosts bypass the resolver.
         match url.host() {
             Some(Host::Ipv4(address)) => policy.check(address.into())?,
             Some(Host::Ipv6(address)) => policy.check(address.into())?,
             Some(Host::Domain(_)) | None => {}
         }
-        // It uses no proxy and follows no redirect, which would reach addresses that nobody checked.
+        // No proxy and no redirects: they would reach unchecked addresses.
         let client = http::client().map_err(|error| Invalid(error.0))?;
         let client = client.dns_resolver(Arc::new(policy)).timeout(timeout).build();
         let client = client.map_err(|error| Invalid(http::cause(&error)))?;
@@ -139,7 +139,8 @@ impl Webhook {
         }
     }
 
-    /// The beginning of the body after a colon, or nothing. Error pages quote the address, whose tokens must not reach the API.
+    /// The start of the error body after a colon, or empty. Error pages may quote the URL, so its tokens are
+    /// redacted.
     async fn reason(&self, mut answer: Response) -> String {
         let mut body = Vec::new();
         let read = async {

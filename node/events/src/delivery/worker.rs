@@ -1,4 +1,5 @@
-//! Serves one subscriber: one event at a time, so that order holds, and the cursor moves only past events that were accepted or are dead letters.
+//! Delivers to one subscriber, one event at a time to keep the order. The cursor moves only past accepted
+//! events and dead letters.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -14,9 +15,9 @@ use super::{DeadLetter, Failure, Progress, Subscriber, Subscription, Target};
 use crate::event::rfc3339;
 use crate::{Event, EventLog, EventsError};
 
-/// Events that are read at once.
+/// Events read per page.
 const PAGE: usize = 100;
-/// The cursor is stored after each page and at least this often: what was sent since is sent again after a crash.
+/// The cursor is stored after each page and at least this often. After a crash, later events are sent again.
 const STORE_EVERY: Duration = Duration::from_secs(1);
 const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 
@@ -30,9 +31,9 @@ pub(super) struct Worker<'a> {
     connection: Option<Connection>,
     /// Failures in a row.
     failures: u32,
-    /// Refusals of the event after the cursor.
+    /// Refusals of the current event.
     refusals: u32,
-    /// How often the target has seemed broken at that event, and since when.
+    /// Target faults for the current event: count and first time.
     faults: Option<(u32, Instant)>,
     /// Dead letters may be queued.
     has_queued: bool,
@@ -48,7 +49,7 @@ enum StepError {
 }
 
 impl Worker<'_> {
-    /// Delivers until the subscriber is replaced or removed, and ends between two events.
+    /// Delivers until the subscriber is replaced or removed; stops only between events.
     pub(super) async fn serve(log: &EventLog, subscription: &Subscription) {
         let mut successor = subscription.subscriber.subscribe();
         let Some(subscriber) = successor.borrow_and_update().clone() else { return };
@@ -129,7 +130,7 @@ impl Worker<'_> {
         self.store().await
     }
 
-    /// Moves the cursor past one event, or fails.
+    /// Delivers an event and moves the cursor.
     async fn deliver(&mut self, event: Event) -> Result<(), StepError> {
         let subscriber = self.subscriber;
         if event.kind == "log.test"
@@ -138,7 +139,7 @@ impl Worker<'_> {
             return Ok(());
         }
         let answer = self.send(&event).await;
-        let is_given_up = answer.as_ref().is_err_and(|failure| self.is_last(failure));
+        let is_given_up = answer.as_ref().is_err_and(|failure| self.count_failure(failure));
         let lost = event.data["left_out"].as_u64().unwrap_or(0);
         let after = Progress {
             cursor: event.cursor,
@@ -152,7 +153,7 @@ impl Worker<'_> {
             }
             Err(failure) if is_given_up => self.give_up(event, failure.to_string(), after).await?,
             Err(failure) => {
-                // The pause may be long: a restart in it must not repeat what was accepted before.
+                // Store progress now, so that a restart during a long backoff repeats no event.
                 self.store().await?;
                 return Err(failure.into());
             }
@@ -161,8 +162,8 @@ impl Worker<'_> {
         Ok(())
     }
 
-    /// Counts a failure of the event after the cursor; whether that event is now a dead letter.
-    fn is_last(&mut self, failure: &Failure) -> bool {
+    /// Counts a failure of the current event; returns whether it is now a dead letter.
+    fn count_failure(&mut self, failure: &Failure) -> bool {
         match failure {
             Failure::Unavailable(_) | Failure::Postponed(..) => false,
             Failure::Faulty(..) => {
@@ -177,7 +178,7 @@ impl Worker<'_> {
         }
     }
 
-    /// Offers each queued dead letter until the target answers, and drops the outdated ones.
+    /// Resends the queued dead letters, and drops the outdated ones.
     async fn resend(&mut self) -> Result<(), StepError> {
         let name = self.subscriber.name.clone();
         let letters = self.log.blocking(move |log| DeadLetter::all(log, &name)).await?;

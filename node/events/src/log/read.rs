@@ -9,7 +9,7 @@ use crate::event::Stored;
 use crate::facts::{Fact, Gap};
 use crate::{Cursor, Event, EventsError, Filter, Start};
 
-/// Events that one read looks at, however few of them pass the filter.
+/// Most events scanned by one read, however few pass the filter.
 const SCANNED_AT_ONCE: u64 = 10_000;
 
 /// Consecutive events that passed a filter.
@@ -25,7 +25,7 @@ pub struct Page {
 }
 
 impl EventLog {
-    /// The cursor that `start` stands for. Blocks.
+    /// Resolves `start` to a cursor. Blocking.
     ///
     /// # Errors
     /// [`EventsError::ForeignCursor`], or the journal cannot be read.
@@ -38,7 +38,7 @@ impl EventLog {
                 let sequence = head.newest.sequence.saturating_sub(count);
                 Ok(self.stored(sequence)?.map_or(head.expired, |event| event.cursor(sequence)))
             }
-            // Reading after an expired event skips nothing, so its check does not matter.
+            // Reading after an expired event skips nothing, so ignore its checksum.
             Start::After(cursor)
                 if cursor.sequence <= head.newest.sequence
                     && self
@@ -71,7 +71,7 @@ impl EventLog {
             let Some(event) = self.stored(sequence)? else {
                 return Ok(Page { more: self.head() != head, ..page });
             };
-            let is_taken = filter.takes(&event);
+            let is_taken = filter.matches(&event);
             if is_taken && filter.final_only && event.is_pending(head.finalized) {
                 return Ok(page);
             }

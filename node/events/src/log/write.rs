@@ -1,4 +1,4 @@
-//! Writing: events, the states that they follow from, and the log's bounds change in one commit.
+//! Writes events, the states that they follow from, and the log's bounds in one commit.
 
 use std::collections::HashSet;
 use std::fmt::Display;
@@ -15,9 +15,9 @@ use crate::event::Stored;
 use crate::facts::{Fact, Revision};
 use crate::sources::OpenProposal;
 
-/// Events that one commit removes beyond as many as it adds: a backlog must not hold up the duty records.
+/// Most events one commit prunes beyond the number it adds: a backlog must not delay the duty records.
 const EXPIRED_AT_ONCE: u64 = 100;
-/// Rows after which long work commits. The engine holds about 4 KB for each row until its commit ends.
+/// Rows after which a long transaction commits. The database holds about 4 KB per row until then.
 const ROWS_AT_ONCE: usize = 256;
 
 /// Changes that become durable together. Reads see them.
@@ -30,7 +30,7 @@ pub(crate) struct Transaction<'a> {
 }
 
 impl EventLog {
-    /// Commits what `work` does, or if it fails nothing since its last [`Transaction::checkpoint`]. Blocks.
+    /// Runs `work` and commits. An error discards all since the last [`Transaction::checkpoint`]. Blocking.
     pub(crate) fn transact<R>(
         &self,
         work: impl FnOnce(&mut Transaction<'_>) -> Result<R, EventsError>,
@@ -53,7 +53,7 @@ impl EventLog {
 }
 
 impl Transaction<'_> {
-    /// Commits if much has piled up. Only where the work can be taken up again after a crash.
+    /// Commits if many rows are pending. Call only where work can resume after a crash.
     pub(crate) fn checkpoint(&mut self) -> Result<(), EventsError> {
         if self.rows < ROWS_AT_ONCE { Ok(()) } else { self.commit() }
     }
@@ -113,8 +113,8 @@ impl Transaction<'_> {
         Ok(true)
     }
 
-    /// Appends an event that may have happened before: from the second time on its id ends with a count. Returns the id.
-    pub(crate) fn append_again(&mut self, mut event: Stored) -> Result<String, EventsError> {
+    /// Appends an event that may recur: a repeated id gets a counter as its suffix. Returns the id.
+    pub(crate) fn append_repeatable(&mut self, mut event: Stored) -> Result<String, EventsError> {
         let id = event.id.clone();
         let mut count = 1_u64;
         while !self.append(&event)? {
@@ -124,17 +124,17 @@ impl Transaction<'_> {
         Ok(event.id)
     }
 
-    /// Reports a change that the node observes now. Returns its id, which is made of its type and `parts`.
+    /// Appends an event that happens now. Returns its id, made of its type and `parts`.
     pub(crate) fn report(&mut self, parts: impl Display, fact: &Fact) -> Result<String, EventsError> {
-        self.append_again(Stored::new(self.log.id(format_args!("{}:{parts}", fact.kind())), fact)?)
+        self.append_repeatable(Stored::new(self.log.id(format_args!("{}:{parts}", fact.kind())), fact)?)
     }
 
-    /// Reports something of this node alone.
+    /// Appends a node-local event.
     pub(crate) fn report_local(&mut self, fact: &Fact) -> Result<String, EventsError> {
         self.report(format!("{}:{}", self.log.name(), unix_millis()), fact)
     }
 
-    /// Reverts or restores an event, if the log has it and says otherwise.
+    /// Reverts or restores an event, unless it is absent or already so.
     pub(crate) fn set_reverted(&mut self, id: &str, is_reverted: bool) -> Result<(), EventsError> {
         let Some(key) = self.sequence_of(id)?.map(u64::to_be_bytes) else { return Ok(()) };
         let found = self.get::<Stored>(JournalTable::Events, &key)?;
@@ -147,7 +147,7 @@ impl Transaction<'_> {
             true => Stored::new(format!("{id}:reverted"), &Fact::EventReverted(revision))?,
             false => Stored::new(format!("{id}:restored"), &Fact::EventRestored(revision))?,
         };
-        self.append_again(Stored { is_void, ..notice }).map(drop)
+        self.append_repeatable(Stored { is_void, ..notice }).map(drop)
     }
 
     /// The event with this id.
@@ -156,7 +156,7 @@ impl Transaction<'_> {
             .map_or(Ok(None), |sequence| self.get(JournalTable::Events, &sequence.to_be_bytes()))
     }
 
-    /// The ids of the events that these caused, oldest first. Reads the log from the oldest cause on.
+    /// Ids of the events caused by `causes`, oldest first. Scans the log from the oldest cause on.
     pub(crate) fn effects_of(&self, causes: &[String]) -> Result<Vec<String>, EventsError> {
         let mut first = u64::MAX;
         for id in causes {
@@ -174,7 +174,7 @@ impl Transaction<'_> {
         Ok(effects)
     }
 
-    /// Finality never goes back.
+    /// Only advances finality.
     pub(crate) fn finalize(&mut self, finalized: Finalized) {
         let Finalized { block, time } = self.head.finalized;
         self.head.finalized = Finalized { block: block.max(finalized.block), time: time.max(finalized.time) };
@@ -186,7 +186,7 @@ impl Transaction<'_> {
 
     fn expire(&mut self, at_most: u64) -> Result<(), EventsError> {
         let (retention, finalized) = (self.log.0.retention, self.head.finalized.time.saturating_mul(1000));
-        // A clock that is weeks ahead must not erase the log, so it is believed only as far as the chain has come.
+        // A clock that is weeks ahead must not erase the log, so cap the time at that of the finalized block.
         let now = if finalized == 0 { unix_millis() } else { unix_millis().min(finalized) };
         let expired = self.head.expired.sequence;
         for sequence in
@@ -210,7 +210,7 @@ impl Transaction<'_> {
     }
 }
 
-/// Bytes of an event's two rows, a little generously, and the same whether it is reverted or not.
+/// Estimated bytes of an event's two rows, on the high side and unaffected by a revert.
 fn size(event: &Stored) -> u64 {
     const KEYS_AND_OTHER_FIELDS: usize = 192;
     let cause = event.cause.as_ref().map_or(0, String::len);

@@ -1,4 +1,5 @@
-//! Operators that fall silent and come back, and what that means for their committees: the changes of [`health::committee`]'s verdicts.
+//! Operators that fall silent and come back, and what that means for their committees: the changes of
+//! [`health::committee`]'s verdicts.
 //!
 //! **Bound**: one entry for each operator of each committee that is watched.
 
@@ -12,8 +13,8 @@ use crate::log::Transaction;
 use crate::{EventLog, EventsError};
 
 impl EventLog {
-    /// Reports what the verdicts of `slot` change. Other committees are forgotten. What was reported stands until the opposite is known, so a
-    /// restart or this node's deafness brings nobody back.
+    /// Reports changes in the committee health of `slot`, and forgets unlisted committees. A reported state
+    /// holds until the opposite is known, even across restarts or if this node hears nobody.
     ///
     /// # Errors
     /// The journal failed; the next call reports what this one could not.
@@ -21,10 +22,10 @@ impl EventLog {
         let all = || committees.iter().map(|one| (one.id, one));
         let mut told = BTreeSet::new();
         self.update_states("committee", all(), |transaction, _, one, silent: &mut BTreeSet<OperatorId>| {
-            let before = spare(one, silent);
-            // Not the slot of the verdict: nodes that heard the same must give the same id.
+            let before = spare_operators(one, silent);
+            // Not the verdict's slot: nodes with the same messages must give the same id.
             let changed = report_operators(transaction, one, silent)?.unwrap_or(slot);
-            let now = spare(one, silent);
+            let now = spare_operators(one, silent);
             if now != before && now.min(before) <= 0 {
                 told.insert(one.id);
                 report_quorum(transaction, changed, one, silent)?;
@@ -33,7 +34,7 @@ impl EventLog {
         })?;
         self.update_states("undecided", all(), |transaction, _, one, was_stuck: &mut bool| {
             let state = one.health.state;
-            // An event of this slot has replaced the one that said so.
+            // A quorum event of this slot supersedes the stuck one.
             let is_told = told.contains(&one.id);
             let is_stuck = state == State::NeverDecides || (*was_stuck && !state.works() && !is_told);
             if std::mem::replace(was_stuck, is_stuck) != is_stuck && !is_told {
@@ -44,7 +45,7 @@ impl EventLog {
     }
 }
 
-/// Returns the latest slot of what it reports.
+/// Returns the latest slot in a new event.
 fn report_operators(
     transaction: &mut Transaction<'_>,
     committee: &Committee,
@@ -73,7 +74,8 @@ fn report_quorum(
     committee: &Committee,
     silent: &BTreeSet<OperatorId>,
 ) -> Result<(), EventsError> {
-    let (committee_id, state, spare) = (committee.id, committee.health.state, spare(committee, silent));
+    let (committee_id, state, spare) =
+        (committee.id, committee.health.state, spare_operators(committee, silent));
     let fact =
         if spare > 0 && state != State::NeverDecides { Fact::QuorumRestored } else { Fact::QuorumAtRisk };
     let data = Quorum {
@@ -89,7 +91,7 @@ fn report_quorum(
     Ok(())
 }
 
-fn spare(committee: &Committee, silent: &BTreeSet<OperatorId>) -> i64 {
+fn spare_operators(committee: &Committee, silent: &BTreeSet<OperatorId>) -> i64 {
     let size = committee.operators.len();
     let present = i64::try_from(size.saturating_sub(silent.len())).unwrap_or(i64::MAX);
     present.saturating_sub_unsigned(Thresholds::of_size(size).quorum())

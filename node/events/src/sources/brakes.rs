@@ -9,7 +9,7 @@ use crate::{EventLog, EventsError};
 /// The brake that one slashing has engaged.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Brake {
-    /// Whose validators it stops.
+    /// The owner that it stops.
     pub owner: Address,
     /// The validator that was slashed.
     pub validator: PublicKeyBytes,
@@ -18,7 +18,7 @@ pub struct Brake {
 }
 
 impl EventLog {
-    /// Reports what is new of the brakes of this operator.
+    /// Reports changes in this operator's slashing brakes.
     ///
     /// # Errors
     /// The journal failed; the next call reports what this one could not.

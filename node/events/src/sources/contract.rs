@@ -1,5 +1,6 @@
-//! Contract events. Registry and journal are two databases without a common commit, so the log is compared with the registry's newest events: what it
-//! lacks is appended, and what the registry no longer has is reverted. That covers crashes, reorganisations, repaired holes and a rebuilt registry alike.
+//! Contract events. Registry and journal have no common commit, so the log is compared with the registry's
+//! newest events: missing ones are appended, and those that left the registry are reverted. That covers
+//! crashes, reorgs, repaired gaps and a rebuilt registry.
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,16 +19,16 @@ use crate::facts::{
 use crate::log::Transaction;
 use crate::{EventLog, EventsError};
 
-const MARK: &[u8] = b"contract";
-/// A new log begins with the contract events of so many seconds, not with years of them.
+const SYNC_STATE: &[u8] = b"contract";
+/// A new log starts with this many seconds of contract events, not years of them.
 const LOOK_BACK_S: u64 = 24 * 3600;
-/// Seconds before the first comparison that a reorganisation may reach.
+/// How far a reorg may reach back before the first sync, in seconds.
 const MAX_REORG_S: u64 = 15 * 60;
 
-/// The last comparison.
+/// Registry sync state.
 #[derive(Serialize, Deserialize)]
-struct Mark {
-    /// When the first one was, in Unix seconds.
+struct SyncState {
+    /// First sync time, in Unix seconds.
     began: u64,
     first_block: u64,
     highest_block: u64,
@@ -35,7 +36,8 @@ struct Mark {
 }
 
 impl EventLog {
-    /// Brings the log up to date with the registry. `last` is what the call before was given, if that succeeded; it saves work.
+    /// Syncs the log with the registry. `last` is the previous call's `activity`, if that call succeeded; it
+    /// saves work.
     ///
     /// # Errors
     /// The journal failed; the next call reports what this one could not.
@@ -46,17 +48,18 @@ impl EventLog {
         set: &ValidatorSet,
     ) -> Result<(), EventsError> {
         self.transact(|transaction| {
-            let mark: Option<Mark> = transaction.get(JournalTable::States, MARK)?;
-            // A rebuilt registry says nothing of blocks that it has not reached, so those are compared when it has.
-            let last = last
-                .filter(|last| mark.as_ref().is_some_and(|mark| mark.highest_block <= last.highest_block));
+            let synced: Option<SyncState> = transaction.get(JournalTable::States, SYNC_STATE)?;
+            // A rebuilt registry has no data on blocks it has not reached; compare those once it has.
+            let last = last.filter(|last| {
+                synced.as_ref().is_some_and(|synced| synced.highest_block <= last.highest_block)
+            });
             let is_same = last.is_some_and(|last| {
                 last.is_proven == activity.is_proven
                     && (&last.entries, &last.repair) == (&activity.entries, &activity.repair)
             });
             if !is_same {
                 let known = self.revert_missing(transaction, activity, self.known_logs(last)?)?;
-                self.append_new(transaction, activity, &known, mark.as_ref(), set)?;
+                self.append_new(transaction, activity, &known, synced.as_ref(), set)?;
             }
             Ok(())
         })
@@ -64,7 +67,7 @@ impl EventLog {
 
     /// The contract logs that were in the chain at the last comparison, in its order.
     fn known_logs(&self, last: Option<&Activity>) -> Result<Vec<(LogPlace, Root)>, EventsError> {
-        // A comparison with a proven reading leaves exactly its entries in the table.
+        // After a sync with proven `activity`, the table holds exactly its entries.
         if let Some(last) = last.filter(|last| last.is_proven) {
             return Ok(last.entries.iter().map(|(place, entry)| (*place, entry.block_hash)).collect());
         }
@@ -77,28 +80,29 @@ impl EventLog {
         transaction: &mut Transaction<'_>,
         activity: &Activity,
         known: &BTreeSet<LogPlace>,
-        mark: Option<&Mark>,
+        synced: Option<&SyncState>,
         set: &ValidatorSet,
     ) -> Result<(), EventsError> {
         let now = unix_seconds();
-        if let Some(from) =
-            mark.map(|mark| mark.highest_block.saturating_add(1)).filter(|from| *from < activity.first_block)
+        if let Some(from) = synced
+            .map(|synced| synced.highest_block.saturating_add(1))
+            .filter(|from| *from < activity.first_block)
         {
             let to = activity.first_block.saturating_sub(1);
             let because = format!("the registry no longer has the contract events of blocks {from} to {to}");
             transaction.report_local(&Fact::LogGap(Gap { left_out: None, because }))?;
         }
-        let began = mark.map_or(now, |mark| mark.began);
+        let began = synced.map_or(now, |synced| synced.began);
         let is_news = |place: &LogPlace, entry: &Entry| {
-            // A second reading reaches further back than an upgraded registry did.
-            let was_covered = mark.is_none_or(|mark| place.block >= mark.first_block);
+            // A resync reaches further back than an upgraded registry did.
+            let was_covered = synced.is_none_or(|synced| place.block >= synced.first_block);
             entry.time >= began.saturating_sub(if was_covered { LOOK_BACK_S } else { MAX_REORG_S })
         };
         let (mut is_out_of_order, mut restored) = (false, Vec::new());
         let owners = LazyCell::new(|| operators_by_owner(set));
         let operators_of = |owner: &Address| owners.get(owner).into_iter().flatten().copied().collect();
         for (place, entry) in activity.entries.iter().filter(|(place, _)| !known.contains(place)) {
-            // After a crash, nothing would tell that the notices below are still owed.
+            // No checkpoint while the notices below are due: a crash would lose them.
             if !is_out_of_order && restored.is_empty() {
                 transaction.checkpoint()?;
             }
@@ -120,7 +124,7 @@ impl EventLog {
         }
         let repair = activity.repair.as_deref();
         let new_repair =
-            repair.filter(|repair| mark.is_some_and(|mark| mark.repair != Some(repair.block_hash)));
+            repair.filter(|repair| synced.is_some_and(|synced| synced.repair != Some(repair.block_hash)));
         // A late event may be superseded by one that was reported before it, even if the state was right.
         if new_repair.is_some() || is_out_of_order {
             transaction.report_local(&Fact::RegistryRepaired(Repair {
@@ -130,16 +134,16 @@ impl EventLog {
                 owners_changed: new_repair.map_or(0, |repair| repair.owners),
             }))?;
         }
-        let mark = Mark {
+        let synced = SyncState {
             began,
             first_block: activity.first_block,
-            highest_block: activity.highest_block.max(mark.map_or(0, |mark| mark.highest_block)),
+            highest_block: activity.highest_block.max(synced.map_or(0, |synced| synced.highest_block)),
             repair: repair.map(|repair| repair.block_hash),
         };
-        transaction.put(JournalTable::States, MARK, &mark)
+        transaction.put(JournalTable::States, SYNC_STATE, &synced)
     }
 
-    /// Reverts what has left the chain, newest first. Returns the places of what is still in it.
+    /// Reverts events that left the chain, newest first. Returns the remaining logs' positions.
     fn revert_missing(
         &self,
         transaction: &mut Transaction<'_>,
@@ -153,7 +157,7 @@ impl EventLog {
                 known.insert(place);
                 continue;
             }
-            // An unproven reading may lack logs: that is no reason to doubt a final event.
+            // An unproven sync may lack logs, so it does not revert a final event.
             if !activity.is_proven
                 && (activity.first_block..=self.status().finalized_block).contains(&place.block)
             {
@@ -171,7 +175,8 @@ impl EventLog {
     }
 }
 
-/// A contract log in ids. Its index counts all logs of the block, also where the chain numbers them by receipt.
+/// A contract log's part of an event id. The index is per block, even where the chain numbers logs by
+/// receipt.
 pub(super) fn log_name(block_hash: Root, place: LogPlace) -> String {
     format!("{block_hash:#x}:{}", place.index)
 }
@@ -209,7 +214,7 @@ fn fact(place: LogPlace, entry: &Entry, operators_of: impl Fn(&Address) -> Vec<O
         }
         Action::ValidatorRefused(refused) => {
             let Refused { validator, owner, operators, reason } = *refused;
-            let (reason, because) = words_of(reason);
+            let (reason, because) = describe_refusal(reason);
             Fact::ValidatorRefused(Refusal { validator, reason, because, cluster: cluster(owner, operators) })
         }
         Action::ValidatorRemoved { validator, owner, operators } => {
@@ -231,8 +236,8 @@ fn fact(place: LogPlace, entry: &Entry, operators_of: impl Fn(&Address) -> Vec<O
     }
 }
 
-/// Its name in events, and what it means for the owner.
-const fn words_of(reason: RefusalReason) -> (&'static str, &'static str) {
+/// The reason's event name, and advice to the owner.
+const fn describe_refusal(reason: RefusalReason) -> (&'static str, &'static str) {
     match reason {
         RefusalReason::OtherOwner => (
             "other_owner",

@@ -1,4 +1,5 @@
-//! Events of duties, written in the same commit as their records. A record is written several times; the id keeps its event single.
+//! Duty events, written in the same commit as their records. A record is written several times; the id
+//! deduplicates its event.
 
 use std::sync::Arc;
 
@@ -13,18 +14,18 @@ use crate::facts::{Duty, Fact, MissedDuty, Proposal, WrongBlock};
 use crate::log::Transaction;
 use crate::{EventLog, EventsError};
 
-/// The warning of the ledger for an orphaned block.
+/// The ledger's warning for an orphaned block.
 const NOT_CANONICAL: &str = "not_canonical";
 
 /// Adds events to the commits of a [`journal::DutyLog`].
 pub struct DutyEvents {
     /// The log in the same journal.
     pub log: EventLog,
-    /// For the owners of validators.
+    /// Used to look up the owners.
     pub sets: watch::Receiver<Arc<ValidatorSet>>,
     /// The names of the warnings which say that a submitted duty did not reach the chain.
     pub lost: Vec<&'static str>,
-    /// A reason that is no miss: an observer that stops has only stopped looking.
+    /// A failure reason to ignore, such as an observer's shutdown.
     pub harmless: Option<&'static str>,
 }
 
@@ -42,13 +43,14 @@ impl Committer for DutyEvents {
     }
 }
 
-/// The `proposal.missed` that goes with a proposer's `duty.missed`. It is made from that, as an [`OpenProposal`] stores no other.
+/// Derives `proposal.missed` from a proposer's `duty.missed`, the only event that an [`OpenProposal`] stores.
 pub(super) fn missed_proposal(duty: Stored) -> Stored {
     let id = duty.id.replacen("duty-missed", "proposal-missed", 1);
     Stored { id, kind: "proposal.missed".to_owned(), ..duty }
 }
 
-/// A registration that was signed, and that no beacon node took. It is sent again, and the relay's state tells of the outage.
+/// Whether a signed builder registration failed at submission. It is retried, and the relay's state shows the
+/// outage.
 fn waits_for_relay(role: DutyRole, reason: &str) -> bool {
     role == DutyRole::ValidatorRegistration && reason.starts_with("submission_")
 }
@@ -78,7 +80,7 @@ impl DutyEvents {
             let id = self.log.id(format_args!("{}:{slot}:{committee_id}:{validator_index}", made.kind()));
             let event = Stored::new(id.clone(), &made)?;
             let (time, key) = (event.time, OpenProposal::key(&id));
-            // The block is older than its record, so it is settled when a block of this time is.
+            // The block is older than its record, so it is final once a block of this time is.
             if transaction.append(&Stored { final_at: Some(FinalAt::Time(time)), ..event })? {
                 let missed = self.missed(record, NOT_CANONICAL)?;
                 transaction.put(
@@ -102,7 +104,7 @@ impl DutyEvents {
         Ok(())
     }
 
-    /// Whatever the outcome: a block is refused while its duty runs, and found unpaid after it has ended.
+    /// Reports wrong blocks for any outcome: they are found both during and after the duty.
     fn report_faults(
         &self,
         transaction: &mut Transaction<'_>,
@@ -153,7 +155,7 @@ impl DutyEvents {
             validator_index: record.validator_index,
             owner: row.as_ref().map(|row| row.owner.into()),
             committee_id: record.committee_id,
-            // A duty that never began has not noted its committee.
+            // A duty that never began has no operator list.
             operators: row
                 .filter(|_| record.operators.is_empty())
                 .map_or_else(|| record.operators.clone(), |row| row.operators()),

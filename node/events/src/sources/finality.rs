@@ -1,4 +1,5 @@
-//! Events become final. A proposal stays open, across restarts, until it was looked up in the finalized chain.
+//! Events become final. A proposal stays open, across restarts, until it was looked up in the finalized
+//! chain.
 //!
 //! **Bound**: one row for each `proposal.made` in the log.
 
@@ -27,7 +28,7 @@ pub struct OpenProposal {
     pub(super) id: String,
     /// The time of its event.
     pub(super) time: u64,
-    /// What is reported if it was orphaned.
+    /// Event to report if it is orphaned.
     pub(super) missed: Stored,
 }
 
@@ -51,7 +52,7 @@ impl OpenProposal {
     fn close(self, transaction: &mut Transaction<'_>, verdict: Verdict) -> Result<bool, EventsError> {
         transaction.remove(JournalTable::States, &Self::key(&self.id));
         match verdict {
-            // The ledger may have judged it by a branch that lost.
+            // The ledger may have judged it on a reorged branch.
             Verdict::Canonical => {
                 transaction.set_reverted(&self.missed.id, true)?;
                 transaction.set_reverted(&missed_proposal(self.missed).id, true)?;
@@ -87,8 +88,8 @@ impl EventLog {
         Ok(open)
     }
 
-    /// Makes events final, but no proposal that lacks a verdict. The contract must have been reported up to `finalized`.
-    /// Returns the proposals that only now turned out to be lost.
+    /// Finalizes events, up to the first proposal without a verdict. Contract events must be reported up to
+    /// `finalized`. Returns the proposals newly found to be lost.
     ///
     /// # Errors
     /// The journal failed; the next call reports what this one could not.

@@ -1,4 +1,5 @@
-//! Slots in which the node recorded no duties. The last vote is stored with the duty records, so it costs no commit of its own.
+//! Reports slots without duty records. The last duty is stored with the duty records, so it needs no commit
+//! of its own.
 
 use std::collections::BTreeMap;
 use std::time::SystemTime;
@@ -13,7 +14,7 @@ use crate::log::Transaction;
 use crate::{EventLog, EventsError};
 
 const LAST_VOTE: &[u8] = b"last-vote";
-/// The reason with which a start ends the duties that the run before left open.
+/// Failure reason set at startup on duties that the previous run left open.
 const NODE_STOPPED: &str = "node_stopped";
 
 #[derive(Serialize, Deserialize)]
@@ -24,7 +25,8 @@ struct LastVote {
 }
 
 impl EventLog {
-    /// Reports the slots between the last vote and those in `records`, if the node restarted or skipped an epoch in between.
+    /// Reports the gap between the last attester or sync duty and `records`, if the node restarted or skipped
+    /// an epoch.
     pub(super) fn report_interruption(
         &self,
         transaction: &mut Transaction<'_>,
@@ -41,7 +43,7 @@ impl EventLog {
             records.iter().copied().filter(is_new_vote).map(|vote| (vote.slot, vote)).collect();
         let (run, mut last) = (self.opened(), last);
         for (slot, vote) in votes {
-            // Every active validator votes in every epoch.
+            // Every active validator attests each epoch.
             if let Some(last) = &last
                 && last.slot.next() < slot
                 && (last.run != run || last.epoch.saturating_add(1) < vote.epoch)

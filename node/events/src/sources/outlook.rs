@@ -1,7 +1,9 @@
-//! Clusters that will soon pay more: for an effective balance that the oracles have not reported yet, or for a declared fee.
+//! Clusters that will soon pay more: for an effective balance that the oracles have not reported yet, or for
+//! a declared fee.
 //!
-//! Anybody can top up a validator, and compounding ones grow by themselves, so a balance is reported in steps of [`STEP_PERCENT`]. An id names the
-//! figure and the day: beacon nodes that differ for a while cause no repeats.
+//! Anybody can top up a validator, and compounding ones grow by themselves, so a balance is reported in steps
+//! of [`STEP_PERCENT`]. Ids contain the amount and the day, so beacon nodes that briefly differ cause no
+//! repeats.
 
 use std::collections::BTreeMap;
 
@@ -16,24 +18,25 @@ use crate::{EventLog, EventsError};
 /// A balance is reported when it exceeds the contract's and the last reported one by more than this.
 const STEP_PERCENT: u64 = 5;
 
-/// What a cluster pays now, and what it will. Runways are whole days, balances ETH; what is not known is `None`.
+/// A cluster's current and future cost. Runways are in whole days, balances in ETH; unknown values are
+/// `None`.
 #[derive(Debug, Clone, Default)]
 pub struct ClusterOutlook {
     /// Its owner.
     pub owner: Address,
     /// Its operators.
     pub operators: Vec<OperatorId>,
-    /// What the contract charges for.
+    /// ETH the contract charges for.
     pub effective_balance: Option<u64>,
-    /// What the beacon chain will have.
+    /// ETH once the queues are cleared.
     pub expected_effective_balance: Option<u64>,
-    /// By the former.
+    /// Runway today.
     pub contract_runway_days: Option<u64>,
     /// By the larger of the two.
     pub runway_days: Option<u64>,
     /// The higher fees that its operators have declared.
     pub raises: Vec<FeeRaise>,
-    /// With those too.
+    /// With `raises`.
     pub runway_days_at_declared_fees: Option<u64>,
 }
 
@@ -70,19 +73,19 @@ impl ClusterOutlook {
         })
     }
 
-    /// The event of a balance that is news, with its part of the id.
+    /// The event and id suffix for a balance rise, if reportable.
     fn new_balance(&self, reported: &mut Reported) -> Option<(String, Fact)> {
         let (charged, expected) = self.effective_balance.zip(self.expected_effective_balance)?;
         reported.ether = reported.ether.min(expected);
         let days = self.runway_days.filter(|days| Some(*days) < self.contract_runway_days)?;
-        let mark = charged.max(reported.ether).saturating_mul(100 + STEP_PERCENT);
-        (expected.saturating_mul(100) > mark).then(|| {
+        let threshold = charged.max(reported.ether).saturating_mul(100 + STEP_PERCENT);
+        (expected.saturating_mul(100) > threshold).then(|| {
             reported.ether = expected;
             (expected.to_string(), self.fact(None, days))
         })
     }
 
-    /// The same of declared fees.
+    /// Events for new fee raises.
     fn new_raises(&self, reported: &mut Reported) -> Vec<(String, Fact)> {
         let Some(days) = self.runway_days_at_declared_fees else { return Vec::new() };
         let is_news = |raise: &&FeeRaise| {

@@ -1,9 +1,9 @@
 //! Events of the node's readiness, and of outages of the journal.
 //!
-//! The log lives in the journal, so nobody can be told of an outage while it lasts. What happens meanwhile waits in memory, and is
-//! written with its own time when the journal takes writes again.
+//! The log is in the journal, so an outage cannot be reported while it lasts. Changes are queued in memory,
+//! and written with their own time when the journal is writable again.
 //!
-//! **Bound**: [`WAITING`] changes wait; the oldest leave, and a `log.gap` counts them.
+//! **Bound**: [`MAX_QUEUED`] changes are queued; the oldest drop out, counted by a `log.gap`.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -17,31 +17,31 @@ use crate::event::{Stored, rfc3339};
 use crate::facts::{Fact, Gap, Outage, Readiness};
 use crate::{EventLog, EventsError};
 
-/// Changes of readiness that wait for the journal.
-const WAITING: usize = 256;
+/// Most readiness changes queued in memory.
+const MAX_QUEUED: usize = 256;
 
-/// Reports the node's readiness, across outages of the journal. Clones share what waits.
+/// Reports the node's readiness, across journal outages. Clones share the queue.
 #[derive(Clone, Default)]
-pub struct ReadinessEvents(Arc<Mutex<Unwritten>>);
+pub struct ReadinessEvents(Arc<Mutex<PendingEvents>>);
 
 #[derive(Default)]
-struct Unwritten {
-    /// Since when the journal takes no writes, in Unix milliseconds, and why.
+struct PendingEvents {
+    /// Start of the journal outage, in Unix milliseconds, and its cause.
     outage: Option<(u64, String)>,
-    /// The oldest first. Neighbours differ in whether the node is ready.
-    changes: VecDeque<Seen>,
+    /// Readiness changes, oldest first; ready and not ready alternate.
+    changes: VecDeque<ReadinessChange>,
     left_out: u64,
 }
 
 /// The node's readiness at a time.
-struct Seen {
+struct ReadinessChange {
     /// Unix milliseconds.
     at: u64,
     operator: Option<OperatorId>,
     obstacles: Vec<Cause>,
 }
 
-impl Seen {
+impl ReadinessChange {
     fn new(at: u64, operator: Option<OperatorId>, health: &Report) -> Self {
         Self { at, operator, obstacles: health.obstacles().cloned().collect() }
     }
@@ -60,7 +60,7 @@ impl ReadinessEvents {
         failure: Option<String>,
     ) -> Result<(), EventsError> {
         let (mut unwritten, now) = (self.0.lock(), unix_millis());
-        unwritten.add(Seen::new(now, operator, health));
+        unwritten.add(ReadinessChange::new(now, operator, health));
         if let Some(because) = failure {
             unwritten.outage.get_or_insert((now, because));
         }
@@ -72,19 +72,19 @@ impl ReadinessEvents {
     }
 }
 
-impl Unwritten {
-    fn add(&mut self, seen: Seen) {
+impl PendingEvents {
+    fn add(&mut self, seen: ReadinessChange) {
         if self.changes.back().is_some_and(|last| last.obstacles.is_empty() == seen.obstacles.is_empty()) {
             return;
         }
-        if self.changes.len() == WAITING {
+        if self.changes.len() == MAX_QUEUED {
             self.changes.pop_front();
             self.left_out = self.left_out.saturating_add(1);
         }
         self.changes.push_back(seen);
     }
 
-    /// Writes what waits, and forgets each part when it is written.
+    /// Writes the queued events, dropping each once it is written.
     fn write(&mut self, log: &EventLog, operator: Option<OperatorId>) -> Result<(), EventsError> {
         if let Some((since, because)) = &self.outage {
             let (from, to) = (rfc3339(since / 1000), rfc3339(unix_seconds()));
@@ -101,7 +101,7 @@ impl Unwritten {
             self.left_out = 0;
         }
         while let Some(seen) = self.changes.front() {
-            log.report_seen(seen)?;
+            log.report_change(seen)?;
             self.changes.pop_front();
         }
         Ok(())
@@ -109,23 +109,23 @@ impl Unwritten {
 }
 
 impl EventLog {
-    /// Reports a change of the node's readiness, and keeps nothing if that fails; [`ReadinessEvents`] does.
+    /// Reports a readiness change. Unlike [`ReadinessEvents`], it queues nothing on failure.
     #[cfg(test)]
     pub(crate) fn report_readiness(
         &self,
         operator: Option<OperatorId>,
         health: &Report,
     ) -> Result<(), EventsError> {
-        self.report_seen(&Seen::new(unix_millis(), operator, health))
+        self.report_change(&ReadinessChange::new(unix_millis(), operator, health))
     }
 
-    fn report_seen(&self, seen: &Seen) -> Result<(), EventsError> {
+    fn report_change(&self, seen: &ReadinessChange) -> Result<(), EventsError> {
         type Reported = (Option<bool>, Option<OperatorId>);
         self.update_states(
             "node",
             [("ready", seen)],
             |transaction, _, seen, (was_ready, known): &mut Reported| {
-                // A node that starts has not opened its registry yet.
+                // At startup the operator id is not known yet.
                 *known = seen.operator.or(*known);
                 let is_ready = seen.obstacles.is_empty();
                 if was_ready.replace(is_ready) != Some(is_ready) {
@@ -134,7 +134,8 @@ impl EventLog {
                         seen.obstacles.iter().map(|one| (one.sentence.clone(), one.code.name())).unzip();
                     let fact = fact(Readiness { operator: *known, because, not_ready_codes });
                     let id = self.id(format_args!("{}:{}:{}", fact.kind(), self.name(), seen.at));
-                    transaction.append_again(Stored { time: seen.at / 1000, ..Stored::new(id, &fact)? })?;
+                    transaction
+                        .append_repeatable(Stored { time: seen.at / 1000, ..Stored::new(id, &fact)? })?;
                 }
                 Ok(())
             },
@@ -197,12 +198,12 @@ mod tests {
     #[test]
     fn changes_beyond_the_bound_are_counted() {
         let (events, journal) = (ReadinessEvents::default(), Journal::new());
-        for number in 0..WAITING + 2 {
-            events.0.lock().add(Seen::new(0, None, &obstacles(number % 2 == 1)));
+        for number in 0..MAX_QUEUED + 2 {
+            events.0.lock().add(ReadinessChange::new(0, None, &obstacles(number % 2 == 1)));
         }
         events.report(&journal.log, None, &obstacles(true), None).unwrap();
         let all = journal.all();
-        assert_eq!((all.len(), &all[0].data["left_out"]), (WAITING + 1, &2.into()));
-        assert_eq!(all[WAITING].kind, "node.ready");
+        assert_eq!((all.len(), &all[0].data["left_out"]), (MAX_QUEUED + 1, &2.into()));
+        assert_eq!(all[MAX_QUEUED].kind, "node.ready");
     }
 }

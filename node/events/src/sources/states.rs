@@ -1,4 +1,4 @@
-//! Events that are changes of a state: the state that was reported last is stored, and compared with the present one.
+//! Events for state changes: the last reported state is stored, and compared with the current one.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -14,7 +14,7 @@ use crate::facts::{Fact, Fork, LowRunway};
 use crate::log::Transaction;
 use crate::{EventLog, EventsError};
 
-/// Runways that are reported, in days.
+/// Low runway thresholds, in days.
 const LOW_RUNWAYS: [u64; 3] = [1, 7, 30];
 const DAY_MILLIS: u64 = 24 * 3600 * 1000;
 
@@ -36,13 +36,13 @@ pub struct ScheduledFork {
     pub name: String,
     /// Its first epoch.
     pub epoch: Epoch,
-    /// When that begins, in Unix seconds.
+    /// Its start time, in Unix seconds.
     pub begins_at: u64,
     /// Why this node cannot follow it.
     pub problem: Option<String>,
 }
 
-/// A cluster in ids and keys.
+/// A cluster's name in ids.
 pub(super) fn cluster_name(owner: Address, operators: &[OperatorId]) -> String {
     format!("{owner:#x}:{}", CommitteeId::of(operators))
 }
@@ -53,7 +53,8 @@ pub(super) fn today() -> u64 {
 }
 
 impl EventLog {
-    /// Lets `update` change the stored state of each of the `present` things of one kind, and forgets all others: that bounds the table.
+    /// Calls `update` on the stored state of each `present` item of this `kind`, and deletes the other
+    /// states, which bounds the table.
     pub(super) fn update_states<T, S: Serialize + DeserializeOwned + Default + Clone + PartialEq>(
         &self,
         kind: &str,

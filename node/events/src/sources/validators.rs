@@ -1,7 +1,8 @@
 //! Events of this operator's validators: ready, share unusable, exiting, exited, slashed.
 //!
-//! Their ids name the contract log that last assigned or reactivated the validator. So all operators agree on them, and a validator that was removed and
-//! registered again while the node was off is reported again. Ready and share unusable become final with that log, and are reverted with it.
+//! Their ids name the contract log that last assigned or reactivated the validator. So all operators agree on
+//! them, and a validator that was removed and registered again while the node was off is reported again.
+//! Ready and share unusable become final with that log, and are reverted with it.
 
 use std::collections::HashMap;
 
@@ -18,7 +19,7 @@ use crate::{EventLog, EventsError};
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ValidatorState {
-    /// Not active yet, liquidated, or not known at the moment: the reported state stands.
+    /// Not active yet, liquidated, or currently unknown: nothing is reported.
     #[default]
     Idle,
     /// Active, and its share can sign.
@@ -50,7 +51,7 @@ pub struct OwnValidator {
     pub operators: Vec<OperatorId>,
     /// Its state.
     pub state: ValidatorState,
-    /// The cause, for people.
+    /// The cause, as text.
     pub because: String,
     /// The beacon chain has slashed it, whatever its state is.
     pub slashed: bool,
@@ -67,14 +68,15 @@ impl OwnValidator {
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
 struct Reported {
     state: ValidatorState,
-    /// The contract log that gave it duties, if the registry still had it.
+    /// The contract log that gave it duties, if still in the registry.
     origin: Option<String>,
     /// The block at which the validator was first seen.
     seen_at: u64,
 }
 
 impl EventLog {
-    /// Reports each slashing once. It stands apart from the states: a validator that is liquidated or has left can be slashed too.
+    /// Reports each slashing once, apart from the states: a liquidated or exited validator can be slashed
+    /// too.
     fn report_slashings(&self, validators: &[OwnValidator]) -> Result<(), EventsError> {
         let named = validators.iter().map(|one| (one.key, one));
         self.update_states("slashed", named, |transaction, key, one, is_reported: &mut bool| {
@@ -110,7 +112,7 @@ impl EventLog {
         let named = validators.iter().map(|one| (one.key, one));
         self.update_states("validator", named, |transaction, key, one, reported: &mut Reported| {
             let origin = assigned.get(&one.key).max(reactivated.get(&(&one.owner, &one.operators)));
-            // An old log that only a second reading found is no new assignment.
+            // An old log found only by a resync is not a new assignment.
             let origin =
                 origin.filter(|(place, _)| reported.origin.is_some() || place.block > reported.seen_at);
             let origin = origin.map(|(place, hash)| log_name(*hash, *place));
@@ -140,7 +142,7 @@ impl EventLog {
             }
             let cause = reported.origin.as_ref().filter(|_| !one.state.is_exit());
             let cause = cause.map(|origin| transaction.find(&self.id(origin))).transpose()?.flatten();
-            // The validators were read before the reorganisation.
+            // The validators were read before the reorg.
             if cause.as_ref().is_some_and(|cause| cause.is_void) {
                 return Ok(());
             }
@@ -150,12 +152,13 @@ impl EventLog {
                 cause: cause.map(|cause| cause.id),
                 ..Stored::new(self.id(format_args!("{}:{name}", fact.kind())), &fact)?
             };
-            // A validator that the registry had lost for a while starts as idle again, and must not get a second id.
+            // A validator that the registry had lost for a while starts as idle again, and must not get a
+            // second id.
             let is_first = std::mem::replace(&mut reported.state, one.state) == ValidatorState::Idle;
             if is_first || one.state.is_exit() {
                 transaction.append(&event).map(drop)
             } else {
-                transaction.append_again(event).map(drop)
+                transaction.append_repeatable(event).map(drop)
             }
         })
     }

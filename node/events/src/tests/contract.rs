@@ -6,7 +6,8 @@ use types::{Address, OperatorId, PublicKeyBytes, Root};
 
 use super::*;
 
-/// A registry that has read up to block 100, with one registration of one validator in each of these blocks: number and hash.
+/// A registry that has read up to block 100, with one registration of one validator in each of these blocks:
+/// number and hash.
 pub(super) fn activity(blocks: &[(u64, u8)]) -> Activity {
     let entry = |&(block, hash): &(u64, u8)| {
         let operators = [1, 2, 3, 4].map(OperatorId).into();

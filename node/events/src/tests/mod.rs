@@ -20,12 +20,12 @@ use crate::facts::{Fact, Test};
 use crate::{Event, EventLog, Filter, FilterText, Retention, Start};
 
 const EVERYTHING: Retention = Retention { age: Duration::MAX, bytes: u64::MAX };
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 
 pub(crate) struct Journal {
     pub log: EventLog,
     db: Arc<JournalDb>,
-    folder: TempDir,
+    dir: TempDir,
 }
 
 impl Journal {
@@ -42,17 +42,17 @@ impl Journal {
         Self::open(tempfile::tempdir().unwrap(), retention, |_| ())
     }
 
-    fn open(folder: TempDir, retention: Retention, prepare: fn(&mut JournalDb)) -> Self {
+    fn open(dir: TempDir, retention: Retention, prepare: fn(&mut JournalDb)) -> Self {
         let rules = NetworkRules::from_toml(include_str!("../../../types/samples/local.toml")).unwrap();
-        let mut db = JournalDb::open(folder.path()).unwrap();
+        let mut db = JournalDb::open(dir.path()).unwrap();
         prepare(&mut db);
         let db = Arc::new(db);
-        Self { log: EventLog::open(Arc::clone(&db), &rules, retention).unwrap(), db, folder }
+        Self { log: EventLog::open(Arc::clone(&db), &rules, retention).unwrap(), db, dir }
     }
 
     fn restarted(self) -> Self {
         drop((self.log, self.db));
-        Self::open(self.folder, EVERYTHING, |_| ())
+        Self::open(self.dir, EVERYTHING, |_| ())
     }
 
     pub(crate) fn append(&self, count: u64) {
@@ -105,7 +105,7 @@ fn install_tls() {
 async fn while_delivering(deliveries: &Deliveries, test: impl Future<Output = ()>) {
     tokio::select! {
         () = deliveries.run() => panic!("delivery ended"),
-        done = tokio::time::timeout(PATIENCE, test) => assert!(done.is_ok(), "still {:?}", deliveries.status()),
+        done = tokio::time::timeout(TIMEOUT, test) => assert!(done.is_ok(), "still {:?}", deliveries.status()),
     }
 }
 

@@ -12,7 +12,7 @@ use crate::delivery::{Nats, NatsLogin};
 const TOKEN: &str = "a-token-for-tests";
 
 struct Server {
-    folder: TempDir,
+    dir: TempDir,
     port: u16,
 }
 
@@ -20,7 +20,7 @@ impl Server {
     fn new() -> Self {
         install_tls();
         let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
-        Self { folder: tempfile::tempdir().unwrap(), port }
+        Self { dir: tempfile::tempdir().unwrap(), port }
     }
 
     fn url(&self) -> String {
@@ -36,14 +36,14 @@ impl Server {
         command.env("PATH", format!("{}:/usr/sbin", std::env::var("PATH").unwrap()));
         command
             .args(["-js", "-a", "127.0.0.1", "-p", &self.port.to_string(), "-sd"])
-            .arg(self.folder.path())
+            .arg(self.dir.path())
             .args(options.split(' '))
-            .current_dir(&self.folder);
+            .current_dir(&self.dir);
         command.stderr(Stdio::null()).kill_on_drop(true).spawn().expect("nats-server: run scripts/setup")
     }
 
     fn start_from(&self, configuration: &str) -> Child {
-        std::fs::write(self.folder.path().join("nats.conf"), configuration).unwrap();
+        std::fs::write(self.dir.path().join("nats.conf"), configuration).unwrap();
         self.start_with("-c nats.conf")
     }
 
@@ -59,7 +59,7 @@ impl Server {
              -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE"
         );
         let done =
-            std::process::Command::new("openssl").args(options.split(' ')).current_dir(&self.folder).output();
+            std::process::Command::new("openssl").args(options.split(' ')).current_dir(&self.dir).output();
         assert!(done.expect("openssl: run scripts/setup").status.success());
     }
 
@@ -77,7 +77,7 @@ impl Server {
     async fn context(&self) -> Context {
         let options = async_nats::ConnectOptions::with_token(TOKEN.into()).retry_on_initial_connect();
         let mut context = jetstream::new(options.connect(self.url()).await.unwrap());
-        context.set_timeout(PATIENCE);
+        context.set_timeout(TIMEOUT);
         context
     }
 
@@ -205,7 +205,7 @@ async fn tls_and_a_password_admit_only_the_right_server_and_user() {
     );
     let target = |to: &Server, password: &str, authority: Option<&str>| {
         let login = Some(NatsLogin::Password("me".into(), password.to_owned().into()));
-        let ca_file = authority.map(|file| server.folder.path().join(file));
+        let ca_file = authority.map(|file| server.dir.path().join(file));
         Target::Nats(Nats { login, ca_file, ..to.nats() })
     };
     journal.append(3);

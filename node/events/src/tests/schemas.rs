@@ -1,4 +1,5 @@
-//! The types that are rare on a local network, against their published schemas. The judge is Ajv; `scripts/setup` installs it.
+//! The types that are rare on a local network, against their published schemas. The judge is Ajv;
+//! `scripts/setup` installs it.
 
 use std::collections::BTreeSet;
 

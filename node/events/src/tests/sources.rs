@@ -287,7 +287,8 @@ fn committee(operators: Vec<OperatorId>, health: health::committee::Health) -> C
     Committee { id: COMMITTEE, operators, owners: Vec::new(), validators: 1, is_acknowledged: false, health }
 }
 
-/// Reports operator 1's verdict in `slot`, when operators 2, 3 and 4 were last heard about these slots (0: never).
+/// Reports operator 1's verdict in `slot`, when operators 2, 3 and 4 were last heard about these slots (0:
+/// never).
 fn judged(journal: &Journal, slot: u64, heard: [u64; 3], evidence: Evidence) {
     let operators = [1, 2, 3, 4].map(OperatorId).to_vec();
     let others = || operators[1..].iter().copied().zip(heard.map(Slot)).filter(|(_, slot)| *slot > Slot(0));

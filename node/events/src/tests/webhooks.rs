@@ -47,7 +47,7 @@ impl Receiver {
 
     fn reached(&self, host: &str, allowed: &[String]) -> Result<Target, crate::Invalid> {
         let url = format!("http://{host}:{}/token", self.port).parse().unwrap();
-        Webhook::new(url, vec![key()], AddressPolicy::allowing(allowed)?, PATIENCE).map(Target::Webhook)
+        Webhook::new(url, vec![key()], AddressPolicy::allowing(allowed)?, TIMEOUT).map(Target::Webhook)
     }
 
     fn target(&self) -> Target {
@@ -75,7 +75,7 @@ async fn scripted<A: IntoResponse + 'static>(
     };
     tokio::spawn(axum::serve(listener, axum::Router::new().fallback(answer)).into_future());
     let policy = AddressPolicy::allowing(&["127.0.0.1".into()]).unwrap();
-    (move || Webhook::new(url.parse().unwrap(), vec![key()], policy.clone(), PATIENCE).unwrap(), types)
+    (move || Webhook::new(url.parse().unwrap(), vec![key()], policy.clone(), TIMEOUT).unwrap(), types)
 }
 
 #[tokio::test]
@@ -122,17 +122,17 @@ async fn a_broken_receiver_loses_nothing_and_an_event_that_it_objects_to_holds_u
 
 #[tokio::test]
 async fn crashes_and_refusals_do_not_use_up_each_others_attempts() {
-    for (patience, statuses) in [(Duration::MAX, [500, 400, 200]), (Duration::ZERO, [400, 500, 200])] {
+    for (retry_for, statuses) in [(Duration::MAX, [500, 400, 200]), (Duration::ZERO, [400, 500, 200])] {
         let statuses = Arc::new(Mutex::new(statuses.into_iter()));
         let answer = move |_: &str| StatusCode::from_u16(statuses.lock().unwrap().next().unwrap()).unwrap();
         let ((webhook, _), journal) = (scripted(answer).await, Journal::new());
         journal.append(1);
         let target = Target::Webhook(webhook().with_content_type(Some(ContentType::Json)));
         let mut all = subscribers([("one", target)]);
-        all[0].patience = patience;
+        all[0].patience = retry_for;
         let deliveries = Deliveries::open(journal.log.clone(), all).unwrap();
         while_delivering(&deliveries, until(&deliveries, |all| all[0].backlog == 0)).await;
-        assert_eq!(deliveries.status().subscribers[0].dead_letters, 0, "{patience:?}");
+        assert_eq!(deliveries.status().subscribers[0].dead_letters, 0, "{retry_for:?}");
     }
 }
 
@@ -278,7 +278,7 @@ async fn a_foreign_start_begins_with_the_oldest_event() {
         start,
         attempts: 1,
         patience: Duration::ZERO,
-        retry: PATIENCE,
+        retry: TIMEOUT,
         target,
     };
     assert_eq!(Deliveries::open(journal.log, vec![one]).unwrap().status().subscribers[0].backlog, 2);
