@@ -1,4 +1,4 @@
-//! The background proof of the registry's history, as the status tells it.
+//! The status of the background audit of the registry's history.
 
 use std::fmt;
 
@@ -9,7 +9,8 @@ use serde::{Deserialize, Serialize};
 /// The background reading that proves the registry's history after a first start, or audits a checkpoint.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Audit {
-    /// `running`; `unpaced` (duties wait for it, or it has found a hole); `off`; `unasked` (it needs a hosted client); or `no_history` (no client has the old blocks).
+    /// `running`; `unpaced` (duties wait for it, or it has found a hole); `off`; `unasked` (it needs a hosted
+    /// client); or `no_history` (no client has the old blocks).
     pub state: String,
     /// Its pace; null if it has none.
     pub requests_per_s: Option<u32>,
@@ -22,7 +23,7 @@ pub struct Audit {
 }
 
 impl Audit {
-    /// Whether it reads, or would.
+    /// Whether the audit runs.
     #[must_use]
     pub fn is_running(&self) -> bool {
         matches!(self.state.as_str(), "running" | "unpaced")
@@ -39,9 +40,14 @@ impl fmt::Display for Audit {
             _ => "runs in the background",
         })?;
         let Some((requests, bytes)) = self.requests.zip(self.bytes) else { return Ok(()) };
-        let (requests, megabytes) = (rounded(requests), rounded(bytes.div_ceil(1_000_000)));
+        let (requests, megabytes) = (round_up(requests), round_up(bytes.div_ceil(1_000_000)));
         let (size, unit) = if megabytes < 10_000 { (megabytes, "MB") } else { (megabytes / 1_000, "GB") };
-        write!(f, "; it takes up to about {} requests and {} {unit}", grouped(requests), grouped(size))?;
+        write!(
+            f,
+            "; it takes up to about {} requests and {} {unit}",
+            with_commas(requests),
+            with_commas(size)
+        )?;
         let Some((seconds, pace)) = self.seconds.zip(self.requests_per_s) else { return Ok(()) };
         let time = match seconds {
             ..7_200 => plural(seconds.div_ceil(60), "minute"),
@@ -52,17 +58,17 @@ impl fmt::Display for Audit {
     }
 }
 
-/// Up to two digits: a sample gives no more.
-fn rounded(number: u64) -> u64 {
+/// Rounds up to two significant digits.
+fn round_up(number: u64) -> u64 {
     let step = 10_u64.pow(number.max(1).ilog10().saturating_sub(1));
     number.div_ceil(step).saturating_mul(step)
 }
 
-fn grouped(number: u64) -> String {
+fn with_commas(number: u64) -> String {
     if number < 1_000 {
         number.to_string()
     } else {
-        format!("{},{:03}", grouped(number / 1_000), number % 1_000)
+        format!("{},{:03}", with_commas(number / 1_000), number % 1_000)
     }
 }
 

@@ -1,6 +1,5 @@
-//! `GET /v1/checkpoints`, and how a checkpoint is fetched from nodes, web servers and files.
-//!
-//! All sources are asked what they have, one checkpoint is chosen by its digest or by their agreement, and only that one is downloaded.
+//! All sources are queried, one checkpoint is chosen by its digest or by their agreement, and only that one
+//! is downloaded.
 
 mod choice;
 mod fetch;

@@ -1,6 +1,7 @@
-//! The client of a node's HTTP API, and the answers that it shares with the server.
+//! The client of a node's HTTP API, and the response types that it shares with the server.
 //!
-//! The node may be a stranger's and of another version: answers are bounded, and a field that was added later needs a default.
+//! The node may be untrusted or of another version: responses are bounded, and a field added later needs a
+//! default.
 
 mod audit;
 pub mod checkpoints;
@@ -26,13 +27,13 @@ pub use status::*;
 use types::text::printable;
 use url::Url;
 
-/// How long a node may take to answer one question.
+/// Timeout for one request to the node.
 const TIMEOUT: Duration = Duration::from_secs(10);
-/// Characters of a refusal that are repeated.
+/// Most characters quoted from an error body.
 const MAX_REFUSAL: usize = 1_000;
 const MAX_REDIRECTS: usize = 10;
 
-/// Why a node gave no answer that can be used. `node` is its address without secrets.
+/// Why a request to a node failed. `node` is its address without secrets.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages say what the fields are")]
 pub enum Error {
@@ -47,13 +48,13 @@ pub enum Error {
 }
 
 impl Error {
-    /// Whether the same question may be answered later.
+    /// Whether a retry of the request may succeed.
     pub fn is_transient(&self) -> bool {
         matches!(self, Self::Unreachable { .. })
             || matches!(self, Self::Refused { code, .. } if matches!(code.as_u16(), 429 | 502..=504))
     }
 
-    /// Whether somebody answers there, and the token or TLS stands in the way.
+    /// Whether the server is reachable, but the token or TLS is the problem.
     pub fn is_about_access(&self) -> bool {
         match self {
             Self::Refused { code, why, .. } => *code == StatusCode::UNAUTHORIZED || why.contains("HTTPS"),
@@ -63,10 +64,10 @@ impl Error {
     }
 }
 
-/// Reads the address of a node's HTTP API.
+/// Parses the URL of a node's HTTP API.
 ///
 /// # Errors
-/// It is no HTTP address.
+/// It is not an HTTP URL.
 pub fn parse_url(text: &str) -> Result<Url, &'static str> {
     Url::parse(&common::urls::only(text)?)
         .ok()
@@ -74,15 +75,15 @@ pub fn parse_url(text: &str) -> Result<Url, &'static str> {
         .ok_or("expected http://HOST:PORT")
 }
 
-/// The address with a node's token as its login, for whatever takes only an address.
+/// Adds a node's token to a URL as basic auth, for tools that take only a URL.
 #[must_use]
 pub fn with_login(mut url: Url, token: &str) -> Url {
-    // Only an address without a host takes no login. The setter escapes everything but the escape itself.
+    // Fails only for a URL without a host. The setter escapes everything but `%`.
     let _no_host = url.set_username("capstan").and(url.set_password(Some(&token.replace('%', "%25"))));
     url
 }
 
-/// The way to one node.
+/// A node API client.
 #[derive(Debug, Clone)]
 pub struct Client {
     /// Its address.
@@ -90,7 +91,7 @@ pub struct Client {
     http: reqwest::Client,
     max_answer: usize,
     bearer: Option<HeaderValue>,
-    /// What to do if the node asks for a token.
+    /// Advice to show on a 401 response.
     advice: Option<String>,
 }
 
@@ -100,7 +101,7 @@ struct Refusal {
 }
 
 impl Client {
-    /// A client that reads answers of up to `max_answer` bytes. Nothing is sent yet.
+    /// Creates a client for responses of up to `max_answer` bytes. Sends nothing.
     ///
     /// # Errors
     /// No HTTP client can be made.
@@ -108,7 +109,7 @@ impl Client {
         Self::with(url, max_answer, http::client())
     }
 
-    /// The same for a node of one's own, which may stand behind a proxy that redirects.
+    /// Like `new`, but follows redirects, for one's own node behind a proxy.
     ///
     /// # Errors
     /// As [`Self::new`].
@@ -116,7 +117,7 @@ impl Client {
         Self::with(url, max_answer, http::client().map(|http| http.redirect(Policy::default())))
     }
 
-    /// The same with the node's token, which no redirect takes to another server.
+    /// Like `new`, with the node's token. Follows only same-origin redirects.
     ///
     /// # Errors
     /// As [`Self::new`].
@@ -144,7 +145,7 @@ impl Client {
         Ok(Self { bearer: token.and_then(bearer), ..Self::with(url, max_answer, http)? })
     }
 
-    /// Says this in place of the node's words if it answers 401.
+    /// Sets the error text to show when the node returns 401.
     #[must_use]
     pub fn if_unauthorized(self, advice: String) -> Self {
         Self { advice: Some(advice), ..self }
@@ -166,7 +167,7 @@ impl Client {
         self.send(Method::GET, path, |request| request).await
     }
 
-    /// The same with any method, and with what `complete` adds to the request.
+    /// Sends a request with any method; `complete` can add to the request.
     ///
     /// # Errors
     /// [`Error`]
@@ -196,7 +197,7 @@ impl Client {
             self.bearer.iter().flat_map(HeaderValue::to_str).for_each(|value| secrets.add_header(value));
             let advice = self.advice.clone().filter(|_| code == StatusCode::UNAUTHORIZED);
             let mut why = advice.unwrap_or_else(|| secrets.hide(&printable(&why, "", MAX_REFUSAL)));
-            // Commit-Boost has the address in this form. It is not cut off, since it may be a proxy's prefix.
+            // Commit-Boost's URLs end in `/v1`. It is not stripped, since it may be a proxy's prefix.
             if code == StatusCode::NOT_FOUND
                 && self.url.expose().path().trim_end_matches('/').ends_with("/v1")
             {
@@ -208,7 +209,7 @@ impl Client {
     }
 }
 
-/// `None` for a text that is no node's token.
+/// `None` if not valid in an HTTP header.
 fn bearer(token: &str) -> Option<HeaderValue> {
     let mut value = HeaderValue::try_from(format!("Bearer {token}")).ok()?;
     value.set_sensitive(true);

@@ -84,7 +84,8 @@ pub struct Operator {
     pub owner: String,
     /// The operator's validators in clusters that are not liquidated.
     pub validators: usize,
-    /// The fee per validator and block: a decimal string, in wei or the token's smallest unit. Null until fetched.
+    /// The fee per validator and block: a decimal string, in wei or the token's smallest unit. Null until
+    /// fetched.
     pub fee: Option<String>,
     /// The fee's currency, `ETH` or `SSV`.
     pub asset: Option<String>,
@@ -92,7 +93,8 @@ pub struct Operator {
     pub is_private: Option<bool>,
     /// The block at which fee and privacy were read.
     pub block: Option<u64>,
-    /// The latest slot with a message from the operator. A node sees only its own subnets, and an operator without duties sends nothing.
+    /// The latest slot with a message from the operator. A node sees only its own subnets, and an operator
+    /// without duties sends nothing.
     pub last_heard_slot: Option<u64>,
     /// The operator's duties in this node's committees in the last 64 slots.
     pub duties: u64,

@@ -1,4 +1,5 @@
-//! `GET /v1/stakes`: what the beacon chain holds for a key, now and once its queues are through. Amounts are in gwei.
+//! `GET /v1/stakes`: a key's stake on the beacon chain, now and once the queues are processed. Amounts are in
+//! gwei.
 
 use std::collections::BTreeSet;
 
@@ -8,14 +9,14 @@ use types::{PublicKeyBytes, Root};
 
 /// Gwei in an ether.
 pub const GWEI_PER_ETHER: u64 = 1_000_000_000;
-/// The ether that activate a validator, and the least that the registry charges one for.
+/// ETH needed to activate a validator, and the least that the contract charges for.
 pub const MIN_ETHER: u64 = 32;
-/// The most ether that any validator stakes.
+/// Maximum effective balance, in ETH.
 pub const MAX_ETHER: u64 = 2048;
-/// The first byte of withdrawal credentials that compound.
+/// First byte of compounding withdrawal credentials.
 pub const COMPOUNDING: u8 = 2;
 
-/// The most ether that these withdrawal credentials stake.
+/// Effective balance cap, in ETH, for these credentials.
 #[must_use]
 pub const fn max_ether(credentials: &Root) -> u64 {
     if credentials.0[0] == COMPOUNDING { MAX_ETHER } else { MIN_ETHER }
@@ -77,7 +78,7 @@ pub struct QueuedDeposit {
 }
 
 impl StakedValidator {
-    /// Whether its duties are over.
+    /// Whether it has exited.
     #[must_use]
     pub fn has_exited(&self) -> bool {
         self.status.starts_with("exited") || self.status.starts_with("withdrawal")
@@ -85,7 +86,7 @@ impl StakedValidator {
 }
 
 impl Stake {
-    /// Of a key that the chain has not heard of.
+    /// Empty stake, for a key unknown on chain.
     #[must_use]
     pub const fn none(public_key: PublicKeyBytes) -> Self {
         Self {
@@ -112,7 +113,7 @@ impl Stake {
         self.pending_deposits.iter().map(|deposit| deposit.amount).fold(balance, u64::saturating_add)
     }
 
-    /// The most ether that the oracles may report for it while its deposits and consolidations pass the queues.
+    /// The most ETH that the oracles may report for the key while its deposits and consolidations are queued.
     #[must_use]
     pub fn expected_ether(&self) -> u64 {
         let effective = self.validator.as_ref().map_or(0, |validator| validator.effective_balance);
@@ -123,8 +124,8 @@ impl Stake {
     }
 }
 
-/// The ether of each validator of a cluster, now or once the queues are through, whichever is more in all. Stake that moves within the cluster
-/// counts once.
+/// Each validator's ETH in a cluster, now or after the queues are processed, whichever total is larger. Stake
+/// that moves within the cluster counts once.
 #[must_use]
 pub fn ether_of_each(stakes: &[Stake]) -> Vec<u64> {
     let indices: BTreeSet<_> =

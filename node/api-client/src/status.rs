@@ -35,10 +35,12 @@ pub struct Status {
     /// The code of each entry of `not_ready_because`, in the same order.
     #[serde(default)]
     pub not_ready_codes: Vec<String>,
-    /// Every obstacle and note with its code and remedy. The first is the one to act on: a root cause stands before its consequences.
+    /// Every obstacle and note with its code and remedy. The first is the one to act on: a root cause stands
+    /// before its consequences.
     #[serde(default)]
     pub causes: Vec<Cause>,
-    /// Notices that do not affect readiness: single validators, other operators' failures, a fallback beacon node.
+    /// Notices that do not affect readiness: single validators, other operators' failures, a fallback beacon
+    /// node.
     #[serde(default)]
     pub notes: Vec<String>,
     /// Whether the node is an observer: it has no operator, and its validators are the ones it follows.
@@ -71,7 +73,8 @@ pub struct Status {
     /// Whether the process gets enough CPU time.
     #[serde(default)]
     pub lag: Lag,
-    /// Why writes to the slashing protection database fail, which stops attestations and proposals; null if writes succeed.
+    /// Why writes to the slashing protection database fail, which stops attestations and proposals; null if
+    /// writes succeed.
     #[serde(default)]
     pub history_failure: Option<String>,
     /// Why writes to the journal fail, which delays duty records and events; null if writes succeed.
@@ -154,11 +157,13 @@ pub struct RegistryStatus {
 /// Whether the registry's history is verified, and which gaps were found.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Completeness {
-    /// Whether no event that the registry depends on is missing, as verified against block headers and the contract.
+    /// Whether no event that the registry depends on is missing, as verified against block headers and the
+    /// contract.
     pub is_proven: bool,
     /// The last verified block; null before the first.
     pub proven_block: Option<u64>,
-    /// Blocks whose events an execution client omitted since the node started. The events were recovered from the blocks.
+    /// Blocks whose events an execution client omitted since the node started. The events were recovered from
+    /// the blocks.
     pub holes: u64,
     /// Repairs of missing events in the stored registry since the node started.
     pub repaired: u64,
@@ -180,13 +185,15 @@ pub struct Basis {
     pub block: u64,
     /// The checkpoint's digest, 0x-hex.
     pub digest: String,
-    /// The audit result: `unread` (the registry still relies on the checkpoint), `same`, `other_block` or `other_state`.
+    /// The audit result: `unread` (the registry still relies on the checkpoint), `same`, `other_block` or
+    /// `other_state`.
     pub finding: String,
     /// The percentage of the history before the checkpoint that has been audited.
     pub audited_percent: u64,
     /// Whether the operator has chosen to sign with shares that only the checkpoint vouches for.
     pub trusts_shares: bool,
-    /// This operator's shares that sign without trust in the checkpoint: a receipt or a log proves them. 0 after the audit.
+    /// This operator's shares that sign without trust in the checkpoint: a receipt or a log proves them. 0
+    /// after the audit.
     #[serde(default)]
     pub proven_shares: u64,
     /// This operator's shares that wait for a proof.
@@ -207,7 +214,7 @@ impl Basis {
         self.finding == "unread"
     }
 
-    /// Whether the audit has found it to be false.
+    /// Whether the audit found it to be wrong.
     #[must_use]
     pub fn is_wrong(&self) -> bool {
         self.finding.starts_with("other")
@@ -245,7 +252,8 @@ pub struct Snapshot {
     pub block: u64,
     /// The snapshot's digest, 0x-hex.
     pub digest: String,
-    /// The result of comparing with the contract's history: `unread` (nothing is signed yet), `same`, `other_block` or `other_state`.
+    /// The result of comparing with the contract's history: `unread` (nothing is signed yet), `same`,
+    /// `other_block` or `other_state`.
     pub finding: String,
 }
 
@@ -273,7 +281,8 @@ pub struct BeaconStatus {
 pub struct PeersStatus {
     /// Peers that completed the handshake.
     pub connected: usize,
-    /// This node's addresses for other nodes' `p2p.trusted_peers`: by host name, and by the addresses in its ENR.
+    /// This node's addresses for other nodes' `p2p.trusted_peers`: by host name, and by the addresses in its
+    /// ENR.
     #[serde(default)]
     pub addresses: Vec<String>,
     /// This node's ENR, for other nodes' `p2p.bootnodes`.
@@ -282,7 +291,8 @@ pub struct PeersStatus {
     /// The peers in this node's `p2p.trusted_peers`.
     #[serde(default)]
     pub trusted: Vec<TrustedPeer>,
-    /// Subnets of this node's committees that have peers, but no mesh or none of the messages that are due; the gravest first.
+    /// Subnets of this node's committees that have peers, but no mesh or none of the messages that are due;
+    /// the gravest first.
     #[serde(default)]
     pub troubled_subnets: Vec<TroubledSubnet>,
 }
@@ -313,10 +323,12 @@ pub struct ValidatorsStatus {
     /// Shares that cannot attest because their slashing protection watermarks are ahead of the chain.
     #[serde(default)]
     pub blocked_shares: usize,
-    /// Shares from a checkpoint that wait for a proof. Their state is `share_unusable`, though nothing is known to be wrong with them.
+    /// Shares from a checkpoint that wait for a proof. Their state is `share_unusable`, though nothing is
+    /// known to be wrong with them.
     #[serde(default)]
     pub awaiting_proof: usize,
-    /// Validators whose status no beacon node has reported. Their state is `not_yet_active`, though they may be active.
+    /// Validators whose status no beacon node has reported. Their state is `not_yet_active`, though they may
+    /// be active.
     #[serde(default)]
     pub unknown: usize,
     /// Validators that the beacon chain has slashed.

@@ -1,4 +1,4 @@
-//! Chooses a checkpoint by what the sources say.
+//! Chooses among the sources' checkpoints.
 
 use std::collections::BTreeSet;
 
@@ -7,30 +7,32 @@ use checkpoint::Head;
 use super::Proofs;
 use super::source::{Source, Trust};
 
-/// What one source has of the right network: at least one checkpoint, and one of each block at most.
-pub(super) struct Told {
-    /// A node's name for itself.
+/// One source's checkpoints for our network: at least one, and at most one per block.
+pub(super) struct Listing {
+    /// A node's own peer id.
     pub node: Option<String>,
     pub heads: Vec<Head>,
-    /// What a node says of its proofs, by block.
+    /// A node's claimed proof counts, by block.
     pub proofs: Vec<(u64, Proofs)>,
 }
 
-/// A source, and what it has or why that is not known.
-pub(super) type Answer<'a> = (&'a Source, Result<Told, String>);
+/// A source, with its checkpoint list or its error.
+pub(super) type Answer<'a> = (&'a Source, Result<Listing, String>);
 
-/// The checkpoint that is believed.
+/// The chosen, trusted checkpoint.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Found {
     /// Its block and digest.
     pub head: Head,
-    /// The sources that have it, each with its own words for it: a liar may name the operator's digest with another block or size.
+    /// The sources that offer it, each with its own header: a liar may pair the trusted digest with another
+    /// block or size.
     pub sources: Vec<(Source, Head)>,
-    /// Each source that failed, has another checkpoint of a block, or is believed without TLS. To be told to the operator.
+    /// Warnings for the operator about sources that failed, have a conflicting checkpoint, or are trusted
+    /// without TLS.
     pub warnings: Vec<String>,
 }
 
-/// Why there is no checkpoint. `said` is what each source has answered.
+/// Why there is no checkpoint. `said` is each source's response.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages say what the fields are")]
 #[non_exhaustive]
@@ -60,7 +62,7 @@ pub enum FetchError {
     Store(std::io::Error),
 }
 
-/// The newest checkpoint after `newer_than` that is vouched for.
+/// Picks the newest trusted checkpoint after `newer_than`.
 pub(super) fn choose(
     answers: &[Answer<'_>],
     trust: Trust,
@@ -71,14 +73,16 @@ pub(super) fn choose(
     let is_vouched_for = |head: &Head| match trust {
         Trust::Digest(digest) => head.digest == digest,
         Trust::Agreement(needed) => {
-            // Whoever takes another node's name only silences himself: names are compared among those who agree.
+            // Peer ids are compared only among agreeing sources, so faking one cannot cancel an honest node.
             let mut nodes = BTreeSet::new();
-            let is_another = |(_, told): &(_, &Told)| told.node.clone().is_none_or(|node| nodes.insert(node));
+            let is_another =
+                |(_, told): &(_, &Listing)| told.node.clone().is_none_or(|node| nodes.insert(node));
             having(*head).filter(is_another).count() >= needed
         }
     };
     let vouched: Vec<Head> = told().flat_map(|(_, told)| told.heads.clone()).filter(is_vouched_for).collect();
-    let said = |block| answers.iter().map(|answer| words(answer, block)).collect::<Vec<_>>().join("; ");
+    let said =
+        |block| answers.iter().map(|answer| describe_offer(answer, block)).collect::<Vec<_>>().join("; ");
     let Some(head) = vouched.iter().copied().max_by_key(|head| head.block) else {
         let said = said(None);
         return Err(match trust {
@@ -97,28 +101,28 @@ pub(super) fn choose(
         return Err(FetchError::TooOld { needed, said: said(None) });
     }
     let warning = |answer: &Answer<'_>| match &answer.1 {
-        Err(_) => Some(format!("checkpoint source failed: {}", words(answer, None))),
+        Err(_) => Some(format!("checkpoint source failed: {}", describe_offer(answer, None))),
         Ok(told) => {
             let differs = |one: &&Head| !vouched.contains(one) && is_contested(one);
             let other = told.heads.iter().find(differs)?;
-            let theirs = words(answer, Some(other.block));
+            let theirs = describe_offer(answer, Some(other.block));
             Some(format!(
                 "checkpoint source disagrees and is ignored: {theirs}. Find out why, or remove the source"
             ))
         }
     };
-    let claim = |(source, told): (&Source, &Told)| {
+    let claim = |(source, told): (&Source, &Listing)| {
         let is_it = |one: &&Head| one.digest == head.digest && vouched.contains(one);
         Some((source.clone(), *told.heads.iter().find(is_it)?))
     };
     let mut sources: Vec<_> = told().filter_map(claim).collect();
-    // Then nobody's lie takes longer to download than the truth.
+    // Smallest first, so a lie is never slower than the truth.
     sources.sort_by_key(|(_, head)| head.length);
     Ok(Found { head, sources, warnings: answers.iter().filter_map(warning).collect() })
 }
 
-/// What a source has of this block, or its newest.
-fn words((source, told): &Answer<'_>, block: Option<u64>) -> String {
+/// A source's offer for `block`, or its newest.
+fn describe_offer((source, told): &Answer<'_>, block: Option<u64>) -> String {
     match told
         .as_ref()
         .map(|told| told.heads.iter().max_by_key(|head| (Some(head.block) == block, head.block)))

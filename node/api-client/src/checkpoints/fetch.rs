@@ -1,6 +1,7 @@
-//! Asks the sources, and downloads from one after the other until one brings what it has named.
+//! Queries the sources, and tries each until one delivers the checkpoint that it advertised.
 //!
-//! **Bounds**: an answer has [`ASK_TIMEOUT`]. A download has the size that was named, at most [`MAX_BYTES`], and keeps up one of [`PACES`].
+//! **Bounds**: a query has [`QUERY_TIMEOUT`]. A download has the advertised size, at most [`MAX_BYTES`], and
+//! must sustain one of [`MIN_SPEEDS`].
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom, Write};
@@ -15,27 +16,28 @@ use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 use types::NetworkRules;
 
-use super::choice::{FetchError, Found, Told, choose};
+use super::choice::{FetchError, Found, Listing, choose};
 use super::http::{
-    ASK_TIMEOUT, Failure, MAX_ANSWER, Redirects, get, head_at, lasting, receive, route, silent,
+    Failure, MAX_RESPONSE_BYTES, QUERY_TIMEOUT, Redirects, get, head_at, permanent, receive, route, timed_out,
 };
 use super::{Offer, Offers, Source, Sources};
 
-/// Bytes a second that a download must keep up, in one round over the sources after the other: a slow source is left for a quick one first.
-pub(super) const PACES: [u64; 3] = [2 << 20, 512 << 10, 128 << 10];
-/// Between two attempts.
+/// Minimum download speed, in bytes per second, for each pass over the sources, so that fast sources are
+/// tried before slow ones.
+pub(super) const MIN_SPEEDS: [u64; 3] = [2 << 20, 512 << 10, 128 << 10];
+/// Delay before a retry.
 const PAUSE: Duration = Duration::from_secs(2);
-/// A source that asks for a longer pause before a download is given up.
+/// A source that asks for a longer retry delay than this is dropped.
 const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 
 impl Sources {
-    /// The newest checkpoint of this network after block `newer_than` that is vouched for. Nothing is downloaded.
+    /// Finds this network's newest trusted checkpoint after block `newer_than`. Nothing is downloaded.
     ///
     /// # Errors
     /// [`FetchError`]
     pub async fn find(&self, rules: &NetworkRules, newer_than: Option<u64>) -> Result<Found, FetchError> {
         let ask = async |source| {
-            let told = Source::told(source, self.redirects()).await.and_then(|told| {
+            let told = Source::listing(source, self.redirects()).await.and_then(|told| {
                 told.heads
                     .iter()
                     .try_for_each(|head| head.check_network(rules))
@@ -46,14 +48,14 @@ impl Sources {
         };
         let answers: Vec<_> = self.all.iter().map(ask).collect();
         let mut found = choose(&join_all(answers).await, self.trust, newer_than)?;
-        found.warnings.extend(self.unprotected());
+        found.warnings.extend(self.tls_warnings());
         Ok(found)
     }
 
-    /// The same, stored at `to` without proofs and verified against its digest.
+    /// Downloads that checkpoint to `to`, without proofs, and verifies its digest.
     ///
     /// # Errors
-    /// [`FetchError`]; what is at `to` is then of no use.
+    /// [`FetchError`]; `to` is then unusable.
     pub async fn fetch(
         &self,
         rules: &NetworkRules,
@@ -63,7 +65,7 @@ impl Sources {
         let mut found = self.find(rules, newer_than).await?;
         let (mut left, mut failures) = (found.sources.clone(), Vec::new());
         let mut pause = Duration::ZERO;
-        for pace in PACES {
+        for pace in MIN_SPEEDS {
             if !left.is_empty() {
                 sleep(std::mem::replace(&mut pause, PAUSE)).await;
             }
@@ -81,8 +83,8 @@ impl Sources {
                         left.push((source.clone(), head));
                         why
                     }
-                    Err(Failure::Lasting(why) | Failure::Postponed(why, _)) => why,
-                    Err(Failure::Passing(why)) => {
+                    Err(Failure::Permanent(why) | Failure::Postponed(why, _)) => why,
+                    Err(Failure::Transient(why)) => {
                         left.push((source.clone(), head));
                         why
                     }
@@ -98,13 +100,14 @@ impl Sources {
 }
 
 impl Source {
-    /// The checkpoints that it has, newest first. A file here is verified, and its proofs are counted; of the others it is their word.
+    /// Lists the source's checkpoints, newest first. Only a local file is verified and has its proofs
+    /// counted; others are unchecked.
     ///
     /// # Errors
-    /// Why it has none, in words.
+    /// Why there is none, as text.
     pub async fn offers(&self) -> Result<Vec<Offer>, String> {
-        // Nothing is believed on this answer.
-        let told = self.told(Redirects::Followed).await?;
+        // This listing is never trusted.
+        let told = self.listing(Redirects::Followed).await?;
         let Self::File(path) = self else {
             let proofs =
                 |head: &Head| told.proofs.iter().find(|(block, _)| *block == head.block).map(|of| of.1);
@@ -115,32 +118,34 @@ impl Source {
                 .collect());
         };
         let path = path.clone();
-        let read = blocking(move || Wanted::of_file(open(&path)?).map_err(lasting));
-        let (head, lacking) = read.await.map_err(Failure::words)?;
+        let read = blocking(move || Wanted::of_file(open(&path)?).map_err(permanent));
+        let (head, lacking) = read.await.map_err(Failure::into_message)?;
         Ok(vec![Offer { proofs: Some(lacking.coverage().into()), ..Offer::from(head) }])
     }
 
-    /// As [`Self::offers`], without what is known of proofs.
+    /// Like [`Self::offers`], without the proof counts.
     ///
     /// # Errors
-    /// Why it has none, in words.
+    /// Why there is none, as text.
     pub async fn heads(&self) -> Result<Vec<Head>, String> {
         Ok(self.offers().await?.iter().filter_map(Offer::head).collect())
     }
 
-    async fn told(&self, redirects: Redirects) -> Result<Told, String> {
+    async fn listing(&self, redirects: Redirects) -> Result<Listing, String> {
         let twice = async {
-            match self.ask(redirects).await {
-                Err(Failure::Passing(_)) => sleep(PAUSE).await,
-                Err(Failure::Postponed(_, asked)) if asked <= ASK_TIMEOUT / 2 => {
+            match self.query_once(redirects).await {
+                Err(Failure::Transient(_)) => sleep(PAUSE).await,
+                Err(Failure::Postponed(_, asked)) if asked <= QUERY_TIMEOUT / 2 => {
                     sleep(asked.max(PAUSE)).await;
                 }
                 answer => return answer,
             }
-            self.ask(redirects).await
+            self.query_once(redirects).await
         };
-        let mut told =
-            timeout(ASK_TIMEOUT, twice).await.unwrap_or_else(|_| Err(silent())).map_err(Failure::words)?;
+        let mut told = timeout(QUERY_TIMEOUT, twice)
+            .await
+            .unwrap_or_else(|_| Err(timed_out()))
+            .map_err(Failure::into_message)?;
         told.heads.sort_by_key(|head| std::cmp::Reverse(head.block));
         told.heads.dedup_by_key(|head| head.block);
         if told.heads.iter().any(|head| head.length > MAX_BYTES) {
@@ -149,25 +154,25 @@ impl Source {
         if told.heads.is_empty() { Err("no checkpoint available yet".to_owned()) } else { Ok(told) }
     }
 
-    async fn ask(&self, redirects: Redirects) -> Result<Told, Failure> {
+    async fn query_once(&self, redirects: Redirects) -> Result<Listing, Failure> {
         let head = match self {
             Self::File(path) => {
                 let path = path.clone();
-                blocking(move || Head::read(open(&path)?).map_err(lasting)).await?
+                blocking(move || Head::read(open(&path)?).map_err(permanent)).await?
             }
             Self::Download(url) => head_at(url.expose(), redirects).await?.0,
             Self::Node(url) => {
                 let answer = get(&route(url, "checkpoints"), redirects, 0).await?;
-                let body = http::body(answer, MAX_ANSWER).await.map_err(lasting)?;
-                let strange = || lasting("not a Capstan API response");
+                let body = http::body(answer, MAX_RESPONSE_BYTES).await.map_err(permanent)?;
+                let strange = || permanent("not a Capstan API response");
                 let offers: Offers = serde_json::from_slice(&body).map_err(|_| strange())?;
                 let heads = offers.checkpoints.iter().map(Offer::head).collect::<Option<_>>();
                 let proofs =
                     offers.checkpoints.iter().filter_map(|one| Some((one.block, one.proofs?))).collect();
-                return Ok(Told { node: Some(offers.node), heads: heads.ok_or_else(strange)?, proofs });
+                return Ok(Listing { node: Some(offers.node), heads: heads.ok_or_else(strange)?, proofs });
             }
         };
-        Ok(Told { node: None, heads: vec![head], proofs: Vec::new() })
+        Ok(Listing { node: None, heads: vec![head], proofs: Vec::new() })
     }
 
     async fn store(&self, head: Head, pace: u64, redirects: Redirects, to: &Path) -> Result<(), Failure> {
@@ -186,41 +191,41 @@ impl Source {
         let verify = move || {
             cut_off_proofs(&to)?;
             if is_download && to.metadata().map_err(Failure::Store)?.len() > head.length {
-                return Err(lasting("download exceeds the advertised size"));
+                return Err(permanent("download exceeds the advertised size"));
             }
-            checkpoint::verify(open(&to)?).map_err(lasting)
+            checkpoint::verify(open(&to)?).map_err(permanent)
         };
         if blocking(verify).await? == head {
             Ok(())
         } else {
-            Err(lasting("the downloaded checkpoint differs from the advertised one"))
+            Err(permanent("the downloaded checkpoint differs from the advertised one"))
         }
     }
 }
 
-/// A pipe is not opened: that could wait for ever.
+/// Opens a regular file only: a pipe could hang.
 pub(super) fn open(path: &Path) -> Result<File, Failure> {
-    if !path.metadata().map_err(lasting)?.is_file() {
-        return Err(lasting("not a regular file"));
+    if !path.metadata().map_err(permanent)?.is_file() {
+        return Err(permanent("not a regular file"));
     }
-    File::open(path).map_err(lasting)
+    File::open(path).map_err(permanent)
 }
 
-/// Stores these bytes of a file, as far as it has them.
+/// Copies a byte range of a file, up to the file's end.
 pub(super) async fn copy(from: &Path, bytes: Range<u64>, to: &Path) -> Result<(), Failure> {
     let (from, to) = (from.to_owned(), to.to_owned());
     blocking(move || {
         let mut from = open(&from)?;
-        from.seek(SeekFrom::Start(bytes.start)).map_err(lasting)?;
+        from.seek(SeekFrom::Start(bytes.start)).map_err(permanent)?;
         let mut from = from.take(bytes.end.saturating_sub(bytes.start));
         File::create(to).and_then(|mut to| io::copy(&mut from, &mut to)).map(drop).map_err(Failure::Store)
     })
     .await
 }
 
-/// Leaves the bytes that all nodes write for this checkpoint, which also earlier versions read.
+/// Strips the proofs, leaving the bytes that all nodes write and earlier versions can read.
 fn cut_off_proofs(path: &Path) -> Result<(), Failure> {
-    let (head, has_proofs) = Head::read_with_version(open(path)?).map_err(lasting)?;
+    let (head, has_proofs) = Head::read_with_version(open(path)?).map_err(permanent)?;
     let cut = || -> io::Result<()> {
         let mut file = File::options().write(true).open(path)?;
         file.set_len(head.length.min(file.metadata()?.len()))?;
@@ -232,5 +237,5 @@ fn cut_off_proofs(path: &Path) -> Result<(), Failure> {
 pub(super) async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, Failure> + Send + 'static,
 ) -> Result<T, Failure> {
-    spawn_blocking(work).await.map_err(lasting)?
+    spawn_blocking(work).await.map_err(permanent)?
 }

@@ -1,4 +1,4 @@
-//! Requests to a source, and their answers within bounds of time and size.
+//! HTTP requests to a checkpoint source, with time and size limits.
 
 use std::io;
 use std::ops::Range;
@@ -15,13 +15,14 @@ use url::Url;
 
 use crate::{MAX_REFUSAL, Refusal};
 
-/// For a source to say what it has, and for each piece of a download. A node goes over its checkpoints before its first answer.
-pub(super) const ASK_TIMEOUT: Duration = Duration::from_secs(20);
-/// Of a list or a refusal.
-pub(super) const MAX_ANSWER: usize = 16 * 1024;
+/// Timeout for a source's listing, and for each chunk of a download. A node scans its checkpoints before its
+/// first response.
+pub(super) const QUERY_TIMEOUT: Duration = Duration::from_secs(20);
+/// For a listing or error.
+pub(super) const MAX_RESPONSE_BYTES: usize = 16 * 1024;
 const MAX_REDIRECTS: usize = 5;
 
-/// What becomes of an answer that names another address. Hosts of releases name one that expires in minutes.
+/// Whether to follow HTTP redirects. Release hosts redirect to URLs that expire in minutes.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Redirects {
     Followed,
@@ -30,45 +31,46 @@ pub(super) enum Redirects {
 
 /// Why an attempt failed.
 pub(super) enum Failure {
-    /// Another may work.
-    Passing(String),
-    /// The same, after the pause that the source asks for.
+    /// Worth a retry.
+    Transient(String),
+    /// Worth a retry after the delay the source asked for.
     Postponed(String, Duration),
-    /// The source is asked no more.
-    Lasting(String),
-    /// It is our own disk.
+    /// The source is not retried.
+    Permanent(String),
+    /// Local disk error.
     Store(io::Error),
 }
 
 impl Failure {
-    pub(super) fn words(self) -> String {
+    pub(super) fn into_message(self) -> String {
         match self {
-            Self::Passing(why) | Self::Postponed(why, _) | Self::Lasting(why) => why,
+            Self::Transient(why) | Self::Postponed(why, _) | Self::Permanent(why) => why,
             Self::Store(error) => error.to_string(),
         }
     }
 }
 
-pub(super) fn lasting(why: impl std::fmt::Display) -> Failure {
-    Failure::Lasting(format!("{why}"))
+pub(super) fn permanent(why: impl std::fmt::Display) -> Failure {
+    Failure::Permanent(format!("{why}"))
 }
 
-pub(super) fn silent() -> Failure {
-    Failure::Passing(format!("no answer within {} s", ASK_TIMEOUT.as_secs()))
+pub(super) fn timed_out() -> Failure {
+    Failure::Transient(format!("no answer within {} s", QUERY_TIMEOUT.as_secs()))
 }
 
-fn broken(error: &reqwest::Error) -> Failure {
-    Failure::Passing(common::tls::with_advice(http::cause(error)))
+fn transport_error(error: &reqwest::Error) -> Failure {
+    Failure::Transient(common::tls::with_advice(http::cause(error)))
 }
 
-/// A route of a node's API. The address keeps its query, which may hold a key.
+/// The URL of a node's API route. It keeps the query, which may hold a key.
 pub(super) fn route(node: &SafeUrl, name: &str) -> Url {
     let mut url = node.expose().clone();
     url.set_path(&format!("{}/v1/{name}", node.expose().path().trim_end_matches('/')));
     url
 }
 
-/// The beginning of a successful answer. The bytes from `first` on are asked for; a server that gives them says so with status 206.
+/// Sends a GET and returns a successful response. Requests the bytes from `first` on; a server that supports
+/// that returns 206.
 pub(super) async fn get(url: &Url, redirects: Redirects, first: u64) -> Result<Response, Failure> {
     let follow = async {
         let mut at = url.clone();
@@ -82,44 +84,44 @@ pub(super) async fn get(url: &Url, redirects: Redirects, first: u64) -> Result<R
                 return Err(refusal(answer, url).await);
             }
             if redirects == Redirects::Refused {
-                return Err(lasting(format!(
+                return Err(permanent(format!(
                     "HTTP {code} redirect: give the checkpoint's digest, use the target URL, or download the file"
                 )));
             }
             let location = answer.headers().get(header::LOCATION).and_then(|text| text.to_str().ok());
-            at = location.and_then(|location| target(&at, location)).ok_or_else(|| {
-                lasting(format!("HTTP {code} redirect to an address without TLS: download the file"))
+            at = location.and_then(|location| redirect_target(&at, location)).ok_or_else(|| {
+                permanent(format!("HTTP {code} redirect to an address without TLS: download the file"))
             })?;
         }
-        Err(lasting("too many redirects: download the file"))
+        Err(permanent("too many redirects: download the file"))
     };
-    timeout(ASK_TIMEOUT, Box::pin(follow)).await.map_err(|_| silent())?
+    timeout(QUERY_TIMEOUT, Box::pin(follow)).await.map_err(|_| timed_out())?
 }
 
-/// Where a redirect leads. Only a certificate shows that another host is no service of the operator's own network, which a stranger must not
-/// make the node call.
-fn target(from: &Url, location: &str) -> Option<Url> {
+/// Resolves a redirect. Another host needs HTTPS: only a certificate shows that it is not an internal
+/// service, which a stranger must not make us call.
+fn redirect_target(from: &Url, location: &str) -> Option<Url> {
     let to = from.join(location).ok()?;
     let stays = (to.scheme(), to.host()) == (from.scheme(), from.host());
     (stays || to.scheme() == "https").then_some(to)
 }
 
 async fn request(url: &Url, first: u64) -> Result<Response, Failure> {
-    let mut client = http::client().map_err(|error| lasting(error.0))?;
+    let mut client = http::client().map_err(|error| permanent(error.0))?;
     if let Some((_, proxy)) = http::proxy_for(url) {
         client = client.proxy(proxy);
     }
-    let mut request = client.build().map_err(|error| broken(&error))?.get(url.clone());
+    let mut request = client.build().map_err(|error| transport_error(&error))?.get(url.clone());
     if first > 0 {
         request = request.header(header::RANGE, format!("bytes={first}-"));
     }
-    request.send().await.map_err(|error| broken(&error))
+    request.send().await.map_err(|error| transport_error(&error))
 }
 
 async fn refusal(answer: Response, url: &Url) -> Failure {
     let (code, pause) = (answer.status(), http::retry_after(&answer));
-    // Only a node's refusal is repeated: a web server's page may quote the address with its key.
-    let body = http::body(answer, MAX_ANSWER).await.unwrap_or_default();
+    // Quote only a node's error: a web server's page may contain the URL with its key.
+    let body = http::body(answer, MAX_RESPONSE_BYTES).await.unwrap_or_default();
     let why = serde_json::from_slice::<Refusal>(&body)
         .map(|why| format!(": {}", Secrets::of_url(url).hide(&printable(&why.error, "", MAX_REFUSAL))));
     let why = format!("HTTP {code}{}", why.unwrap_or_default());
@@ -127,23 +129,24 @@ async fn refusal(answer: Response, url: &Url) -> Failure {
         (429 | 500.., Some(pause)) => {
             Failure::Postponed(format!("{why}; try again in {} s", pause.as_secs()), pause)
         }
-        (429 | 500.., None) => Failure::Passing(why),
-        _ => Failure::Lasting(why),
+        (429 | 500.., None) => Failure::Transient(why),
+        _ => Failure::Permanent(why),
     }
 }
 
-/// The head of a file on a web server, and whether proofs follow its rows.
+/// Reads a remote file's header, and whether proofs follow its rows.
 pub(super) async fn head_at(url: &Url, redirects: Redirects) -> Result<(Head, bool), Failure> {
     let (mut answer, mut first) = (get(url, redirects, 0).await?, Vec::new());
     while first.len() < Head::LEN
-        && let Some(piece) = answer.chunk().await.map_err(|error| broken(&error))?
+        && let Some(piece) = answer.chunk().await.map_err(|error| transport_error(&error))?
     {
         first.extend_from_slice(&piece);
     }
-    Head::read_with_version(first.as_slice()).map_err(lasting)
+    Head::read_with_version(first.as_slice()).map_err(permanent)
 }
 
-/// Stores these bytes of an answer's body, as far as it has them, while it keeps up `pace` bytes a second. After a failure `to` has what came.
+/// Saves a byte range of the body, up to its end, failing below `pace` bytes per second. After a failure `to`
+/// keeps what arrived.
 pub(super) async fn receive(
     mut answer: Response,
     bytes: Range<u64>,
@@ -154,9 +157,9 @@ pub(super) async fn receive(
     let (began, mut got) = (Instant::now(), 0_u64);
     let store = async {
         while got < bytes.end {
-            let piece = timeout_at(due(began, got, pace), answer.chunk()).await;
-            let piece = piece.map_err(|_| Failure::Passing("download too slow".to_owned()))?;
-            let Some(piece) = piece.map_err(|error| broken(&error))? else { break };
+            let piece = timeout_at(chunk_deadline(began, got, pace), answer.chunk()).await;
+            let piece = piece.map_err(|_| Failure::Transient("download too slow".to_owned()))?;
+            let Some(piece) = piece.map_err(|error| transport_error(&error))? else { break };
             let place =
                 |at: u64| usize::try_from(at.saturating_sub(got)).unwrap_or(usize::MAX).min(piece.len());
             let wanted = piece.get(place(bytes.start)..place(bytes.end)).unwrap_or_default();
@@ -169,9 +172,9 @@ pub(super) async fn receive(
     file.flush().await.map_err(Failure::Store).and(stored)
 }
 
-/// When the next piece must have come. A quick beginning buys no long silence.
-fn due(began: Instant, got: u64, pace: u64) -> Instant {
-    (began + Duration::from_secs(got / pace)).min(Instant::now()) + ASK_TIMEOUT
+/// Deadline for the next chunk. A fast start does not allow a long stall.
+fn chunk_deadline(began: Instant, got: u64, pace: u64) -> Instant {
+    (began + Duration::from_secs(got / pace)).min(Instant::now()) + QUERY_TIMEOUT
 }
 
 #[cfg(test)]
@@ -183,7 +186,8 @@ mod tests {
 
     #[test]
     fn a_redirect_leaves_its_host_only_with_tls_and_without_the_password() {
-        let leads = |from: &str, location| target(&from.parse().unwrap(), location).map(String::from);
+        let leads =
+            |from: &str, location| redirect_target(&from.parse().unwrap(), location).map(String::from);
         let (secure, plain) = ("https://me:secret@a.example/file", "http://a.example/file");
         assert_eq!(leads(secure, "https://b.example/x?y").unwrap(), "https://b.example/x?y");
         assert_eq!(leads(plain, "/other").unwrap(), "http://a.example/other");
@@ -196,8 +200,8 @@ mod tests {
     async fn a_download_ends_when_it_trickles_or_stalls() {
         let began = Instant::now();
         sleep(Duration::from_secs(100)).await;
-        assert!(due(began, 79 << 10, 1 << 10) < Instant::now(), "it is behind its pace");
-        assert!(due(began, 81 << 10, 1 << 10) > Instant::now());
-        assert_eq!(due(began, MAX_BYTES, 1 << 10), Instant::now() + ASK_TIMEOUT);
+        assert!(chunk_deadline(began, 79 << 10, 1 << 10) < Instant::now(), "it is behind its pace");
+        assert!(chunk_deadline(began, 81 << 10, 1 << 10) > Instant::now());
+        assert_eq!(chunk_deadline(began, MAX_BYTES, 1 << 10), Instant::now() + QUERY_TIMEOUT);
     }
 }

@@ -1,7 +1,7 @@
-//! Fetches receipt proofs: one operator's from a node, all that follow the rows from a file.
+//! Fetches receipt proofs: one operator's from a node, or all of them from a checkpoint file.
 //!
-//! Nothing of them is checked here, and no source needs to be believed for them. One operator's are a few megabytes, but have the bound of a file:
-//! anybody can register with it in transactions whose receipts are huge.
+//! They are not verified here, and need no trusted source. One operator's are a few megabytes, but get a
+//! file's size limit: anybody can register with it in transactions with huge receipts.
 
 use std::path::Path;
 
@@ -9,20 +9,20 @@ use checkpoint::{Head, MAX_BYTES};
 use reqwest::StatusCode;
 use tokio::time::timeout;
 
-use super::fetch::{PACES, blocking, copy, open};
-use super::http::{ASK_TIMEOUT, Failure, Redirects, get, head_at, lasting, receive, route, silent};
+use super::fetch::{MIN_SPEEDS, blocking, copy, open};
+use super::http::{Failure, QUERY_TIMEOUT, Redirects, get, head_at, permanent, receive, route, timed_out};
 use super::{Source, Sources};
 
-/// There is one attempt, so the most patient.
-const PACE: u64 = PACES[PACES.len() - 1];
+/// The lowest speed limit: there is no retry.
+const MIN_SPEED: u64 = MIN_SPEEDS[MIN_SPEEDS.len() - 1];
 const NONE_IN_FILE: &str = "the checkpoint file has no proofs: use one that a current version has written";
 
 impl Sources {
-    /// Stores at `to` the stream of proofs that a source has for this operator and a checkpoint of this block. A file gives those of all
-    /// operators. If a download breaks off, what came is kept.
+    /// Saves a source's proofs for this operator and checkpoint block to `to`. A file gives those of all
+    /// operators. A partial download is kept.
     ///
     /// # Errors
-    /// Why it gave none, in words. `to` is then absent.
+    /// Why there are none, as text. `to` is then absent.
     pub async fn proofs(&self, source: &Source, block: u64, operator: u64, to: &Path) -> Result<(), String> {
         let _absent = tokio::fs::remove_file(to).await;
         let stored = Box::pin(store(source, block, operator, self.redirects(), to)).await;
@@ -30,7 +30,8 @@ impl Sources {
             return Ok(());
         }
         let _absent = tokio::fs::remove_file(to).await;
-        Err(stored.map_or_else(Failure::words, |()| "it has no proofs for this operator yet".to_owned()))
+        Err(stored
+            .map_or_else(Failure::into_message, |()| "it has no proofs for this operator yet".to_owned()))
     }
 }
 
@@ -42,20 +43,20 @@ async fn store(
     to: &Path,
 ) -> Result<(), Failure> {
     let start =
-        |(head, has_proofs): (Head, bool)| has_proofs.then_some(head.length).ok_or(lasting(NONE_IN_FILE));
+        |(head, has_proofs): (Head, bool)| has_proofs.then_some(head.length).ok_or(permanent(NONE_IN_FILE));
     match source {
         Source::File(path) => {
             let file = path.clone();
             let first =
-                start(blocking(move || Head::read_with_version(open(&file)?).map_err(lasting)).await?)?;
+                start(blocking(move || Head::read_with_version(open(&file)?).map_err(permanent)).await?)?;
             copy(path, first..first.saturating_add(MAX_BYTES), to).await
         }
         Source::Download(url) => {
-            let head = timeout(ASK_TIMEOUT, head_at(url.expose(), redirects)).await;
-            let first = start(head.map_err(|_| silent())??)?;
+            let head = timeout(QUERY_TIMEOUT, head_at(url.expose(), redirects)).await;
+            let first = start(head.map_err(|_| timed_out())??)?;
             let answer = get(url.expose(), redirects, first).await?;
             let rows = if answer.status() == StatusCode::PARTIAL_CONTENT { 0 } else { first };
-            receive(answer, rows..rows.saturating_add(MAX_BYTES), PACE, to).await
+            receive(answer, rows..rows.saturating_add(MAX_BYTES), MIN_SPEED, to).await
         }
         Source::Node(url) => {
             let mut url = route(url, "checkpoint");
@@ -63,16 +64,16 @@ async fn store(
                 .append_pair("block", &block.to_string())
                 .append_pair("operator", &operator.to_string());
             let answer = get(&url, redirects, 0).await.map_err(|failure| match failure {
-                // It does not know the parameter.
-                Failure::Lasting(why) if why.starts_with("HTTP 400") => {
-                    lasting("the node serves no proofs: it needs an upgrade")
+                // Old nodes reject `operator`.
+                Failure::Permanent(why) if why.starts_with("HTTP 400") => {
+                    permanent("the node serves no proofs: it needs an upgrade")
                 }
-                other @ (Failure::Passing(_)
+                other @ (Failure::Transient(_)
                 | Failure::Postponed(..)
-                | Failure::Lasting(_)
+                | Failure::Permanent(_)
                 | Failure::Store(_)) => other,
             })?;
-            receive(answer, 0..MAX_BYTES, PACE, to).await
+            receive(answer, 0..MAX_BYTES, MIN_SPEED, to).await
         }
     }
 }

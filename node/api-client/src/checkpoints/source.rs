@@ -1,4 +1,4 @@
-//! Where a checkpoint comes from, and on whose word it is taken.
+//! Checkpoint sources, and the rules for trusting them.
 
 use std::collections::HashSet;
 use std::fmt;
@@ -12,12 +12,12 @@ use url::Url;
 
 use super::http::Redirects;
 
-/// Sources of one node or command at most.
+/// Maximum number of checkpoint sources.
 pub const MAX_SOURCES: usize = 16;
-/// So many sources must agree unless more are asked for.
+/// Minimum number of sources that must agree.
 pub const LEAST_AGREEMENT: usize = 2;
 
-/// A place that has checkpoints. It is shown without the secrets of its address.
+/// A source of checkpoints. It is displayed without the secrets in its URL.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Source {
     /// A file.
@@ -28,31 +28,31 @@ pub enum Source {
     Node(SafeUrl),
 }
 
-/// What two spellings of one source have in common.
+/// A source's identity, for deduplication.
 #[derive(PartialEq, Eq, Hash)]
-enum Keeper {
+enum SourceIdentity {
     File(PathBuf),
-    /// Whoever has a server decides what is at each of its paths, with TLS and without.
+    /// Host and port: one party controls all of a server's paths, with or without TLS.
     Server(String, Option<u16>),
 }
 
 impl Source {
-    fn keeper(&self) -> Keeper {
+    fn identity(&self) -> SourceIdentity {
         match self {
-            Self::File(path) => {
-                Keeper::File(path.canonicalize().or_else(|_| std::path::absolute(path)).unwrap_or_default())
-            }
+            Self::File(path) => SourceIdentity::File(
+                path.canonicalize().or_else(|_| std::path::absolute(path)).unwrap_or_default(),
+            ),
             Self::Download(url) | Self::Node(url) => {
                 let url = url.expose();
                 let host = url.host_str().unwrap_or_default().trim_end_matches('.');
                 let is_here = ["localhost", "127.0.0.1", "[::1]", "0.0.0.0"].contains(&host);
                 let port = url.port().filter(|port| ![80, 443].contains(port));
-                Keeper::Server(if is_here { "localhost" } else { host }.to_owned(), port)
+                SourceIdentity::Server(if is_here { "localhost" } else { host }.to_owned(), port)
             }
         }
     }
 
-    /// Whether anybody on the way could answer in its place.
+    /// Whether the source is remote and lacks TLS.
     fn is_unprotected(&self) -> bool {
         let (Self::Download(url) | Self::Node(url)) = self else { return false };
         url.expose().scheme() == "http" && !is_local(url.expose())
@@ -60,7 +60,7 @@ impl Source {
 }
 
 impl FromStr for Source {
-    /// It does not repeat the text.
+    /// Does not echo the input.
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
@@ -90,16 +90,16 @@ impl fmt::Display for Source {
     }
 }
 
-/// Why a checkpoint is believed.
+/// Why a checkpoint is trusted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Trust {
-    /// It has this digest, whoever brings it.
+    /// It has this digest, from any source.
     Digest(Root),
-    /// So many sources name its digest.
+    /// This many sources agree on it.
     Agreement(usize),
 }
 
-/// Sources that are enough to believe a checkpoint.
+/// Sources that suffice to trust a checkpoint.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Sources {
     pub(super) all: Vec<Source>,
@@ -120,14 +120,14 @@ pub enum SourcesError {
     TooFew {
         /// How many must agree.
         needed: usize,
-        /// How many there are.
+        /// Distinct sources.
         different: usize,
     },
 }
 
 impl Sources {
-    /// With a `digest`, any of them may bring that checkpoint. Without one, `agreement` of them, and never fewer than [`LEAST_AGREEMENT`],
-    /// must name the same.
+    /// With a `digest`, any source may supply that checkpoint. Without one, `agreement` sources, and at least
+    /// [`LEAST_AGREEMENT`], must offer the same.
     ///
     /// # Errors
     /// [`SourcesError`]
@@ -139,7 +139,7 @@ impl Sources {
             return Ok(Self { all, trust: Trust::Digest(digest) });
         }
         let mut seen = HashSet::new();
-        all.retain(|source| seen.insert(source.keeper()));
+        all.retain(|source| seen.insert(source.identity()));
         let (needed, different) = (agreement.max(LEAST_AGREEMENT), all.len());
         if different < needed {
             return Err(SourcesError::TooFew { needed, different });
@@ -147,25 +147,26 @@ impl Sources {
         Ok(Self { all, trust: Trust::Agreement(needed) })
     }
 
-    /// The API of a node of one's own, which is believed like one's execution client.
+    /// The API of the operator's own node, trusted like its execution client.
     #[must_use]
     pub fn own_node(url: Url) -> Self {
         Self { all: vec![Source::Node(url.into())], trust: Trust::Agreement(1) }
     }
 
-    /// Each of them.
+    /// All sources.
     #[must_use]
     pub fn all(&self) -> &[Source] {
         &self.all
     }
 
-    /// With a digest it does not matter who sends the bytes. Without one, two sources that lead to one server would count as two.
+    /// Redirects are followed only with a digest. Without one, two sources that redirect to one server would
+    /// count as two.
     pub(super) const fn redirects(&self) -> Redirects {
         if matches!(self.trust, Trust::Digest(_)) { Redirects::Followed } else { Redirects::Refused }
     }
 
-    /// Warns of strangers whose word counts, although anybody on the way could answer in their place.
-    pub(super) fn unprotected(&self) -> impl Iterator<Item = String> {
+    /// Warns of sources that count toward agreement but lack TLS, and so could be impersonated.
+    pub(super) fn tls_warnings(&self) -> impl Iterator<Item = String> {
         let is_by_word = matches!(self.trust, Trust::Agreement(LEAST_AGREEMENT..));
         self.all.iter().filter(move |source| is_by_word && source.is_unprotected()).map(|source| {
             format!("checkpoint source without TLS: anyone on the network path can impersonate {source}; use https, or give the digest")
@@ -207,9 +208,9 @@ mod tests {
     fn a_word_that_comes_from_afar_without_tls_is_warned_of() {
         let named =
             sources(&["http://a.example", "https://b.example", "http://127.0.0.1:1", "file"], 2).unwrap();
-        let warnings: Vec<_> = named.unprotected().collect();
+        let warnings: Vec<_> = named.tls_warnings().collect();
         assert!(matches!(&warnings[..], [only] if only.contains("http://a.example")), "{warnings:?}");
-        assert_eq!(Sources::new(named.all, Some(Root::ZERO), 2).unwrap().unprotected().count(), 0);
+        assert_eq!(Sources::new(named.all, Some(Root::ZERO), 2).unwrap().tls_warnings().count(), 0);
     }
 
     #[test]

@@ -49,9 +49,9 @@ async fn having(name: &str, (head, bytes): (Head, Vec<u8>)) -> Source {
     node(name, &[head], bytes).await
 }
 
-struct Folder(tempfile::TempDir);
+struct Directory(tempfile::TempDir);
 
-impl Folder {
+impl Directory {
     fn new() -> Self {
         Self(tempfile::tempdir().unwrap())
     }
@@ -80,41 +80,38 @@ fn has(text: &str, words: &str) {
 
 #[tokio::test]
 async fn a_node_a_download_and_a_file_agree_and_a_dead_or_lying_source_is_named() {
-    let (folder, (_held, dead)) = (Folder::new(), silent_port());
-    std::fs::write(folder.path("file"), honest().1).unwrap();
+    let (dir, (_held, dead)) = (Directory::new(), silent_port());
+    std::fs::write(dir.path("file"), honest().1).unwrap();
     let url = serve(Router::new().route("/secret", get(async || honest().1))).await;
-    let (download, file) = (format!("{url}/secret").parse().unwrap(), Source::File(folder.path("file")));
+    let (download, file) = (format!("{url}/secret").parse().unwrap(), Source::File(dir.path("file")));
     let (one, liar, dead) = (having("a", honest()).await, having("b", forged()).await, dead.parse().unwrap());
     for pair in [[&one, &file], [&download, &one], [&file, &download]] {
-        assert_eq!(folder.fetch(&pair, None).await.unwrap(), "");
+        assert_eq!(dir.fetch(&pair, None).await.unwrap(), "");
     }
-    let said = folder.fetch(&[&liar, &dead, &one, &file], None).await.unwrap();
+    let said = dir.fetch(&[&liar, &dead, &one, &file], None).await.unwrap();
     has(&said, &format!("disagrees and is ignored: {liar} has {}", forged().0.digest));
     has(&said, &format!("failed: {dead}"));
-    has(&folder.fetch(&[&liar, &one], None).await.unwrap_err(), "too few sources agree");
+    has(&dir.fetch(&[&liar, &one], None).await.unwrap_err(), "too few sources agree");
     let second = having("c", forged()).await;
-    has(
-        &folder.fetch(&[&liar, &second, &one, &file, &download], None).await.unwrap_err(),
-        "sources disagree",
-    );
+    has(&dir.fetch(&[&liar, &second, &one, &file, &download], None).await.unwrap_err(), "sources disagree");
 }
 
 #[tokio::test]
 async fn two_addresses_of_one_node_do_not_agree() {
     let all = [&having("a", honest()).await, &having("a", honest()).await];
-    has(&Folder::new().fetch(&all, None).await.unwrap_err(), "too few sources agree");
+    has(&Directory::new().fetch(&all, None).await.unwrap_err(), "too few sources agree");
 }
 
 #[tokio::test]
 async fn a_source_that_is_ahead_or_names_a_block_twice_changes_nothing() {
     let ahead = node("a", &[file(&rules(), 512, 1).0, honest().0], honest().1).await;
     let twice = node("b", &[forged().0, forged().0], forged().1).await;
-    Folder::new().fetch(&[&twice, &ahead, &having("c", honest()).await], None).await.unwrap();
+    Directory::new().fetch(&[&twice, &ahead, &having("c", honest()).await], None).await.unwrap();
 }
 
 #[tokio::test]
 async fn a_source_that_brings_something_else_than_it_names_is_passed_over() {
-    let (folder, (head, bytes), good) = (Folder::new(), honest(), having("a", honest()).await);
+    let (dir, (head, bytes), good) = (Directory::new(), honest(), having("a", honest()).await);
     for (named, brought, why) in [
         (head, forged().1, "differs from the advertised one"),
         (head, [bytes.clone(), vec![0]].concat(), "exceeds the advertised size"),
@@ -123,8 +120,8 @@ async fn a_source_that_brings_something_else_than_it_names_is_passed_over() {
         (Head { length: u64::MAX, ..head }, bytes.clone(), "exceeds the maximum size"),
     ] {
         let bad = node("b", &[named], brought).await;
-        has(&folder.fetch(&[&bad, &good], Some(head.digest)).await.unwrap(), why);
-        has(&folder.fetch(&[&bad], Some(head.digest)).await.unwrap_err(), &bad.to_string());
+        has(&dir.fetch(&[&bad, &good], Some(head.digest)).await.unwrap(), why);
+        has(&dir.fetch(&[&bad], Some(head.digest)).await.unwrap_err(), &bad.to_string());
     }
 }
 
@@ -132,21 +129,21 @@ async fn a_source_that_brings_something_else_than_it_names_is_passed_over() {
 async fn a_source_that_names_the_digest_with_a_larger_size_is_asked_last() {
     let (head, bytes) = honest();
     let large = node("a", &[Head { length: checkpoint::MAX_BYTES, ..head }], bytes).await;
-    let said = Folder::new().fetch(&[&large, &having("b", honest()).await], Some(head.digest)).await;
+    let said = Directory::new().fetch(&[&large, &having("b", honest()).await], Some(head.digest)).await;
     assert_eq!(said.unwrap(), "");
 }
 
 #[tokio::test]
 async fn a_checkpoint_that_is_old_or_of_another_digest_or_network_is_refused() {
-    let (folder, old) = (Folder::new(), file(&rules(), 255, 1));
+    let (dir, old) = (Directory::new(), file(&rules(), 255, 1));
     let source = having("a", old.clone()).await;
-    has(&folder.fetch(&[&source], Some(old.0.digest)).await.unwrap_err(), "too old");
-    has(&folder.fetch(&[&source], Some(honest().0.digest)).await.unwrap_err(), "check the digest");
+    has(&dir.fetch(&[&source], Some(old.0.digest)).await.unwrap_err(), "too old");
+    has(&dir.fetch(&[&source], Some(honest().0.digest)).await.unwrap_err(), "check the digest");
     let mut other = rules();
     other.chain_id = 4242;
     let foreign = file(&other, 256, 1);
     has(
-        &folder.fetch(&[&having("a", foreign.clone()).await], Some(foreign.0.digest)).await.unwrap_err(),
+        &dir.fetch(&[&having("a", foreign.clone()).await], Some(foreign.0.digest)).await.unwrap_err(),
         "4242",
     );
 }
@@ -159,7 +156,7 @@ async fn a_busy_source_is_asked_again() {
         _ => (StatusCode::OK, honest().1),
     };
     let busy = format!("{}/file", serve(Router::new().route("/file", get(answer))).await).parse().unwrap();
-    has(&Folder::new().fetch(&[&busy], Some(honest().0.digest)).await.unwrap(), "503");
+    has(&Directory::new().fetch(&[&busy], Some(honest().0.digest)).await.unwrap(), "503");
 }
 
 #[tokio::test]
@@ -176,7 +173,7 @@ async fn a_source_gets_the_pause_that_it_asks_for_or_is_given_up() {
         };
         let url = serve(Router::new().route("/file", get(answer))).await;
         let source = format!("{url}/file").parse().unwrap();
-        let fetched = Folder::new().fetch(&[&source], Some(honest().0.digest)).await;
+        let fetched = Directory::new().fetch(&[&source], Some(honest().0.digest)).await;
         let times = times.lock().unwrap();
         fetched.map(|_| (times[refused + 1] - times[refused]).as_secs())
     };
@@ -188,13 +185,13 @@ async fn a_source_gets_the_pause_that_it_asks_for_or_is_given_up() {
 
 #[tokio::test(start_paused = true)]
 async fn a_source_that_never_answers_is_given_up() {
-    let (folder, mute) = (Folder::new(), std::net::TcpListener::bind("127.0.0.1:0").unwrap());
+    let (dir, mute) = (Directory::new(), std::net::TcpListener::bind("127.0.0.1:0").unwrap());
     let mute = format!("http://{}", mute.local_addr().unwrap()).parse().unwrap();
     let [one, two] = ["one", "two"].map(|name| {
-        std::fs::write(folder.path(name), honest().1).unwrap();
-        Source::File(folder.path(name))
+        std::fs::write(dir.path(name), honest().1).unwrap();
+        Source::File(dir.path(name))
     });
-    has(&folder.fetch(&[&mute, &one, &two], None).await.unwrap(), "no answer within");
+    has(&dir.fetch(&[&mute, &one, &two], None).await.unwrap(), "no answer within");
 }
 
 /// The honest checkpoint with a proof after it, and the stream of that proof.
@@ -206,7 +203,7 @@ fn with_proofs() -> (Vec<u8>, Vec<u8>) {
     ([bytes, stream.clone()].concat(), stream)
 }
 
-impl Folder {
+impl Directory {
     async fn proofs(&self, source: &Source) -> Result<Vec<u8>, String> {
         let sources = Sources::new(vec![source.clone()], Some(honest().0.digest), 2).unwrap();
         let fetched = sources.proofs(source, 256, 4, &self.path("proofs")).await;
@@ -217,8 +214,8 @@ impl Folder {
 
 #[tokio::test]
 async fn a_file_with_proofs_agrees_with_one_without_and_gives_them_from_disk_and_from_any_web_server() {
-    let (folder, (bytes, stream)) = (Folder::new(), with_proofs());
-    std::fs::write(folder.path("file"), bytes).unwrap();
+    let (dir, (bytes, stream)) = (Directory::new(), with_proofs());
+    std::fs::write(dir.path("file"), bytes).unwrap();
     let ranged = async |asked: HeaderMap| match asked.get("range") {
         Some(range) => {
             assert_eq!(range.to_str().unwrap(), format!("bytes={}-", honest().0.length));
@@ -231,15 +228,15 @@ async fn a_file_with_proofs_agrees_with_one_without_and_gives_them_from_disk_and
             .await;
     let released = having("a", honest()).await;
     let [whole, ranged] = ["whole", "ranged"].map(|name| format!("{url}/{name}").parse().unwrap());
-    for source in [Source::File(folder.path("file")), whole, ranged] {
-        assert_eq!(folder.fetch(&[&source, &released], None).await.unwrap(), "");
-        assert_eq!(folder.proofs(&source).await.unwrap(), stream);
+    for source in [Source::File(dir.path("file")), whole, ranged] {
+        assert_eq!(dir.fetch(&[&source, &released], None).await.unwrap(), "");
+        assert_eq!(dir.proofs(&source).await.unwrap(), stream);
     }
 }
 
 #[tokio::test]
 async fn a_node_is_asked_for_one_operators_proofs_and_released_sources_say_why_they_have_none() {
-    let folder = Folder::new();
+    let dir = Directory::new();
     let answer = async |Path(node): Path<String>, RawQuery(query): RawQuery| {
         assert_eq!(query.unwrap(), "block=256&operator=4");
         match node.as_str() {
@@ -253,15 +250,15 @@ async fn a_node_is_asked_for_one_operators_proofs_and_released_sources_say_why_t
     )
     .await;
     let at = |path: &str| format!("{url}/{path}").parse::<Source>().unwrap();
-    assert_eq!(folder.proofs(&at("current/")).await.unwrap(), with_proofs().1);
-    std::fs::write(folder.path("file"), honest().1).unwrap();
+    assert_eq!(dir.proofs(&at("current/")).await.unwrap(), with_proofs().1);
+    std::fs::write(dir.path("file"), honest().1).unwrap();
     for (source, why) in [
         (at("empty/"), "no proofs for this operator"),
         (at("released/"), "needs an upgrade"),
         (at("file"), "the checkpoint file has no proofs"),
-        (Source::File(folder.path("file")), "the checkpoint file has no proofs"),
+        (Source::File(dir.path("file")), "the checkpoint file has no proofs"),
     ] {
-        has(&folder.proofs(&source).await.unwrap_err(), why);
+        has(&dir.proofs(&source).await.unwrap_err(), why);
     }
 }
 
@@ -271,13 +268,13 @@ async fn a_redirect_is_followed_only_with_a_digest() {
         .route("/release", get(async || Redirect::temporary("/secret")))
         .route("/circle", get(async || Redirect::temporary("/circle")))
         .route("/secret", get(async || with_proofs().0));
-    let (folder, url, digest) = (Folder::new(), serve(routes).await, Some(honest().0.digest));
+    let (dir, url, digest) = (Directory::new(), serve(routes).await, Some(honest().0.digest));
     let [release, circle] =
         ["release", "circle"].map(|name| format!("{url}/{name}").parse::<Source>().unwrap());
-    assert_eq!(folder.fetch(&[&release], digest).await.unwrap(), "");
-    assert_eq!(folder.proofs(&release).await.unwrap(), with_proofs().1);
+    assert_eq!(dir.fetch(&[&release], digest).await.unwrap(), "");
+    assert_eq!(dir.proofs(&release).await.unwrap(), with_proofs().1);
     assert_eq!(release.offers().await.unwrap(), [Offer::from(honest().0)]);
-    has(&folder.fetch(&[&circle], digest).await.unwrap_err(), "too many redirects");
-    let said = folder.fetch(&[&release, &having("a", honest()).await], None).await.unwrap_err();
+    has(&dir.fetch(&[&circle], digest).await.unwrap_err(), "too many redirects");
+    let said = dir.fetch(&[&release, &having("a", honest()).await], None).await.unwrap_err();
     has(&said, "redirect: give the checkpoint's digest");
 }

@@ -1,4 +1,4 @@
-//! What is wrong with a node, and how much room its disks have.
+//! Causes of a node's problems, and its free disk space.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -13,18 +13,21 @@ pub struct Cause {
     pub sentence: String,
     /// What to do.
     pub remedy: String,
-    /// Who has to act: `this_machine`, `beacon_node`, `execution_client`, `signer`, `relay`, `network`, `other_operators`, `owner`, `etcd`,
-    /// `chain`, `nobody` or `not_known`.
+    /// Who has to act: `this_machine`, `beacon_node`, `execution_client`, `signer`, `relay`, `network`,
+    /// `other_operators`, `owner`, `etcd`, `chain`, `nobody` or `not_known`.
     pub fault: String,
-    /// What it stops at worst: `nothing`, `records`, `some_duties`, `signing` (attestations and blocks), `all_duties` or `failover`.
+    /// What it stops at worst: `nothing`, `records`, `some_duties`, `signing` (attestations and blocks),
+    /// `all_duties` or `failover`.
     pub stops: String,
     /// How soon a person has to look if it lasts: `page`, `ticket` or `none`.
     pub urgency: String,
     /// Whether it makes the node not ready; otherwise it is a note.
     pub is_obstacle: bool,
-    /// The code of the root cause that it follows from, which stands earlier in the list; null for a root cause.
+    /// The code of the root cause that it follows from, which stands earlier in the list; null for a root
+    /// cause.
     pub explained_by: Option<String>,
-    /// What to show under that root cause: the sentence, without advice that would mislead there. Null for a root cause.
+    /// What to show under that root cause: the sentence, without advice that would mislead there. Null for a
+    /// root cause.
     pub consequence: Option<String>,
     /// The operators to contact.
     pub operators: Vec<u64>,
@@ -36,7 +39,8 @@ pub struct Cause {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Disk {
-    /// `data` for the data directory; `history` for the slashing protection database, if that is on another file system.
+    /// `data` for the data directory; `history` for the slashing protection database, if that is on another
+    /// file system.
     pub holds: String,
     /// Where it was measured.
     pub path: String,

@@ -16,7 +16,7 @@ pub struct OperatorNames {
 }
 
 impl OperatorNames {
-    /// Characters of a name.
+    /// Maximum name length.
     pub const MAX_CHARS: usize = 64;
 
     /// `7 (Alice)`, or `7` without a name. Safe for a terminal, whichever server the names came from.

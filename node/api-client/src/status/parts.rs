@@ -1,4 +1,4 @@
-//! What the status tells of beacon nodes, forks, health, guards, the signer and the standby group.
+//! Status sections for beacon nodes, forks, health, guards, the signer and the standby group.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -12,8 +12,8 @@ pub struct BeaconNode {
     pub not_ready_because: Option<String>,
     /// Whether the beacon node is optimistic, or its execution client is offline; null until reported.
     pub optimistic: Option<bool>,
-    /// How far the beacon node's `Date` header is behind the local clock, in milliseconds, when block times confirm the local clock;
-    /// negative if ahead. Null if the header is correct.
+    /// How far the beacon node's `Date` header is behind the local clock, in milliseconds, when block times
+    /// confirm the local clock; negative if ahead. Null if the header is correct.
     pub wrong_date_millis: Option<i64>,
     /// Whether the beacon node lacks a fork that the others follow, and is excluded from that fork on.
     pub is_left_out_at_fork: bool,
@@ -23,7 +23,8 @@ pub struct BeaconNode {
     /// What the beacon node said while `relay` is `failing`; otherwise null.
     #[serde(default)]
     pub relay_problem: Option<String>,
-    /// Why the beacon node did not take the fee recipients when it was last told them; null if it has refused none since it last took them.
+    /// Why the beacon node did not take the fee recipients when it was last told them; null if it has refused
+    /// none since it last took them.
     #[serde(default)]
     pub fee_recipients_refused: Option<String>,
     /// The version that the beacon node reports; null until it has answered.
@@ -87,7 +88,8 @@ pub struct Fork {
     pub begins_at: u64,
     /// The fork's start time, as a date.
     pub date: String,
-    /// `unknown` to this version, `nodes_differ` (the beacon nodes disagree), or `changed` since the node started.
+    /// `unknown` to this version, `nodes_differ` (the beacon nodes disagree), or `changed` since the node
+    /// started.
     pub problem: String,
     /// What is wrong and what to do, as text.
     pub detail: String,
@@ -95,7 +97,8 @@ pub struct Fork {
     pub is_urgent: bool,
 }
 
-/// Results of recent committee duties. One such duty covers a committee's attestations and sync committee messages in one slot.
+/// Results of recent committee duties. One such duty covers a committee's attestations and sync committee
+/// messages in one slot.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Results {
     /// Committee duties in the last eight slots that had any, within two epochs.
@@ -178,7 +181,8 @@ pub struct WrongBlocks {
 /// The local clock.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Clock {
-    /// The offset ahead of the beacon nodes' clocks, in milliseconds; negative if behind. Null until there are enough samples.
+    /// The offset ahead of the beacon nodes' clocks, in milliseconds; negative if behind. Null until there
+    /// are enough samples.
     pub ahead_millis: Option<i64>,
     /// The uncertainty of the offset, in milliseconds.
     pub error_millis: u64,

@@ -29,7 +29,8 @@ pub struct Score {
     pub month: ScoreWindow,
 }
 
-/// The estimate for a span of time, as far as the node has run in it. Each list of losses has the costliest first, and five at most.
+/// The estimate for a span of time, as far as the node has run in it. Each list of losses has the costliest
+/// first, and five at most.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ScoreWindow {
@@ -54,7 +55,8 @@ pub struct ScoreWindow {
 /// What one step of duties cost.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StepLoss {
-    /// `pre_consensus`, `lead`, `prepare`, `commit`, `post_consensus`, or `absent` for duties in which this node took no part.
+    /// `pre_consensus`, `lead`, `prepare`, `commit`, `post_consensus`, or `absent` for duties in which this
+    /// node took no part.
     pub step: String,
     /// Percentage points of the score.
     pub lost: Percent,

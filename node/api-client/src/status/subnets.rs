@@ -1,4 +1,4 @@
-//! What the status tells of subnets on which gossip does not work.
+//! The status section for subnets on which gossip does not work.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
