@@ -1,4 +1,4 @@
-//! What a proposal was worth: the blocks that the own beacon nodes offered, and the one that the committee signed.
+//! A proposal's value: the blocks that our beacon nodes offered, and the one that the committee signed.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -45,7 +45,8 @@ pub struct Offer {
     pub payload_hash: Root,
     /// Who built the payload.
     pub origin: Origin,
-    /// The payload's value to the proposer, if the beacon node reported it. From Gloas on it includes payments that a builder only promises.
+    /// The payload's value to the proposer, if the beacon node reported it. From Gloas on it includes
+    /// payments that a builder only promises.
     pub value_wei: Option<Wei>,
     /// The consensus reward for the block, if the beacon node reported it.
     pub consensus_value_wei: Option<Wei>,
@@ -79,38 +80,44 @@ pub struct BlockFault {
     pub fee_recipient: Option<Address>,
 }
 
-/// The block of a proposal. All fields except `offers` and `faults` describe the block that the committee signed, and are null until then.
+/// The block of a proposal. All fields except `offers` and `faults` describe the block that the committee
+/// signed, and are null until then.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct BlockRecord {
     /// The block's root.
     #[schemars(with = "Option<String>")]
     pub root: Option<Root>,
-    /// The block's fee recipient. Before Gloas a builder usually sets its own address, and pays the proposer in a transaction.
+    /// The block's fee recipient. Before Gloas a builder usually sets its own address, and pays the proposer
+    /// in a transaction.
     #[schemars(with = "Option<String>")]
     pub fee_recipient: Option<Address>,
     /// Who built the payload; null before Gloas if the block is not in `offers`.
     pub origin: Option<Origin>,
-    /// The payload's value to the proposer; null if the block is not in `offers` and has no builder bid. For a bid it is the sum of
-    /// what the protocol pays and what the builder only promises; `/v1/rewards` lists them separately.
+    /// The payload's value to the proposer; null if the block is not in `offers` and has no builder bid. For
+    /// a bid it is the sum of what the protocol pays and what the builder only promises; `/v1/rewards` lists
+    /// them separately.
     pub value_wei: Option<Wei>,
     /// The blocks that this node's beacon nodes built, best first; at most one per beacon node.
     pub offers: Vec<Offer>,
-    /// The operator that first proposed the block to the committee; absent if this node did not hear that proposal.
+    /// The operator that first proposed the block to the committee; absent if this node did not hear that
+    /// proposal.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub proposed_by: Option<OperatorId>,
-    /// Whom the block may pay: the owner's fee recipient first, then those that the owner set shortly before or after. Absent if that is
-    /// not known.
+    /// Whom the block may pay: the owner's fee recipient first, then those that the owner set shortly before
+    /// or after. Absent if that is not known.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schemars(with = "Vec<String>")]
     pub owed_to: Vec<Address>,
-    /// The wrong blocks that leaders proposed for this slot; at most one entry per leader and flaw. Absent if there were none.
+    /// The wrong blocks that leaders proposed for this slot; at most one entry per leader and flaw. Absent if
+    /// there were none.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub faults: Vec<BlockFault>,
 }
 
 impl BlockRecord {
-    /// Completes origin and value from an offer with this payload. Operators that share a relay get the same one, so it need not have been proposed here.
+    /// Fills in origin and value from an offer with this payload. Operators that share a relay get the same
+    /// payload, so another may have proposed it.
     pub fn value_from_offers(&mut self, payload_hash: Root) {
         if let Some(offer) = self.offers.iter().find(|offer| offer.payload_hash == payload_hash) {
             self.origin = self.origin.or(Some(offer.origin));

@@ -1,6 +1,7 @@
 //! The ledger's sums for the metrics: how duties ended, and how long their steps took.
 //!
-//! Labels come from closed sets only: roles, outcomes, reasons, warnings, stations, and rounds up to the last one that any role has.
+//! Labels come from closed sets only: roles, outcomes, reasons, warnings, stations, and rounds up to the last
+//! one that any role has.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,15 +11,15 @@ use types::{Round, RunnerRole};
 
 use crate::record::{DutyRecord, DutyRole, Outcome};
 
-/// The last round that has a label of its own; what is later is counted there.
+/// Highest round with its own label; later rounds are counted under it.
 const LAST_ROUND: u64 = 16;
 
-/// A part of a duty whose length is measured.
+/// A phase of a duty that is timed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Interval {
     /// From the start to a quorum of partial signatures before consensus.
     PreConsensus,
-    /// From there (or from the start) to the decision.
+    /// From the start of consensus to the decision.
     Consensus,
     /// From the decision to a quorum of partial signatures.
     PostConsensus,
@@ -33,7 +34,7 @@ pub enum Interval {
 }
 
 impl Interval {
-    /// Every one of them.
+    /// All intervals.
     pub const ALL: [Self; 7] = [
         Self::PreConsensus,
         Self::Consensus,
@@ -44,7 +45,7 @@ impl Interval {
         Self::Commit,
     ];
 
-    /// How long it was; `None` if it did not come to its end.
+    /// The duration in microseconds; `None` if unfinished.
     #[must_use]
     pub fn of(self, record: &DutyRecord) -> Option<u64> {
         let micros = &record.micros;
@@ -70,13 +71,13 @@ types::named_enum! {
         Scheduled => "scheduled",
         /// The duty was started.
         Start => "start",
-        /// The own value was there.
+        /// Our data was ready.
         Data => "data",
         /// A proposal was accepted.
         Proposal => "proposal",
         /// The committee decided.
         Decided => "decided",
-        /// A quorum of partial signatures was there.
+        /// A post-consensus quorum was reached.
         PostQuorum => "post_quorum",
         /// The signed object was sent to the beacon nodes.
         Sent => "sent",
@@ -86,7 +87,7 @@ types::named_enum! {
 }
 
 impl Station {
-    /// When the record passed it, in microseconds since the start of the slot.
+    /// When the duty reached this step, in microseconds since the slot began.
     #[must_use]
     pub const fn of(self, record: &DutyRecord) -> Option<u64> {
         let micros = &record.micros;
@@ -106,7 +107,7 @@ impl Station {
 /// How a duty ended.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct End {
-    /// What it was.
+    /// Duty role.
     pub role: DutyRole,
     /// Its outcome.
     pub outcome: &'static str,
@@ -116,7 +117,7 @@ pub struct End {
     pub in_dead_committee: bool,
 }
 
-/// All figures since the node started.
+/// Duty statistics since startup.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Figures {
     /// Duties that ended.
@@ -125,9 +126,9 @@ pub struct Figures {
     pub included: BTreeMap<DutyRole, u64>,
     /// Warnings, by their names.
     pub warned: BTreeMap<(DutyRole, String), u64>,
-    /// How long parts of duties took, once for each runner: by part, runner and the round that decided.
+    /// Durations of duty phases, once per runner: by phase, runner role and deciding round.
     pub intervals: BTreeMap<(Interval, RunnerRole, u64), Timings>,
-    /// When in the slot stations were passed, once for each runner.
+    /// Time into the slot of each step, once per runner.
     pub stations: BTreeMap<(Station, RunnerRole), Timings>,
 }
 
@@ -137,7 +138,7 @@ impl Figures {
         self.end_in(record, false);
     }
 
-    /// The same, where its committee may be dead.
+    /// Like `end`, noting a dead committee.
     pub fn end_in(&mut self, record: &DutyRecord, is_committee_dead: bool) {
         let in_dead_committee = is_committee_dead && record.outcome == Outcome::Failed;
         let reason = record.reason.clone().filter(|_| record.outcome == Outcome::Failed);
@@ -160,7 +161,7 @@ impl Figures {
         count(&mut self.warned, (role, warning.to_owned()));
     }
 
-    /// Measures what the records of one runner have in common.
+    /// Records a runner's timings, from one of its records.
     pub fn measure(&mut self, runner: RunnerRole, record: &DutyRecord) {
         let round = record.round.map_or(1, Round::get).min(LAST_ROUND);
         for interval in Interval::ALL {

@@ -1,4 +1,5 @@
-//! The journal's duties: those of the last slots in a table, where they are committed with their events, and older ones in [`store::Archive`].
+//! Stores duty records: recent ones in a table, where they are committed with their events, and older ones in
+//! [`store::Archive`].
 
 mod tidy;
 
@@ -12,7 +13,8 @@ use types::Slot;
 
 use crate::record::{DutyRecord, DutyRole, Outcome};
 
-/// The newest bytes of the table in which a start looks for open duties. Only a journal of an older version has more, until it is tidied.
+/// Newest bytes of the table searched for open duties at startup. Only an older version's journal has more,
+/// until it is tidied.
 const SEARCHED_BYTES: usize = 64 * 1024 * 1024;
 
 /// Why the log could not be read or written.
@@ -24,7 +26,7 @@ pub enum LogError {
     /// A record cannot be written as JSON.
     #[error("cannot encode a duty record: {0}")]
     Encode(#[source] serde_json::Error),
-    /// A record of the journal is not one of this version.
+    /// A stored record cannot be decoded by this version.
     #[error("unreadable duty record for slot {slot} in the journal: {source}")]
     Decode {
         /// Its slot.
@@ -34,7 +36,7 @@ pub enum LogError {
     },
 }
 
-/// Commits records together with what follows from them: the event log adds its events.
+/// Commits records together with derived data: the event log adds its events.
 pub trait Committer: Send + Sync {
     /// Commits `batch`, which writes `records`, to the journal.
     ///
@@ -43,7 +45,7 @@ pub trait Committer: Send + Sync {
     fn commit(&self, batch: Batch<JournalTable>, records: &[&DutyRecord]) -> Result<(), LogError>;
 }
 
-/// Is told of a duty whose end was written. It is called by the writer, and must not block.
+/// Callback for a duty whose end was written. It runs in the writer, and must not block.
 pub type EndListener = Arc<dyn Fn(&DutyRecord) + Send + Sync>;
 
 /// Duties by slot, in the journal file.
@@ -52,10 +54,10 @@ pub struct DutyLog {
     journal: Arc<JournalDb>,
     /// Held from comparing a row until it is changed.
     writing: Arc<Mutex<()>>,
-    /// Whether the archive got rows since it was pruned.
+    /// Whether the archive grew since the last pruning.
     has_grown: Arc<AtomicBool>,
-    /// The newest slot of a submitted duty since the start. Records age by it and not by the clock: one that is weeks ahead has duties
-    /// recorded in its slots, but gets none submitted.
+    /// Newest slot with a submitted duty since startup. Records age by this, not by the clock: a clock weeks
+    /// ahead records duties but gets none submitted.
     present: Arc<AtomicU64>,
     keep_bytes: u64,
     committer: Option<Arc<dyn Committer>>,
@@ -65,7 +67,8 @@ pub struct DutyLog {
 impl DutyLog {
     /// How many slots the log keeps: about three weeks at 12 seconds.
     pub const KEEP_SLOTS: u64 = 150_000;
-    /// How many bytes of records the log keeps, whatever their slots: three weeks of some 150 validators, four days of a thousand.
+    /// How many bytes of records the log keeps, whatever their slots: three weeks of some 150 validators,
+    /// four days of a thousand.
     pub const KEEP_BYTES: u64 = 2 * 1024 * 1024 * 1024;
 
     /// The log in this journal.
@@ -86,32 +89,33 @@ impl DutyLog {
         }
     }
 
-    /// Has every write of records committed by `committer`.
+    /// Routes every write of records through `committer`.
     #[must_use]
     pub fn committed_by(self, committer: Arc<dyn Committer>) -> Self {
         Self { committer: Some(committer), ..self }
     }
 
-    /// Has `listener` told of each duty once, when its end is first written. Later changes, such as its inclusion, are not told.
+    /// Calls `listener` once per duty, when its end is first written. Later changes, such as inclusion, are
+    /// not reported.
     #[must_use]
     pub fn telling_ends(self, listener: EndListener) -> Self {
         Self { listener: Some(listener), ..self }
     }
 
-    /// The log in the journal of this folder, for whoever needs nothing else of the journal.
+    /// Opens the log in this directory's journal, for callers that need only the duties.
     ///
     /// # Errors
     /// [`LogError::Store`] if the journal cannot be opened.
-    pub fn open(folder: &Path) -> Result<Self, LogError> {
-        Ok(Self::new(Arc::new(JournalDb::open(folder)?)))
+    pub fn open(dir: &Path) -> Result<Self, LogError> {
+        Ok(Self::new(Arc::new(JournalDb::open(dir)?)))
     }
 
-    /// As [`DutyLog::open`], but a journal that is not there is an error: for commands that read.
+    /// Like [`DutyLog::open`], but a missing journal is an error: for read-only commands.
     ///
     /// # Errors
     /// [`LogError::Store`].
-    pub fn open_existing(folder: &Path) -> Result<Self, LogError> {
-        Ok(Self::new(Arc::new(JournalDb::open_existing(folder)?)))
+    pub fn open_existing(dir: &Path) -> Result<Self, LogError> {
+        Ok(Self::new(Arc::new(JournalDb::open_existing(dir)?)))
     }
 
     /// Whether opening took the journal to a newer schema, which older versions cannot open.
@@ -120,7 +124,7 @@ impl DutyLog {
         self.journal.was_migrated()
     }
 
-    /// Why the journal takes no writes now. It resumes by itself when the disk works.
+    /// Why the journal is not writable. It recovers by itself when the disk works.
     #[must_use]
     pub fn failure(&self) -> Option<String> {
         self.journal.failure()
@@ -143,12 +147,12 @@ impl DutyLog {
         let mut ended = Vec::new();
         for (key, (record, value)) in rows {
             let before = self.journal.get(JournalTable::Duties, &key)?;
-            // All records of a committee's slot come again when one of them has changed.
+            // If one record changes, all of the committee's slot is passed in again.
             if before.as_ref() == Some(&value) {
                 continue;
             }
             let is_told = self.listener.is_some() && record.outcome != Outcome::Running;
-            if is_told && before.as_ref().is_none_or(|before| running(before).is_some()) {
+            if is_told && before.as_ref().is_none_or(|before| decode_if_running(before).is_some()) {
                 ended.push((record, before.is_none()));
             }
             batch.put(JournalTable::Duties, key, value);
@@ -157,12 +161,13 @@ impl DutyLog {
             Some(committer) => committer.commit(batch, &records)?,
             None => drop(self.journal.commit(batch)?),
         }
-        self.tell(ended);
+        self.notify_listener(ended);
         Ok(())
     }
 
-    /// Each record comes with whether it was new to the table. Then it may have ended long ago, and been moved to the archive.
-    fn tell(&self, ended: Vec<(&DutyRecord, bool)>) {
+    /// Notifies the listener. A record flagged as new to the table is skipped if it is already in the
+    /// archive.
+    fn notify_listener(&self, ended: Vec<(&DutyRecord, bool)>) {
         let Some(listener) = &self.listener else { return };
         let mut archived: BTreeMap<Slot, BTreeSet<Vec<u8>>> = BTreeMap::new();
         for (record, is_new) in ended {
@@ -185,7 +190,7 @@ impl DutyLog {
     /// # Errors
     /// [`LogError`].
     pub fn of_slot(&self, slot: Slot) -> Result<Vec<DutyRecord>, LogError> {
-        // The table first: a row is in the archive before it leaves there.
+        // Table first: a row is archived before it is deleted from there.
         let newer = self.journal.rows(JournalTable::Duties, &slot.get().to_be_bytes())?;
         let rows: BTreeMap<_, _> =
             self.journal.archive().rows(slot.get())?.into_iter().chain(newer).collect();
@@ -195,8 +200,8 @@ impl DutyLog {
         rows.values().map(decode).collect()
     }
 
-    /// The newest slot of which there is a record. Preferences are recorded under proposals that are still to come, and count only where there is
-    /// nothing else.
+    /// The newest slot with a record. Proposer preferences are recorded under future slots, so they count
+    /// only if there is nothing else.
     ///
     /// # Errors
     /// [`LogError`].
@@ -221,14 +226,14 @@ impl DutyLog {
         Ok(newest.map(|(_, slot)| slot))
     }
 
-    /// Ends what an earlier run of the node left running: every record that is still open is given to `end`. Returns how many.
+    /// Ends the duties that an earlier run left open, by passing each record to `end`. Returns how many.
     ///
     /// # Errors
     /// [`LogError`].
     pub fn close_open(&self, end: impl Fn(&mut DutyRecord)) -> Result<usize, LogError> {
         let (mut left, mut searched) = (Vec::new(), 0_usize);
         self.journal.visit_back(JournalTable::Duties, |value| {
-            left.extend(running(value));
+            left.extend(decode_if_running(value));
             searched = searched.saturating_add(value.len());
             searched < SEARCHED_BYTES
         })?;
@@ -239,16 +244,16 @@ impl DutyLog {
     }
 }
 
-/// The record, if its duty is open. Decodes only what may be; a record of another version is nobody's open duty.
-fn running(value: &[u8]) -> Option<DutyRecord> {
+/// Decodes a record if its duty is still running. An undecodable record counts as not running.
+fn decode_if_running(value: &[u8]) -> Option<DutyRecord> {
     let text = str::from_utf8(value).ok().filter(|text| text.contains(Outcome::Running.name()))?;
     serde_json::from_str::<DutyRecord>(text).ok().filter(|record| record.outcome == Outcome::Running)
 }
 
-/// Where [`key`] has the role: behind the slot.
+/// Offset of the role byte in a [`key`].
 const ROLE_AT: usize = size_of::<u64>();
 
-/// slot, role, validator index; big-endian, so that the journal is in the order of slots.
+/// Table key: slot, role, validator index; big-endian, so that rows sort by slot.
 fn key(record: &DutyRecord) -> Vec<u8> {
     let mut key = record.slot.get().to_be_bytes().to_vec();
     key.push(record.role.number());

@@ -41,7 +41,7 @@ types::named_enum! {
 }
 
 impl DutyRole {
-    /// The record's name of a beacon role, if it is recorded.
+    /// The recorded role for a beacon role, if any.
     #[must_use]
     pub const fn of(role: BeaconRole) -> Option<Self> {
         match role {
@@ -58,7 +58,7 @@ impl DutyRole {
         }
     }
 
-    /// The number in keys of the journal: that of the beacon role.
+    /// The role's byte in journal keys: the beacon role's number.
     #[must_use]
     pub(crate) const fn number(self) -> u8 {
         match self {
@@ -130,7 +130,8 @@ pub struct DutyRecord {
     /// Operators that signed different data than this node before consensus.
     #[serde(default)]
     pub disagreeing: Vec<OperatorId>,
-    /// The beacon nodes' response when they rejected the duty or returned no data, truncated to [`DutyRecord::MAX_ANSWER`] characters.
+    /// The beacon nodes' response when they rejected the duty or returned no data, truncated to
+    /// [`DutyRecord::MAX_ANSWER`] characters.
     #[serde(default)]
     pub beacon_answer: Option<String>,
     /// The committee's operators, in order; empty in records from older versions.
@@ -142,13 +143,15 @@ pub struct DutyRecord {
     /// When each operator's messages arrived.
     #[serde(default)]
     pub heard: Heard,
-    /// How long this node waited for each party that it depends on. Absent in records from older versions, and on an observer.
+    /// How long this node waited for each party that it depends on. Absent in records from older versions,
+    /// and on an observer.
     #[serde(default, skip_serializing_if = "Waited::is_empty")]
     pub waits: Waited,
     /// The rounds of consensus that this node went through.
     #[serde(default)]
     pub rounds: BTreeMap<Round, RoundSpan>,
-    /// Where the duty was included on chain; null if no inclusion was seen, or if this kind of duty is never included.
+    /// Where the duty was included on chain; null if no inclusion was seen, or if this kind of duty is never
+    /// included.
     #[serde(default)]
     pub included: Option<Inclusion>,
     /// The names of the duty's warnings; see REASONS.md.
@@ -157,17 +160,18 @@ pub struct DutyRecord {
     /// For a proposal: the block and its value. Absent until there is a block, and on an observer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub block: Option<Box<BlockRecord>>,
-    /// For proposer preferences: what the committee has signed, in the form of the beacon API. Absent until then.
+    /// For proposer preferences: what the committee has signed, in the form of the beacon API. Absent until
+    /// then.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(with = "Vec<serde_json::Map<String, serde_json::Value>>")]
     pub signed_preferences: Vec<SignedProposerPreferences>,
 }
 
 impl DutyRecord {
-    /// Characters of an answer that are kept.
+    /// Most characters kept of a response.
     pub const MAX_ANSWER: usize = 200;
 
-    /// Notes what the beacon nodes said; their last word counts.
+    /// Stores the beacon nodes' latest response, truncated.
     pub fn note_answer(&mut self, answer: &str) {
         self.beacon_answer = Some(answer.chars().take(Self::MAX_ANSWER).collect());
     }
@@ -206,14 +210,14 @@ impl DutyRecord {
         })
     }
 
-    /// How many operators of its committee are a quorum; `None` where the committee was not noted.
+    /// The committee's quorum size; `None` if the record does not list its operators.
     #[must_use]
     pub fn quorum(&self) -> Option<usize> {
         let size = self.operators.len();
         (size > 0).then(|| Thresholds::of_size(size).quorum_len())
     }
 
-    /// Whether this node heard no other operator. It cannot tell then whether they are gone, or it is cut off.
+    /// Whether this node heard no other operator, so that either they are down or it is cut off.
     #[must_use]
     pub fn is_alone(&self) -> bool {
         !self.operators.iter().any(|one| Some(*one) != self.own_operator && self.heard.any_of(*one))

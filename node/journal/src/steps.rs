@@ -1,4 +1,4 @@
-//! The steps of a duty: when it passed each station, when each operator was heard, and what the chain made of it.
+//! The steps of a duty: when it reached each one, when each operator was heard, and its inclusion on chain.
 //!
 //! All times are microseconds since the start of the duty's slot.
 
@@ -28,7 +28,8 @@ pub struct Micros {
     pub start: Option<u64>,
     /// A quorum of pre-consensus partial signatures was reached.
     pub pre_quorum: Option<u64>,
-    /// The local beacon node was asked for the data. Absent if it was not, and in records from older versions.
+    /// The local beacon node was asked for the data. Absent if it was not, and in records from older
+    /// versions.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub asked: Option<u64>,
     /// The local beacon node returned the data: attestation data, a block or an aggregate.
@@ -50,9 +51,9 @@ pub struct Micros {
     pub included: Option<u64>,
 }
 
-/// When something of each operator was heard first.
+/// When each operator's message first arrived.
 ///
-/// **Bound**: [`MAX_OPERATORS`] of them; a committee has no more.
+/// **Bound**: [`MAX_OPERATORS`] entries, the largest committee size.
 pub type Times = BTreeMap<OperatorId, u64>;
 
 /// Operators of the largest committee.
@@ -66,7 +67,8 @@ pub fn quorum_time(times: &Times, quorum: usize) -> Option<u64> {
     sorted.get(quorum.checked_sub(1)?).copied()
 }
 
-/// When each operator's messages arrived, including this node's. Consensus messages are from [`Heard::round`].
+/// When each operator's messages arrived, including this node's. Consensus messages are from
+/// [`Heard::round`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Heard {
@@ -84,7 +86,8 @@ pub struct Heard {
     pub pre_signatures: Times,
     /// Partial signatures after consensus.
     pub post_signatures: Times,
-    /// The consensus messages of the other rounds. Absent if there are none, and in records from older versions.
+    /// The consensus messages of the other rounds. Absent if there are none, and in records from older
+    /// versions.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub other_rounds: BTreeMap<Round, RoundHeard>,
 }
@@ -159,7 +162,7 @@ pub struct RoundSpan {
 }
 
 impl RoundSpan {
-    /// A round from `start` to `end`, whoever leads it.
+    /// A round from `start` to `end`, with no leader.
     #[must_use]
     pub const fn new(start: u64, end: u64) -> Self {
         Self { start, end, leader: None }

@@ -1,9 +1,10 @@
-//! How long a duty waited for each party that its node depends on. A party is called slow by its own time here, never by the duty's.
+//! How long a duty waited for each dependency of the node. A dependency is judged slow by its own time, never
+//! by the duty's.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// How often a duty waits for the processor, about.
+/// Approximate number of CPU waits in one duty.
 const STEPS: u64 = 8;
 
 /// Something that a node waits for, besides other operators.
@@ -27,17 +28,17 @@ impl Party {
     pub const ALL: [Self; 5] = [Self::BeaconNode, Self::RemoteSigner, Self::Disk, Self::Etcd, Self::Cpu];
 }
 
-/// One party's time.
+/// A measured wait.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Wait {
-    /// Who was waited for.
+    /// The dependency.
     pub party: Party,
-    /// For how long.
+    /// Microseconds.
     pub micros: u64,
 }
 
 impl Wait {
-    /// By how much it delays a duty, in microseconds: the processor is waited for at every step.
+    /// The total delay to a duty, in microseconds: a CPU wait recurs at every step.
     #[must_use]
     pub const fn delay(self) -> u64 {
         if matches!(self.party, Party::Cpu) { self.micros.saturating_mul(STEPS) } else { self.micros }
@@ -66,18 +67,20 @@ pub struct Waited {
 }
 
 impl Waited {
-    /// Notes a wait; the longest of each party stays.
+    /// Records a wait, keeping the longest per party.
     pub fn note(&mut self, Wait { party, micros }: Wait) {
-        let known = self.place(party);
+        let known = self.field_mut(party);
         *known = (*known).max(Some(micros));
     }
 
-    /// What was measured.
+    /// Measured waits.
     pub fn all(mut self) -> impl Iterator<Item = Wait> {
-        Party::ALL.into_iter().filter_map(move |party| Some(Wait { party, micros: (*self.place(party))? }))
+        Party::ALL
+            .into_iter()
+            .filter_map(move |party| Some(Wait { party, micros: (*self.field_mut(party))? }))
     }
 
-    /// Of the waits that `may_explain` something, the one that delays a duty most.
+    /// The wait that delays a duty most, among those that `may_explain` accepts.
     pub fn longest(self, may_explain: impl Fn(&Wait) -> bool) -> Option<Wait> {
         self.all().filter(may_explain).max_by_key(|wait| wait.delay())
     }
@@ -88,7 +91,7 @@ impl Waited {
         *self == Self::default()
     }
 
-    const fn place(&mut self, party: Party) -> &mut Option<u64> {
+    const fn field_mut(&mut self, party: Party) -> &mut Option<u64> {
         match party {
             Party::BeaconNode => &mut self.beacon_node,
             Party::RemoteSigner => &mut self.remote_signer,

@@ -22,8 +22,8 @@ fn submitted(slot: u64) -> DutyRecord {
     DutyRecord { outcome: Outcome::Submitted, ..record(slot, 1) }
 }
 
-fn journal(folder: &Path) -> Arc<JournalDb> {
-    Arc::new(JournalDb::open(folder).unwrap())
+fn journal(dir: &Path) -> Arc<JournalDb> {
+    Arc::new(JournalDb::open(dir).unwrap())
 }
 
 fn slots(log: &DutyLog, of: std::ops::Range<u64>) -> Vec<u64> {
@@ -32,15 +32,15 @@ fn slots(log: &DutyLog, of: std::ops::Range<u64>) -> Vec<u64> {
 
 #[test]
 fn a_restart_finds_what_was_left_running() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     {
-        let log = DutyLog::new(Arc::new(JournalDb::open(folder.path()).unwrap()));
+        let log = DutyLog::new(Arc::new(JournalDb::open(dir.path()).unwrap()));
         let ended = DutyRecord { outcome: Outcome::Submitted, ..record(7, 1) };
         log.write(&[record(7, 1), record(7, 2), record(8, 1)]).unwrap();
         log.write([&ended]).unwrap();
         assert_eq!(log.of_slot(Slot(7)).unwrap(), vec![ended, record(7, 2)]);
     }
-    let log = DutyLog::new(Arc::new(JournalDb::open(folder.path()).unwrap()));
+    let log = DutyLog::new(Arc::new(JournalDb::open(dir.path()).unwrap()));
     let end = |record: &mut DutyRecord| {
         record.outcome = Outcome::Failed;
         record.reason = Some("node_stopped".to_owned());
@@ -56,10 +56,10 @@ fn tidy(log: &DutyLog, now: u64) {
 
 #[test]
 fn an_end_is_told_once_however_often_and_wherever_its_record_changes() {
-    let (folder, told) = (tempfile::tempdir().unwrap(), Arc::new(Mutex::new(Vec::new())));
+    let (dir, told) = (tempfile::tempdir().unwrap(), Arc::new(Mutex::new(Vec::new())));
     let noted = Arc::clone(&told);
     let listener = move |record: &DutyRecord| noted.lock().unwrap().push(record.slot.get());
-    let log = DutyLog::new(journal(folder.path())).telling_ends(Arc::new(listener));
+    let log = DutyLog::new(journal(dir.path())).telling_ends(Arc::new(listener));
     let changed = |warning: &str| DutyRecord { warnings: vec![warning.to_owned()], ..submitted(7) };
     log.write(&[record(7, 1), submitted(8), record(9, 1)]).unwrap();
     log.write(&[submitted(7), submitted(8)]).unwrap();
@@ -79,11 +79,11 @@ fn in_table(log: &DutyLog) -> Vec<u64> {
 
 #[test]
 fn a_start_reads_the_last_slots_alone_and_every_step_there_gives_whole_answers() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let records: Vec<_> = (0..300).map(submitted).collect();
-    DutyLog::open(folder.path()).unwrap().write(&records).unwrap();
+    DutyLog::open(dir.path()).unwrap().write(&records).unwrap();
     loop {
-        let log = DutyLog::open(folder.path()).unwrap();
+        let log = DutyLog::open(dir.path()).unwrap();
         assert!((0..300).flat_map(|slot| log.of_slot(Slot(slot)).unwrap()).eq(records.iter().cloned()));
         if !log.tidy(Slot(300)).unwrap() {
             assert_eq!(in_table(&log), Vec::from_iter(256..300));
@@ -94,8 +94,8 @@ fn a_start_reads_the_last_slots_alone_and_every_step_there_gives_whole_answers()
 
 #[test]
 fn a_move_that_was_cut_short_and_a_late_write_leave_each_record_once_and_newest() {
-    let folder = tempfile::tempdir().unwrap();
-    let log = DutyLog::open(folder.path()).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let log = DutyLog::open(dir.path()).unwrap();
     let other = DutyRecord { outcome: Outcome::Failed, ..record(5, 2) };
     log.write([&submitted(5), &other]).unwrap();
     log.journal.archive().add(0, &log.journal.rows(JournalTable::Duties, &[]).unwrap()).unwrap();
@@ -113,8 +113,8 @@ fn a_move_that_was_cut_short_and_a_late_write_leave_each_record_once_and_newest(
 
 #[test]
 fn an_open_duty_stays_where_a_start_finds_it() {
-    let folder = tempfile::tempdir().unwrap();
-    let log = DutyLog::open(folder.path()).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let log = DutyLog::open(dir.path()).unwrap();
     log.write(&[record(5, 2), submitted(5), submitted(40)]).unwrap();
     tidy(&log, 1000);
     assert_eq!(in_table(&log), [5]);
@@ -123,8 +123,8 @@ fn an_open_duty_stays_where_a_start_finds_it() {
 
 #[test]
 fn a_record_that_has_not_changed_costs_no_commit() {
-    let folder = tempfile::tempdir().unwrap();
-    let log = DutyLog::open(folder.path()).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let log = DutyLog::open(dir.path()).unwrap();
     log.write(&[submitted(5)]).unwrap();
     let generation = log.journal.generation();
     log.write(&[submitted(5)]).unwrap();
@@ -133,11 +133,11 @@ fn a_record_that_has_not_changed_costs_no_commit() {
 
 #[test]
 fn a_damaged_file_costs_its_own_slots_alone() {
-    let folder = tempfile::tempdir().unwrap();
-    let log = DutyLog::open(folder.path()).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let log = DutyLog::open(dir.path()).unwrap();
     log.write(&[submitted(5), submitted(40)]).unwrap();
     tidy(&log, 100);
-    std::fs::write(folder.path().join(format!("journal/duties/{:020}", 0)), "damage").unwrap();
+    std::fs::write(dir.path().join(format!("journal/duties/{:020}", 0)), "damage").unwrap();
     assert!(log.of_slot(Slot(5)).unwrap_err().to_string().contains("slot 5 are damaged"));
     log.write(&[submitted(100)]).unwrap();
     assert_eq!((slots(&log, 32..101), log.failure()), (vec![40, 100], None));
@@ -146,8 +146,8 @@ fn a_damaged_file_costs_its_own_slots_alone() {
 /// A node with few validators has duties in few slots, and one that was off has none.
 #[test]
 fn expired_slots_leave_although_later_slots_have_gaps() {
-    let folder = tempfile::tempdir().unwrap();
-    let log = DutyLog::open(folder.path()).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let log = DutyLog::open(dir.path()).unwrap();
     let now = 94 + DutyLog::KEEP_SLOTS;
     log.write(&[submitted(5), record(6, 1), submitted(63), submitted(95), submitted(now)]).unwrap();
     tidy(&log, now);
@@ -156,8 +156,8 @@ fn expired_slots_leave_although_later_slots_have_gaps() {
 
 #[test]
 fn a_clock_that_is_weeks_ahead_erases_nothing() {
-    let folder = tempfile::tempdir().unwrap();
-    let log = DutyLog::open(folder.path()).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let log = DutyLog::open(dir.path()).unwrap();
     log.write(&[submitted(5), submitted(6)]).unwrap();
     log.write(&[DutyRecord { outcome: Outcome::Failed, ..record(2 * DutyLog::KEEP_SLOTS, 1) }]).unwrap();
     tidy(&log, 2 * DutyLog::KEEP_SLOTS + 100);
@@ -166,11 +166,11 @@ fn a_clock_that_is_weeks_ahead_erases_nothing() {
 
 #[test]
 fn whatever_the_slots_the_bytes_are_bounded() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let one = u64::try_from(serde_json::to_vec(&submitted(400)).unwrap().len()).unwrap();
     // A node that starts again counts what is there.
     for end in [480, 640] {
-        let log = DutyLog::bounded(journal(folder.path()), 80 * one);
+        let log = DutyLog::bounded(journal(dir.path()), 80 * one);
         log.write(&Vec::from_iter((end - 160..end).map(submitted))).unwrap();
         tidy(&log, end);
         assert_eq!(slots(&log, 0..end), Vec::from_iter(end - 96..end), "two files, and the table");
@@ -179,12 +179,12 @@ fn whatever_the_slots_the_bytes_are_bounded() {
 
 #[test]
 fn the_bytes_are_bounded_too_while_no_file_can_be_written() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let one = u64::try_from(serde_json::to_vec(&submitted(400)).unwrap().len()).unwrap();
-    let log = DutyLog::bounded(journal(folder.path()), 128 * one);
+    let log = DutyLog::bounded(journal(dir.path()), 128 * one);
     log.write(&Vec::from_iter((320..416).map(submitted))).unwrap();
     tidy(&log, 416);
-    let in_the_way = folder.path().join("journal/duties/draft");
+    let in_the_way = dir.path().join("journal/duties/draft");
     std::fs::create_dir(&in_the_way).unwrap();
     for end in (448..=640).step_by(32) {
         log.write(&Vec::from_iter((end - 32..end).map(submitted))).unwrap();
@@ -199,8 +199,8 @@ fn the_bytes_are_bounded_too_while_no_file_can_be_written() {
 /// `capstan duties` counts back from there.
 #[test]
 fn the_newest_slot_is_not_one_that_is_still_to_come() {
-    let folder = tempfile::tempdir().unwrap();
-    let log = DutyLog::open(folder.path()).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let log = DutyLog::open(dir.path()).unwrap();
     log.write(&[record_of(BeaconRole::ProposerPreferences, 90, 1)]).unwrap();
     assert_eq!(log.newest().unwrap(), Some(Slot(90)), "nothing else is known");
     log.write(&[record(20, 1)]).unwrap();
@@ -209,8 +209,8 @@ fn the_newest_slot_is_not_one_that_is_still_to_come() {
 
 #[test]
 fn a_record_of_the_first_version_lies_in_the_journal() {
-    let folder = tempfile::tempdir().unwrap();
-    let journal = journal(folder.path());
+    let dir = tempfile::tempdir().unwrap();
+    let journal = journal(dir.path());
     let mut old = serde_json::to_value(record(40, 7)).unwrap();
     for name in [
         "disagreeing",

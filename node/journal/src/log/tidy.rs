@@ -1,27 +1,29 @@
-//! Moves records from the table to the archive, and keeps that within its bounds. The journal of an older version, which has all records in
-//! the table, is migrated by the same steps.
+//! Moves records from the table to the archive, and prunes the archive. An older version's journal, which has
+//! all records in the table, is migrated the same way.
 //!
-//! A row is durable in the archive before it leaves the table, and readers look at both. So a step may be cut short anywhere.
+//! A row is durable in the archive before it leaves the table, and readers look at both. So a step may be
+//! interrupted anywhere.
 
 use std::sync::atomic::Ordering;
 
 use store::{Archive, Batch, JournalTable, Row, StoreError};
 use types::Slot;
 
-use super::{DutyLog, LogError, running, slot_of};
+use super::{DutyLog, LogError, decode_if_running, slot_of};
 
 /// Slots after which a record seldom changes. One that does is moved again.
 const SETTLED_SLOTS: u64 = 32;
-/// Rows that leave the table in one commit. The engine holds about 4 KB for each until the commit ends.
+/// Rows deleted from the table per commit. The database holds about 4 KB per row until the commit ends.
 const ROWS_AT_ONCE: usize = 4096;
 
 impl DutyLog {
-    /// Does one step of upkeep, and returns whether more may be due in slot `now`. Blocks. For one thread at a time.
+    /// Does one archiving step; returns whether more may be due in slot `now`. Blocking. One thread at a
+    /// time.
     ///
     /// # Errors
     /// [`LogError::Store`]; no record within the bounds is lost then.
     pub fn tidy(&self, now: Slot) -> Result<bool, LogError> {
-        let Some((first, rows)) = self.settled(now)? else {
+        let Some((first, rows)) = self.rows_to_archive(now)? else {
             if self.has_grown.swap(false, Ordering::Relaxed) {
                 self.prune(0)?;
             }
@@ -30,9 +32,10 @@ impl DutyLog {
         };
         self.has_grown.store(true, Ordering::Relaxed);
         if let Err(error) = self.journal.add_to_archive(first, &rows) {
-            // The table grows meanwhile, so it counts against the bound. Pruning may make the room that is lacking.
+            // The table grows meanwhile, so count it against the size limit. Pruning may free the needed
+            // space.
             let waiting = self.journal.duty_bytes()?;
-            if waiting > self.bound() {
+            if waiting > self.size_limit() {
                 self.remove(&rows)?;
             }
             self.prune(waiting)?;
@@ -56,17 +59,18 @@ impl DutyLog {
         Ok(())
     }
 
-    /// The oldest rows that are due for one file, with its first slot. Open duties stay for the next start to end, until they expire.
-    fn settled(&self, now: Slot) -> Result<Option<(u64, Vec<Row>)>, StoreError> {
+    /// The oldest rows due for one archive file, with its first slot. Open duties stay until they expire, for
+    /// a restart to end.
+    fn rows_to_archive(&self, now: Slot) -> Result<Option<(u64, Vec<Row>)>, StoreError> {
         let end = Archive::first_of(now.get().saturating_sub(SETTLED_SLOTS));
         let (mut file, mut rows) = (None, Vec::new());
-        // The visit ends with `None` when it has come far enough.
+        // `Err(None)` stops the visit early, without an error.
         let visited = self.journal.visit::<Option<StoreError>>(JournalTable::Duties, &[], |key, value| {
             let Some(slot) = slot_of(key).map(Slot::get) else { return Ok(()) };
             if slot >= end || file.is_some_and(|first| first != Archive::first_of(slot)) {
                 return Err(None);
             }
-            if self.is_expired(slot) || running(value).is_none() {
+            if self.is_expired(slot) || decode_if_running(value).is_none() {
                 file = Some(Archive::first_of(slot));
                 rows.push((key.to_vec(), value.to_vec()));
             }
@@ -82,18 +86,18 @@ impl DutyLog {
         slot.saturating_add(Self::KEEP_SLOTS) <= self.present.load(Ordering::Relaxed)
     }
 
-    /// Keys and lengths add less than a sixteenth to the records.
-    const fn bound(&self) -> u64 {
+    /// Size limit: keys and lengths add under 1/16 to records.
+    const fn size_limit(&self) -> u64 {
         self.keep_bytes.saturating_add(self.keep_bytes / 16)
     }
 
-    /// Removes the oldest files until the rest is within both bounds, with `waiting` bytes more.
+    /// Deletes the oldest files until age and size limits hold, counting `waiting` bytes too.
     fn prune(&self, waiting: u64) -> Result<(), StoreError> {
         let archive = self.journal.archive();
         let files = archive.files()?;
         let mut bytes = files.values().fold(waiting, |sum, bytes| sum.saturating_add(*bytes));
         for (first, length) in files {
-            if bytes <= self.bound() && !self.is_expired(first.saturating_add(Archive::SLOTS - 1)) {
+            if bytes <= self.size_limit() && !self.is_expired(first.saturating_add(Archive::SLOTS - 1)) {
                 break;
             }
             archive.remove(first)?;
