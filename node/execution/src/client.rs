@@ -23,7 +23,7 @@ use types::timings::Timings;
 use types::{Address, Root};
 use url::Url;
 
-use crate::clients::Other;
+use crate::clients::Fallback;
 use crate::error::CallError;
 use crate::limits::Limits;
 use crate::pacer::Pacer;
@@ -32,19 +32,21 @@ use crate::query::Query;
 use crate::socket::Socket;
 use crate::wire::{Header, RawLog, Receipt};
 
-/// The largest answer that is read, bytes: the receipts of a block that is full of logs.
+/// Maximum response size, in bytes: fits the receipts of a block full of logs.
 const MAX_RESPONSE_BYTES: u32 = 128 * 1024 * 1024;
-/// The same for the logs of several blocks over HTTP, where fewer can be asked for: those of 4,000 registrations.
+/// Size limit of a multi-block log response over HTTP, where the range can shrink. Fits 4,000 registrations.
 const MAX_RANGE_BYTES: u32 = 16 * 1024 * 1024;
-/// For opening a WebSocket, however long its calls may take.
-const CONNECT_WITHIN: Duration = Duration::from_secs(30);
-/// Between two pings on a WebSocket. One that stays silent for three of these, or the timeout of a call, is opened again.
+/// WebSocket connect timeout, even if calls may take longer.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
+/// WebSocket ping interval. A socket is reopened after three silent intervals, or the call timeout if that is
+/// longer.
 const PING_EVERY: Duration = Duration::from_secs(10);
-/// Between two reports of a long reading.
+/// Interval between progress reports.
 const REPORT_EVERY: Duration = Duration::from_secs(10);
-/// New heads that may wait unread; beyond it the subscription ends, which is noticed and answered by a reconnect.
-const HEADS_WAITING: usize = 256;
-/// Pause after "too many requests", doubled each time, and how often it is waited before the client is given up: half a minute in all.
+/// Maximum number of unread new heads. Beyond it the subscription ends, which causes a reconnect.
+const MAX_UNREAD_HEADS: usize = 256;
+/// Backoff after "too many requests" (it doubles each time), and the number of retries before giving up: half
+/// a minute in all.
 const THROTTLE_PAUSES: Backoff = Backoff::new(Duration::from_millis(250), Duration::MAX);
 const THROTTLE_ATTEMPTS: u32 = 7;
 
@@ -53,12 +55,12 @@ const THROTTLE_ATTEMPTS: u32 = 7;
 pub struct Counter(Arc<Mutex<BTreeMap<&'static str, Timings>>>);
 
 impl Counter {
-    /// Those since the process began.
+    /// Timings since process startup.
     pub fn requests(&self) -> BTreeMap<&'static str, Timings> {
         self.0.lock().clone()
     }
 
-    fn request(&self, method: &'static str, began: Instant) {
+    fn record(&self, method: &'static str, began: Instant) {
         self.0.lock().entry(method).or_default().observe(began.elapsed());
     }
 }
@@ -68,7 +70,7 @@ enum Transport {
     Ws(Box<Socket>),
 }
 
-/// A subscription to new heads. It only signals that there is one.
+/// A subscription to new heads. It signals them, without any data.
 pub struct Heads(Subscription<Value>);
 
 impl Heads {
@@ -78,8 +80,8 @@ impl Heads {
     }
 }
 
-/// Waits before the next attempt; false, at once, when none is left.
-async fn waits(backoff: &mut Backoff, attempts: u32) -> bool {
+/// Sleeps before a retry; `false`, at once, if no retry is left.
+async fn sleep_before_retry(backoff: &mut Backoff, attempts: u32) -> bool {
     let has_attempts = backoff.failures() < attempts;
     if has_attempts {
         tokio::time::sleep(backoff.failed()).await;
@@ -90,30 +92,30 @@ async fn waits(backoff: &mut Backoff, attempts: u32) -> bool {
 /// A connected client.
 pub struct Client {
     transport: Transport,
-    /// For ranges of logs. A WebSocket would end at an answer that is too large, so it has none.
-    bounded: Option<Transport>,
-    /// For messages.
+    /// Size-limited transport for log ranges. `None` for a WebSocket, which would close.
+    range_transport: Option<Transport>,
+    /// Name in logs.
     pub name: Arc<str>,
-    /// What it takes.
+    /// Learnt limits.
     pub limits: Arc<Limits>,
     counter: Counter,
-    /// Those of its address, which its errors may repeat.
+    /// URL secrets, to be hidden in error messages.
     secrets: Secrets,
-    /// Who is asked for the blocks that it lacks, in this order.
-    pub(crate) others: Vec<Other>,
-    /// It is asked about old blocks only.
+    /// Fallback clients for missing blocks, in the order tried.
+    pub(crate) fallbacks: Vec<Fallback>,
+    /// Used only to fetch old blocks.
     pub(crate) is_for_history: bool,
-    /// It was found to lack the blocks below this one.
+    /// The client is known to lack all earlier blocks.
     pub(crate) oldest: AtomicU64,
-    /// Holds its requests back, if nobody waits for them.
+    /// Throttles the requests of a background read.
     pub(crate) pacer: Option<Arc<Pacer>>,
-    /// It has answered in JSON-RPC: the address is right.
+    /// The URL is known to serve JSON-RPC successfully.
     has_answered: AtomicBool,
     reported: Mutex<Instant>,
 }
 
 impl Client {
-    /// Connects; over HTTP the first call does.
+    /// Connects (lazily, over HTTP).
     pub async fn connect(
         url: &Url,
         name: Arc<str>,
@@ -134,20 +136,21 @@ impl Client {
             login.set_sensitive(true);
             headers.insert("authorization", login);
         }
-        let (transport, bounded) = if matches!(url.scheme(), "ws" | "wss") {
-            // Unlike a login in the address, a header would follow a redirect to any server. The first request counts as one.
+        let (transport, range_transport) = if matches!(url.scheme(), "ws" | "wss") {
+            // Unlike a login in the address, a header would follow a redirect to any server. The first
+            // request counts as one.
             let builder = WsClientBuilder::default();
             let builder = if headers.is_empty() { builder } else { builder.max_redirections(1) };
             let builder = builder
                 .with_custom_cert_store(tls)
                 .set_headers(headers)
                 .request_timeout(timeout)
-                .connection_timeout(timeout.min(CONNECT_WITHIN))
+                .connection_timeout(timeout.min(CONNECT_TIMEOUT))
                 .enable_ws_ping(
                     PingConfig::new().ping_interval(PING_EVERY).inactive_limit(timeout.max(PING_EVERY * 3)),
                 )
                 .max_response_size(MAX_RESPONSE_BYTES)
-                .max_buffer_capacity_per_subscription(HEADS_WAITING);
+                .max_buffer_capacity_per_subscription(MAX_UNREAD_HEADS);
             (Transport::Ws(Box::new(Socket::open(builder, url, secrets.clone()).await?)), None)
         } else {
             let http = |most_bytes| {
@@ -166,12 +169,12 @@ impl Client {
         };
         Ok(Self {
             transport,
-            bounded,
+            range_transport,
             name,
             limits,
             counter,
             secrets,
-            others: Vec::new(),
+            fallbacks: Vec::new(),
             is_for_history: false,
             oldest: AtomicU64::new(0),
             pacer: None,
@@ -180,7 +183,7 @@ impl Client {
         })
     }
 
-    /// True every ten seconds: a long reading over this connection tells how far it is.
+    /// Returns `true` every ten seconds, when a long read should log its progress.
     pub fn is_report_due(&self) -> bool {
         let mut reported = self.reported.lock();
         let is_due = reported.elapsed() >= REPORT_EVERY;
@@ -190,16 +193,17 @@ impl Client {
         is_due
     }
 
-    /// Whether it has given a result since it was connected.
+    /// Whether any call has succeeded since connecting.
     pub fn has_answered(&self) -> bool {
         self.has_answered.load(Relaxed)
     }
 
-    /// Once the address is known to be right, a refusal speaks of the question.
-    fn understood<R>(&self, answer: Result<R, RpcError>) -> Result<R, CallError> {
+    /// Converts an RPC error; only before any success may it blame the URL.
+    fn convert_error<R>(&self, answer: Result<R, RpcError>) -> Result<R, CallError> {
         let has_answered = self.has_answered.fetch_or(answer.is_ok(), Relaxed);
-        let answer = answer.map_err(if has_answered { CallError::of_question } else { CallError::from });
-        answer.map_err(|error| error.without(&self.secrets))
+        let answer =
+            answer.map_err(if has_answered { CallError::from_working_client } else { CallError::from });
+        answer.map_err(|error| error.without_secrets(&self.secrets))
     }
 
     /// Calls any method, and waits out rate limits.
@@ -231,20 +235,20 @@ impl Client {
             let answer = match transport {
                 Transport::Http(pool) => {
                     let parameters = parameters.clone();
-                    pool.ask(|client| async move { client.request(method, parameters).await }).await
+                    pool.send(|client| async move { client.request(method, parameters).await }).await
                 }
                 Transport::Ws(socket) => socket.client().await?.request(method, parameters.clone()).await,
             };
-            self.counter.request(method, began);
-            match self.understood(answer) {
-                Err(CallError::Throttled) if waits(&mut backoff, attempts).await => {}
+            self.counter.record(method, began);
+            match self.convert_error(answer) {
+                Err(CallError::Throttled) if sleep_before_retry(&mut backoff, attempts).await => {}
                 answer => return answer,
             }
         }
     }
 
-    /// Many calls of one method at once; the answers stand in the order of the questions. Providers throttle call by call, so only
-    /// what was throttled is asked again.
+    /// Calls one method many times in a batch, and returns the results in order. Providers throttle each
+    /// call, so only throttled calls are retried.
     pub(crate) async fn batch<R: DeserializeOwned + Debug + Send + 'static>(
         &self,
         method: &'static str,
@@ -260,7 +264,7 @@ impl Client {
             let (began, asked) =
                 (Instant::now(), open.iter().map(|(_, question)| question.clone()).collect());
             let given = self.batch_once(method, asked).await;
-            self.counter.request(method, began);
+            self.counter.record(method, began);
             if !matches!(given, Err(CallError::Throttled)) {
                 for ((place, question), answer) in std::mem::take(&mut open).into_iter().zip(given?) {
                     if matches!(answer, Err(CallError::Throttled)) {
@@ -274,13 +278,13 @@ impl Client {
             if open.is_empty() {
                 return Ok(answers.into_values().collect());
             }
-            if !waits(&mut backoff, THROTTLE_ATTEMPTS).await {
+            if !sleep_before_retry(&mut backoff, THROTTLE_ATTEMPTS).await {
                 return Err(CallError::Throttled);
             }
         }
     }
 
-    /// An answer for each question.
+    /// Returns a result per call.
     async fn batch_once<R: DeserializeOwned + Debug + Send + 'static>(
         &self,
         method: &str,
@@ -288,12 +292,17 @@ impl Client {
     ) -> Result<Vec<Result<R, CallError>>, CallError> {
         let pool = match &self.transport {
             Transport::Http(pool) => pool,
-            // The refusal of a whole batch has no id that fits, which would end the connection. Single calls need not wait for each other here.
+            // The error for a whole batch has no matching id, which would close the WebSocket. Single calls
+            // run concurrently on it anyway.
             Transport::Ws(socket) => {
                 let client = socket.client().await?;
                 let asked: Vec<_> =
                     questions.into_iter().map(|question| client.request(method, question)).collect();
-                return Ok(join_all(asked).await.into_iter().map(|answer| self.understood(answer)).collect());
+                return Ok(join_all(asked)
+                    .await
+                    .into_iter()
+                    .map(|answer| self.convert_error(answer))
+                    .collect());
             }
         };
         let (mut batch, count) = (BatchRequestBuilder::new(), questions.len());
@@ -302,23 +311,25 @@ impl Client {
             batch.insert(method, question).map_err(unreadable)?;
         }
         let answers: BatchResponse<'_, R> =
-            self.understood(pool.ask(|client| async move { client.batch_request(batch).await }).await)?;
+            self.convert_error(pool.send(|client| async move { client.batch_request(batch).await }).await)?;
         if answers.len() != count {
             return Err(CallError::Unreadable("incomplete batch response".to_owned()));
         }
         let answers = answers.into_iter();
         Ok(answers
-            .map(|answer| answer.map_err(|error| CallError::of_answer(&error).without(&self.secrets)))
+            .map(|answer| {
+                answer.map_err(|error| CallError::from_error_object(&error).without_secrets(&self.secrets))
+            })
             .collect())
     }
 
-    /// What it calls itself, at most 100 characters of it.
+    /// The version string, cut to at most 100 characters.
     pub async fn version(&self) -> Result<String, CallError> {
         let version: String = self.call("web3_clientVersion", rpc_params![]).await?;
         Ok(self.secrets.hide(&types::text::printable(&version, "", 100)))
     }
 
-    /// The chain it serves.
+    /// Gets the chain ID.
     pub async fn chain_id(&self) -> Result<u64, CallError> {
         let id: U64 = self.call("eth_chainId", rpc_params![]).await?;
         Ok(id.to())
@@ -336,7 +347,7 @@ impl Client {
         header.ok_or_else(|| CallError::Unreadable("no latest block returned".to_owned()))
     }
 
-    /// The newest finalized block; `None` when there is none yet.
+    /// The latest finalized block; `None` if there is none yet.
     pub async fn finalized(&self) -> Result<Option<Header>, CallError> {
         self.call("eth_getBlockByNumber", rpc_params!["finalized", false]).await
     }
@@ -346,13 +357,13 @@ impl Client {
         self.call("eth_getBlockByNumber", rpc_params![U64::from(number), false]).await
     }
 
-    /// The contract's logs of blocks `from` to `to` that have one of the topics at each place; no topics mean any.
+    /// Fetches the logs that match `query` in the blocks `from` to `to`, both inclusive.
     pub async fn logs(&self, query: &Query, from: u64, to: u64) -> Result<Vec<RawLog>, CallError> {
-        self.logs_within(query, from, to, THROTTLE_ATTEMPTS).await
+        self.logs_with_retries(query, from, to, THROTTLE_ATTEMPTS).await
     }
 
-    /// The same, and a rate limit is waited out so many times.
-    pub(crate) async fn logs_within(
+    /// Fetches logs, with `attempts` retries if rate limited.
+    pub(crate) async fn logs_with_retries(
         &self,
         query: &Query,
         from: u64,
@@ -362,12 +373,12 @@ impl Client {
         let mut filter = query.filter();
         filter["fromBlock"] = json!(U64::from(from));
         filter["toBlock"] = json!(U64::from(to));
-        let transport = self.bounded.as_ref().filter(|_| from < to).unwrap_or(&self.transport);
+        let transport = self.range_transport.as_ref().filter(|_| from < to).unwrap_or(&self.transport);
         self.call_over(transport, "eth_getLogs", rpc_params![filter], attempts).await
     }
 
-    /// Every log of a block. Without an address or a topic to look for, no client answers from an index.
-    pub(crate) async fn logs_at(&self, block: Root) -> Result<Vec<RawLog>, CallError> {
+    /// Fetches every log of a block. Without an address or topic filter, no client uses its log index.
+    pub(crate) async fn logs_by_block_hash(&self, block: Root) -> Result<Vec<RawLog>, CallError> {
         self.call("eth_getLogs", rpc_params![json!({ "blockHash": block })]).await
     }
 
@@ -380,15 +391,15 @@ impl Client {
     pub async fn heads(&self) -> Result<Option<Heads>, CallError> {
         let Transport::Ws(socket) = &self.transport else { return Ok(None) };
         let client = socket.client().await?;
-        match self
-            .understood(client.subscribe("eth_subscribe", rpc_params!["newHeads"], "eth_unsubscribe").await)
-        {
+        match self.convert_error(
+            client.subscribe("eth_subscribe", rpc_params!["newHeads"], "eth_unsubscribe").await,
+        ) {
             Ok(heads) => Ok(Some(Heads(heads))),
             Err(error) => {
                 if matches!(error, CallError::Lost(_) | CallError::NotServed(_)) {
                     return Err(error);
                 }
-                // Some say that they have none, some say nothing.
+                // Some clients reject it, others never reply.
                 tracing::info!(client = %self.name, %error, "cannot subscribe to new heads: polling instead");
                 Ok(None)
             }

@@ -12,10 +12,10 @@ use url::Url;
 use crate::Counter;
 use crate::{BlockRef, CallError, Client, Limits, Pacer, is_hosted};
 
-/// Failures that are remembered of a client.
-const FAILURES_MOST: u32 = 8;
-/// A history client has so many times as long for a call.
-const HISTORY_PATIENCE: u32 = 6;
+/// Cap on a client's failure count.
+const MAX_FAILURES: u32 = 8;
+/// Multiplies the call timeout for a history client.
+const HISTORY_TIMEOUT_FACTOR: u32 = 6;
 
 #[derive(Clone)]
 struct Endpoint {
@@ -59,22 +59,22 @@ impl Endpoint {
     }
 }
 
-/// A client that may have the blocks which the one in use lacks. It is left alone until then.
-pub(crate) struct Other {
+/// A client to ask for blocks that the active client lacks. It is connected on first use.
+pub(crate) struct Fallback {
     endpoint: Endpoint,
-    /// It is one of `execution.history_urls`.
+    /// Listed in `execution.history_urls`.
     pub is_for_history: bool,
     timeout: Duration,
     counter: Counter,
     connected: Mutex<Option<Arc<Client>>>,
 }
 
-impl Other {
+impl Fallback {
     pub(crate) fn name(&self) -> &str {
         &self.endpoint.name
     }
 
-    /// Its connection, if it serves the chain of the client in use.
+    /// Connects if needed; fails unless on the chain of `in_use`.
     pub(crate) async fn client(&self, in_use: &Client) -> Result<Arc<Client>, CallError> {
         if let Some(client) = self.connected.lock().clone() {
             return Ok(client);
@@ -88,17 +88,18 @@ impl Other {
         Ok(Arc::clone(self.connected.lock().insert(Arc::new(client))))
     }
 
-    /// The next question goes over a new connection.
+    /// Makes the next request reconnect.
     pub(crate) fn disconnect(&self) {
         *self.connected.lock() = None;
     }
 }
 
 impl Client {
-    /// The other clients that answer and have `block` in their chain. History clients are left out: a header is taken on trust.
+    /// The fallback clients that respond and have `block` in their chain, except history clients: a header is
+    /// taken on trust.
     pub async fn spares_with(&self, block: BlockRef) -> Vec<Arc<Self>> {
         let mut spares = Vec::new();
-        for other in self.others.iter().filter(|other| !other.is_for_history) {
+        for other in self.fallbacks.iter().filter(|other| !other.is_for_history) {
             let Ok(spare) = other.client(self).await else { continue };
             match spare.kept_header(block.number).await {
                 Ok(header) => spares.extend(header.filter(|header| header.hash == block.hash).map(|_| spare)),
@@ -109,22 +110,22 @@ impl Client {
     }
 }
 
-/// The configured clients. A clone has failures of its own; what the clients take is learnt together.
+/// The configured execution clients. Clones share learnt limits, but not failure counts.
 #[derive(Clone)]
 pub struct Clients {
     endpoints: Vec<Endpoint>,
     history: Vec<Endpoint>,
     timeout: Duration,
-    /// Counts the requests to all of them.
+    /// Request timings of all the clients.
     pub counter: Counter,
-    /// Addresses that replace these while the node runs.
+    /// New client URLs, configured while the node runs.
     pub changes: Option<watch::Receiver<Vec<Url>>>,
 }
 
-/// Whether there are URLs, and of a kind that can be used.
+/// Checks that there is a URL and all schemes are usable.
 ///
 /// # Errors
-/// What is wrong with them.
+/// The reason, as text.
 pub fn check_urls(urls: &[Url]) -> Result<(), &'static str> {
     if urls.is_empty() {
         return Err("at least one is needed");
@@ -136,25 +137,27 @@ pub fn check_urls(urls: &[Url]) -> Result<(), &'static str> {
 }
 
 impl Clients {
-    /// Nothing is asked yet; `timeout` is for one call.
+    /// Does not connect yet. `timeout` is per call.
     pub fn new(urls: &[Url], timeout: Duration) -> Self {
         let (endpoints, history) = (Endpoint::all(urls), Vec::new());
         Self { endpoints, history, timeout, counter: Counter::default(), changes: None }
     }
 
-    /// The same, with clients that are asked only for blocks which none of the others has. They are not counted among those.
+    /// Adds history clients, which are asked only for blocks that all the others lack. [`Self::count`] omits
+    /// them.
     #[must_use]
     pub fn with_history(self, urls: &[Url]) -> Self {
         Self { history: Endpoint::all(urls), ..self }
     }
 
-    /// Whether any of them [is hosted](is_hosted).
+    /// Whether any client [is hosted](is_hosted).
     pub fn has_hosted(&self) -> bool {
         self.endpoints.iter().chain(&self.history).any(Endpoint::is_hosted)
     }
 
-    /// These clients for a reading that nobody waits for; there may be none. Hosted ones are left out unless they `may_be_hosted`, and are then
-    /// asked only for what the operator's own lack: a failure of those must not move the reading onto a bill.
+    /// Returns a paced copy for a background read; it may be empty. Hosted clients are left out unless
+    /// `may_be_hosted`, and then serve only blocks that the operator's own clients lack, so that an outage
+    /// cannot run up a bill.
     #[must_use]
     pub fn for_guest(&self, pacer: Pacer, may_be_hosted: bool) -> Self {
         let pacer = Arc::new(pacer);
@@ -170,12 +173,12 @@ impl Clients {
         Self { endpoints, history, timeout: self.timeout, counter: self.counter.clone(), changes: None }
     }
 
-    /// Whether other clients are configured by now.
+    /// Whether the configured URLs have changed.
     pub fn are_outdated(&self) -> bool {
         self.changes.as_ref().is_some_and(|changes| changes.has_changed().unwrap_or(false))
     }
 
-    /// Takes over the clients that are configured now; true if they changed.
+    /// Applies newly configured URLs; returns `true` if there were any.
     pub fn update(&mut self) -> bool {
         let are_outdated = self.are_outdated();
         if let Some(changes) = self.changes.as_mut().filter(|_| are_outdated) {
@@ -184,38 +187,39 @@ impl Clients {
         are_outdated
     }
 
-    /// How many there are.
+    /// Number of clients.
     pub const fn count(&self) -> usize {
         self.endpoints.len()
     }
 
-    /// Places of the clients: who failed least comes first, then who was configured first.
+    /// Client indices, sorted by fewest failures, then by configuration order.
     pub fn by_failures(&self) -> Vec<usize> {
         let mut places: Vec<usize> = (0..self.endpoints.len()).collect();
         places.sort_by_key(|place| self.endpoints.get(*place).map(|endpoint| endpoint.failures));
         places
     }
 
-    /// What the client at a place is called in messages.
+    /// The display name of the client at index `place`.
     pub fn name(&self, place: usize) -> Arc<str> {
         self.endpoints.get(place).map_or_else(|| Arc::from(""), |endpoint| Arc::clone(&endpoint.name))
     }
 
-    /// Connects to the client at a place. Through it, [`crate::reading`] reaches the others for the blocks that it lacks.
+    /// Connects to the client at index `place`. [`crate::reading`] falls back to the others for blocks that
+    /// it lacks.
     pub async fn connect(&self, place: usize) -> Result<Client, CallError> {
         let endpoint = self.endpoints.get(place);
         let endpoint = endpoint.ok_or_else(|| CallError::Lost("it is not configured".to_owned()))?;
         let mut client = endpoint.connect(&self.counter, self.timeout).await?;
-        let other = |endpoint: &Endpoint, is_for_history| Other {
+        let other = |endpoint: &Endpoint, is_for_history| Fallback {
             endpoint: endpoint.clone(),
             is_for_history,
-            timeout: self.timeout.saturating_mul(if is_for_history { HISTORY_PATIENCE } else { 1 }),
+            timeout: self.timeout.saturating_mul(if is_for_history { HISTORY_TIMEOUT_FACTOR } else { 1 }),
             counter: self.counter.clone(),
             connected: Mutex::default(),
         };
         let ordinary =
             self.endpoints.iter().filter(|one| one.name != endpoint.name).map(|one| other(one, false));
-        client.others = ordinary.chain(self.history.iter().map(|one| other(one, true))).collect();
+        client.fallbacks = ordinary.chain(self.history.iter().map(|one| other(one, true))).collect();
         Ok(client)
     }
 
@@ -223,18 +227,18 @@ impl Clients {
         self.endpoints.iter_mut().find(|endpoint| *endpoint.name == *name)
     }
 
-    /// It passed the checks of a new connection, and failed afterwards.
+    /// Counts a failure of a client that passed the connection checks.
     pub fn failed(&mut self, name: &str) {
         if let Some(endpoint) = self.endpoint(name) {
-            endpoint.failures = endpoint.failures.saturating_add(1).min(FAILURES_MOST);
+            endpoint.failures = endpoint.failures.saturating_add(1).min(MAX_FAILURES);
         }
-        // Or else the first one would be asked for ever.
-        if self.endpoints.iter().all(|endpoint| endpoint.failures == FAILURES_MOST) {
+        // Otherwise the first client is always chosen.
+        if self.endpoints.iter().all(|endpoint| endpoint.failures == MAX_FAILURES) {
             self.forgive();
         }
     }
 
-    /// Whether it has failed since its last success.
+    /// Whether a client's failure count is above 0.
     pub fn has_failed(&self, place: usize) -> bool {
         self.endpoints.get(place).is_some_and(|endpoint| endpoint.failures > 0)
     }

@@ -13,9 +13,9 @@ use crate::clients::{Clients, check_urls};
 use crate::reading::{self, FoundBlock, ReadError, WINDOW};
 use crate::{CallError, Client, Header, Query, RawLog};
 
-/// How often each client may fail in a row before the reading is given up.
+/// Failed attempts allowed per client before the read is abandoned.
 const ATTEMPTS: u32 = 3;
-/// Between two attempts.
+/// Delay before a retry.
 const PAUSE: Duration = Duration::from_millis(500);
 
 /// A log of the contract.
@@ -25,7 +25,7 @@ pub struct ContractLog {
     pub block: BlockRef,
     /// The index of its transaction in the block.
     pub transaction: u64,
-    /// The client's number for it, within the block or within the receipt (EIP-8116).
+    /// The log index as reported: per block, or per receipt (EIP-8116).
     pub index: u64,
     /// Its topics.
     pub topics: Vec<Root>,
@@ -34,7 +34,7 @@ pub struct ContractLog {
 }
 
 impl ContractLog {
-    /// Block, transaction and index: logs sort by it as in the chain, and no two share it.
+    /// Block number, transaction index and log index: a unique key in chain order.
     pub const fn place(&self) -> (u64, u64, u64) {
         (self.block.number, self.transaction, self.index)
     }
@@ -47,21 +47,21 @@ impl From<RawLog> for ContractLog {
     }
 }
 
-/// Every log that was asked for, up to a block.
+/// All requested logs up to some block.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CompleteLogs {
-    /// In the order of the chain.
+    /// The logs, in chain order.
     pub logs: Vec<ContractLog>,
-    /// The last block that was read; `None` when the contract's first block is still to come.
+    /// The last block read; `None` if the chain has not reached the contract's first block.
     pub end: Option<BlockRef>,
-    /// When that block was made, in Unix seconds. What the contract said since is not among the logs: an old block means that the clients
-    /// stand still.
+    /// Timestamp of the last block read, in Unix seconds. Later logs are missing, so an old timestamp means
+    /// that the execution clients are stalled.
     pub time: u64,
-    /// Blocks whose logs a client had left out of its answers, and that were read from the blocks themselves.
+    /// Blocks whose logs a client omitted from a range query, and that were read from the blocks themselves.
     pub holes: Vec<u64>,
 }
 
-/// How far a reading is.
+/// Log read progress.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Progress {
     /// The last block that was read.
@@ -73,34 +73,34 @@ pub struct Progress {
 /// Why logs could not be read completely.
 #[derive(Debug, thiserror::Error)]
 pub enum LogsError {
-    /// No URL that can be used.
+    /// The URLs are unusable.
     #[error("`execution.urls`: {0}")]
     Urls(&'static str),
-    /// Every client has dropped a block that is needed.
+    /// Every client has pruned a required block.
     #[error("no execution client has the receipts of block {block}")]
     Pruned {
         /// The first such block.
         block: u64,
     },
-    /// No client gave a complete answer.
+    /// No client gave a full response.
     #[error("execution client {url}: {reason}")]
     Client {
-        /// Without credentials.
+        /// URL, redacted.
         url: String,
-        /// What happened last.
+        /// The last error.
         reason: String,
     },
 }
 
-/// Reads the contract's logs from the execution clients of a configuration. An answer that cannot be proven complete is an error
-/// and never a shorter list.
+/// Reads the contract's logs from the configured execution clients. If the logs cannot be proven complete, it
+/// returns an error, never a shorter list.
 pub struct ContractLogs {
     clients: Clients,
     rules: Arc<NetworkRules>,
 }
 
 impl ContractLogs {
-    /// Over these clients, `http(s)` or `ws(s)`; `timeout` is for one call.
+    /// Takes `http(s)` or `ws(s)` URLs and a per-call `timeout`.
     ///
     /// # Errors
     /// [`LogsError::Urls`]
@@ -109,14 +109,14 @@ impl ContractLogs {
         Ok(Self { clients: Clients::new(urls, timeout), rules })
     }
 
-    /// The same, with clients that are asked only for blocks which none of the others has.
+    /// Adds history clients, asked only for blocks that all the other clients lack.
     #[must_use]
     pub fn with_history(self, urls: &[Url]) -> Self {
         Self { clients: self.clients.with_history(urls), ..self }
     }
 
-    /// Everything that the contract logged about an owner's clusters, validators and fee recipient: whoever signs a registration counts the owner's nonce
-    /// from it.
+    /// Reads all of the contract's logs about an owner's clusters, validators and fee recipient. The owner's
+    /// registration nonce is counted from them.
     ///
     /// # Errors
     /// As [`ContractLogs::read`].
@@ -128,11 +128,12 @@ impl ContractLogs {
         self.read(&[Vec::new(), vec![owner.into_word()]], progress).await
     }
 
-    /// Every log of the contract up to the newest block that has one of `topics` at each place; no topics at a place mean any, as in
-    /// `eth_getLogs`. `progress` is told after each part.
+    /// Reads the contract's logs up to the head, filtered by `topics` as in `eth_getLogs` (an empty list
+    /// matches any topic). Calls `progress` after each chunk.
     ///
     /// # Errors
-    /// No client answers and serves this chain ([`LogsError::Client`]), or has all receipts ([`LogsError::Pruned`]).
+    /// [`LogsError::Client`] if no client responds on this chain; [`LogsError::Pruned`] if none has all
+    /// receipts.
     pub async fn read(
         &mut self,
         topics: &[Vec<Root>],
@@ -141,21 +142,21 @@ impl ContractLogs {
         self.read_within(Duration::MAX, topics, Some, CompleteLogs::default(), progress).await
     }
 
-    /// The same, up to the block that is reached in this time, keeping of each log what `keep` returns. It goes on from `found`, an
-    /// earlier reading of the same logs whose last block is still in the chain.
+    /// Reads logs for about `max_duration` at most, and keeps what `keep` returns for each. Resumes from
+    /// `found`, an earlier read of the same logs whose last block is still in the chain.
     ///
     /// # Errors
     /// As [`ContractLogs::read`].
     pub async fn read_within(
         &mut self,
-        patience: Duration,
+        max_duration: Duration,
         topics: &[Vec<Root>],
         keep: impl Fn(ContractLog) -> Option<ContractLog>,
         mut found: CompleteLogs,
         mut progress: impl FnMut(Progress),
     ) -> Result<CompleteLogs, LogsError> {
         let began = Instant::now();
-        let is_over = || began.elapsed() >= patience;
+        let is_over = || began.elapsed() >= max_duration;
         let query = Query { contract: self.rules.contract, topics: topics.to_vec() };
         let mut attempts = ATTEMPTS.saturating_mul(u32::try_from(self.clients.count()).unwrap_or(u32::MAX));
         loop {
@@ -177,7 +178,7 @@ impl ContractLogs {
                 return Err(LogsError::Client { url: name.to_string(), reason: error.to_string() });
             }
             if is_reorganised {
-                // What was read is of another branch: from the start, which hardly ever happens.
+                // The logs so far are from another branch, so start over. This is rare.
                 found = CompleteLogs::default();
             }
             tokio::time::sleep(PAUSE).await;
@@ -210,7 +211,7 @@ impl ContractLogs {
         }
     }
 
-    /// The head of a client that serves this chain and is not syncing.
+    /// Fetches the head; fails if on another chain or still syncing.
     async fn checked_head(&self, client: &Client) -> Result<Header, CallError> {
         let (found, expected) = (client.chain_id().await?, self.rules.chain_id);
         if found != expected {

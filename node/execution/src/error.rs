@@ -1,4 +1,4 @@
-//! Why a call failed, and what may help: less at once, more time, or another client.
+//! Why a call failed, and what may help: a smaller request, time, or another client.
 
 use common::Secrets;
 use jsonrpsee::core::client::Error as RpcError;
@@ -6,21 +6,21 @@ use jsonrpsee::core::http_helpers::HttpError as BodyError;
 use jsonrpsee::http_client::transport::Error as HttpError;
 use jsonrpsee::types::ErrorObject;
 
-use crate::refusal::refusal;
+use crate::refusal::diagnose_url;
 
 /// JSON-RPC: there is no such method.
 const METHOD_NOT_FOUND: i32 = -32601;
-/// Geth: the block is older than the history it keeps. Fewer such blocks are as old.
+/// Geth's code for a pruned block. A smaller range would be pruned as well.
 const HISTORY_PRUNED: i32 = 4444;
 /// Geth and most others: the call was reverted.
 const REVERTED: i32 = 3;
-/// Older Nethermind: the call failed in the virtual machine, and the data say how.
+/// Older Nethermind: the call failed in the EVM; the error data has the details.
 const VM_ERROR: i32 = -32015;
 const UNAUTHORIZED: u16 = 401;
 const REQUEST_TIMEOUT: u16 = 408;
 const TOO_MANY_REQUESTS: u16 = 429;
-/// Characters of a client's words that are kept.
-const MAX_WORDS: usize = 4_096;
+/// Maximum error message length, in characters.
+const MAX_MESSAGE_CHARS: usize = 4_096;
 
 /// Why a call failed.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -30,27 +30,27 @@ pub enum CallError {
     Refused {
         /// JSON-RPC error code.
         code: i32,
-        /// Its words.
+        /// The text.
         message: String,
-        /// What the contract said, if the call was reverted.
+        /// The revert data, if the contract call reverted.
         revert: Option<Vec<u8>>,
     },
-    /// The client, or what stands before it, answered with an HTTP status alone.
+    /// The client, or a proxy in front of it, returned only an HTTP status.
     #[error("HTTP status {0}")]
     Status(u16),
     /// Too many requests in too little time.
     #[error("rate limited")]
     Throttled,
-    /// No answer in time.
+    /// A call timed out.
     #[error("request timed out")]
     Timeout,
-    /// The answer cannot be understood.
+    /// The response cannot be parsed.
     #[error("invalid response: {0}")]
     Unreadable(String),
-    /// The answer does not fit the question, or another answer; asked again it usually does.
+    /// The response contradicts the request or another response. A retry usually succeeds.
     #[error("{0}")]
     Contradiction(String),
-    /// Something else is at the address, or it lets nobody in: what it answered, and what to do.
+    /// The URL serves something else, or denies access. Holds the response and advice.
     #[error("{0}")]
     NotServed(String),
     /// No connection.
@@ -59,8 +59,8 @@ pub enum CallError {
 }
 
 impl CallError {
-    /// Whether less at once may be answered. Providers refuse what is too much in every way there is: by an error, under any status, or by
-    /// silence.
+    /// Whether a smaller request may succeed. Providers reject oversized requests in every way: a JSON-RPC
+    /// error, any HTTP status, or a timeout.
     pub const fn is_too_much(&self) -> bool {
         match self {
             Self::Refused { code, .. } => *code != HISTORY_PRUNED,
@@ -69,50 +69,50 @@ impl CallError {
         }
     }
 
-    /// Whether the client has understood the question and gives no answer, in whatever words.
+    /// Whether the client understood the request and rejected it, with whatever message.
     pub(crate) const fn is_refusal(&self) -> bool {
         matches!(self, Self::Refused { .. } | Self::Status(400..=499 | 501)) && !self.is_passing()
     }
 
-    /// Whether the client, or a gateway before it, says that it is busy or away.
+    /// Whether the error is transient: the client or a gateway is busy or down.
     pub const fn is_passing(&self) -> bool {
         matches!(self, Self::Status(REQUEST_TIMEOUT | 500 | 502..))
     }
 
-    /// Whether the client says, by the code that JSON-RPC has for it, that it does not know the method.
+    /// Whether this is the JSON-RPC error "method not found".
     pub(crate) const fn is_unknown_method(&self) -> bool {
         matches!(self, Self::Refused { code: METHOD_NOT_FOUND, .. })
     }
 
-    /// The same without these secrets in the client's words.
-    pub(crate) fn without(mut self, secrets: &Secrets) -> Self {
+    /// Removes `secrets` from the error message.
+    pub(crate) fn without_secrets(mut self, secrets: &Secrets) -> Self {
         match &mut self {
             Self::Refused { message: words, .. }
             | Self::Unreadable(words)
             | Self::NotServed(words)
             | Self::Lost(words) => {
-                *words = secrets.hide(&words.chars().take(MAX_WORDS).collect::<String>());
+                *words = secrets.hide(&words.chars().take(MAX_MESSAGE_CHARS).collect::<String>());
             }
             Self::Status(_) | Self::Throttled | Self::Timeout | Self::Contradiction(_) => {}
         }
         self
     }
 
-    pub(crate) fn of_answer(answer: &ErrorObject<'_>) -> Self {
-        let (code, message, revert) = (answer.code(), answer.message(), revert_of(answer));
+    pub(crate) fn from_error_object(answer: &ErrorObject<'_>) -> Self {
+        let (code, message, revert) = (answer.code(), answer.message(), revert_data(answer));
         let lower = message.to_lowercase();
         let is_rate = ["too many requests", "rate limit", "request rate", "per second"]
             .iter()
             .any(|words| lower.contains(words));
-        // A contract can revert with any words.
+        // A revert reason can hold any text.
         if revert.is_none() && (code == i32::from(TOO_MANY_REQUESTS) || is_rate) {
             return Self::Throttled;
         }
         Self::Refused { code, message: message.to_owned(), revert }
     }
 
-    /// The failure of a client that has answered before. Providers refuse a method or old blocks under any status.
-    pub(crate) fn of_question(error: RpcError) -> Self {
+    /// Converts an error of a client known to work. Providers reject methods or old blocks with any status.
+    pub(crate) fn from_working_client(error: RpcError) -> Self {
         if let RpcError::Transport(cause) = &error
             && let Some(HttpError::Rejected { status_code }) = cause.downcast_ref()
         {
@@ -131,7 +131,7 @@ impl CallError {
             return Self::Unreadable(body.to_string());
         }
         match error {
-            RpcError::Call(error) => Self::of_answer(&error),
+            RpcError::Call(error) => Self::from_error_object(&error),
             RpcError::RequestTimeout => Self::Timeout,
             RpcError::ParseError(error) => Self::Unreadable(error.to_string()),
             error @ RpcError::InvalidRequestId(_) => Self::Unreadable(error.to_string()),
@@ -142,20 +142,21 @@ impl CallError {
             | RpcError::HttpNotImplemented
             | RpcError::EmptyBatchRequest(_)
             | RpcError::RegisterMethod(_)
-            | RpcError::ServiceDisconnect) => Self::Lost(common::tls::with_advice(in_full(&error))),
+            | RpcError::ServiceDisconnect) => Self::Lost(common::tls::with_advice(with_causes(&error))),
         }
     }
 }
 
-/// The failure of a first contact.
+/// Converts a first call's error.
 impl From<RpcError> for CallError {
     fn from(error: RpcError) -> Self {
-        refusal(&error).map_or_else(|| Self::of_question(error), Self::NotServed)
+        diagnose_url(&error).map_or_else(|| Self::from_working_client(error), Self::NotServed)
     }
 }
 
-/// The data of a revert, where the error is one: hex text, which some clients wrap in an object or put after a word.
-fn revert_of(error: &ErrorObject<'_>) -> Option<Vec<u8>> {
+/// Returns the revert data if the error is a revert. It is hex, which some clients wrap in an object or
+/// prefix.
+fn revert_data(error: &ErrorObject<'_>) -> Option<Vec<u8>> {
     let data = error.data().and_then(|data| serde_json::from_str::<serde_json::Value>(data.get()).ok());
     let text = data
         .as_ref()
@@ -168,8 +169,8 @@ fn revert_of(error: &ErrorObject<'_>) -> Option<Vec<u8>> {
     is_revert.then(|| bytes.unwrap_or_default())
 }
 
-/// An error with its causes: the first one alone mostly says "transport".
-fn in_full(error: &dyn std::error::Error) -> String {
+/// Formats an error with its causes: alone it mostly says "transport".
+fn with_causes(error: &dyn std::error::Error) -> String {
     let mut text = error.to_string();
     let mut next = error.source();
     while let Some(cause) = next {
@@ -213,7 +214,7 @@ mod tests {
     fn the_reason_of_a_revert_is_found_with_each_client() {
         for habits in test_support::execution::habits::Habits::all() {
             for answer in habits.get("/revert").unwrap().as_array().unwrap() {
-                let error = CallError::of_answer(&serde_json::from_str(&answer.to_string()).unwrap());
+                let error = CallError::from_error_object(&serde_json::from_str(&answer.to_string()).unwrap());
                 let reason = [0x96, 0x1e, 0x3e, 0x8c];
                 assert!(
                     matches!(&error, CallError::Refused { revert: Some(data), .. } if *data == reason),
@@ -244,8 +245,9 @@ mod tests {
     /// Providers say "too much" in every way there is.
     #[test]
     fn less_is_asked_for_however_a_request_is_refused() {
-        let is_too_much =
-            |error: HttpError| CallError::of_question(RpcError::Transport(error.into())).is_too_much();
+        let is_too_much = |error: HttpError| {
+            CallError::from_working_client(RpcError::Transport(error.into())).is_too_much()
+        };
         let status = |status_code| is_too_much(HttpError::Rejected { status_code });
         assert_eq!([400, 403, 413, 422, 500, 502, 504].map(status), [true; 7]);
         assert_eq!([401, 429].map(status), [false; 2]);

@@ -1,15 +1,16 @@
-//! Which execution clients may be somebody else's, who charges for each request.
+//! Guesses which execution clients are hosted and charge per request.
 //!
-//! Only the address tells, so doubt counts as hosted: a wrong guess then costs a setting, and not a bill.
+//! Only the URL is known, so doubtful ones count as hosted: a wrong guess then costs a setting, not a bill.
 
 use std::net::IpAddr;
 
 use url::{Host, Url};
 
-/// Last labels of names that no public registry gives out.
+/// Top-level domains that no public registry gives out.
 const LOCAL_NAMES: [&str; 7] = ["localhost", "local", "internal", "lan", "arpa", "svc", "dappnode"];
 
-/// False only for a private address or a local name without a path or query: those hold a provider's key, or a gateway's route to one.
+/// Returns `false` only for a private IP or local name with no path or query, which could hold a provider's
+/// key or a gateway route.
 #[must_use]
 pub fn is_hosted(url: &Url) -> bool {
     let is_near = url.host().is_some_and(|host| match host {

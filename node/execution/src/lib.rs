@@ -1,10 +1,11 @@
-//! An execution client, spoken to in JSON-RPC over HTTP or WebSocket.
+//! Talks JSON-RPC to execution clients, over HTTP or WebSocket.
 //!
-//! `eth_subscribe("newHeads")` only wakes the follower: what is in a block is always asked for, since no subscription can begin in the past or
-//! tells what it lost. Where a client does not have it, or has no `eth_getHeaderByNumber` or `eth_getBlockReceipts`, it is used without.
+//! `eth_subscribe("newHeads")` only wakes the follower: block contents are always requested, since a
+//! subscription can neither start in the past nor report gaps. Clients that lack it, `eth_getHeaderByNumber`
+//! or `eth_getBlockReceipts` work too.
 //!
-//! [`Client`] waits out rate limits and learns how much a server takes at once. [`reading`] holds logs against the blocks, for the node;
-//! [`ContractLogs`] does so for those who keep no database.
+//! [`Client`] waits out rate limits and learns the request sizes that a server accepts. [`reading`] verifies
+//! logs against the blocks for the node; [`ContractLogs`] does so for commands without a database.
 
 mod client;
 mod clients;

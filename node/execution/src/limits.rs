@@ -1,51 +1,53 @@
-//! The request sizes and methods that a client accepts: learnt from its refusals, remembered for as long as the process runs.
+//! The request sizes and methods that a client accepts: learnt from its errors, and kept until the process
+//! exits.
 
 use common::sync::Mutex;
 
-/// Blocks that logs are asked of at once, at first and at most.
+/// Initial and maximum number of blocks per log request.
 const BLOCKS: (u64, u64) = (200, 2000);
-/// Blocks that are read as one, from their headers to their logs: where one answer in a hundred breaks off, a long range is never read.
+/// Initial and maximum number of blocks per read, headers and logs together. If 1% of responses fail, a long
+/// range never completes.
 const RANGE: (u64, u64) = (2000, 2000);
-/// Calls in one batch, at first and at most: clients allow 100 or more.
+/// Initial and maximum calls per batch. Clients allow 100 or more.
 const CALLS: (u64, u64) = (100, 100);
-/// After so many answers a size that was refused is tried again: what is too much depends on what is in the blocks.
-const FORGIVEN_AFTER: u32 = 64;
+/// A rejected size is retried after this many successes, since the limit depends on the blocks' contents.
+const RETRY_REJECTED_AFTER: u32 = 64;
 
-/// A size that a client takes. It grows with each answer, up to what was refused.
+/// An adaptive request size. It grows with each success, up to a rejected size.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Size {
+pub(crate) struct AdaptiveSize {
     first: u64,
     now: u64,
     most: u64,
-    /// The largest that was answered.
+    /// The largest accepted size.
     answered: u64,
-    /// The smallest that was refused.
+    /// The smallest rejected size.
     refused: Option<u64>,
     answers: u32,
 }
 
-impl Size {
+impl AdaptiveSize {
     pub(crate) const fn new(first: u64, most: u64) -> Self {
         Self { first, now: first, most, answered: 0, refused: None, answers: 0 }
     }
 
-    pub(crate) const fn now(&self) -> u64 {
+    pub(crate) const fn current(&self) -> u64 {
         self.now
     }
 
-    /// So much was answered. Less than the present size proves nothing.
-    pub(crate) fn answered(&mut self, size: u64) {
+    /// Records a success. One below the current size proves nothing.
+    pub(crate) fn record_success(&mut self, size: u64) {
         if size < self.now {
             return;
         }
         self.answered = self.now;
         self.answers = self.answers.saturating_add(1);
-        if self.answers >= FORGIVEN_AFTER {
+        if self.answers >= RETRY_REJECTED_AFTER {
             (self.refused, self.answers) = (None, 0);
         }
         let wider = match self.refused {
             None => self.now.saturating_mul(2),
-            // Half-way to what was refused, until that is hardly more.
+            // Grow half-way to the rejected size, unless it is close.
             Some(refused) => match refused.saturating_sub(self.now) / 2 {
                 step if step > self.now / 8 => self.now.saturating_add(step),
                 _ => self.now,
@@ -54,72 +56,72 @@ impl Size {
         self.now = wider.min(self.most);
     }
 
-    /// So much was answered, and no more than `size` should have been asked for.
+    /// Lowers the current size to `size`, after a response that was too large.
     fn shrink_to(&mut self, size: u64) {
         self.now = self.now.min(size.max(1));
     }
 
-    /// So much was refused. False when there is nothing smaller to ask for: then it was not for the size.
-    pub(crate) fn refused(&mut self, size: u64) -> bool {
+    /// Records a rejection. Returns `false` if `size` is already minimal, and so was not the cause.
+    pub(crate) fn record_rejection(&mut self, size: u64) -> bool {
         if size <= 1 {
             *self = Self::new(self.first, self.most);
             return false;
         }
-        // Several that are on their way at once are refused for one reason.
+        // Concurrent requests fail for the same reason: shrink only once.
         if size > self.now {
             return true;
         }
         self.refused = Some(size);
         self.answers = 0;
-        // What was answered once may be refused now: then it is halved with the next refusal.
+        // A size accepted earlier may fail now; if so, the next rejection halves it.
         let answered = std::mem::take(&mut self.answered);
         self.now = if answered > 0 && answered < size { answered } else { size / 2 };
         true
     }
 }
 
-/// What there can be too much of.
+/// Which request size is limited.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
-    /// Blocks whose logs are asked for in one call.
+pub(crate) enum SizeKind {
+    /// Blocks per `eth_getLogs` call.
     Blocks,
     /// Calls in one batch.
     Calls,
-    /// Blocks that are read as one.
+    /// Blocks per range read.
     Range,
 }
 
 /// Whether a client has a method.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Has {
-    /// It was not asked yet.
+    /// Not yet tried.
     #[default]
     Unknown,
     /// It has.
     Yes,
-    /// It has not.
+    /// Missing.
     No,
 }
 
 #[derive(Debug)]
 struct Learnt {
-    blocks: Size,
-    calls: Size,
-    range: Size,
+    blocks: AdaptiveSize,
+    calls: AdaptiveSize,
+    range: AdaptiveSize,
     headers: Has,
     receipts: Has,
 }
 
-/// What is known of one client.
+/// A client's learnt limits.
 #[derive(Debug)]
 pub struct Limits(Mutex<Learnt>);
 
 impl Default for Limits {
     fn default() -> Self {
         Self(Mutex::new(Learnt {
-            blocks: Size::new(BLOCKS.0, BLOCKS.1),
-            calls: Size::new(CALLS.0, CALLS.1),
-            range: Size::new(RANGE.0, RANGE.1),
+            blocks: AdaptiveSize::new(BLOCKS.0, BLOCKS.1),
+            calls: AdaptiveSize::new(CALLS.0, CALLS.1),
+            range: AdaptiveSize::new(RANGE.0, RANGE.1),
             headers: Has::Unknown,
             receipts: Has::Unknown,
         }))
@@ -127,42 +129,42 @@ impl Default for Limits {
 }
 
 impl Limits {
-    /// For questions about a few accounts, whose answers are short: many providers take 10,000 blocks.
+    /// Limits for queries about a few accounts, with few results: many providers allow 10,000 blocks.
     pub fn for_few_logs() -> Self {
         let limits = Self::default();
-        limits.0.lock().blocks = Size::new(10_000, 10_000);
+        limits.0.lock().blocks = AdaptiveSize::new(10_000, 10_000);
         limits
     }
 
-    fn size(learnt: &mut Learnt, kind: Kind) -> &mut Size {
+    fn size(learnt: &mut Learnt, kind: SizeKind) -> &mut AdaptiveSize {
         match kind {
-            Kind::Blocks => &mut learnt.blocks,
-            Kind::Calls => &mut learnt.calls,
-            Kind::Range => &mut learnt.range,
+            SizeKind::Blocks => &mut learnt.blocks,
+            SizeKind::Calls => &mut learnt.calls,
+            SizeKind::Range => &mut learnt.range,
         }
     }
 
-    /// How much to ask for at once; never 0.
-    pub(crate) fn now(&self, kind: Kind) -> u64 {
-        Self::size(&mut self.0.lock(), kind).now()
+    /// The current request size; never 0.
+    pub(crate) fn current(&self, kind: SizeKind) -> u64 {
+        Self::size(&mut self.0.lock(), kind).current()
     }
 
-    /// So much was answered.
-    pub(crate) fn answered(&self, kind: Kind, size: u64) {
-        Self::size(&mut self.0.lock(), kind).answered(size);
+    /// Records a success.
+    pub(crate) fn record_success(&self, kind: SizeKind, size: u64) {
+        Self::size(&mut self.0.lock(), kind).record_success(size);
     }
 
-    /// So much was refused; false when there is nothing smaller to ask for.
-    pub(crate) fn refused(&self, kind: Kind, size: u64) -> bool {
-        Self::size(&mut self.0.lock(), kind).refused(size)
+    /// Records a rejection; `false` if the size is already minimal.
+    pub(crate) fn record_rejection(&self, kind: SizeKind, size: u64) -> bool {
+        Self::size(&mut self.0.lock(), kind).record_rejection(size)
     }
 
-    /// An answer was larger than is good for memory: no more than this is asked for next.
-    pub(crate) fn shrink_to(&self, kind: Kind, size: u64) {
+    /// Lowers the request size to `size`, after a response that took too much memory.
+    pub(crate) fn shrink_to(&self, kind: SizeKind, size: u64) {
         Self::size(&mut self.0.lock(), kind).shrink_to(size);
     }
 
-    /// Whether it gives headers without the list of transactions.
+    /// Whether the client serves `eth_getHeaderByNumber`.
     pub(crate) fn headers(&self) -> Has {
         self.0.lock().headers
     }
@@ -175,7 +177,7 @@ impl Limits {
         self.0.lock().headers = Has::Unknown;
     }
 
-    /// Whether it gives the receipts of a block.
+    /// Whether the client serves block receipts.
     pub fn receipts(&self) -> Has {
         self.0.lock().receipts
     }
@@ -187,20 +189,20 @@ impl Limits {
 
 #[cfg(test)]
 mod tests {
-    use super::Size;
+    use super::AdaptiveSize;
 
     /// Reads so many blocks of a client that answers up to `limit` at once; returns questions and refusals.
     fn read(blocks: u64, limit: u64) -> (u64, u64) {
-        let mut size = Size::new(200, 2000);
+        let mut size = AdaptiveSize::new(200, 2000);
         let (mut left, mut asked, mut refused) = (blocks, 0, 0);
         while left > 0 {
             asked += 1;
-            let now = size.now().min(left);
+            let now = size.current().min(left);
             if now <= limit {
-                size.answered(now);
+                size.record_success(now);
                 left -= now;
             } else {
-                assert!(size.refused(now));
+                assert!(size.record_rejection(now));
                 refused += 1;
             }
         }
@@ -224,8 +226,8 @@ mod tests {
 
     #[test]
     fn a_refused_single_one_cannot_be_made_smaller() {
-        let mut size = Size::new(2, 10);
-        assert!(size.refused(2) && size.now() == 1 && !size.refused(1));
-        assert_eq!(size.now(), 2, "it was not for the size");
+        let mut size = AdaptiveSize::new(2, 10);
+        assert!(size.record_rejection(2) && size.current() == 1 && !size.record_rejection(1));
+        assert_eq!(size.current(), 2, "it was not for the size");
     }
 }

@@ -1,4 +1,4 @@
-//! Holds back the requests of a reading that nobody waits for.
+//! Throttles the requests of a background read.
 
 use std::num::NonZeroU32;
 use std::sync::Arc;
@@ -7,15 +7,15 @@ use std::time::Duration;
 use common::sync::Mutex;
 use tokio::time::{Instant, sleep, sleep_until};
 
-/// Between two looks at whether the clients are needed.
-const LOOK_EVERY: Duration = Duration::from_millis(50);
-/// Turns that passed unused for so long can still be taken: timers are coarser than a quick pace.
+/// How often `is_busy` is polled while requests wait.
+const BUSY_POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// Turns missed by up to this long can still be used, since timers are too coarse for high rates.
 const SLACK: Duration = Duration::from_millis(100);
 
-/// Whether the clients are needed for something more important right now.
+/// Returns `true` while more urgent work needs the execution clients.
 pub type IsBusy = Arc<dyn Fn() -> bool + Send + Sync>;
 
-/// The pace of all requests to the clients that have it.
+/// A request rate limiter, shared among clients.
 pub struct Pacer {
     per_second: Option<NonZeroU32>,
     is_busy: IsBusy,
@@ -23,20 +23,20 @@ pub struct Pacer {
 }
 
 impl Pacer {
-    /// At most so many calls a second, each of a batch counted as providers do; and none while `is_busy`.
+    /// Allows `per_second` calls, counting each call of a batch as providers do; none while `is_busy`.
     #[must_use]
     pub fn new(per_second: Option<NonZeroU32>, is_busy: IsBusy) -> Self {
         Self { per_second, is_busy, next_turn: Instant::now().into() }
     }
 
-    /// Waits until so many calls may be sent.
+    /// Waits until `calls` calls may be sent.
     pub(crate) async fn admit(&self, calls: usize) {
         let turn = self.take_turn(calls, Instant::now());
         if turn > Instant::now() {
             sleep_until(turn).await;
         }
         while (self.is_busy)() {
-            sleep(LOOK_EVERY).await;
+            sleep(BUSY_POLL_INTERVAL).await;
         }
     }
 

@@ -1,5 +1,5 @@
-//! HTTP connections that are given up together after a timeout. The library sends no HTTP/2 pings and keeps a connection whose request
-//! has timed out, so one that a balancer has lost would be used for ever.
+//! An HTTP connection pool that is replaced after a timeout. The library sends no HTTP/2 pings and keeps a
+//! connection whose request timed out, so one that a load balancer dropped would be used forever.
 
 use common::sync::Mutex;
 use jsonrpsee::core::client::Error as RpcError;
@@ -17,8 +17,8 @@ impl Pool {
         Ok(Self { client: Mutex::new(build()?), build })
     }
 
-    /// Makes a request. Those under way keep their connections.
-    pub(crate) async fn ask<R, F>(&self, request: impl FnOnce(HttpClient) -> F) -> Result<R, RpcError>
+    /// Sends a request. Pending ones keep their connections.
+    pub(crate) async fn send<R, F>(&self, request: impl FnOnce(HttpClient) -> F) -> Result<R, RpcError>
     where
         F: Future<Output = Result<R, RpcError>>,
     {
@@ -42,7 +42,8 @@ mod tests {
 
     use crate::{CallError, Client};
 
-    /// Answers the first request, once two connections are open. The first two connections are silent after that.
+    /// Answers the first request, once two connections are open. The first two connections are silent after
+    /// that.
     async fn serve(mut stream: TcpStream, accepted: Arc<AtomicUsize>) {
         let (mut text, mut chunk) = (String::new(), [0; 1024]);
         while !text.ends_with('}') {

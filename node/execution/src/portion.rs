@@ -1,33 +1,33 @@
-//! How much is read at once. Blocks say little of it: one has no event, the next has hundreds.
+//! Bounds one read by the size of its logs: a block may have none, or hundreds.
 
 use std::time::{Duration, Instant};
 
 use crate::Client;
 use crate::wire::RawLog;
 
-/// The least that a log weighs, in bytes: it costs time and memory whatever its size.
-const LOG: u64 = 4096;
-/// A reading ends with the block that brings it to this weight: 4,096 logs at most.
-const FULL: u64 = 16 * 1024 * 1024;
-/// What one answer should weigh: several are on their way at once, each as text and decoded.
-pub(crate) const ANSWER: u64 = FULL / 8;
-/// After this long a reading ends with what it has, so that it is kept and shown.
-const PATIENCE: Duration = Duration::from_secs(10);
+/// Minimum size counted per log, in bytes: even a small log costs time and memory.
+const MIN_LOG_BYTES: u64 = 4096;
+/// A read ends with the block that takes it to this many bytes: 4,096 logs at most.
+const MAX_READ_BYTES: u64 = 16 * 1024 * 1024;
+/// Target response size, in bytes. Several are in memory at once, as text and decoded.
+pub(crate) const TARGET_RESPONSE_BYTES: u64 = MAX_READ_BYTES / 8;
+/// A read returns early after this long, so that its progress is saved and shown.
+const MAX_READ_TIME: Duration = Duration::from_secs(10);
 
-/// The weight of logs, in bytes.
+/// Counted log size, in bytes.
 pub(crate) fn weight<'a>(logs: impl IntoIterator<Item = &'a RawLog>) -> u64 {
-    let weight = |log: &RawLog| u64::try_from(log.data.len()).unwrap_or(u64::MAX).max(LOG);
+    let weight = |log: &RawLog| u64::try_from(log.data.len()).unwrap_or(u64::MAX).max(MIN_LOG_BYTES);
     logs.into_iter().map(weight).fold(0, u64::saturating_add)
 }
 
-/// What a reading has gathered so far.
-pub(crate) struct Portion {
+/// Size and start time of one read.
+pub(crate) struct ReadProgress {
     weight: u64,
     began: Option<Instant>,
 }
 
-impl Portion {
-    /// A paced reading is never late: it would drop headers that it has waited for, and ask for them again.
+impl ReadProgress {
+    /// A paced read has no time limit: it would drop headers that it waited for, and refetch them.
     pub(crate) fn of(client: &Client) -> Self {
         Self { weight: 0, began: client.pacer.is_none().then(Instant::now) }
     }
@@ -36,17 +36,17 @@ impl Portion {
         self.weight = self.weight.saturating_add(weight(logs));
     }
 
-    /// No further block is taken.
+    /// Whether the read is full.
     pub(crate) const fn is_full(&self) -> bool {
-        self.weight >= FULL
+        self.weight >= MAX_READ_BYTES
     }
 
     pub(crate) fn is_late(&self) -> bool {
-        self.began.is_some_and(|began| began.elapsed() >= PATIENCE)
+        self.began.is_some_and(|began| began.elapsed() >= MAX_READ_TIME)
     }
 
-    /// No further range is asked for: its answers might not fit any more.
+    /// Whether to stop requesting ranges, whose logs might not fit.
     pub(crate) fn is_enough(&self) -> bool {
-        self.weight >= FULL / 2 || self.is_late()
+        self.weight >= MAX_READ_BYTES / 2 || self.is_late()
     }
 }

@@ -1,4 +1,4 @@
-//! Which logs are asked for.
+//! Filters for logs.
 
 use alloy_primitives::{Bloom, BloomInput};
 use serde_json::{Value, json};
@@ -6,15 +6,16 @@ use types::{Address, Root};
 
 use crate::wire::RawLog;
 
-/// Bits set in a filter below which it is believed: one in a hundred blocks without logs of the contract looks as if it had some.
+/// A bloom filter with fewer set bits is sparse: its false positive rate for the contract's address is below
+/// one in a hundred.
 const SPARSE_BITS: u32 = 440;
 
-/// Which logs of the contract are asked for.
+/// A filter for the contract's logs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Query {
     /// The contract.
     pub contract: Address,
-    /// At each place one of these; an empty list means any. As in `eth_getLogs`.
+    /// Allowed topics per position, as in `eth_getLogs`; empty means any.
     pub topics: Vec<Vec<Root>>,
 }
 
@@ -24,7 +25,7 @@ impl Query {
         Self { contract, topics: Vec::new() }
     }
 
-    /// As `eth_getLogs` takes it, without the blocks.
+    /// The `eth_getLogs` filter, without block range.
     pub fn filter(&self) -> Value {
         let mut filter = json!({ "address": self.contract });
         if !self.topics.is_empty() {
@@ -34,21 +35,21 @@ impl Query {
         filter
     }
 
-    /// Whether a log is one of those.
+    /// Whether `log` matches.
     pub fn takes(&self, log: &RawLog) -> bool {
-        self.fits(log.address, &log.topics)
+        self.matches_address_and_topics(log.address, &log.topics)
     }
 
-    /// The same for a log's address and topics.
-    pub(crate) fn fits(&self, address: Address, given: &[Root]) -> bool {
+    /// Whether this address and topics match.
+    pub(crate) fn matches_address_and_topics(&self, address: Address, given: &[Root]) -> bool {
         let fits = |(place, topics): (usize, &Vec<Root>)| {
             topics.is_empty() || given.get(place).is_some_and(|topic| topics.contains(topic))
         };
         address == self.contract && self.topics.iter().enumerate().all(fits)
     }
 
-    /// False when a block with this filter certainly holds none of them. A sparse filter is hardly ever wrong about the contract, so its word on
-    /// the topics is not needed: the fewer bits a hole has to hide behind the better.
+    /// Returns `false` if a block with this bloom filter certainly has no matching log. A sparse filter is
+    /// rarely wrong about the address, so topics are not tested: fewer tested bits hide fewer missing logs.
     pub fn may_be_in(&self, bloom: &Bloom) -> bool {
         let holds = |bytes: &[u8]| bloom.contains_input(BloomInput::Raw(bytes));
         let mut places = self.topics.iter().filter(|topics| !topics.is_empty());

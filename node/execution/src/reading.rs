@@ -1,15 +1,17 @@
-//! The contract's logs of a range of blocks, complete or not at all.
+//! Reads the contract's logs in a block range: all of them, or an error.
 //!
-//! `eth_getLogs` answers from an index, and an index can have holes: one that is still built, a provider that cuts its answers, receipts
-//! that were pruned. So every answer is held against the chain itself. The header of each block is read and is the child of the one
-//! before. A block whose bloom filter does not exclude the contract is read whole, and never through an index (`whole`). Where filters
-//! say nothing, that is every block with transactions.
+//! `eth_getLogs` uses an index, which can have gaps: it is still being built, a provider truncates responses,
+//! or receipts were pruned. So every response is verified against the chain. Each block's header is fetched
+//! and must be the child of the previous one. A block whose bloom filter does not exclude the contract is
+//! read in full, never through an index (`whole`). Without usable filters, that is every block with
+//! transactions.
 //!
-//! A client that lacks old blocks is found out by what it answers, not by its words (`pruning`). They are then asked of the other clients, and
-//! last of those for history (`sources`). If nobody has them, that is [`ReadError::Pruned`].
+//! Pruned blocks are detected by probing the client, not from its error text (`pruning`). They are then
+//! requested from the other clients, and last from the history clients (`sources`). If none has them, the
+//! error is [`ReadError::Pruned`].
 //!
-//! Old blocks can be read without the proof for a start ([`read_index`]), and must be read again. Who has another proof of most events reads
-//! fewer blocks whole ([`read_narrowly`]).
+//! Old blocks can first be read unverified ([`read_index`]), and must then be read again. A caller with
+//! another proof of most events reads fewer blocks in full ([`read_narrowly`]).
 
 mod indexed;
 mod proofs;
@@ -24,10 +26,10 @@ use std::sync::Arc;
 
 use futures::{StreamExt as _, future, stream};
 
-use self::sources::{Asked, Manner};
+use self::sources::{ReadMode, ReadRequest};
 use crate::BlockRef;
-use crate::parts::AT_ONCE;
-use crate::portion::Portion;
+use crate::parts::MAX_CONCURRENT;
+use crate::portion::ReadProgress;
 use crate::{CallError, Client, Header, Query, RawLog};
 
 pub use proofs::prove;
@@ -35,22 +37,22 @@ pub use pruning::{has_history, oldest_block};
 pub use sample::{Cost, Sample, sample};
 pub use sources::{can_read, old_header};
 
-/// Blocks that are proven together, at most.
+/// Maximum blocks verified in one read.
 pub const WINDOW: u64 = 2000;
 
-/// Why nothing was read.
+/// Why a read failed.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
     /// A call failed.
     #[error(transparent)]
     Call(#[from] CallError),
-    /// The block before the first is not in this chain any more.
+    /// A reorg removed the block before the requested range.
     #[error("chain reorg detected")]
     Reorganised,
-    /// Answers do not fit each other; asked again they usually do.
+    /// Responses contradict each other. A retry usually succeeds.
     #[error("{0}")]
     Inconsistent(String),
-    /// No configured client that answers has the receipts of this block.
+    /// No reachable execution client has the receipts of this block.
     #[error("no execution client has the receipts of block {0}")]
     Pruned(u64),
 }
@@ -70,24 +72,25 @@ pub struct FoundBlock {
     pub logs: Vec<RawLog>,
 }
 
-/// What a range of blocks holds.
+/// Logs found in a block range.
 #[derive(Debug)]
 pub struct Found {
     /// The blocks with logs.
     pub blocks: Vec<FoundBlock>,
     /// The last block.
     pub end: Header,
-    /// Blocks whose logs were not all in the client's answer for the range.
+    /// Blocks with logs that the client's range query had omitted.
     pub holes: Vec<u64>,
-    /// The client that they were read from.
+    /// Name of the client that served them.
     pub client: Arc<str>,
 }
 
-/// The logs of one block, by their place in it.
+/// One block's logs, keyed by position.
 type Logs = BTreeMap<(u64, u64), RawLog>;
 
-/// Reads the first blocks of a range: as many as the client was seen to answer for, up to 4,096 logs or 16 MiB of them, and for about ten
-/// seconds. `parent` is the block before the first, if it was read; `head` is the newest block as it was seen a moment ago.
+/// Reads verified logs from a prefix of the range, bounded by the client's learnt limit, 4,096 logs or 16
+/// MiB, and about ten seconds. `parent` is the block before the range, if it was read; `head` is the latest
+/// block, recently fetched.
 pub async fn read(
     client: &Client,
     query: &Query,
@@ -95,10 +98,12 @@ pub async fn read(
     numbers: RangeInclusive<u64>,
     head: &Header,
 ) -> Result<Found, ReadError> {
-    Box::pin(sources::read(client, Asked { manner: Manner::Proven, query, parent, head }, numbers)).await
+    Box::pin(sources::read(client, ReadRequest { manner: ReadMode::Proven, query, parent, head }, numbers))
+        .await
 }
 
-/// Reads every log of a contract as [`read`] does, but proves only that none of those is missing which `needed` takes. Others are as the index has them.
+/// Reads all of a contract's logs like [`read`], but proves completeness only for those matching `needed`.
+/// The rest rely on the log index.
 pub async fn read_narrowly(
     client: &Client,
     needed: &Query,
@@ -106,11 +111,11 @@ pub async fn read_narrowly(
     numbers: RangeInclusive<u64>,
     head: &Header,
 ) -> Result<Found, ReadError> {
-    let (manner, query) = (Manner::Narrow(needed), &Query::all(needed.contract));
-    Box::pin(sources::read(client, Asked { manner, query, parent, head }, numbers)).await
+    let (manner, query) = (ReadMode::Narrow(needed), &Query::all(needed.contract));
+    Box::pin(sources::read(client, ReadRequest { manner, query, parent, head }, numbers)).await
 }
 
-/// Reads as [`read`] does from the client's index, without a proof that nothing is missing.
+/// Like [`read`], but trusts the client's log index, with no proof of completeness.
 pub async fn read_index(
     client: &Client,
     query: &Query,
@@ -118,17 +123,18 @@ pub async fn read_index(
     numbers: RangeInclusive<u64>,
     head: &Header,
 ) -> Result<Found, ReadError> {
-    Box::pin(sources::read(client, Asked { manner: Manner::Indexed, query, parent, head }, numbers)).await
+    Box::pin(sources::read(client, ReadRequest { manner: ReadMode::Indexed, query, parent, head }, numbers))
+        .await
 }
 
-/// Reads from one client. Its [`ReadError::Pruned`] is a suspicion.
+/// Reads from one client. [`ReadError::Pruned`] is unconfirmed.
 async fn read_proven(
     client: &Client,
-    Asked { manner, query, parent, head }: Asked<'_>,
+    ReadRequest { manner, query, parent, head }: ReadRequest<'_>,
     numbers: RangeInclusive<u64>,
 ) -> Result<Found, ReadError> {
     let (first, last) = numbers.clone().into_inner();
-    // A new block is asked for by itself at once.
+    // A new head block skips the range query.
     let is_single = first == last && last == head.number();
     let (mut headers, (logs, reached)) = if is_single {
         (vec![head.clone()], (Vec::new(), last))
@@ -137,58 +143,58 @@ async fn read_proven(
     };
     check_links(parent, &headers)?;
     headers.retain(|header| header.number() <= reached);
-    let mut given = by_block(query, logs)?;
-    let needed = if let Manner::Narrow(needed) = manner { needed } else { query };
-    let mut doubtful = Vec::new();
+    let mut given = group_by_block(query, logs)?;
+    let needed = if let ReadMode::Narrow(needed) = manner { needed } else { query };
+    let mut candidates = Vec::new();
     for header in &headers {
         let logs = given.remove(&header.number()).unwrap_or_default();
         if let Some(stray) = logs.values().find(|log| log.block_hash != header.hash) {
             let (number, hash) = (header.number(), stray.block_hash);
             return Err(inconsistent(format!("a log of block {number} has hash {hash}")));
         }
-        if is_chosen(header, needed) || (is_single && header.lacks_filter()) || !logs.is_empty() {
-            doubtful.push((header, logs.into_keys().collect::<Vec<_>>()));
+        if may_have_logs(header, needed) || (is_single && header.lacks_filter()) || !logs.is_empty() {
+            candidates.push((header, logs.into_keys().collect::<Vec<_>>()));
         }
     }
     if let Some(outside) = given.keys().next() {
         return Err(inconsistent(format!("unrequested log from block {outside}")));
     }
     let end = headers.last().cloned().ok_or_else(|| inconsistent("no headers"))?;
-    let mut found = settle(client, query, &doubtful, end, head).await?;
+    let mut found = read_candidates(client, query, &candidates, end, head).await?;
     if is_single {
         found.holes.clear();
     }
     Ok(found)
 }
 
-/// Whether a header does not exclude these logs.
-fn is_chosen(header: &Header, query: &Query) -> bool {
+/// Whether the block may have matching logs.
+fn may_have_logs(header: &Header, query: &Query) -> bool {
     if header.lacks_filter() { header.has_receipts() } else { query.may_be_in(header.bloom()) }
 }
 
-/// A block that may hold logs, and the places of those that the index gave.
-type Doubtful<'a> = (&'a Header, Vec<(u64, u64)>);
+/// A block that may hold logs, and the log positions from the range query.
+type Candidate<'a> = (&'a Header, Vec<(u64, u64)>);
 
-/// Reads these blocks whole. The reading ends before `end` when it has enough, or fails after its first block.
-async fn settle(
+/// Reads the candidate blocks in full. Stops before `end` at a limit, or if a block after the first fails.
+async fn read_candidates(
     client: &Client,
     query: &Query,
-    doubtful: &[Doubtful<'_>],
+    candidates: &[Candidate<'_>],
     end: Header,
     head: &Header,
 ) -> Result<Found, ReadError> {
-    let asked: Vec<_> = doubtful.iter().map(|(header, _)| whole::logs(client, header, head)).collect();
-    let mut answers = stream::iter(asked).buffered(AT_ONCE);
+    let asked: Vec<_> = candidates.iter().map(|(header, _)| whole::logs(client, header, head)).collect();
+    let mut answers = stream::iter(asked).buffered(MAX_CONCURRENT);
     let mut found = Found { blocks: Vec::new(), end, holes: Vec::new(), client: Arc::clone(&client.name) };
-    let (mut portion, mut settled) = (Portion::of(client), None::<&Header>);
-    for (header, given) in doubtful {
+    let (mut portion, mut settled) = (ReadProgress::of(client), None::<&Header>);
+    for (header, given) in candidates {
         let has_room = settled.is_none() || !(portion.is_full() || portion.is_late());
         let answer = if has_room { answers.next().await } else { None };
         let mut logs = match (answer, settled) {
             (Some(Ok(logs)), _) => logs,
             (Some(Err(error)), None) => return Err(error),
             (None, None) => return Err(inconsistent("no answer")),
-            // The next reading begins with what failed.
+            // The next read starts at the failed block.
             (Some(Err(_)) | None, Some(settled)) => return Ok(Found { end: settled.clone(), ..found }),
         };
         logs.retain(|log| query.takes(log));
@@ -211,7 +217,7 @@ async fn settle(
     Ok(found)
 }
 
-/// Headers of these blocks; that of the head is known.
+/// Fetches a range of headers, reusing `head`.
 async fn headers(
     client: &Client,
     numbers: RangeInclusive<u64>,
@@ -227,7 +233,7 @@ async fn headers(
     Ok(headers)
 }
 
-/// Each block is the child of the one before.
+/// Checks that the headers form a chain.
 fn check_links(parent: Option<BlockRef>, headers: &[Header]) -> Result<(), ReadError> {
     if let (Some(parent), Some(first)) = (parent, headers.first())
         && parent.hash != first.parent_hash
@@ -243,8 +249,8 @@ fn check_links(parent: Option<BlockRef>, headers: &[Header]) -> Result<(), ReadE
     }
 }
 
-/// The wanted logs by block, each once, without those that a client marks as removed.
-fn by_block(query: &Query, logs: Vec<RawLog>) -> Result<BTreeMap<u64, Logs>, ReadError> {
+/// Groups matching logs by block, dropping duplicates and those flagged as removed.
+fn group_by_block(query: &Query, logs: Vec<RawLog>) -> Result<BTreeMap<u64, Logs>, ReadError> {
     let mut blocks: BTreeMap<u64, Logs> = BTreeMap::new();
     for log in logs.into_iter().filter(|log| !log.removed) {
         if !query.takes(&log) {

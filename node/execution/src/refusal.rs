@@ -1,12 +1,13 @@
-//! An address that serves no JSON-RPC, or not to whoever asks: mostly the port of something else.
+//! Diagnoses a URL that serves no JSON-RPC or denies access: mostly a wrong port.
 
 use jsonrpsee::core::client::Error as RpcError;
 use jsonrpsee::http_client::transport::Error as HttpError;
 
-/// The engine port lets nobody in without a token that execution client and beacon node share.
+/// Advice for a 401: the engine port needs the JWT shared by execution client and beacon node.
 const LOCKED: &str = "this is the engine port of an execution client (usually 8551), which is only for its beacon node, or a login is required: give the \
  JSON-RPC port (usually 8545), or a URL such as http://user:password@host:port";
-/// Geth, Erigon and Besu check the name in the address. Reth says the same to the wrong protocol, and older Nethermind at its engine port.
+/// Advice for a 403. Geth, Erigon and Besu check the host name; Reth sends it for the wrong protocol, older
+/// Nethermind on its engine port.
 const FORBIDDEN: &str = "it rejects this host name: allow it with --http.vhosts (Geth and Erigon, which accept any IP address), --host-allowlist (Besu) or \
  --JsonRpc.AllowedHosts (Nethermind). Otherwise check the key or login, and the port: usually http:// for 8545, ws:// for 8546, and \
  never the engine port, 8551";
@@ -17,17 +18,18 @@ const NO_WEBSOCKET: &str =
     "this port does not accept WebSocket connections: use http://, or give the WebSocket port (usually 8546)";
 const MOVED: &str =
     "it redirects, and redirects are not followed: give the target URL, often the same one with https://";
-/// How clients speak of the missing token when they answer in JSON-RPC.
+/// Phrases in JSON-RPC errors that indicate a missing JWT.
 const TOKEN: [&str; 3] = ["jwt", "missing token", "authentication error"];
 
-/// What a first answer means that speaks of the address and not of the question, and what to do; `None` for any other.
-pub(crate) fn refusal(error: &RpcError) -> Option<String> {
+/// Returns an explanation and advice if the error of a first call points to a wrong URL rather than a bad
+/// request.
+pub(crate) fn diagnose_url(error: &RpcError) -> Option<String> {
     if let RpcError::Call(answer) = error {
         let message = answer.message().to_lowercase();
         let is_locked = TOKEN.iter().any(|words| message.contains(words));
         return is_locked.then(|| format!("error response {:?}: {LOCKED}", answer.message()));
     }
-    // The library's words when a WebSocket has no redirect left. It has others for a name that does not resolve.
+    // The library's message when a WebSocket runs out of redirects. A DNS failure has another message.
     if matches!(error, RpcError::Transport(cause) if cause.to_string().starts_with("No IP address found")) {
         return Some(MOVED.replace("https://", "wss://"));
     }
@@ -44,13 +46,13 @@ pub(crate) fn refusal(error: &RpcError) -> Option<String> {
     Some(format!("HTTP status {status}: {meaning}"))
 }
 
-/// The HTTP status, and whether it answered the handshake of a WebSocket.
+/// The HTTP status, and whether it came from a WebSocket handshake.
 fn status(error: &RpcError) -> Option<(u16, bool)> {
     let RpcError::Transport(cause) = error else { return None };
     if let Some(HttpError::Rejected { status_code }) = cause.downcast_ref() {
         return Some((*status_code, false));
     }
-    // The type of a refused handshake is not public.
+    // The handshake error type is not public.
     let words = cause.to_string();
     Some((words.split_once("rejected with status code: ")?.1.trim().parse().ok()?, true))
 }
@@ -64,7 +66,7 @@ mod tests {
     #[test]
     fn the_ports_of_others_are_named() {
         let rejected =
-            |status_code| refusal(&RpcError::Transport(HttpError::Rejected { status_code }.into()));
+            |status_code| diagnose_url(&RpcError::Transport(HttpError::Rejected { status_code }.into()));
         for status in [401, 403] {
             assert!(rejected(status).unwrap().contains("engine port"));
         }
@@ -74,9 +76,10 @@ mod tests {
         assert!(rejected(308).unwrap().contains("redirects"));
         assert_eq!([413, 429, 503].map(rejected), [None, None, None]);
         let handshake = RpcError::Transport("Connection rejected with status code: 401".into());
-        assert!(refusal(&handshake).unwrap().contains("engine port"));
-        let answered =
-            |message: &str| refusal(&RpcError::Call(ErrorObjectOwned::owned(-32000, message, None::<()>)));
+        assert!(diagnose_url(&handshake).unwrap().contains("engine port"));
+        let answered = |message: &str| {
+            diagnose_url(&RpcError::Call(ErrorObjectOwned::owned(-32000, message, None::<()>)))
+        };
         assert!(answered("JWT token required").unwrap().contains("engine port"));
         assert_eq!(answered("query returned more than 10000 results"), None);
     }

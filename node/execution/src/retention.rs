@@ -1,4 +1,4 @@
-//! How each execution client is told to keep its history. Only advice follows from a client's name.
+//! Advice on making each execution client keep its history. Its name is used for nothing else.
 
 use crate::{Client, Syncing};
 
@@ -8,7 +8,7 @@ macro_rules! advice {
     };
 }
 
-/// By the name that `web3_clientVersion` begins with.
+/// Advice by `web3_clientVersion` prefix.
 const ADVICE: [(&str, &str); 6] = [
     ("geth", advice!("resync Geth with --history.chain all, or postmerge")),
     (
@@ -40,7 +40,7 @@ fn advice_for(version: &str) -> &'static str {
 }
 
 impl Client {
-    /// What to do if this client lacks the contract's first blocks.
+    /// Advice for a client that lacks the contract's first blocks.
     pub async fn advice_on_history(&self) -> &'static str {
         if self.syncing().await.is_ok_and(|syncing| syncing != Syncing::No) {
             return SYNCING;

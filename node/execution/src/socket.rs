@@ -1,4 +1,5 @@
-//! A WebSocket that is opened again when it has ended, as HTTP connections are: clients restart, and proxies close what is idle.
+//! A WebSocket that reconnects once closed, as HTTP does: clients restart, and proxies close idle
+//! connections.
 
 use std::sync::Arc;
 
@@ -12,7 +13,7 @@ use crate::CallError;
 pub(crate) struct Socket {
     builder: WsClientBuilder,
     url: Url,
-    /// Those of its address and its login.
+    /// Secrets in the URL and the login.
     secrets: Secrets,
     client: Mutex<Arc<WsClient>>,
 }
@@ -27,7 +28,7 @@ impl Socket {
         Ok(Self { builder, url, secrets, client })
     }
 
-    /// The open connection. Calls that were under way on an earlier one have failed.
+    /// Returns the connection, reopened if it closed, which fails any pending calls.
     pub(crate) async fn client(&self) -> Result<Arc<WsClient>, CallError> {
         let mut client = self.client.lock().await;
         if !client.is_connected() {
@@ -43,5 +44,5 @@ async fn connect(
     secrets: &Secrets,
 ) -> Result<Arc<WsClient>, CallError> {
     let client = Box::pin(builder.clone().build(url.as_str())).await;
-    client.map(Arc::new).map_err(|error| CallError::from(error).without(secrets))
+    client.map(Arc::new).map_err(|error| CallError::from(error).without_secrets(secrets))
 }

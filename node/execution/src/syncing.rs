@@ -1,7 +1,8 @@
 //! Whether a client is syncing. `eth_syncing` alone does not tell.
 //!
-//! Reth names no distance however far behind it is, and neither does Geth with an empty database. Geth and Nethermind give the same answer at the
-//! head, for hours, while they index transactions or fetch old receipts. The age of the head tells these apart.
+//! Reth reports no distance however far behind it is, nor does Geth with an empty database. Geth and
+//! Nethermind respond the same at the head, for hours, while they index transactions or fetch old receipts.
+//! The age of the head tells these apart.
 
 use std::fmt;
 
@@ -14,17 +15,17 @@ use types::rules::NetworkRules;
 
 use crate::{CallError, Client, Header};
 
-/// A client that says it is syncing is believed if its head is older than so many slots.
+/// A client that reports syncing is believed if its head is over this many slots old.
 const OLD_SLOTS: u64 = 8;
 
-/// What a client says of itself.
+/// The reported sync state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Syncing {
-    /// It is not syncing, or its provider does not pass the question on.
+    /// Not syncing, or the provider does not support `eth_syncing`.
     No,
-    /// It is so many blocks behind, at least one.
+    /// This many blocks behind, at least one.
     Behind(u64),
-    /// It is syncing, and names no distance.
+    /// Syncing, with no distance reported.
     Untold,
 }
 
@@ -36,12 +37,12 @@ struct Progress {
 }
 
 impl Syncing {
-    /// The distance that it names; 0 for none.
+    /// Reported blocks behind; 0 if unknown.
     pub const fn blocks(self) -> u64 {
         if let Self::Behind(blocks) = self { blocks } else { 0 }
     }
 
-    /// Whether this head is not yet that of the chain.
+    /// Whether `head` is behind the chain's head.
     pub fn lags(self, head: &Header, rules: &NetworkRules) -> bool {
         let age = unix_seconds().saturating_sub(head.timestamp());
         match self {
@@ -63,7 +64,7 @@ impl fmt::Display for Syncing {
 }
 
 impl Client {
-    /// Whether it is syncing, by its own account.
+    /// Fetches the client's reported sync state.
     pub async fn syncing(&self) -> Result<Syncing, CallError> {
         let progress = match self.call::<Value>("eth_syncing", rpc_params![]).await {
             Ok(Value::Bool(false)) => return Ok(Syncing::No),

@@ -119,7 +119,7 @@ async fn a_block_that_it_lacks_is_never_called_empty(habits: Habits) {
     let refused = reading::read(&client, &query, None, 90..=100, &head).await;
     assert!(matches!(refused, Err(reading::ReadError::Call(_))), "{refused:?}");
     assert!(client.header(100).await.unwrap().is_none());
-    assert!(client.logs_at(Root::repeat_byte(0x11)).await.unwrap_err().is_refusal());
+    assert!(client.logs_by_block_hash(Root::repeat_byte(0x11)).await.unwrap_err().is_refusal());
 }
 
 async fn no_finality_is_no_block(habits: Habits) {

@@ -1,6 +1,7 @@
-//! What a block did to the ether of accounts, as far as a client tells without tracing: transactions, their receipts, withdrawals and balances.
+//! A block's ether transfers, as far as they are visible without tracing: transactions, receipts, withdrawals
+//! and balances.
 //!
-//! Everything is asked for by the block's hash, so a client on another branch cannot answer for another block.
+//! Every request names the block by hash, so a client on another branch cannot return another block.
 
 use alloy_primitives::{Bytes, U64, U128};
 use jsonrpsee::rpc_params;
@@ -16,9 +17,9 @@ const PLAIN_GAS: u64 = 21_000;
 /// A block's transactions with their outcomes, and its withdrawals.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Transfers {
-    /// The block before it.
+    /// Parent block hash.
     pub parent: Root,
-    /// The account that its priority fees go to.
+    /// The recipient of the priority fees.
     pub coinbase: Address,
     /// In order.
     pub transactions: Vec<Transfer>,
@@ -31,13 +32,13 @@ pub struct Transfers {
 pub struct Transfer {
     /// Its sender.
     pub from: Address,
-    /// The account that it calls, or the contract that it creates.
+    /// The account called, or the contract created.
     pub to: Option<Address>,
-    /// What it moved; 0 if it failed.
+    /// Wei sent; 0 if it failed.
     pub value: u128,
-    /// What its sender paid for gas and blobs.
+    /// What the sender paid for gas and blobs.
     pub cost: u128,
-    /// The part of that which the coinbase got.
+    /// The priority fee paid to the coinbase.
     pub tip: u128,
     /// Its call data.
     pub input: Bytes,
@@ -49,14 +50,14 @@ pub struct Transfer {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Withdrawal {
-    /// Who gets it.
+    /// Recipient.
     pub address: Address,
     validator_index: U64,
     amount: U64,
 }
 
 impl Withdrawal {
-    /// Whose stake it is taken from.
+    /// The withdrawing validator.
     pub fn validator_index(&self) -> u64 {
         self.validator_index.to()
     }
@@ -72,7 +73,7 @@ impl Client {
     pub async fn transfers(&self, hash: Root) -> Result<Option<Transfers>, CallError> {
         let block: Option<BlockJson> = self.call("eth_getBlockByHash", rpc_params![hash, true]).await?;
         let Some(block) = block.filter(|block| block.hash == hash) else { return Ok(None) };
-        let receipts = self.outcomes(&block).await?;
+        let receipts = self.receipts_of(&block).await?;
         // A client that has pruned the body may still give the header, with an empty list.
         let is_whole =
             receipts.len() == block.transactions.len() && receipts.is_empty() == block.gas_used.is_zero();
@@ -88,7 +89,7 @@ impl Client {
         Ok(Some(Transfers { parent: block.parent_hash, coinbase: block.miner, transactions, withdrawals }))
     }
 
-    async fn outcomes(&self, block: &BlockJson) -> Result<Vec<ReceiptJson>, CallError> {
+    async fn receipts_of(&self, block: &BlockJson) -> Result<Vec<ReceiptJson>, CallError> {
         if block.transactions.is_empty() {
             return Ok(Vec::new());
         }
@@ -126,7 +127,7 @@ impl Client {
     }
 }
 
-/// `None` if the amounts are impossible.
+/// `None` if an amount overflows.
 fn transfer(sent: TransactionJson, receipt: &ReceiptJson, base_fee: U128) -> Option<Transfer> {
     let (gas, price) = (U128::from(receipt.gas_used), receipt.effective_gas_price);
     let blobs =

@@ -1,4 +1,4 @@
-//! The answers of an execution client.
+//! Execution client response types.
 
 use alloy_primitives::{Bloom, Bytes, U64};
 use serde::de::IgnoredAny;
@@ -18,7 +18,7 @@ pub struct BlockRef {
 }
 
 impl BlockRef {
-    /// As it is stored: the number (little-endian), then the hash.
+    /// Encodes the number (little-endian), then the hash.
     pub fn to_bytes(self) -> Vec<u8> {
         [&self.number.to_le_bytes()[..], self.hash.as_slice()].concat()
     }
@@ -37,7 +37,7 @@ pub struct Header {
     number: U64,
     /// Its hash.
     pub hash: Root,
-    /// That of the block before.
+    /// The parent block's hash.
     pub parent_hash: Root,
     timestamp: U64,
     #[serde(default = "full_filter", deserialize_with = "filter")]
@@ -52,7 +52,7 @@ const fn full_filter() -> Bloom {
     FULL_FILTER
 }
 
-/// What is no filter excludes nothing.
+/// Parses a bloom; all ones if absent.
 fn filter<'de, D: Deserializer<'de>>(text: D) -> Result<Bloom, D::Error> {
     let bytes = Option::<Bytes>::deserialize(text)?.unwrap_or_default();
     Ok(Bloom::try_from(&bytes[..]).unwrap_or(FULL_FILTER))
@@ -74,27 +74,27 @@ impl Header {
         self.timestamp.to()
     }
 
-    /// Its gas limit, if the client tells it.
+    /// The block's gas limit, if reported.
     pub fn gas_limit(&self) -> Option<u64> {
         self.gas_limit.map(|gas| gas.to())
     }
 
-    /// The root of the trie of its receipts, if the client tells it.
+    /// The root of the block's receipts trie, if reported.
     pub const fn receipts_root(&self) -> Option<Root> {
         self.receipts_root
     }
 
-    /// The bloom filter of its logs; every bit is set if it has none.
+    /// The block's bloom filter; all ones if the header has none.
     pub fn bloom(&self) -> &Bloom {
         &self.logs_bloom
     }
 
-    /// Whether the filter is one of those that a chain without filters may have: all ones (EIP-7668) or all zeros.
+    /// Whether the bloom filter is all ones (EIP-7668) or all zeros, as on a chain without filters.
     pub(crate) fn lacks_filter(&self) -> bool {
         self.logs_bloom.is_zero() || self.logs_bloom == FULL_FILTER
     }
 
-    /// Whether it has transactions, and so receipts.
+    /// Whether the block has any receipts.
     pub(crate) fn has_receipts(&self) -> bool {
         match self.gas_used {
             Some(gas) if self.lacks_filter() => !gas.is_zero(),
@@ -102,13 +102,13 @@ impl Header {
         }
     }
 
-    /// How many transactions it has, if it came with their list.
+    /// The transaction count, if the response listed them.
     pub(crate) fn transactions(&self) -> Option<usize> {
         self.transactions.as_ref().map(Vec::len)
     }
 }
 
-/// The part of a receipt that counts here.
+/// The receipt fields that are used here.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Receipt {
@@ -122,7 +122,7 @@ pub struct Receipt {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RawLog {
-    /// The contract that wrote it.
+    /// The emitting contract.
     pub address: Address,
     /// Its topics.
     pub topics: Vec<Root>,
@@ -133,10 +133,10 @@ pub struct RawLog {
     pub block_hash: Root,
     transaction_index: U64,
     log_index: U64,
-    /// How many logs of its block come before it, if they were counted.
+    /// The log's index within its block, if it was recounted.
     #[serde(skip)]
     pub(crate) counted: Option<u64>,
-    /// A reorg has taken it back.
+    /// Set if undone by a reorg.
     #[serde(default)]
     pub removed: bool,
 }
@@ -147,12 +147,14 @@ impl RawLog {
         BlockRef { number: self.block_number.to(), hash: self.block_hash }
     }
 
-    /// Its transaction, and the client's number for it, which runs through the block or through the receipt (EIP-8116). Both sort alike.
+    /// The transaction index and the reported log index, which is per block or per receipt (EIP-8116). Both
+    /// sort alike.
     pub fn place(&self) -> (u64, u64) {
         (self.transaction_index.to(), self.log_index.to())
     }
 
-    /// Its number among all logs of its block. [`crate::reading`] gives the same one however a client numbers them.
+    /// The log's index within its block. [`crate::reading`] makes it block-wide however a client numbers
+    /// logs.
     pub fn index(&self) -> u64 {
         self.counted.unwrap_or_else(|| self.log_index.to())
     }

@@ -1,34 +1,36 @@
-//! Old blocks as a client's index has them: for a first start on a long history, whose headers take hours to read.
+//! Reads old logs from a client's log index alone, for the first start: a long history's headers take hours
+//! to fetch.
 //!
-//! Nothing proves that these logs are complete, so the same blocks are read once more afterwards. What is found out here already is
-//! a client that pruned its receipts or its index: it would answer as if the contract had never said anything.
+//! Nothing proves that these logs are complete, so the same blocks are read again later. Only a client that
+//! pruned its receipts or its index is detected here: it would respond as if the contract had no logs.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use super::sources::Asked;
+use super::sources::ReadRequest;
 use super::{
-    Found, FoundBlock, ReadError, WINDOW, by_block, check_links, inconsistent, pruning, read_proven, whole,
+    Found, FoundBlock, ReadError, WINDOW, check_links, group_by_block, inconsistent, pruning, read_proven,
+    whole,
 };
-use crate::portion::Portion;
+use crate::portion::ReadProgress;
 use crate::{Client, Header, Query, RawLog};
 
-/// Reads from one client. Its [`ReadError::Pruned`] is a suspicion.
+/// Reads from one client. [`ReadError::Pruned`] is unconfirmed.
 pub(super) async fn read(
     client: &Client,
-    asked @ Asked { query, parent, head, .. }: Asked<'_>,
+    asked @ ReadRequest { query, parent, head, .. }: ReadRequest<'_>,
     numbers: RangeInclusive<u64>,
 ) -> Result<Found, ReadError> {
     let first = header(client, *numbers.start()).await?;
     check_links(parent, std::slice::from_ref(&first))?;
     let (logs, mut last) = client.first_logs(query, numbers.clone()).await?;
-    let given = by_block(query, logs)?;
+    let given = group_by_block(query, logs)?;
     if let Some(outside) = given.keys().find(|number| !(first.number()..=last).contains(number)) {
         return Err(inconsistent(format!("unrequested log from block {outside}")));
     }
-    // After the logs: a client prunes while it runs.
-    let sample = pruning::try_receipts(client, first, last, head).await?;
-    // Some keep old receipts and drop their index.
+    // Checked last: clients prune while running.
+    let sample = pruning::probe_receipts(client, first, last, head).await?;
+    // Some clients keep receipts but no index.
     if let Some(log) = sample.first()
         && client.logs(&Query::all(log.address), log.block().number, log.block().number).await?.is_empty()
     {
@@ -37,7 +39,7 @@ pub(super) async fn read(
         return Box::pin(read_proven(client, asked, first..=last.min(first.saturating_add(WINDOW - 1))))
             .await;
     }
-    let (mut blocks, mut portion) = (Vec::new(), Portion::of(client));
+    let (mut blocks, mut portion) = (Vec::new(), ReadProgress::of(client));
     for (number, logs) in given {
         let logs: Vec<RawLog> = logs.into_values().collect();
         let Some(block) = logs.first().map(RawLog::block) else { continue };
@@ -51,9 +53,9 @@ pub(super) async fn read(
             break;
         }
     }
-    number_by_block(client, query, &mut blocks, head).await?;
+    renumber_logs_by_block(client, query, &mut blocks, head).await?;
     let end = header(client, last).await?;
-    // None of them is younger than the last one, and all are old: nobody asks for more.
+    // An upper bound is precise enough as a timestamp, as all these blocks are old.
     blocks.iter_mut().for_each(|block| block.timestamp = end.timestamp());
     Ok(Found { blocks, end, holes: Vec::new(), client: Arc::clone(&client.name) })
 }
@@ -62,16 +64,17 @@ async fn header(client: &Client, number: u64) -> Result<Header, ReadError> {
     client.headers(number..=number).await?.pop().ok_or_else(|| inconsistent("no headers"))
 }
 
-/// Where logs are numbered by receipt, only the whole block tells their numbers in it. So blocks are read whole from the newest on, until one shows
-/// that the numbers run through it: a chain does not change back to that.
-async fn number_by_block(
+/// Makes log indices block-wide, which takes the full block if they are per receipt. Reads blocks from the
+/// newest back, until one has block-wide indices: a chain never switches back to those, so earlier ones do
+/// too.
+async fn renumber_logs_by_block(
     client: &Client,
     query: &Query,
     blocks: &mut [FoundBlock],
     head: &Header,
 ) -> Result<(), ReadError> {
     for found in blocks.iter_mut().rev() {
-        // In the first transaction both numbers are the same.
+        // In the first transaction both numberings agree.
         if found.logs.iter().all(|log| log.place().0 == 0) {
             continue;
         }

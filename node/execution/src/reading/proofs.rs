@@ -1,6 +1,6 @@
-//! Merkle proofs of one block's receipts, from whoever has them.
+//! Merkle proofs of one block's receipts, from any client.
 //!
-//! A list that makes up the header's receipts root is whole and true, so it does not matter which client gives it.
+//! Receipts that match the header's receipts root are complete and authentic, whichever client sent them.
 
 use alloy_primitives::{Bytes, U8, U64};
 use jsonrpsee::rpc_params;
@@ -40,11 +40,11 @@ impl From<GivenReceipt> for Receipt {
     }
 }
 
-/// The header of a block up to `head`, and the proof of each of its receipts that has a log which `query` takes. The receipts are asked of the
-/// client in use, then of the other clients, then of those for history.
+/// Returns the header of block `number` (at most `head`), and a proof of each receipt with a log matching
+/// `query`. Tries the active client, then the others, then the history clients.
 ///
 /// # Errors
-/// [`ReadError::Pruned`] if none has the header, or none the receipts; otherwise why one that may have them did not give them.
+/// [`ReadError::Pruned`] if no client has the header, or none the receipts; otherwise the error of a client.
 pub async fn prove(
     client: &Client,
     query: &Query,
@@ -53,12 +53,12 @@ pub async fn prove(
 ) -> Result<(Header, Vec<ReceiptProof>), ReadError> {
     let header = old_header(client, number, head).await?.ok_or(ReadError::Pruned(number))?;
     let mut outcome = prove_from(client, query, &header).await;
-    for other in &client.others {
+    for other in &client.fallbacks {
         if outcome.is_ok() {
             break;
         }
         let answer = match other.client(client).await {
-            // A spare client that is switched off has no say.
+            // An unreachable fallback client is skipped.
             Err(_) if !other.is_for_history => continue,
             Err(error) => Err(error.into()),
             Ok(source) => prove_from(&source, query, &header).await,
@@ -93,7 +93,9 @@ async fn prove_from(client: &Client, query: &Query, header: &Header) -> Result<V
             inconsistent(format!("the receipts of block {number} from {name} do not match its receipts root"))
         });
     }
-    let is_wanted = |receipt: &Receipt| receipt.logs.iter().any(|log| query.fits(log.address, &log.topics));
+    let is_wanted = |receipt: &Receipt| {
+        receipt.logs.iter().any(|log| query.matches_address_and_topics(log.address, &log.topics))
+    };
     let wanted = (0..).zip(&receipts).filter(|(_, receipt)| is_wanted(receipt));
     Ok(wanted.filter_map(|(index, _)| trie.prove(number, index)).collect())
 }
@@ -110,7 +112,8 @@ mod tests {
     use super::*;
     use crate::Clients;
 
-    /// Anvil computes the root apart from this code. The keys of the indices 0, 127 and 128 lie far from each other in the trie.
+    /// Anvil computes the root apart from this code. The keys of the indices 0, 127 and 128 lie far from each
+    /// other in the trie.
     #[tokio::test]
     async fn each_receipt_of_a_real_clients_block_is_proven_against_its_header() {
         const COUNT: u32 = 131;

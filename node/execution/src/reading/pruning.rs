@@ -1,7 +1,8 @@
-//! Which blocks one client has.
+//! Detects pruned blocks.
 //!
-//! Clients refuse pruned blocks with any code and any words, or answer `null`, or an empty list; some keep the headers and some do not. So no
-//! answer is interpreted: a block is pruned when it is not given, twice, while the newest one is. What a client has of a block it has of those after it.
+//! For a pruned block, clients return any error code and message, `null`, or an empty list; only some keep
+//! the header. So errors are not interpreted: a block is pruned if two requests for it fail while the head is
+//! served. A client that has a block has all later ones.
 
 use std::ops::RangeInclusive;
 
@@ -10,13 +11,13 @@ use types::Address;
 use super::{ReadError, WINDOW, inconsistent, whole};
 use crate::{CallError, Client, Header, Query, RawLog};
 
-/// Blocks below the head whose receipts may not be there yet, as behind a load balancer.
+/// Depth below the head where receipts may not be there yet, as behind a load balancer.
 pub(super) const RECENT: u64 = 64;
-/// Headers that are looked through at once for a block with transactions.
+/// Headers per request in the search for a block with transactions.
 const SAMPLE: u64 = 100;
 
-/// What the failure of a reading means. It is [`ReadError::Pruned`] only if the client lacks the block.
-pub(super) async fn judge(
+/// Classifies a read error. Returns [`ReadError::Pruned`] only if the client really lacks the block.
+pub(super) async fn classify_error(
     client: &Client,
     error: ReadError,
     numbers: RangeInclusive<u64>,
@@ -30,40 +31,42 @@ pub(super) async fn judge(
         error @ (ReadError::Call(_) | ReadError::Reorganised | ReadError::Inconsistent(_)) => return error,
     };
     let block = *numbers.start();
-    if head.number().saturating_sub(block) >= RECENT && lacks(client, numbers, head).await.unwrap_or(false) {
+    if head.number().saturating_sub(block) >= RECENT
+        && lacks_block(client, numbers, head).await.unwrap_or(false)
+    {
         return ReadError::Pruned(block);
     }
     otherwise
 }
 
-/// A refusal, or a header that is absent.
+/// A rejection, or a missing header.
 const fn is_withheld(error: &CallError) -> bool {
     error.is_refusal() || matches!(error, CallError::Contradiction(_))
 }
 
-/// Whether the first of these blocks is pruned, and the client is not just failing.
-pub(super) async fn lacks(
+/// Whether the range's first block is pruned, and the client is not just failing.
+pub(super) async fn lacks_block(
     client: &Client,
     numbers: RangeInclusive<u64>,
     head: &Header,
 ) -> Result<bool, CallError> {
-    if has(client, numbers.clone(), head).await? {
+    if has_block(client, numbers.clone(), head).await? {
         return Ok(false);
     }
-    if !client.is_for_history && !has(client, head.number()..=head.number(), head).await? {
+    if !client.is_for_history && !has_block(client, head.number()..=head.number(), head).await? {
         return Err(CallError::Contradiction("it does not return the logs of its newest block".to_owned()));
     }
-    Ok(!has(client, numbers, head).await?)
+    Ok(!has_block(client, numbers, head).await?)
 }
 
-/// Whether the client answers for the first of these blocks.
-async fn has(client: &Client, numbers: RangeInclusive<u64>, head: &Header) -> Result<bool, CallError> {
+/// Whether the client serves the range's first block.
+async fn has_block(client: &Client, numbers: RangeInclusive<u64>, head: &Header) -> Result<bool, CallError> {
     let (first, last) = numbers.into_inner();
     let Some(header) = client.kept_header(first).await? else { return Ok(false) };
     let tried = async {
-        // Only whether it is refused counts.
+        // Only success or rejection matters.
         client.logs(&Query::all(Address::ZERO), first, first).await?;
-        try_receipts(client, header, last, head).await
+        probe_receipts(client, header, last, head).await
     };
     match tried.await {
         Ok(_) => Ok(true),
@@ -76,8 +79,9 @@ async fn has(client: &Client, numbers: RangeInclusive<u64>, head: &Header) -> Re
     }
 }
 
-/// Reads the first block from `first` to `last` that has receipts: an empty one looks the same whether it is pruned or not.
-pub(super) async fn try_receipts(
+/// Fetches the logs of the first block from `first` to `last` with receipts: an empty block looks the same
+/// pruned or not.
+pub(super) async fn probe_receipts(
     client: &Client,
     first: Header,
     last: u64,
@@ -93,18 +97,18 @@ pub(super) async fn try_receipts(
     whole::logs(client, &sample, head).await
 }
 
-/// The block from which on this client has all logs; `from` if it has all since that one.
+/// Finds the oldest block, `from` or later, whose logs the client has.
 ///
 /// # Errors
-/// It fails, also for its newest block.
+/// A call fails, even for the head.
 pub async fn oldest_block(client: &Client, from: u64, head: &Header) -> Result<u64, CallError> {
-    if from >= head.number() || !lacks(client, from..=head.number(), head).await? {
+    if from >= head.number() || !lacks_block(client, from..=head.number(), head).await? {
         return Ok(from);
     }
     let (mut lacking, mut kept) = (from, head.number());
     while kept.saturating_sub(lacking) > 1 {
         let middle = lacking.midpoint(kept);
-        if has(client, middle..=kept, head).await? {
+        if has_block(client, middle..=kept, head).await? {
             kept = middle;
         } else {
             lacking = middle;
@@ -113,12 +117,12 @@ pub async fn oldest_block(client: &Client, from: u64, head: &Header) -> Result<u
     Ok(kept)
 }
 
-/// Whether a history client has the logs of a block. It is asked about no other.
+/// Whether a history client has the logs of `block`, asking for no other.
 ///
 /// # Errors
-/// It fails.
+/// A call fails.
 pub async fn has_history(mut client: Client, block: u64) -> Result<bool, CallError> {
     client.is_for_history = true;
     let Some(header) = client.kept_header(block).await? else { return Ok(false) };
-    has(&client, block..=block, &header).await
+    has_block(&client, block..=block, &header).await
 }

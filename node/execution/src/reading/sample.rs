@@ -1,4 +1,4 @@
-//! What it takes to read a long range, from a few short stretches of it.
+//! Estimates the cost of reading a long range from a few short samples.
 
 use std::ops::RangeInclusive;
 
@@ -7,40 +7,40 @@ use jsonrpsee::rpc_params;
 use serde_json::json;
 use serde_json::value::RawValue;
 
-use super::{ReadError, WINDOW, inconsistent, is_chosen, pruning, sources};
+use super::{ReadError, WINDOW, inconsistent, may_have_logs, pruning, sources};
 use crate::{CallError, Client, Has, Header, Query};
 
-/// Parts of the range. Blocks grow over the years, so each is estimated by itself.
+/// Number of separately estimated parts, since blocks grow over the years.
 const PARTS: u64 = 16;
-/// Headers that are read of each part. The receipts of one of them are.
+/// Headers sampled per part, plus the receipts of one of the blocks.
 const STRETCH: u64 = 32;
 
-/// What a reading asks of its clients.
+/// Estimated cost of reading a range.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Cost {
-    /// Calls, each of a batch counted.
+    /// Calls, batched ones included.
     pub requests: u64,
-    /// Of the answers, uncompressed.
+    /// Uncompressed response size.
     pub bytes: u64,
 }
 
-/// What the headers and one block of a stretch are like.
+/// Measurements from a short run of sampled blocks.
 #[derive(Clone, Copy, Debug)]
 struct Stretch {
     blocks: u64,
-    /// Those whose receipts are read for every log of the contract, and those for the needed ones alone.
+    /// Blocks whose receipts must be read: for all of the contract's logs, and for only the needed logs.
     chosen: (u64, u64),
     header_bytes: u64,
     receipt_bytes: u64,
 }
 
-/// Parts of a range, each with the stretch that stands for it.
+/// The parts of a block range, each with its measurements.
 #[derive(Clone, Debug)]
 pub struct Sample(Vec<(RangeInclusive<u64>, Stretch)>);
 
 impl Sample {
-    /// That of the blocks from `first` on, if those up to `narrow_until` are read for the needed logs alone ([`super::read_narrowly`]).
-    /// The contract's logs themselves are left out: no sample finds them.
+    /// Estimates the cost from block `first` on, with blocks up to `narrow_until` read by
+    /// [`super::read_narrowly`]. The contract's logs themselves are not counted: a sample would miss them.
     #[must_use]
     pub fn cost(&self, first: u64, narrow_until: Option<u64>) -> Cost {
         let mut cost = Cost::default();
@@ -59,10 +59,10 @@ impl Sample {
     }
 }
 
-/// Samples these blocks at whoever has them. A part whose stretch cannot be read is taken to be like its neighbour.
+/// Samples a block range from any client that has it. A part whose sample fails reuses that of its neighbour.
 ///
 /// # Errors
-/// No client has one of the stretches, or none could be read.
+/// All clients pruned a sample, or none could be read.
 pub async fn sample(
     client: &Client,
     needed: &Query,
@@ -77,7 +77,7 @@ pub async fn sample(
         let to = last.min(from.saturating_add(size - 1));
         let middle = from.saturating_add((to - from).saturating_sub(STRETCH - 1) / 2);
         let stretch = middle..=to.min(middle.saturating_add(STRETCH - 1));
-        let stretch = match Box::pin(from_anybody(client, needed, stretch, head)).await {
+        let stretch = match Box::pin(sample_any_client(client, needed, stretch, head)).await {
             Ok(stretch) => Some(stretch),
             Err(error @ ReadError::Pruned(_)) => return Err(error),
             Err(error) => {
@@ -91,23 +91,25 @@ pub async fn sample(
     failure.filter(|_| parts.is_empty()).map_or(Ok(Sample(parts)), Err)
 }
 
-async fn from_anybody(
+async fn sample_any_client(
     client: &Client,
     needed: &Query,
     numbers: RangeInclusive<u64>,
     head: &Header,
 ) -> Result<Stretch, ReadError> {
-    let error = match stretch(client, needed, numbers.clone()).await {
-        Err(error) => pruning::judge(client, error, numbers.clone(), head).await,
+    let error = match sample_client(client, needed, numbers.clone()).await {
+        Err(error) => pruning::classify_error(client, error, numbers.clone(), head).await,
         found => return found,
     };
-    let (ReadError::Pruned(block), false) = (&error, client.others.is_empty()) else { return Err(error) };
-    let last = sources::last_lacking(client, *block, head).await?.min(*numbers.end());
+    let (ReadError::Pruned(block), false) = (&error, client.fallbacks.is_empty()) else { return Err(error) };
+    let last = sources::last_missing_block(client, *block, head).await?.min(*numbers.end());
     let mut outcome = error;
-    for other in &client.others {
+    for other in &client.fallbacks {
         let found = match other.client(client).await {
-            Ok(source) => match stretch(&source, needed, *numbers.start()..=last).await {
-                Err(error) => Err(pruning::judge(&source, error, *numbers.start()..=last, head).await),
+            Ok(source) => match sample_client(&source, needed, *numbers.start()..=last).await {
+                Err(error) => {
+                    Err(pruning::classify_error(&source, error, *numbers.start()..=last, head).await)
+                }
                 found => found,
             },
             Err(_) if !other.is_for_history => continue,
@@ -122,16 +124,16 @@ async fn from_anybody(
     Err(outcome)
 }
 
-/// Of one client. Its [`ReadError::Pruned`] is a suspicion.
-async fn stretch(
+/// Samples a client; [`ReadError::Pruned`] is tentative.
+async fn sample_client(
     client: &Client,
     needed: &Query,
     numbers: RangeInclusive<u64>,
 ) -> Result<Stretch, ReadError> {
     let (headers, all) = (client.headers(numbers).await?, Query::all(needed.contract));
-    let count = |query| headers.iter().filter(|header| is_chosen(header, query)).count() as u64;
-    let chosen = headers.iter().find(|header| is_chosen(header, &all));
-    // Also where none is chosen: a client may keep headers without their receipts.
+    let count = |query| headers.iter().filter(|header| may_have_logs(header, query)).count() as u64;
+    let chosen = headers.iter().find(|header| may_have_logs(header, &all));
+    // Probe even with no candidate: a client may keep headers but not receipts.
     let one = chosen.or_else(|| headers.iter().find(|header| header.has_receipts())).or(headers.first());
     let one = one.ok_or_else(|| inconsistent("no headers"))?;
     let number = U64::from(one.number());

@@ -1,14 +1,16 @@
-//! Every log of one block, held against its header.
+//! Fetches and verifies all logs of one block.
 //!
-//! They come from its receipts, or from `eth_getLogs` by hash without an address: with one, some clients ask the index that is in doubt. They are
-//! whole when there is a receipt for each transaction, their numbers have no gap, and they make up the bloom filter, as far as the header has these.
+//! They come from its receipts, or from `eth_getLogs` by hash without an address (with one, some clients use
+//! the suspect index). They are complete if each transaction has a receipt, the log indices have no gap, and
+//! they rebuild the bloom filter, as far as the header allows these checks.
 
 use alloy_primitives::Bloom;
 
 use super::{ReadError, inconsistent};
 use crate::{CallError, Client, Has, Header, RawLog, Receipt};
 
-/// The logs in order, each with its number in the block. [`ReadError::Pruned`] means that they were not given, for whatever reason.
+/// Returns the logs in order, with block-wide indices. [`ReadError::Pruned`] means that they were withheld,
+/// for any reason.
 pub(super) async fn logs(client: &Client, header: &Header, head: &Header) -> Result<Vec<RawLog>, ReadError> {
     let withheld = |error: CallError| {
         tracing::debug!(client = %client.name, block = header.number(), %error, "the logs of a block were refused");
@@ -18,26 +20,27 @@ pub(super) async fn logs(client: &Client, header: &Header, head: &Header) -> Res
         match client.receipts(header.number()).await {
             Ok(receipts) => {
                 client.limits.note_receipts(true);
-                return of_receipts(client, header, receipts.unwrap_or_default()).await;
+                return logs_of_receipts(client, header, receipts.unwrap_or_default()).await;
             }
             Err(error) if error.is_unknown_method() => client.limits.note_receipts(false),
             Err(error) if !error.is_refusal() => return Err(error.into()),
-            Err(error) if gives_receipts(client, head).await? => return Err(withheld(error)),
+            Err(error) if has_receipts_method(client, head).await? => return Err(withheld(error)),
             Err(_) => {}
         }
     }
-    let answer = client.logs_at(header.hash).await;
+    let answer = client.logs_by_block_hash(header.hash).await;
     let logs = answer.map_err(|error| if error.is_refusal() { withheld(error) } else { error.into() })?;
-    // No logs at all are what a pruned client has, too. So a filter must agree, and the receipts must not have been refused for their age.
+    // A pruned client also returns no logs. So the bloom filter must be empty, and the receipts must not have
+    // been refused for their age.
     let lacks_method = !client.is_for_history || client.limits.receipts() == Has::No;
     if logs.is_empty() && header.has_receipts() && !(header.bloom().is_zero() && lacks_method) {
         return Err(ReadError::Pruned(header.number()));
     }
-    counted(header, logs)
+    verify_and_number(header, logs)
 }
 
-/// Whether it has the method: no client has pruned its newest block. A history client is not asked about that one.
-async fn gives_receipts(client: &Client, head: &Header) -> Result<bool, CallError> {
+/// Probes `eth_getBlockReceipts` at the head, which is never pruned. Returns `false` for a history client.
+async fn has_receipts_method(client: &Client, head: &Header) -> Result<bool, CallError> {
     if client.is_for_history {
         return Ok(false);
     }
@@ -47,29 +50,29 @@ async fn gives_receipts(client: &Client, head: &Header) -> Result<bool, CallErro
     }
 }
 
-async fn of_receipts(
+async fn logs_of_receipts(
     client: &Client,
     header: &Header,
     receipts: Vec<Receipt>,
 ) -> Result<Vec<RawLog>, ReadError> {
     let number = header.number();
     if receipts.iter().any(|receipt| receipt.block_hash.is_some_and(|hash| hash != header.hash)) {
-        return Err(misfit(header));
+        return Err(mismatch_error(header));
     }
     let mut transactions = header.transactions();
     // Without a filter, nothing else would show that the last receipts are missing.
     if transactions.is_none() && header.lacks_filter() && !receipts.is_empty() {
         let block = client.header(number).await?.filter(|block| block.hash == header.hash);
-        transactions = block.ok_or_else(|| misfit(header))?.transactions();
+        transactions = block.ok_or_else(|| mismatch_error(header))?.transactions();
     }
     if receipts.len() < transactions.unwrap_or_default().max(header.has_receipts().into()) {
         return Err(ReadError::Pruned(number));
     }
-    counted(header, receipts.into_iter().flat_map(|receipt| receipt.logs).collect())
+    verify_and_number(header, receipts.into_iter().flat_map(|receipt| receipt.logs).collect())
 }
 
 /// Sorts and numbers all logs of a block, if they fit its header.
-fn counted(header: &Header, mut logs: Vec<RawLog>) -> Result<Vec<RawLog>, ReadError> {
+fn verify_and_number(header: &Header, mut logs: Vec<RawLog>) -> Result<Vec<RawLog>, ReadError> {
     logs.sort_by_key(RawLog::place);
     logs.dedup_by_key(|log| log.place());
     let has_no_gap = |logs: &[RawLog]| (0..).zip(logs).all(|(index, log)| log.place().1 == index);
@@ -82,12 +85,12 @@ fn counted(header: &Header, mut logs: Vec<RawLog>) -> Result<Vec<RawLog>, ReadEr
     };
     let is_of_block = logs.iter().all(|log| log.block() == header.block() && !log.removed);
     if !(is_numbered && is_of_block && (header.lacks_filter() || makes_filter())) {
-        return Err(misfit(header));
+        return Err(mismatch_error(header));
     }
     (0..).zip(&mut logs).for_each(|(index, log)| log.counted = Some(index));
     Ok(logs)
 }
 
-fn misfit(header: &Header) -> ReadError {
+fn mismatch_error(header: &Header) -> ReadError {
     inconsistent(format!("the receipts of block {} do not match its header", header.number()))
 }
